@@ -29,7 +29,7 @@ _DOCUMENT: Final = _ROOT / "docs" / "validation" / "lab.md"
 _NEEDED_FOR_RUNS: Final = ("helm", "promtool", "prometheus")
 """Programs that no scenario needs."""
 _QUEUES: Final = {"classic": "1.6.1", "priority": "1.7.0"}
-"""Other names of releases."""
+"""Aliases of releases, named after their work queues."""
 _out = click.option("--out", type=click.Path(path_type=Path), default=_OUT, show_default=True, help="For recordings.")
 
 
@@ -40,7 +40,7 @@ def _say(text: str) -> None:
 @click.group()
 def main() -> None:
     """A real control plane and the real KubeRay controllers on loopback."""
-    # Whatever ends the lab takes it down.
+    # Treat SIGTERM like Ctrl-C, so that the lab cleans up.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
 
 
@@ -128,20 +128,23 @@ def test(repeat: int, everything: bool, out: Path) -> None:
         for number in range(1, repeat + 1):
             folder = out / f"run-{number}"
             for name in chosen:
-                failures += _tried(name, partial(_verdict, lab, name, folder / name))
-            failures += _tried(ADVISED, partial(closed_loop, lab, folder, _say))
+                failures += _collect_faults(name, partial(_run_and_check, lab, name, folder / name))
+            failures += _collect_faults(ADVISED, partial(closed_loop, lab, folder, _say))
     for failure in failures:
         click.echo(failure)
     click.echo(f"{repeat} x {len(chosen)} scenarios and the closed loop: {len(failures)} wrong")
     sys.exit(1 if failures else 0)
 
 
-def _verdict(lab: Laboratory, name: str, out: Path) -> Sequence[str]:
+def _run_and_check(lab: Laboratory, name: str, out: Path) -> Sequence[str]:
     return run_one(lab, name, out, _say).faults
 
 
-def _tried(name: str, run: Callable[[], Sequence[str]]) -> list[str]:
-    """What is wrong after a run; one that fails keeps no other from running."""
+def _collect_faults(name: str, run: Callable[[], Sequence[str]]) -> list[str]:
+    """Run a check and return its faults.
+
+    Errors become faults, so that the other runs continue.
+    """
     try:
         return [f"{name}: {fault}" for fault in run()]
     except (LabError, ScenarioError, AdvisorError, subprocess.SubprocessError) as error:

@@ -8,14 +8,13 @@ from tests.lab.binaries import KUBERAY_RELEASES
 from tests.lab.control_plane import OPERATOR_NAMESPACE, ControlPlane
 
 API_ONLY: Final = ("etcd", "kube-apiserver", f"crds-{KUBERAY_RELEASES[-1]}")
-"""What it needs of the toolbox."""
+"""The required programs and folders."""
 
 
 class ApiOnly(ControlPlane):
-    """Nothing reacts to anything."""
+    """A control plane without controllers, scheduler or kwok."""
 
     def up(self) -> None:
-        """Start both."""
         self._write_files()
         self._start("etcd", *self._etcd())
         self._start("kube-apiserver", *self._api_server())
@@ -23,7 +22,7 @@ class ApiOnly(ControlPlane):
         self._install()
 
     def compact(self) -> None:
-        """Let etcd forget all versions but the last."""
+        """Compact etcd to its latest revision."""
         etcd = f"http://127.0.0.1:{self._ports.etcd}/v3/kv"
         status = httpx.post(f"{etcd}/range", json={"key": "AA=="}, trust_env=False).json()
         revision = status["header"]["revision"]
@@ -31,5 +30,4 @@ class ApiOnly(ControlPlane):
         assert answer.is_success, answer.text
 
     def token(self, account: str) -> str:
-        """A token of a service account of the operator's namespace."""
         return self.cluster.token(OPERATOR_NAMESPACE, account)

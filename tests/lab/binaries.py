@@ -22,14 +22,14 @@ _SOURCES: Final = ("go.mod", "go.sum", "*.go")
 
 
 class BuildError(Exception):
-    """A program could not be built, or is not built yet; the text says what to do."""
+    """A program failed to build, or is not built yet."""
 
 
 @dataclass(frozen=True, slots=True)
 class Module:
-    """A Go module, the programs built from it (name to package), and folders of its dependencies that are copied.
+    """A Go module, its programs, and files copied from its dependencies.
 
-    ``copies`` maps a folder of the toolbox to a dependency and the pattern of its files.
+    ``programs`` maps names to packages. ``copies`` maps a toolbox folder to a dependency and a file pattern.
     """
 
     name: str
@@ -38,17 +38,16 @@ class Module:
     tags: str = ""
     """Build tags."""
     stamps: Mapping[str, str] = field(default_factory=dict)
-    """Variables that the linker sets, each to the release of a dependency: what a program says that it is."""
+    """Version variables that the linker sets, each mapped to the dependency whose version it gets."""
     prebuilt: Mapping[str, Prebuilt] = field(default_factory=dict)
-    """Programs that are taken ready-made where they can be."""
+    """Programs that are fetched instead of built, if available."""
 
     @property
     def folder(self) -> Path:
-        """Where its ``go.mod`` is."""
         return _GO / self.name
 
     def key(self) -> str:
-        """A digest of everything it is built from; tests do not count."""
+        """Return a digest of the build inputs, excluding tests."""
         more = f"{self.stamps or ''}{self.prebuilt or ''}"
         digest = hashlib.sha256(f"{self.programs}{self.copies}{self.tags}{more}".encode())
         for path in sorted({path for pattern in _SOURCES for path in self.folder.glob(pattern)}):
@@ -59,7 +58,7 @@ class Module:
 
 KubeRayRelease = Literal["1.2.2", "1.4.2", "1.5.1", "1.6.1", "1.7.0", "1.8.0"]
 KUBERAY_RELEASES: Final[tuple[KubeRayRelease, ...]] = get_args(KubeRayRelease)
-"""Those whose own program the lab runs, the oldest first."""
+"""The operator releases that the lab runs, oldest first."""
 
 _KUBERNETES: Final = "k8s.io/kubernetes/cmd"
 _PROMETHEUS: Final = "github.com/prometheus/prometheus/cmd"
@@ -84,9 +83,9 @@ MODULES: Final = (
             "kube-apiserver": f"{_KUBERNETES}/kube-apiserver",
         },
         {},
-        # Else it says v0.0.0, and helm takes it for older than any chart asks for.
+        # Otherwise the API server reports v0.0.0, which helm rejects as too old for any chart.
         stamps={"k8s.io/component-base/version.gitVersion": "k8s.io/kubernetes"},
-        # Their build takes most of half an hour of two cores.
+        # Building these takes almost half an hour on two cores.
         prebuilt={
             "etcd": Prebuilt("etcd", "3.4.16", "0ecaf7feef2caa0eb0d9f7fb5054c40a54d269167020ec870f8697617361e8a4"),
             **dict.fromkeys(
@@ -108,14 +107,14 @@ MODULES: Final = (
         "helm",
         {"helm": "helm.sh/helm/v4/cmd/helm"},
         {},
-        # Its build takes five minutes of two cores, and the tests of the chart wait for it.
+        # Building it takes five minutes on two cores, and the chart tests need it.
         prebuilt={
             "helm": Prebuilt(
                 "kubernetes-helm", "4.2.0", "3ffe57d53a8e727ac8c896efad0c2cd334bda2aa9d79332a0b63beccbbff693b"
             )
         },
     ),
-    # Without the clients of every cloud that it could discover targets in.
+    # Built without the cloud service discovery clients.
     Module(
         "prometheus",
         {"promtool": f"{_PROMETHEUS}/promtool", "prometheus": f"{_PROMETHEUS}/prometheus"},
@@ -126,7 +125,7 @@ MODULES: Final = (
 
 
 def cache_folder(environ: Mapping[str, str] = os.environ) -> Path:
-    """Where built programs are kept: KUBERAY_LAB_CACHE, or a folder of the user's cache."""
+    """Return KUBERAY_LAB_CACHE, or a folder in the user's cache."""
     given = environ.get("KUBERAY_LAB_CACHE")
     return Path(given) if given else Path(environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "kuberay-lab"
 
@@ -137,12 +136,12 @@ def _place(module: Module, cache: Path) -> Path:
 
 @dataclass(frozen=True, slots=True)
 class Toolbox:
-    """Where each built program and copied folder is."""
+    """Paths of the built programs and copied folders."""
 
     places: Mapping[str, Path]
 
     def path(self, name: str) -> Path:
-        """A program, or a folder of copied files.
+        """Return the path of a program or copied folder.
 
         Raises:
             BuildError: it is not built.
@@ -152,13 +151,13 @@ class Toolbox:
         return self.places[name]
 
     def missing(self, needed: Iterable[str] | None = None) -> list[str]:
-        """What is not built: of these, or of all programs."""
+        """Return the needed names that are not built; by default, all programs."""
         names = [program for module in MODULES for program in module.programs] if needed is None else needed
         return [name for name in names if name not in self.places]
 
 
 def toolbox(cache: Path | None = None) -> Toolbox:
-    """What is built from today's sources."""
+    """Return the cached builds that match the current sources."""
     cache = cache or cache_folder()
     found: dict[str, Path] = {}
     for module in MODULES:
@@ -171,16 +170,16 @@ def toolbox(cache: Path | None = None) -> Toolbox:
 def build(
     say: Callable[[str], None], cache: Path | None = None, only: Collection[str] = (), *, compiles: bool = True
 ) -> Toolbox:
-    """Build whatever is not built yet, and remove what older sources were built into.
+    """Build missing modules and remove their outdated builds.
 
     Args:
-        say: told what is built.
+        say: receives progress messages.
         cache: where programs are kept.
-        only: names of the modules to build; all where none is named.
-        compiles: whether to build what is not there ready-made.
+        only: names of the modules to build; empty means all.
+        compiles: whether to compile programs that are not available prebuilt.
 
     Raises:
-        BuildError: there is no Go where it is needed, no module of a name, or one does not build.
+        BuildError: Go is needed but missing, a module name is unknown, or a build fails.
     """
     cache = cache or cache_folder()
     if unknown := set(only) - {module.name for module in MODULES}:
@@ -195,7 +194,7 @@ def build(
 
 
 def build_module(module: Module, say: Callable[[str], None], cache: Path, *, compiles: bool) -> Path:
-    """Build one module unless it is built, and return its folder in the cache."""
+    """Build a module unless it is cached, and return its folder."""
     place = _place(module, cache)
     if place.is_dir():
         say(f"{module.name}: built before, in {place}")
@@ -216,7 +215,7 @@ def find_operator_source(version: KubeRayRelease) -> Path:
 
 
 def _make_module(module: Module, place: Path, say: Callable[[str], None], *, compiles: bool) -> None:
-    """Fetch or build into a folder beside the place, which then takes its name: a place that exists is whole."""
+    """Build in a temporary folder and rename it, so ``place`` is complete."""
     part = place.with_name(f"{place.name}.part")
     shutil.rmtree(part, ignore_errors=True)
     part.mkdir(parents=True)
@@ -241,13 +240,13 @@ def _require_go() -> None:
 def _build_program(module: Module, program: str, part: Path) -> None:
     _require_go()
     stamps = "".join(f" -X {name}={release(module.name, path)}" for name, path in module.stamps.items())
-    linked = f"-ldflags=-s -w{stamps}"
+    linker_flags = f"-ldflags=-s -w{stamps}"
     package = module.programs[program]
-    _go(module, "build", "-trimpath", f"-tags={module.tags}", linked, "-o", str(part / program), package)
+    _go(module, "build", "-trimpath", f"-tags={module.tags}", linker_flags, "-o", str(part / program), package)
 
 
 def _go(module: Module, *arguments: str) -> str:
-    # No C: the programs run wherever they are copied to.
+    # Without cgo, the programs run wherever they are copied to.
     environ = {**os.environ, "CGO_ENABLED": "0", "GOFLAGS": "-mod=readonly", "GOWORK": "off"}
     done = subprocess.run(
         ["go", *arguments], cwd=module.folder, env=environ, capture_output=True, text=True, check=False
@@ -269,36 +268,36 @@ def _copy(source: Path, pattern: str, target: Path) -> None:
 
 
 def release(module: str, path: str) -> str:
-    """The release of a dependency that a module's ``go.mod`` names.
+    """Return a dependency's version from a module's ``go.mod``.
 
     Raises:
-        BuildError: it names none.
+        BuildError: the dependency is not listed.
     """
     named = _GO / module / "go.mod"
     for line in named.read_text(encoding="utf-8").splitlines():
         words = line.split()
-        # The same path stands without a release among the tools.
+        # The tool block lists the same path without a version.
         if words[:1] == [path] and words[1:2]:
             return words[1]
     raise BuildError(f"{named} names no release of {path}")
 
 
 def versions() -> Iterator[tuple[str, str]]:
-    """The release of each part, for reports of runs: what a program says, else what its ``go.mod`` names."""
+    """Yield each component's version, from ``--version`` or else from ``go.mod``."""
     tools = toolbox()
     for name, program, path in (
         ("Kubernetes", "kube-apiserver", "k8s.io/kubernetes"),
         ("etcd", "etcd", "go.etcd.io/etcd/server/v3"),
     ):
-        yield name, _ask_version(tools.places.get(program)) or release("controlplane", path)
+        yield name, _read_version(tools.places.get(program)) or release("controlplane", path)
     yield "kwok", release("kwok", "sigs.k8s.io/kwok")
     for version in reversed(KUBERAY_RELEASES):
         runtime = release(f"operator-{version}", "sigs.k8s.io/controller-runtime")
         yield f"KubeRay {version} with controller-runtime", runtime
 
 
-def _ask_version(program: Path | None) -> str:
-    """What a program answers to ``--version``; "" where there is none."""
+def _read_version(program: Path | None) -> str:
+    """Return the version from ``--version``, or "" if unavailable."""
     if program is None:
         return ""
     done = subprocess.run([program, "--version"], capture_output=True, text=True, check=False)

@@ -14,10 +14,10 @@ _LABELS: Final = 'container="kuberay-operator",namespace="kuberay",pod="kuberay-
 
 
 class Container(Protocol):
-    """What limits the operator and counts what it uses."""
+    """Limits the operator's CPU and measures its resource use."""
 
     def entrances(self) -> tuple[Path, ...]:
-        """Files that take the id of a process that is to be inside."""
+        """Return the ``cgroup.procs`` files that add a process to the cgroup."""
         ...
 
     def limit_cpu(self, cores: float | None) -> None:
@@ -25,39 +25,37 @@ class Container(Protocol):
         ...
 
     def samples(self) -> Iterator[tuple[str, str, float]]:
-        """Name, labels and value of each figure."""
+        """Yield the name, labels and value of each metric."""
         ...
 
     def remove(self) -> None:
-        """Remove it; everything in it has ended."""
+        """Remove the cgroup; all its processes must have exited."""
         ...
 
 
 class NoContainer:
-    """Where cgroups cannot be written: no limit and no figures."""
+    """Fallback without limits or metrics, for when cgroups are not writable."""
 
     def entrances(self) -> tuple[Path, ...]:
-        """None."""
         return ()
 
     def limit_cpu(self, cores: float | None) -> None:
         """Refuse a limit.
 
         Raises:
-            OSError: there is one to set.
+            OSError: ``cores`` is not None.
         """
         if cores is not None:
             raise OSError("a CPU limit needs a writable cgroup: run the lab as root, with cgroups mounted")
 
     def samples(self) -> Iterator[tuple[str, str, float]]:
-        """None."""
         return iter(())
 
     def remove(self) -> None:
-        """There is nothing."""
+        pass
 
 
-def _pairs(path: Path) -> dict[str, int]:
+def _read_stats(path: Path) -> dict[str, int]:
     return {key: int(value) for key, value in (line.split() for line in path.read_text().splitlines())}
 
 
@@ -80,7 +78,7 @@ def _figures(
 
 
 class _Version1:
-    """Three hierarchies with a folder each; two of them may be mounted as one, and share it."""
+    """cgroup v1: one folder per hierarchy; hierarchies mounted together share it."""
 
     def __init__(self, root: Path, name: str) -> None:
         folders = [(root / kind).resolve() / name for kind in ("cpu", "cpuacct", "memory")]
@@ -97,7 +95,7 @@ class _Version1:
         (self._cpu / "cpu.cfs_quota_us").write_text(str(quota))
 
     def samples(self) -> Iterator[tuple[str, str, float]]:
-        cpu, memory = _pairs(self._cpu / "cpu.stat"), _pairs(self._memory / "memory.stat")
+        cpu, memory = _read_stats(self._cpu / "cpu.stat"), _read_stats(self._memory / "memory.stat")
         quota = int((self._cpu / "cpu.cfs_quota_us").read_text())
         return _figures(
             periods=cpu["nr_periods"],
@@ -115,7 +113,7 @@ class _Version1:
 
 
 class _Version2:
-    """One folder in the one hierarchy, where the cpu and memory controllers are passed on."""
+    """cgroup v2: one folder; the parent must delegate cpu and memory."""
 
     def __init__(self, root: Path, name: str) -> None:
         self._folder = root / name
@@ -132,7 +130,7 @@ class _Version2:
         (self._folder / "cpu.max").write_text(f"{quota} {_PERIOD_MICROSECONDS}")
 
     def samples(self) -> Iterator[tuple[str, str, float]]:
-        cpu, memory = _pairs(self._folder / "cpu.stat"), _pairs(self._folder / "memory.stat")
+        cpu, memory = _read_stats(self._folder / "cpu.stat"), _read_stats(self._folder / "memory.stat")
         quota, period = (self._folder / "cpu.max").read_text().split()
         return _figures(
             periods=cpu.get("nr_periods", 0),
@@ -148,7 +146,7 @@ class _Version2:
 
 
 def make_container(name: str, root: Path = Path("/sys/fs/cgroup")) -> Container:
-    """A cgroup of this name, of whichever version this machine has; none where it may not be made."""
+    """Create a v1 or v2 cgroup; return ``NoContainer`` if that fails."""
     try:
         if (root / "cgroup.controllers").exists():
             return _Version2(root, name)
@@ -166,7 +164,7 @@ def _exposition(container: Container) -> str:
 
 
 def serve_container(container: Container) -> http.server.ThreadingHTTPServer:
-    """Serve the figures on a free port of loopback, until ``shutdown``."""
+    """Serve the metrics on a free loopback port until ``shutdown``."""
 
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self) -> None:
@@ -178,7 +176,7 @@ def serve_container(container: Container) -> http.server.ThreadingHTTPServer:
             self.wfile.write(body)
 
         def log_message(self, *_: object) -> None:
-            """Say nothing."""
+            pass
 
     server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
     threading.Thread(target=server.serve_forever, name="container", daemon=True).start()

@@ -21,7 +21,7 @@ _WIPE_SECONDS: Final = 240.0
 class Cluster:
     """A client of the API server.
 
-    Errors of single calls are ``LabError``, with what the API server said.
+    A failed request raises ``LabError`` with the server's response.
     """
 
     def __init__(self, address: str, token: str) -> None:
@@ -35,19 +35,17 @@ class Cluster:
         self._last_unready: str | None = None
 
     def close(self) -> None:
-        """Close the connections."""
         self._client.close()
 
     def is_up(self) -> bool:
-        """Whether the API server is ready."""
         try:
             return self._client.get("/readyz", timeout=2.0).is_success
         except httpx.HTTPError:
             return False
 
-    def _call(self, method: str, path: str, accept: tuple[int, ...] = (), **given: Any) -> dict[str, Any]:
+    def _call(self, method: str, path: str, accept: tuple[int, ...] = (), **options: Any) -> dict[str, Any]:
         try:
-            answer = self._client.request(method, path, **given)
+            answer = self._client.request(method, path, **options)
         except httpx.HTTPError as error:
             raise LabError(f"{method} {path}: {error}") from error
         if not answer.is_success and answer.status_code not in accept:
@@ -56,7 +54,6 @@ class Cluster:
         return body
 
     def get(self, path: str, **parameters: str | int) -> dict[str, Any]:
-        """One object or list."""
         return self._call("GET", path, params=parameters)
 
     def items(self, path: str, **parameters: str | int) -> list[dict[str, Any]]:
@@ -65,35 +62,32 @@ class Cluster:
         return found
 
     def post(self, path: str, body: dict[str, Any], *, may_exist: bool = False) -> None:
-        """Create an object."""
         self._call("POST", path, (_CONFLICT,) if may_exist else (), json=body)
 
     def create(self, path: str, body: dict[str, Any]) -> dict[str, Any]:
-        """Create something, and what the server made of it, such as the token of a request for one."""
+        """Create an object and return the response, such as a TokenRequest's token."""
         return self._call("POST", path, json=body)
 
     def token(self, namespace: str, account: str) -> str:
-        """A token of a service account."""
         path = f"/api/v1/namespaces/{namespace}/serviceaccounts/{account}/token"
         body: dict[str, Any] = {"apiVersion": "authentication.k8s.io/v1", "kind": "TokenRequest", "spec": {}}
         token: str = self.create(path, body)["status"]["token"]
         return token
 
     def apply(self, path: str, body: dict[str, Any], *, is_trial: bool = False) -> dict[str, Any]:
-        """Apply an object on the server's side, as `kubectl apply --server-side` does; ``is_trial`` changes nothing."""
+        """Apply an object server-side; ``is_trial`` makes it a dry run."""
         parameters = {"fieldManager": "kuberay-lab", "force": "true"} | ({"dryRun": "All"} if is_trial else {})
         return self._call("PATCH", path, params=parameters, json=body, headers=_APPLY_PATCH)
 
     def patch(self, path: str, body: dict[str, Any], *, may_fail: bool = False) -> None:
-        """Merge into an object; ``may_fail`` is for one that may be gone or change meanwhile."""
+        """Send a merge patch; ``may_fail`` ignores 404 and 409."""
         self._call("PATCH", path, (_GONE, _CONFLICT) if may_fail else (), json=body, headers=_MERGE_PATCH)
 
     def delete(self, path: str, **parameters: str | int) -> None:
-        """Delete an object or a collection; one that is gone is fine."""
+        """Delete an object or a collection, ignoring 404."""
         self._call("DELETE", path, (_GONE,), params=parameters)
 
     def create_ray(self, body: dict[str, Any]) -> None:
-        """Create a Ray object."""
         self.post(f"{_RAY}/namespaces/{body['metadata']['namespace']}/{PLURALS[body['kind']]}", body)
 
     @staticmethod
@@ -103,7 +97,6 @@ class Cluster:
         return f"{_RAY}/namespaces/{namespace}/rayclusters/{name}"
 
     def ray_clusters(self) -> list[dict[str, Any]]:
-        """All RayClusters."""
         return self.items(f"{_RAY}/rayclusters")
 
     def all_ready(self) -> bool:
@@ -121,7 +114,7 @@ class Cluster:
         return bool(clusters) and not unready
 
     def scale(self, cluster: str, workers: int) -> None:
-        """Set the workers of a RayCluster's one group."""
+        """Set the replicas of a RayCluster's only worker group."""
         path = self.ray_path(cluster)
         groups = self.get(path)["spec"]["workerGroupSpecs"]
         groups[0]["replicas"] = workers
@@ -129,7 +122,7 @@ class Cluster:
 
     @contextlib.contextmanager
     def watch(self, path: str, version: str, seconds: float) -> Iterator[Iterator[str]]:
-        """The lines of a watch; a server that says nothing for so many seconds ends it with ``httpx.ReadTimeout``.
+        """Yield a watch's lines; ``seconds`` of silence raise ``httpx.ReadTimeout``.
 
         Raises:
             LabError: the server refuses it.
@@ -142,23 +135,26 @@ class Cluster:
             yield answer.iter_lines()
 
     def wipe(self) -> None:
-        """Remove all Ray objects and whatever belongs to them; the operator must not run."""
+        """Remove all Ray objects, Pods and Services.
+
+        The operator must be stopped.
+        """
         for plural in reversed(PLURALS.values()):
             for item in self.items(f"{_RAY}/{plural}"):
                 path = f"{_RAY}/namespaces/{item['metadata']['namespace']}/{plural}/{item['metadata']['name']}"
-                self._release(path, item)
+                self._remove_finalizers(path, item)
             for namespace in NAMESPACES:
                 self.delete(f"{_RAY}/namespaces/{namespace}/{plural}", propagationPolicy="Background")
         for namespace in NAMESPACES:
             for pod in self.items(f"/api/v1/namespaces/{namespace}/pods"):
-                self._release(f"/api/v1/namespaces/{namespace}/pods/{pod['metadata']['name']}", pod)
+                self._remove_finalizers(f"/api/v1/namespaces/{namespace}/pods/{pod['metadata']['name']}", pod)
             self.delete(f"/api/v1/namespaces/{namespace}/pods", gracePeriodSeconds=0)
             for service in self.items(f"/api/v1/namespaces/{namespace}/services"):
                 self.delete(f"/api/v1/namespaces/{namespace}/services/{service['metadata']['name']}")
         wait_until("removing what a scenario made", self._is_empty, _WIPE_SECONDS, pause=1.0)
 
-    def _release(self, path: str, one: dict[str, Any]) -> None:
-        if one["metadata"].get("finalizers"):
+    def _remove_finalizers(self, path: str, obj: dict[str, Any]) -> None:
+        if obj["metadata"].get("finalizers"):
             self.patch(path, {"metadata": {"finalizers": None}}, may_fail=True)
 
     def _is_empty(self) -> bool:

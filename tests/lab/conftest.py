@@ -16,7 +16,7 @@ def _linux() -> None:
 
 @pytest.fixture(scope="module")
 def plane(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ApiOnly]:
-    """An API server for all tests of a module, without the kinds of products other than Ray."""
+    """One API server per test module, with only the Ray CRDs."""
     plane = ApiOnly(toolbox(), tmp_path_factory.mktemp("plane"))
     try:
         plane.up()

@@ -24,14 +24,14 @@ _PODS_SECONDS: Final = 60.0
 
 
 class Containers:
-    """What runs of a namespace, and where its ports are."""
+    """Runs containers as processes, and maps their ports to loopback."""
 
     def __init__(self, lab: Laboratory) -> None:
         self._lab = lab
         self._ports: dict[tuple[str, str, int], int] = {}
 
     def pod(self, namespace: str, labels: Mapping[str, str]) -> dict[str, Any]:
-        """The one Pod with these labels, once its node says that it runs."""
+        """Wait for exactly one running Pod with these labels, and return it."""
         selector = ",".join(f"{name}={value}" for name, value in labels.items())
         path = f"/api/v1/namespaces/{namespace}/pods"
 
@@ -44,23 +44,23 @@ class Containers:
             ]
 
         wait_until(f"a Pod {selector}", lambda: len(running()) == 1, _PODS_SECONDS)
-        (one,) = running()
-        return one
+        (running_pod,) = running()
+        return running_pod
 
     def port(self, pod: Mapping[str, Any], port: int) -> int:
-        """Where a port of a Pod is on this machine."""
+        """Return the local port for a Pod's port."""
         key = (pod["metadata"]["namespace"], pod["metadata"]["name"], port)
         if key not in self._ports:
             (self._ports[key],) = free_ports(1)
         return self._ports[key]
 
-    def is_at(self, pod: Mapping[str, Any], port: int, address: str) -> None:
-        """Say where a port of a Pod is that somebody else has started, by an address with that port in it."""
+    def map_port(self, pod: Mapping[str, Any], port: int, address: str) -> None:
+        """Map a Pod's port to the URL of an already running process."""
         key = (pod["metadata"]["namespace"], pod["metadata"]["name"], port)
         self._ports[key] = int(address.split("/")[2].rpartition(":")[2])
 
-    def behind(self, namespace: str, service: str, port: int | str) -> tuple[dict[str, Any], int]:
-        """The Pod and its port behind a Service's port, given by number or name, as the cluster's own endpoints say."""
+    def resolve_service(self, namespace: str, service: str, port: int | str) -> tuple[dict[str, Any], int]:
+        """Resolve a Service port (number or name) to a Pod and port."""
         spec = self._lab.cluster.get(f"/api/v1/namespaces/{namespace}/services/{service}")["spec"]
         (name,) = [
             service_port.get("name", "")
@@ -70,7 +70,7 @@ class Containers:
         path = f"/api/v1/namespaces/{namespace}/endpoints/{service}"
         found: list[tuple[str, int]] = []
 
-        def has_one() -> bool:
+        def has_one_endpoint() -> bool:
             found[:] = [
                 (address["targetRef"]["name"], endpoint_port["port"])
                 for subset in self._lab.cluster.get(path).get("subsets") or []
@@ -80,17 +80,17 @@ class Containers:
             ]
             return len(found) == 1
 
-        wait_until(f"an endpoint of {namespace}/{service}", has_one, _PODS_SECONDS)
+        wait_until(f"an endpoint of {namespace}/{service}", has_one_endpoint, _PODS_SECONDS)
         ((pod, number),) = found
         return self._lab.cluster.get(f"/api/v1/namespaces/{namespace}/pods/{pod}"), number
 
     def start(self, pod: Mapping[str, Any], name: str, files: Mapping[str, Path] | None = None) -> str:
-        """Start a container of a Pod, also one that is a native sidecar; the address of its first port.
+        """Start a container or native sidecar, and return its first port's URL.
 
         Args:
             pod: the Pod.
             name: the container's name.
-            files: folders that stand for mounts, by volume; others are made.
+            files: existing folders by volume name; folders for other volumes are created.
         """
         spec = pod["spec"]
         (container,) = [
@@ -99,12 +99,12 @@ class Containers:
             if candidate["name"] == name
         ]
         assert "command" not in container, "the image's entry point is the program"
-        mounts = self._mounted(pod, container, files or {})
+        mounts = self._create_mounts(pod, container, files or {})
         environ = self._environ(pod, container, mounts)
         port = self.port(pod, container["ports"][0]["containerPort"])
-        # An address that no argument names is the program's default, which is not to be listened at here.
+        # Without an address argument, the sidecar would listen on its default address.
         environ.setdefault("KUBERAY_ADVISOR_SIDECAR_LISTEN", f"127.0.0.1:{port}")
-        words = [self._here(pod, word, mounts, environ) for word in container["args"]]
+        words = [self._localize(pod, word, mounts, environ) for word in container["args"]]
         process = f"{pod['metadata']['name']}-{name}"
         log = self._lab.folder / f"{process}.log"
         command = (sys.executable, "-c", _PROGRAM, *words)
@@ -112,17 +112,15 @@ class Containers:
         return f"http://127.0.0.1:{port}"
 
     def stop(self, pod: Mapping[str, Any], name: str) -> None:
-        """End a container."""
         self._lab.plane.processes.stop(f"{pod['metadata']['name']}-{name}")
 
     def log(self, pod: Mapping[str, Any], name: str) -> str:
-        """What a container has written so far."""
         return (self._lab.folder / f"{pod['metadata']['name']}-{name}.log").read_text(encoding="utf-8")
 
-    def _mounted(
+    def _create_mounts(
         self, pod: Mapping[str, Any], container: Mapping[str, Any], files: Mapping[str, Path]
     ) -> dict[str, str]:
-        """A folder for each mount, by its path in the container, with what a ConfigMap or Secret has."""
+        """Return a folder per mount path, filled from its ConfigMap or Secret."""
         volumes = {volume["name"]: volume for volume in pod["spec"].get("volumes", ())}
         mounts: dict[str, str] = {}
         for mount in container.get("volumeMounts", ()):
@@ -132,7 +130,7 @@ class Containers:
             mounts[mount["mountPath"]] = str(folder)
         for mount in container.get("volumeMounts", ()):
             for file, content in self._content(pod, volumes[mount["name"]]).items():
-                text = self._here(pod, content, mounts, {})
+                text = self._localize(pod, content, mounts, {})
                 (Path(mounts[mount["mountPath"]]) / file).write_text(text, encoding="utf-8")
         return mounts
 
@@ -149,7 +147,7 @@ class Containers:
     def _environ(
         self, pod: Mapping[str, Any], container: Mapping[str, Any], mounts: Mapping[str, str]
     ) -> dict[str, str]:
-        """The container's variables, and what a kubelet gives beside."""
+        """Return the container's environment, plus KUBECONFIG, HOME and PATH."""
         fields = {
             "status.podIP": "127.0.0.1",
             "status.podIPs": "127.0.0.1",
@@ -159,7 +157,7 @@ class Containers:
         environ: dict[str, str] = {}
         for variable in container.get("env", ()):
             value = variable["value"] if "value" in variable else fields[variable["valueFrom"]["fieldRef"]["fieldPath"]]
-            environ[variable["name"]] = self._here(pod, value, mounts, environ)
+            environ[variable["name"]] = self._localize(pod, value, mounts, environ)
         spec = pod["spec"]
         folder = self._lab.folder / "accounts"
         folder.mkdir(exist_ok=True)
@@ -169,21 +167,25 @@ class Containers:
             write_kubeconfig(path, self._lab.plane.api_address, token)
         return {"KUBECONFIG": str(path), "HOME": str(folder), "PATH": os.environ["PATH"]} | environ
 
-    def _here(self, pod: Mapping[str, Any], text: str, mounts: Mapping[str, str], environ: Mapping[str, str]) -> str:
-        """Text of a Pod with the places of this machine in it."""
+    def _localize(
+        self, pod: Mapping[str, Any], text: str, mounts: Mapping[str, str], environ: Mapping[str, str]
+    ) -> str:
+        """Expand variables, and replace in-cluster addresses and mount paths with local ones."""
         text = _VARIABLE.sub(lambda match: environ.get(match[1], match[0]), text)
         text = _SERVICE.sub(self._service, text)
         for container in (*pod["spec"]["containers"], *pod["spec"].get("initContainers", ())):
             for port in container.get("ports", ()):
-                there, here = port["containerPort"], self.port(pod, port["containerPort"])
-                text = text.replace(f"0.0.0.0:{there}", f"127.0.0.1:{here}")
-                text = text.replace(f"http://127.0.0.1:{there}/", f"http://127.0.0.1:{here}/")
-                # The service's file.
-                text = text.replace(f'host = "0.0.0.0"\nport = {there}\n', f'host = "127.0.0.1"\nport = {here}\n')
+                pod_port, local_port = port["containerPort"], self.port(pod, port["containerPort"])
+                text = text.replace(f"0.0.0.0:{pod_port}", f"127.0.0.1:{local_port}")
+                text = text.replace(f"http://127.0.0.1:{pod_port}/", f"http://127.0.0.1:{local_port}/")
+                # In the service's configuration file.
+                text = text.replace(
+                    f'host = "0.0.0.0"\nport = {pod_port}\n', f'host = "127.0.0.1"\nport = {local_port}\n'
+                )
         paths = "|".join(re.escape(path) for path in sorted(mounts, key=len, reverse=True))
-        # Once only, since a folder of this machine may begin like a mount.
+        # Replace in one pass, because a local folder may start with a mount path.
         return re.sub(rf"(?<![\w/])(?:{paths})(?=/|$)", lambda match: mounts[match[0]], text) if paths else text
 
     def _service(self, match: re.Match[str]) -> str:
-        pod, port = self.behind(match[2], match[1], int(match[3]))
+        pod, port = self.resolve_service(match[2], match[1], int(match[3]))
         return f"http://127.0.0.1:{self.port(pod, port)}"

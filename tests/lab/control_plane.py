@@ -1,6 +1,6 @@
 """A Kubernetes control plane on loopback: etcd, API server, scheduler, controller manager, kwok, and the fault proxy.
 
-Pods become ready at once on kwok's nodes, so only the control plane works.
+Pods become ready immediately on kwok's nodes, so only the control plane has load.
 """
 
 import json
@@ -27,7 +27,7 @@ _DEFINITIONS: Final = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
 _NODES: Final = 20
 _START_SECONDS: Final = 120.0
 _CLIENT_LIMITS: Final = ("--kube-api-qps=500", "--kube-api-burst=1000")
-"""Scheduler and controller manager must not be what a load waits for."""
+"""High, so that the scheduler and controller manager are never the bottleneck."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,7 +43,7 @@ class _Ports:
 
 
 class ControlPlane:
-    """Everything but the operator, in a folder of its own."""
+    """All components except the operator, with their files in one folder."""
 
     controllers: Sequence[str] = (
         "garbage-collector-controller",
@@ -51,7 +51,7 @@ class ControlPlane:
         "job-controller",
         "endpoints-controller",
     )
-    """Those of Kubernetes' own that a load needs."""
+    """The built-in Kubernetes controllers that the scenarios need."""
 
     def __init__(self, tools: Toolbox, folder: Path) -> None:
         self._tools = tools
@@ -62,22 +62,21 @@ class ControlPlane:
         self.cluster = Cluster(self.api_address, self._token)
         self.kubeconfig = folder / "kubeconfig"
         self.operator_kubeconfig = folder / "kubeconfig-operator"
-        """The way through the proxy."""
+        """Points to the fault proxy."""
         self._kinds: KubeRayRelease | None = None
 
     @property
     def api_address(self) -> str:
-        """The API server itself."""
         return f"https://127.0.0.1:{self._ports.api}"
 
     @property
     def proxy_address(self) -> str:
-        """The proxy before the API server."""
+        """URL of the fault proxy in front of the API server."""
         return f"https://127.0.0.1:{self._ports.proxy}"
 
     @property
     def faults_address(self) -> str:
-        """Where the proxy takes faults."""
+        """URL for configuring the proxy's faults."""
         return f"http://127.0.0.1:{self._ports.proxy_admin}/faults"
 
     def up(self) -> None:
@@ -106,12 +105,11 @@ class ControlPlane:
         self.processes.check()
 
     def down(self) -> None:
-        """End everything."""
         self.cluster.close()
         self.processes.stop_all()
 
     def set_faults(self, faults: Faults) -> None:
-        """Put these faults into force, in place of any before.
+        """Replace the proxy's active faults.
 
         Raises:
             LabError: the proxy refuses them, or does not answer.
@@ -124,7 +122,7 @@ class ControlPlane:
             raise LabError(f"the proxy refuses the faults: {answer.text.strip()}")
 
     def serve_ray_kinds(self, release: KubeRayRelease) -> None:
-        """Install the custom resource definitions of a KubeRay release, in place of those of another."""
+        """Install a KubeRay release's CRDs, replacing those of another release."""
         if release == self._kinds:
             return
         for path in sorted(self._tools.path(f"crds-{release}").glob("*.yaml")):
@@ -148,14 +146,14 @@ class ControlPlane:
         return f"--kubeconfig={self.kubeconfig}"
 
     def _write_files(self) -> None:
-        self._private("token", self._token)
-        self._private("tokens.csv", f'{self._token},admin,1,"system:masters"\n')
+        self._write_private("token", self._token)
+        self._write_private("tokens.csv", f'{self._token},admin,1,"system:masters"\n')
         key = self._folder / "service-accounts.key"
         subprocess.run(["openssl", "genrsa", "-out", key, "2048"], check=True, capture_output=True)
         for path, server in ((self.kubeconfig, self.api_address), (self.operator_kubeconfig, self.proxy_address)):
-            self._private(path.name, yaml.safe_dump(_kubeconfig(server, self._token)))
+            self._write_private(path.name, yaml.safe_dump(_kubeconfig(server, self._token)))
 
-    def _private(self, name: str, text: str) -> None:
+    def _write_private(self, name: str, text: str) -> None:
         path = self._folder / name
         path.touch(mode=0o600)
         path.write_text(text, encoding="utf-8")
@@ -186,7 +184,7 @@ class ControlPlane:
             f"--service-account-signing-key-file={key}",
             "--service-account-issuer=https://lab",
             "--service-cluster-ip-range=10.200.0.0/16",
-            # Nothing here makes service accounts or knows how nodes fare.
+            # No controller here creates service accounts or monitors node health.
             "--disable-admission-plugins=ServiceAccount,TaintNodesByCondition,DefaultTolerationSeconds",
             "--endpoint-reconciler-type=none",
             # The ready-made etcd is too old for streamed lists. Unless they are refused, kwok retries them with a

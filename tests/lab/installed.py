@@ -35,16 +35,16 @@ if TYPE_CHECKING:
     from tests.lab.operator import Operator
 
 _RELEASE: Final[KubeRayRelease] = "1.7.0"
-"""That of the chart whose manifests are installed."""
+"""The version of the KubeRay chart whose manifests are installed."""
 NEEDED: Final = (
     *("etcd", "kube-apiserver", "kube-scheduler", "kube-controller-manager", "kwok", "faultproxy", "stages"),
     *(f"crds-{KUBERAY_RELEASES[-1]}", f"operator-{_RELEASE}", "helm", "prometheus"),
 )
-"""What it needs of the toolbox."""
+"""The required programs and folders."""
 NOT_SHOWN: Final = ("make image", "docker push", 'kubectl --namespace "$namespace" port-forward')
-"""How the commands begin that a cluster without kubelets and a machine without a container engine cannot run."""
+"""Prefixes of the commands that are skipped because they need a kubelet or a container engine."""
 _NAMESPACE: Final = "namespace="
-"""How the command begins that finds the operator's namespace for those behind it."""
+"""Prefix of the command that stores the operator's namespace for later commands."""
 _SIDECAR_VALUES: Final = "--reuse-values --set watcher.enabled=false,sidecar.enabled=true"
 _CHART: Final = {"app.kubernetes.io/name": "kuberay-advisor"}
 _OPERATOR: Final = {"app.kubernetes.io/name": "kuberay-operator"}
@@ -58,34 +58,34 @@ Samples = dict[str, list[tuple[dict[str, str], float]]]
 
 
 class _WithPods(ControlPlane):
-    """A control plane that makes Pods of Deployments."""
+    """A control plane that creates Pods for Deployments."""
 
     controllers: Sequence[str] = (*ControlPlane.controllers, "deployment-controller", "replicaset-controller")
 
 
 @dataclass(slots=True)
 class Seen:
-    """What was run and seen, in the order of the manual.
+    """Results of the installation steps, in the manual's order.
 
     Attributes:
-        ran: the manual's commands, with what they printed.
-        first: the service's list of operators when it was ready, with nobody else running.
+        ran: the manual's commands, with their output.
+        first: the service's list of operators when it first became ready, before the watcher started.
         watcher: series of the watcher.
-        asked: what the API server asked of the kubelet.
+        requested_paths: paths that the API server requested from the kubelet.
         pages: the service's list of operators and the operator's page, with the watcher and then with the sidecar.
-        jobs: scrape jobs by the ServiceMonitors.
+        jobs: scrape jobs derived from the ServiceMonitors.
         scraped: names of the series that Prometheus has, by job.
-        trial: the operator's Deployment with the sidecar, as the server would take it.
+        trial: the operator's Deployment with the sidecar, after a server-side dry run.
         injected: containers of the operator's Pod afterwards.
         sidecar: series of the sidecar.
-        restored: whether `inject --remove` gave the Deployment of before.
-        left: objects of the chart after uninstalling.
+        restored: whether `inject --remove` restored the original Deployment.
+        left: objects of the chart that remain after uninstalling.
     """
 
     ran: dict[str, str] = field(default_factory=dict)
     first: str = ""
     watcher: Samples = field(default_factory=dict)
-    asked: list[str] = field(default_factory=list)
+    requested_paths: list[str] = field(default_factory=list)
     pages: dict[str, tuple[str, str]] = field(default_factory=dict)
     jobs: list[dict[str, Any]] = field(default_factory=list)
     scraped: dict[str, set[str]] = field(default_factory=dict)
@@ -103,28 +103,28 @@ def commands() -> list[str]:
 
 @contextmanager
 def installed(tools: Toolbox, shared: Path, say: Callable[[str], None]) -> Iterator[Seen]:
-    """All of it, once.
+    """Run all installation steps, and yield their results.
 
     Args:
         tools: the lab's programs.
-        shared: the folder with what KubeRay's chart renders.
-        say: told what is done.
+        shared: the folder with the rendered manifests of KubeRay's chart.
+        say: receives progress messages.
     """
     seen = Seen()
     with laboratory(tools, say, plane=_WithPods) as lab, kubelet(lab.cluster) as node:
-        story = _Story(lab, tools, node, seen)
-        story.operate(read_all((shared / "manifests" / "logging.yaml").read_text(encoding="utf-8")))
-        story.install()
-        story.be_ready()
-        story.watch()
-        story.monitor()
-        story.inject()
-        story.remove()
+        installation = _Installation(lab, tools, node, seen)
+        installation.install_operator(read_all((shared / "manifests" / "logging.yaml").read_text(encoding="utf-8")))
+        installation.install()
+        installation.start_service_alone()
+        installation.watch()
+        installation.monitor()
+        installation.inject()
+        installation.remove()
         yield seen
 
 
-class _Story:
-    """The steps, each of which needs those before."""
+class _Installation:
+    """The installation steps; each depends on the previous ones."""
 
     def __init__(self, lab: Laboratory, tools: Toolbox, node: Kubelet, seen: Seen) -> None:
         self._lab = lab
@@ -137,20 +137,20 @@ class _Story:
         self._assigned = ""
         self._operator: Operator | None = None
 
-    def operate(self, manifests: list[dict[str, Any]]) -> None:
-        """KubeRay as its chart installs it, with the lab's operator for its container."""
+    def install_operator(self, manifests: list[dict[str, Any]]) -> None:
+        """Apply KubeRay's manifests, and run the lab's operator as its container."""
         self._lab.say("KubeRay's own manifests, and the operator")
         self._objects.apply(manifests)
         self._operator = self._lab.start_operator(OperatorSettings(release=_RELEASE, concurrency=1))
         self._node.logs[_CONTAINER] = self._operator.process.log
-        self._is_pod_of_the_operator()
+        self._wait_for_operator_pod()
 
     def install(self) -> None:
-        """The manual's first commands."""
+        """Run the manual's commands up to ``helm install``."""
         self._run("helm install")
 
-    def be_ready(self) -> None:
-        """The service alone, as in the first seconds of a fresh installation: nobody else answers it yet."""
+    def start_service_alone(self) -> None:
+        """Run only the service, as just after a fresh installation."""
         pod = self._containers.pod(OPERATOR_NAMESPACE, _CHART | {"app.kubernetes.io/component": "service"})
         address = self._containers.start(pod, "service")
         wait_until("the service", lambda: _page(f"{address}/readyz") != "", _READY_SECONDS)
@@ -158,7 +158,7 @@ class _Story:
         self._containers.stop(pod, "service")
 
     def watch(self) -> None:
-        """Watcher and service run from their Pods, while there is a load."""
+        """Run the watcher and the service under load."""
         self._lab.say("watcher and service")
         pod = self._containers.pod(OPERATOR_NAMESPACE, _CHART | {"app.kubernetes.io/component": "watcher"})
         address = self._containers.start(pod, "watcher")
@@ -169,10 +169,10 @@ class _Story:
         self._until(pod, "watcher", lambda: _has(samples(f"{address}/metrics"), _WAITS))
         self._serve("watcher")
         self._seen.watcher = samples(f"{address}/metrics")
-        self._seen.asked = list(self._node.asked)
+        self._seen.requested_paths = list(self._node.requested_paths)
 
     def monitor(self) -> None:
-        """What Prometheus Operator would make of the ServiceMonitors, scraped by a Prometheus."""
+        """Scrape with the jobs that Prometheus Operator would derive from ServiceMonitors."""
         self._lab.say("Prometheus by the ServiceMonitors")
         self._objects.apply(foreign_definitions())
         monitors = {"apiVersion": "monitoring.coreos.com/v1", "kind": "ServiceMonitor", "metadata": {}}
@@ -195,7 +195,7 @@ class _Story:
         self._lab.plane.processes.stop("prometheus")
 
     def inject(self) -> None:
-        """The sidecar in place of the watcher, in the operator's Pod, reading its log file."""
+        """Replace the watcher with a sidecar that reads the operator's log file."""
         self._lab.say("the sidecar in the operator's Pod")
         self._stop("watcher", "watcher")
         self._stop("service", "service")
@@ -206,12 +206,12 @@ class _Story:
         self._seen.trial = self._objects.apply([self._injected(before)], is_trial=True)[0]
         found = f"kubectl --namespace {OPERATOR_NAMESPACE} get deployment {_CONTAINER} --output yaml"
         self._shell(f"{found} | kuberay-advisor inject | kubectl apply --filename -")
-        pod = self._is_pod_of_the_operator(_SIDECAR)
+        pod = self._wait_for_operator_pod(_SIDECAR)
         self._seen.injected = [container["name"] for container in pod["spec"]["containers"]]
         assert self._operator is not None
         logs = self._lab.folder / "kuberay-logs"
         logs.mkdir()
-        # The same file under the name that the operator's arguments have.
+        # Link the log under the name used in the operator's arguments.
         os.link(self._operator.log, logs / "operator.log")
         address = self._containers.start(pod, _SIDECAR, {"kuberay-logs": logs})
         self._until(pod, _SIDECAR, lambda: _has(samples(f"{address}/metrics"), "kuberay_advisor_sidecar_scrapes_total"))
@@ -223,7 +223,7 @@ class _Story:
         self._seen.restored = self._injected(self._injected(before), "--remove") == before
 
     def remove(self) -> None:
-        """What the manual says last."""
+        """Uninstall the chart, and record the remaining objects."""
         self._shell(f"helm uninstall kuberay-advisor --namespace {OPERATOR_NAMESPACE}")
         assert all(line.startswith(NOT_SHOWN) for line in self._left), self._left
 
@@ -247,12 +247,12 @@ class _Story:
         self._containers.stop(pod, container)
 
     def _load(self, namespace: str) -> None:
-        """Some RayClusters, to the end."""
+        """Create six RayClusters, and wait until they are ready."""
         take_step(self._lab, Step(create=Create(count=6, workers=1, namespaces=(namespace,))))
         wait_until("the clusters", self._lab.cluster.all_ready, _WAIT_SECONDS, pause=1.0)
 
-    def _is_pod_of_the_operator(self, container: str = _CONTAINER) -> dict[str, Any]:
-        """The operator's Pod that has a container, whose port is that of the lab's operator."""
+    def _wait_for_operator_pod(self, container: str = _CONTAINER) -> dict[str, Any]:
+        """Wait for the operator's Pod with this container; map its metrics port."""
         path = f"/api/v1/namespaces/{OPERATOR_NAMESPACE}/pods"
 
         def is_replaced() -> bool:
@@ -262,30 +262,33 @@ class _Story:
         wait_until("the operator's Pod", is_replaced, _WAIT_SECONDS)
         pod = self._containers.pod(OPERATOR_NAMESPACE, _OPERATOR)
         assert self._operator is not None
-        self._containers.is_at(pod, 8080, self._operator.metrics)
+        self._containers.map_port(pod, 8080, self._operator.metrics)
         return pod
 
     def _deployment(self) -> dict[str, Any]:
         path = f"/apis/apps/v1/namespaces/{OPERATOR_NAMESPACE}/deployments/{_CONTAINER}"
-        one = self._lab.cluster.get(path)
+        manifest = self._lab.cluster.get(path)
         return {
             "apiVersion": "apps/v1",
             "kind": "Deployment",
-            "metadata": {name: one["metadata"][name] for name in ("name", "namespace", "labels")},
-            "spec": one["spec"],
+            "metadata": {name: manifest["metadata"][name] for name in ("name", "namespace", "labels")},
+            "spec": manifest["spec"],
         }
 
     @staticmethod
     def _injected(deployment: dict[str, Any], *options: str) -> dict[str, Any]:
-        """What the product makes of the Deployment."""
+        """Return the Deployment as changed by ``inject``."""
         command = [sys.executable, "-c", "from advisor.cli import main; main()", "inject", *options]
         done = subprocess.run(command, input=json.dumps(deployment), capture_output=True, text=True, check=False)
         assert done.returncode == 0, done.stderr
-        (one,) = read_all(done.stdout)
-        return one
+        (manifest,) = read_all(done.stdout)
+        return manifest
 
     def _jobs(self, monitor: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
-        """A scrape job for each endpoint of each Service that a monitor selects, as Prometheus Operator names it."""
+        """Yield a scrape job per endpoint of each selected Service.
+
+        Job names follow Prometheus Operator.
+        """
         spec = monitor["spec"]
         selector = ",".join(f"{name}={value}" for name, value in spec["selector"]["matchLabels"].items())
         for namespace in spec["namespaceSelector"]["matchNames"]:
@@ -293,9 +296,9 @@ class _Story:
             for service in self._lab.cluster.items(path, labelSelector=selector):
                 name = service["metadata"]["name"]
                 for endpoint in spec["endpoints"]:
-                    # A port of the Pod's has the Service's name for it in both charts.
+                    # In both charts, the Pod's port and the Service's port have the same name.
                     port_name = endpoint.get("port") or endpoint["targetPort"]
-                    pod, port = self._containers.behind(namespace, name, port_name)
+                    pod, port = self._containers.resolve_service(namespace, name, port_name)
                     labels = {"namespace": namespace, "service": name, "pod": pod["metadata"]["name"]}
                     fixed = {
                         relabeling["targetLabel"]: relabeling["replacement"]
@@ -311,19 +314,19 @@ class _Story:
                         "static_configs": [{"targets": [target], "labels": labels | fixed}],
                     }
 
-    def _run(self, begins: str) -> None:
-        """Run the manual's next command, which begins so, and pass over those that cannot be shown here."""
+    def _run(self, prefix: str) -> None:
+        """Run the manual's next runnable command, which must have this prefix."""
         while self._left and self._left[0].startswith((*NOT_SHOWN, _NAMESPACE)):
             command = self._left.pop(0)
             if command.startswith(_NAMESPACE):
                 self._assigned = f"{command}\n"
         assert self._left
-        assert self._left[0].startswith(begins), self._left[0]
+        assert self._left[0].startswith(prefix), self._left[0]
         command = self._left.pop(0)
         self._seen.ran[command] = self._shell(f"{self._assigned}{command}")
 
     def _shell(self, command: str) -> str:
-        """Run a command, which has to end well; what it printed."""
+        """Run a command, assert that it succeeds, and return its output."""
         programs = self._lab.folder / "programs"
         programs.mkdir(exist_ok=True)
         if not (programs / "helm").exists():
@@ -349,18 +352,18 @@ class _Story:
         return done.stdout + done.stderr
 
     def _until(self, pod: Mapping[str, Any], name: str, holds: Callable[[], bool]) -> None:
-        def does() -> bool:
+        def is_done() -> bool:
             self._lab.plane.processes.check()
             return holds()
 
         try:
-            wait_until(name, does, _WAIT_SECONDS)
+            wait_until(name, is_done, _WAIT_SECONDS)
         except Exception as error:
             raise AssertionError(f"{error}; its log ends: {self._containers.log(pod, name)[-3000:]}") from error
 
 
 def kubectl() -> str:
-    """Why the commands cannot be run here, or ""."""
+    """Return the skip reason if kubectl or bash is missing, else ""."""
     return "" if shutil.which("kubectl") and shutil.which("bash") else "there is no kubectl or bash here"
 
 

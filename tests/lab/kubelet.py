@@ -26,32 +26,32 @@ _PAUSE_SECONDS: Final = 0.05
 
 
 class Kubelet:
-    """The logs that are served, by the name of the container, and what has been asked for."""
+    """Log files by container name, and the requested paths."""
 
     def __init__(self) -> None:
         self.logs: dict[str, Path] = {}
-        self.asked: list[str] = []
+        self.requested_paths: list[str] = []
         self.is_ending = threading.Event()
 
     def lines(self, container: str, since: datetime | None, *, follow: bool) -> Iterator[bytes]:
-        """Lines with their times, from a time on; what is there, or what comes as well."""
+        """Yield timestamped lines from ``since`` on; with ``follow``, wait for more."""
         with self.logs[container].open("rb") as file:
             while True:
                 begins_at = file.tell()
                 line = file.readline()
                 if not line.endswith(b"\n"):
-                    # Half a line is no line yet.
+                    # The line is incomplete; read it again later.
                     file.seek(begins_at)
                     if not follow or self.is_ending.wait(_PAUSE_SECONDS):
                         return
                     yield b""
                     continue
-                when = _told(line.decode("utf-8", "replace"))
+                when = _parse_timestamp(line.decode("utf-8", "replace"))
                 if since is None or when >= since:
                     yield f"{when:%Y-%m-%dT%H:%M:%S.%f}000Z ".encode() + line
 
 
-def _told(line: str) -> datetime:
+def _parse_timestamp(line: str) -> datetime:
     match = _TIME.search(line)
     return datetime.now(UTC) if match is None else datetime.fromisoformat(match[1]).astimezone(UTC)
 
@@ -65,7 +65,7 @@ class _Handler(BaseHTTPRequestHandler):
         parts = urlsplit(self.path)
         query = {name: values[0] for name, values in parse_qs(parts.query).items()}
         kubelet = self.server.kubelet
-        kubelet.asked.append(self.path)
+        kubelet.requested_paths.append(self.path)
         _, what, *_, container = parts.path.split("/")
         if what != "containerLogs" or container not in kubelet.logs:
             self.send_error(404)
@@ -80,13 +80,13 @@ class _Handler(BaseHTTPRequestHandler):
         has_times = query.get("timestamps") == "true"
         with contextlib.suppress(OSError):
             for line in kubelet.lines(container, since, follow=query.get("follow") == "true"):
-                told = line if has_times else line.partition(b" ")[2]
-                if told:
-                    self.wfile.write(b"%x\r\n%s\r\n" % (len(told), told))
+                chunk = line if has_times else line.partition(b" ")[2]
+                if chunk:
+                    self.wfile.write(b"%x\r\n%s\r\n" % (len(chunk), chunk))
             self.wfile.write(b"0\r\n\r\n")
 
     def log_message(self, format: str, *args: object) -> None:
-        """Keep quiet."""
+        pass
 
 
 class _Server(ThreadingHTTPServer):
@@ -101,14 +101,14 @@ class _Server(ThreadingHTTPServer):
         self.socket = context.wrap_socket(self.socket, server_side=True, do_handshake_on_connect=False)
 
     def handle_error(self, request: object, client_address: object) -> None:
-        """A client that goes away is no matter."""
+        """Ignore client disconnects."""
 
 
 @contextlib.contextmanager
 def kubelet(cluster: Cluster) -> Iterator[Kubelet]:
-    """A kubelet for all nodes of a cluster while the block lasts."""
-    one = Kubelet()
-    server = _Server(one)
+    """Serve one kubelet endpoint for all nodes of the cluster."""
+    node_kubelet = Kubelet()
+    server = _Server(node_kubelet)
     thread = threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True)
     thread.start()
     addresses = [{"type": kind, "address": "127.0.0.1"} for kind in ("Hostname", "InternalIP")]
@@ -117,9 +117,9 @@ def kubelet(cluster: Cluster) -> Iterator[Kubelet]:
         path = f"/api/v1/nodes/{node['metadata']['name']}/status"
         cluster.patch(path, {"status": {"addresses": addresses, "daemonEndpoints": endpoint}})
     try:
-        yield one
+        yield node_kubelet
     finally:
-        one.is_ending.set()
+        node_kubelet.is_ending.set()
         time.sleep(_PAUSE_SECONDS)
         server.shutdown()
         thread.join()

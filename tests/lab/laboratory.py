@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 class Laboratory:
-    """What scenarios work with."""
+    """The control plane, cgroup and operators that scenarios use."""
 
     def __init__(
         self, tools: Toolbox, folder: Path, plane: ControlPlane, container: Container, say: Callable[[str], None]
@@ -34,31 +34,29 @@ class Laboratory:
 
     @property
     def cluster(self) -> Cluster:
-        """The API server."""
         return self.plane.cluster
 
     def container_address(self) -> str:
-        """Where the figures of the operator's container are."""
+        """Return the URL of the container metrics, starting their server if needed."""
         if self._figures is None:
             self._figures = serve_container(self.container)
         return f"http://127.0.0.1:{self._figures.server_address[1]}/metrics"
 
     def start_operator(self, settings: OperatorSettings) -> Operator:
-        """Start the operator that is looked at; before it, where it stands by, the one that leads."""
+        """Start the operator under test; for a standby, start a leader first."""
         if settings.standby:
             leader = OperatorSettings(release=settings.release, concurrency=2)
             start_operator(self.plane, self._tools, self.container, self.folder, leader, "leader")
         return start_operator(self.plane, self._tools, self.container, self.folder, settings, "operator")
 
     def stop_operators(self) -> None:
-        """End the operators, and free their lease so that the next one need not wait for it."""
+        """Stop the operators, and delete their lease so the next leads immediately."""
         for name in ("operator", "leader"):
             if name in self.plane.processes.pids():
                 self.plane.processes.stop(name)
         self.cluster.delete(f"/apis/coordination.k8s.io/v1/namespaces/{OPERATOR_NAMESPACE}/leases")
 
     def close(self) -> None:
-        """End everything."""
         if self._figures is not None:
             self._figures.shutdown()
             self._figures.server_close()
@@ -70,7 +68,7 @@ class Laboratory:
 def laboratory(
     tools: Toolbox, say: Callable[[str], None], *, keep: Path | None = None, plane: type[ControlPlane] = ControlPlane
 ) -> Iterator[Laboratory]:
-    """A lab that is up; afterwards nothing is left of it, unless ``keep`` names a folder for its logs.
+    """Start a lab; afterwards remove its folder, unless ``keep`` names one.
 
     Raises:
         BuildError: a program is not built.

@@ -18,17 +18,17 @@ _FINALIZER: Final = "lab.example.com/hold"
 
 
 def make_existing(lab: Laboratory, existing: Existing) -> None:
-    """Make RayClusters and wait until all are ready and the operator has come to rest."""
+    """Create RayClusters; wait until they are ready and the operator settles."""
     _create(lab, Create(count=existing.clusters, workers=existing.workers, namespaces=existing.namespaces))
     wait_until("the existing clusters", lab.cluster.all_ready, _EXISTING_SECONDS, pause=1.0)
     time.sleep(_SETTLE_SECONDS)
 
 
 def take_step(lab: Laboratory, step: Step) -> None:
-    """Do one step of a load, to its end.
+    """Run one load step to completion.
 
     Raises:
-        LabError: the API server or a part refuses.
+        LabError: the API server or a component rejects the step.
     """
     kind, what = step.action()
     _ACTIONS[kind](lab, what)
@@ -43,7 +43,7 @@ def _create(lab: Laboratory, create: Create) -> None:
 
 
 def _wait_ready(lab: Laboratory, seconds: float) -> None:
-    """A load that is not ready in time is a result, not a failure of the lab."""
+    """Wait for all clusters; a timeout is a result, not an error."""
     try:
         wait_until("all clusters ready", lab.cluster.all_ready, seconds, pause=0.5)
     except LabError as error:

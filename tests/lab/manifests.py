@@ -15,8 +15,8 @@ from tests.support import ROOT
 CHART: Final = ROOT / "helm" / "kuberay-advisor"
 Manifests = list[dict[str, Any]]
 _CLUSTER_FIRST: Final = ("Namespace", "CustomResourceDefinition", "ServiceAccount", "ConfigMap", "Secret")
-_KEPT_BY_THE_SERVER: Final = frozenset({"events", "leases", "ipaddresses"})
-"""What it writes all the time, and what it writes for each Service and takes away with it."""
+_SERVER_MANAGED: Final = frozenset({"events", "leases", "ipaddresses"})
+"""Resources that the API server writes continuously, or creates and deletes with each Service."""
 _WAIT_SECONDS: Final = 30.0
 _FOREIGN: Final = {
     "monitoring.coreos.com": ("ServiceMonitor", "PodMonitor", "PrometheusRule"),
@@ -25,17 +25,17 @@ _FOREIGN: Final = {
 
 
 def modes() -> list[Path]:
-    """The values of each mode that the chart is checked with."""
+    """Return the chart's CI values files, one per mode."""
     return sorted((CHART / "ci").glob("*-values.yaml"))
 
 
 def read_all(text: str) -> Manifests:
-    """The objects of a manifest; those that are no object, since nothing was rendered, are left out."""
+    """Parse YAML documents, skipping empty ones."""
     return [manifest for manifest in yaml.load_all(text, yaml.CSafeLoader) if manifest]
 
 
 def rendered(tools: Toolbox, *arguments: str | Path, namespace: str, release: str = "advisor") -> Manifests:
-    """What `helm template` makes of the chart; hooks, such as the Pod of `helm test`, are not part of it."""
+    """Render the chart without hooks, such as the `helm test` Pod."""
     command = [tools.path("helm"), "template", release, CHART, "--namespace", namespace, "--no-hooks", *arguments]
     done = subprocess.run([str(word) for word in command], capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
@@ -43,7 +43,7 @@ def rendered(tools: Toolbox, *arguments: str | Path, namespace: str, release: st
 
 
 def foreign_definitions() -> Manifests:
-    """Definitions of the kinds that come with other products and that the chart can make; they take any content."""
+    """Return schemaless CRDs for the third-party kinds that the chart can render."""
     found = []
     for group, kinds in _FOREIGN.items():
         for kind in kinds:
@@ -51,7 +51,7 @@ def foreign_definitions() -> Manifests:
             schema = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
             version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": schema}}
             names = {"kind": kind, "plural": plural, "singular": kind.lower(), "listKind": f"{kind}List"}
-            # The server asks it of groups below k8s.io.
+            # The API server requires this annotation for groups below k8s.io.
             metadata = {
                 "name": f"{plural}.{group}",
                 "annotations": {"api-approved.kubernetes.io": "unapproved, a test"},
@@ -69,37 +69,39 @@ def foreign_definitions() -> Manifests:
 
 
 class Objects:
-    """Objects by their kind; the server says where each kind is."""
+    """Manages objects of any kind, with paths from API discovery."""
 
     def __init__(self, cluster: Cluster, namespace: str) -> None:
         self._cluster = cluster
         self._namespace = namespace
 
-    def knows(self, one: Mapping[str, Any]) -> bool:
-        """Whether the server has the kind of an object."""
-        return self._resource(one) is not None
+    def knows(self, obj: Mapping[str, Any]) -> bool:
+        """Whether the API server serves the object's kind."""
+        return self._resource(obj) is not None
 
-    def collection(self, one: Mapping[str, Any]) -> str:
+    def collection(self, obj: Mapping[str, Any]) -> str:
         """The path of the collection that an object belongs to."""
-        resource = self._resource(one)
-        assert resource is not None, f"the server has no {one['kind']} of {one['apiVersion']}"
-        namespace = one["metadata"].get("namespace", self._namespace)
+        resource = self._resource(obj)
+        assert resource is not None, f"the server has no {obj['kind']} of {obj['apiVersion']}"
+        namespace = obj["metadata"].get("namespace", self._namespace)
         place = f"namespaces/{namespace}/" if resource["namespaced"] else ""
-        return f"{_root(one['apiVersion'])}/{place}{resource['name']}"
+        return f"{_root(obj['apiVersion'])}/{place}{resource['name']}"
 
-    def path(self, one: Mapping[str, Any]) -> str:
-        """The path of an object."""
-        return f"{self.collection(one)}/{one['metadata']['name']}"
+    def path(self, obj: Mapping[str, Any]) -> str:
+        return f"{self.collection(obj)}/{obj['metadata']['name']}"
 
     def apply(self, manifests: Iterable[dict[str, Any]], *, is_trial: bool = False) -> list[dict[str, Any]]:
-        """Apply all, in the order in which one may need another; what the server made of them."""
+        """Apply the manifests in dependency order, and return the server's responses."""
         ordered = sorted(
             manifests, key=lambda manifest: _CLUSTER_FIRST.index(manifest["kind"]) if _is_first(manifest) else 99
         )
         return [self._cluster.apply(self.path(manifest), manifest, is_trial=is_trial) for manifest in ordered]
 
     def remove(self, manifests: Sequence[dict[str, Any]]) -> None:
-        """Remove all, and wait until they are gone. Finalizers go too: who would see to them may not run."""
+        """Delete the objects, and wait until they are gone.
+
+        Finalizers are removed, because their controllers may not be running.
+        """
         for manifest in manifests:
             path = self.path(manifest)
             self._cluster.delete(path, propagationPolicy="Background")
@@ -116,7 +118,7 @@ class Objects:
             self._cluster.post("/api/v1/namespaces", body, may_exist=True)
 
     def everything(self) -> set[str]:
-        """The path of every object that is there, but for what the server itself writes beside."""
+        """Return the paths of all objects, except those the server manages."""
         found: set[str] = set()
         for version, plural, is_namespaced in self.resources("list"):
             for item in self._items(f"{_root(version)}/{plural}"):
@@ -126,45 +128,48 @@ class Objects:
         return found
 
     def resources(self, verb: str = "") -> list[tuple[str, str, bool]]:
-        """Version, name, and whether namespaced, of each resource; with a verb, of those that it can be done with."""
+        """Return each resource's version, name and whether it is namespaced.
+
+        With a verb, return only the resources that support it and that the server does not manage.
+        """
         versions = ["v1", *(group["preferredVersion"]["groupVersion"] for group in self._groups())]
         found = []
         for version in versions:
             found += [
                 (version, resource["name"], resource["namespaced"])
                 for resource in self._cluster.get(_root(version))["resources"]
-                if not verb or (verb in resource["verbs"] and resource["name"] not in _KEPT_BY_THE_SERVER)
+                if not verb or (verb in resource["verbs"] and resource["name"] not in _SERVER_MANAGED)
             ]
         return found
 
-    def _resource(self, one: Mapping[str, Any]) -> dict[str, Any] | None:
-        version = one["apiVersion"]
+    def _resource(self, obj: Mapping[str, Any]) -> dict[str, Any] | None:
+        version = obj["apiVersion"]
         served = {group_version["groupVersion"] for group in self._groups() for group_version in group["versions"]}
         if version != "v1" and version not in served:
             return None
         try:
             found: list[dict[str, Any]] = self._cluster.get(_root(version))["resources"]
         except LabError:
-            # A definition that comes or goes is in the list of groups a moment before or after.
+            # While a CRD is added or removed, its group may be listed but not served.
             return None
         return next(
-            (resource for resource in found if resource["kind"] == one["kind"] and "/" not in resource["name"]), None
+            (resource for resource in found if resource["kind"] == obj["kind"] and "/" not in resource["name"]), None
         )
 
     def _items(self, path: str) -> list[dict[str, Any]]:
         found: list[dict[str, Any]] = []
 
-        def could() -> bool:
+        def try_list() -> bool:
             try:
                 found[:] = self._cluster.items(path)
             except LabError as error:
-                # The first list of a kind may come before the server has read them itself.
+                # The first list of a kind may arrive before the server has filled its cache.
                 if "initializing" in str(error):
                     return False
                 raise
             return True
 
-        wait_until(path, could, _WAIT_SECONDS)
+        wait_until(path, try_list, _WAIT_SECONDS)
         return found
 
     def _groups(self) -> list[dict[str, Any]]:
@@ -176,5 +181,5 @@ def _root(version: str) -> str:
     return f"/apis/{version}" if "/" in version else f"/api/{version}"
 
 
-def _is_first(one: Mapping[str, Any]) -> bool:
-    return one["kind"] in _CLUSTER_FIRST
+def _is_first(obj: Mapping[str, Any]) -> bool:
+    return obj["kind"] in _CLUSTER_FIRST

@@ -18,7 +18,7 @@ _Series = dict[tuple[str, str], list[tuple[float, float]]]
 
 
 def measure(folder: Path, load_start: float, end: float) -> dict[str, Any]:
-    """The measured part of an ``expected.json``; times in Unix seconds."""
+    """Return the measured part of ``expected.json``; times are Unix seconds."""
     found: dict[str, Any] = {"load_start": round(load_start, 3), **_ready_times(_objects(folder), load_start)}
     counters = _Counters(_samples(folder), load_start, end)
     for controller in _CONTROLLERS:
@@ -48,9 +48,9 @@ class _Counters:
         self._series, self._start, self._end = series, start, end
 
     def delta(self, name: str, /, **labels: str) -> float:
-        """The sum over all series of this name with these labels, each from its last sample before the load."""
+        """Sum the increases of matching series since their last pre-load sample."""
         return sum(
-            self._one(points)
+            self._increase(points)
             for (found, text), points in self._series.items()
             if found == name and labels.items() <= dict(_LABEL.findall(text)).items()
         )
@@ -60,19 +60,22 @@ class _Counters:
         count = self.delta(f"{name}_count", **labels)
         return round(self.delta(f"{name}_sum", **labels) / count, 6) if count else None
 
-    def _one(self, points: list[tuple[float, float]]) -> float:
+    def _increase(self, points: list[tuple[float, float]]) -> float:
         inside = [value for time, value in points if self._start <= time <= self._end]
         before = [value for time, value in points if time < self._start]
         if not inside:
             return 0.0
-        # A series that begins in the load had counted nothing before it, and one that falls begins anew.
+        # A series that appears during the load starts at zero; a decrease is a counter reset.
         values = [before[-1] if before else 0.0, *inside]
         restarts = (earlier for earlier, later in itertools.pairwise(values) if later < earlier)
         return values[-1] - values[0] + sum(restarts)
 
 
 def _ready_times(changes: Iterable[Mapping[str, Any]], load_start: float) -> dict[str, Any]:
-    """From a RayCluster's creation to its ready state with all workers, of those created in the load."""
+    """Measure creation-to-ready times of the RayClusters created during the load.
+
+    Ready includes all workers.
+    """
     created: dict[str, float] = {}
     ready: dict[str, float] = {}
     for change in changes:

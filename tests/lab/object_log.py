@@ -18,12 +18,12 @@ _WATCHED: Final = {
     "RayService": "/apis/ray.io/v1/rayservices",
 }
 _SILENCE_SECONDS: Final = 3.0
-"""A watch on which nothing happens for so long is begun anew, so that ``stop`` is heeded."""
+"""An idle watch is reopened after this time, so that its thread notices ``stop``."""
 
 
-def change(event: str, kind: str, seen: float, one: dict[str, Any]) -> dict[str, Any]:
-    """One line: what a watcher saw at a time (Unix seconds)."""
-    metadata, status = one["metadata"], one.get("status", {})
+def change(event: str, kind: str, seen: float, obj: dict[str, Any]) -> dict[str, Any]:
+    """Return the log line for a watch event; ``seen`` is Unix seconds."""
+    metadata, status = obj["metadata"], obj.get("status", {})
     line = {
         "t": round(seen, 3),
         "event": event,
@@ -54,7 +54,7 @@ def change(event: str, kind: str, seen: float, one: dict[str, Any]) -> dict[str,
 
 
 class ObjectLog:
-    """Watches four kinds from its making to ``stop`` and keeps every change in a file, in the order seen."""
+    """Writes changes of Pods and Ray objects to a file until ``stop``."""
 
     def __init__(self, cluster: Cluster, path: Path) -> None:
         self._cluster = cluster
@@ -69,7 +69,6 @@ class ObjectLog:
             thread.start()
 
     def stop(self) -> None:
-        """End the watches, and close the file."""
         self._over.set()
         for thread in self._threads:
             thread.join(_SILENCE_SECONDS + 1.0)
@@ -84,13 +83,13 @@ class ObjectLog:
                     listed = self._cluster.get(path)
                     version = listed["metadata"]["resourceVersion"]
                     for item in listed["items"]:
-                        self._keep("EXISTING", kind, item)
+                        self._write_change("EXISTING", kind, item)
                 version = self._watch(kind, path, version)
             except (LabError, httpx.HTTPError):
                 self._over.wait(0.2)
 
     def _watch(self, kind: str, path: str, version: str) -> str | None:
-        """Follow one watch until it ends; where to go on from, None for a new list."""
+        """Follow one watch; return the version to resume from, None to relist."""
         try:
             with self._cluster.watch(path, version, _SILENCE_SECONDS) as lines:
                 for line in lines:
@@ -98,23 +97,23 @@ class ObjectLog:
                     if event["type"] == "ERROR":
                         return None
                     version = event["object"]["metadata"]["resourceVersion"]
-                    self._keep(event["type"], kind, event["object"])
+                    self._write_change(event["type"], kind, event["object"])
                     if self._over.is_set():
                         break
         except LabError:
-            # It may be the version that is refused.
+            # The server may have rejected the resource version.
             self._over.wait(0.2)
             return None
         except httpx.ReadTimeout:
             pass
         except httpx.HTTPError:
-            # Broken off; what was seen until then is not asked for again.
+            # The connection broke; resume from the last version seen.
             self._over.wait(0.2)
         return version
 
-    def _keep(self, event: str, kind: str, one: dict[str, Any]) -> None:
+    def _write_change(self, event: str, kind: str, obj: dict[str, Any]) -> None:
         with self._lock:
             if not self._file.closed:
-                line = change(event, kind, time.time(), one)
+                line = change(event, kind, time.time(), obj)
                 self._file.write(json.dumps(line, separators=(",", ":")) + "\n")
                 self._file.flush()

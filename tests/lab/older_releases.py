@@ -34,7 +34,7 @@ _READY: Final = "ready_seconds_mean"
 
 @dataclass(frozen=True, slots=True)
 class Trial:
-    """A scenario's run, and the run of the same load with its advice, if that changes anything."""
+    """A scenario's run, and its rerun if the advice changes any setting."""
 
     scenario: Scenario
     run: Run
@@ -43,7 +43,7 @@ class Trial:
 
     @property
     def forecast(self) -> Prediction | None:
-        """Of the mean time until a RayCluster is ready."""
+        """The forecast of the mean time until a RayCluster is ready."""
         return next((found for found in self.run.report.predictions if found.quantity == _READY), None)
 
     @property
@@ -53,7 +53,7 @@ class Trial:
         return forecast is not None and after is not None and forecast.low <= after.measured[_READY] <= forecast.high
 
     def list_faults(self) -> Iterator[str]:
-        """Yield what is wrong about the verdict, the reading of the log, and the advice."""
+        """Yield faults in the verdict, the log analysis and the advice."""
         yield from self.run.faults
         report = self.run.report
         if any(rule.status for rule in self.scenario.faults.rules) and _REFUSAL not in repr(report.findings):
@@ -75,7 +75,10 @@ def _has_qps(settings: OperatorSettings) -> bool:
 
 
 def try_scenario(name: str, out: Path, record: Record) -> Trial:
-    """Run a scenario, and again with its advice. Runs that ``out`` already has are only analysed."""
+    """Run a scenario, and again with its advice.
+
+    Runs that ``out`` already has are only analysed.
+    """
 
     def run(scenario: Scenario, folder: Path) -> Run:
         return judge(name, scenario, folder, measure_once(scenario, folder, record))
@@ -90,7 +93,6 @@ def try_scenario(name: str, out: Path, record: Record) -> Trial:
 
 
 def format_row(trial: Trial) -> str:
-    """Return a trial as a row of the table."""
     before, after, forecast = trial.scenario.operator, trial.advised, trial.forecast
     changes = [
         f"{name} {getattr(before, name)} to {getattr(after, name)}".replace(".0 ", " ").removesuffix(".0")
@@ -107,7 +109,7 @@ def format_row(trial: Trial) -> str:
 
 
 def format_results(trials: Sequence[Trial], failures: Sequence[str]) -> str:
-    """Return the totals and the table; ``failures`` are scenarios that did not run to their end."""
+    """Return the totals and the table; ``failures`` are scenarios that aborted."""
     days = sorted({dt.datetime.fromtimestamp(trial.run.measured["load_start"], dt.UTC).date() for trial in trials})
     right = sum(not any(trial.list_faults()) for trial in trials)
     forecasts = [trial for trial in trials if trial.forecast and trial.advised_run]

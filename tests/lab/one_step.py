@@ -26,7 +26,7 @@ _CLOSE_SECONDS: Final = 2.0
 
 @dataclass(frozen=True, slots=True)
 class Trial:
-    """One run of a load: its settings and what users waited."""
+    """One run of a load: its settings and the users' wait."""
 
     settings: OperatorSettings
     folder: Path
@@ -35,7 +35,7 @@ class Trial:
 
 @dataclass(frozen=True, slots=True)
 class Series:
-    """One repetition of a load: the defaults, each step of the advice, and the other settings."""
+    """One repetition of a load: defaults, advice steps and other settings."""
 
     defaults: Trial
     steps: tuple[Trial, ...]
@@ -51,7 +51,7 @@ class Series:
 
 
 def follow_advice(load: Scenario, out: Path, number: int, record: Record) -> Series:
-    """Run one repetition of a load. Runs that ``out`` already has are not made again."""
+    """Run one repetition of a load, reusing the runs in ``out``."""
     polled = _get_polled_controller(load)
 
     def try_settings(settings: OperatorSettings) -> Trial:
@@ -95,7 +95,10 @@ def _median_wait(trials: Sequence[Trial]) -> float:
 
 
 def _best_wait(repetitions: Sequence[Series]) -> float:
-    """Return the lowest median of the settings that every repetition tried, or of the advice at its start or end."""
+    """Return the lowest median wait over the repetitions.
+
+    Candidates are the first and the last advice, ten workers, and the grid.
+    """
     columns = zip(
         *(
             (series.first_step, (series.defaults, *series.steps)[-1], series.ten_workers, *series.grid)

@@ -17,19 +17,19 @@ _LEADS: Final = 'controller_runtime_max_concurrent_reconciles{controller="rayclu
 
 
 class Operator:
-    """One operator process and where to read about it."""
+    """An operator process with its metrics URL and log."""
 
     def __init__(self, process: Process, metrics: str, log: Path, args: tuple[str, ...]) -> None:
         self.process = process
         self.metrics = metrics
         """The address of its ``/metrics``."""
         self.log = log
-        """The log file that it writes at info level; what it prints is in the process's own log."""
+        """Its info-level log file; stdout and stderr go to ``process.log``."""
         self.args = args
-        """Its command line as somebody would see it in a Pod, without the places of this machine."""
+        """Its command line as it would appear in a Pod, without local paths."""
 
     def exposes(self, text: str) -> bool:
-        """Whether it answers, with this text in it."""
+        """Whether the metrics endpoint responds and contains this text."""
         try:
             return text in httpx.get(self.metrics, trust_env=False, timeout=5.0).text
         except httpx.HTTPError:
@@ -37,7 +37,7 @@ class Operator:
 
 
 def _list_newer_flags(settings: OperatorSettings) -> list[str]:
-    """Return the flags that only some releases have; the others keep their own QPS and burst."""
+    """Return the release-dependent flags; older releases have fixed QPS and burst."""
     since = {"--enable-metrics=true": (1, 4), f"--qps={settings.qps:g}": (1, 5), f"--burst={settings.burst}": (1, 5)}
     release = tuple(map(int, settings.release.split(".")))
     return [flag for flag, first in since.items() if release >= first]
@@ -46,12 +46,12 @@ def _list_newer_flags(settings: OperatorSettings) -> list[str]:
 def start_operator(
     plane: ControlPlane, tools: Toolbox, container: Container, folder: Path, settings: OperatorSettings, name: str
 ) -> Operator:
-    """Start an operator, on the kinds of its release, and wait until its controllers run.
+    """Install the release's CRDs, start the operator, and wait for its controllers.
 
-    A standby has none that run: it has to answer.
+    A standby runs no controllers, so only its metrics endpoint is awaited.
 
     Raises:
-        ScenarioError: it asks for a CPU limit, and this machine allows none.
+        ScenarioError: the CPU limit cannot be set on this machine.
         LabError: it does not start.
     """
     try:
@@ -61,8 +61,8 @@ def start_operator(
     plane.serve_ray_kinds(settings.release)
     metrics, probes = free_ports(2)
     log = folder / f"{name}.file.log"
-    printed = folder / f"{name}.log"
-    for path in (log, printed):
+    output_log = folder / f"{name}.log"
+    for path in (log, output_log):
         path.unlink(missing_ok=True)
     flags = (
         f"--reconcile-concurrency={settings.concurrency}",
@@ -81,7 +81,7 @@ def start_operator(
         "POD_NAME": "kuberay-operator-0",
     }
     command: tuple[str | Path, ...] = (tools.path(f"operator-{settings.release}"), *flags)
-    process = plane.processes.start(Process(name, command, printed, environ, container.entrances()))
+    process = plane.processes.start(Process(name, command, output_log, environ, container.entrances()))
     shown = tuple(flag.replace(str(folder), "/var/log/kuberay") for flag in flags)
     operator = Operator(process, f"http://127.0.0.1:{metrics}/metrics", log, ("kuberay-operator", *shown))
 

@@ -1,4 +1,4 @@
-"""An API server's address at which the lab's operator is a Pod: its metrics are behind ``pods/proxy``.
+"""An API server proxy that serves the lab operator's metrics at ``pods/proxy``.
 
 The operator is a process on loopback, to which a real API server opens no connection.
 """
@@ -19,17 +19,17 @@ class _Handler(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
 
     def do_GET(self) -> None:
-        """Pass on the request, with its credentials, and the answer as it comes."""
+        """Forward the request with its credentials, and stream the response."""
         self._forward("GET")
 
     def do_POST(self) -> None:
-        """Pass on what would change something, so that the server refuses or the test sees it."""
+        """Forward writes too, so the server rejects or the test detects them."""
         self._forward("POST")
 
     do_PUT = do_PATCH = do_DELETE = do_POST
 
     def _forward(self, method: str) -> None:
-        self.server.asked.append((method, self.path))
+        self.server.requests.append((method, self.path))
         address = self.server.metrics if self.path.endswith(_PROXIED) else self.server.api + self.path
         headers = {name: value for name in ("Authorization", "Accept") if (value := self.headers[name])}
         headers["Accept-Encoding"] = "identity"
@@ -46,7 +46,7 @@ class _Handler(BaseHTTPRequestHandler):
         self.close_connection = True
 
     def log_message(self, format: str, *args: object) -> None:
-        """Keep quiet."""
+        pass
 
 
 class _Server(ThreadingHTTPServer):
@@ -57,20 +57,20 @@ class _Server(ThreadingHTTPServer):
         super().__init__(("127.0.0.1", 0), _Handler)
         self.api = api
         self.metrics = metrics
-        self.asked: list[tuple[str, str]] = []
+        self.requests: list[tuple[str, str]] = []
 
     def handle_error(self, request: object, client_address: object) -> None:
-        """A client that goes away is no matter."""
+        """Ignore client disconnects."""
 
 
 @contextmanager
 def pod_proxy(api: str, metrics: str) -> Iterator[tuple[str, list[tuple[str, str]]]]:
-    """Serve while the block lasts; the address, and every request's method and path."""
+    """Yield the proxy's URL and each request's method and path."""
     server = _Server(api, metrics)
     thread = threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True)
     thread.start()
     try:
-        yield f"http://127.0.0.1:{server.server_address[1]}", server.asked
+        yield f"http://127.0.0.1:{server.server_address[1]}", server.requests
     finally:
         server.shutdown()
         thread.join()

@@ -1,6 +1,6 @@
 """Stages of kwok with a set time for each phase of a Pod's start.
 
-As with most kubelets, the sandbox is reported only after the image pull, whose begin is in an Event.
+As with most kubelets, the sandbox is reported only after the image pull, whose start is in an Event.
 """
 
 from collections.abc import Iterator, Sequence
@@ -28,7 +28,7 @@ _READY: Final = 'conditions: [{type: Ready, status: "True", lastTransitionTime: 
 
 
 def _make_stage(name: str, after: str, seconds: int, status: str, **more: Any) -> dict[str, Any]:
-    """A stage that follows another one, whose name is in the Pod's status message."""
+    """Return a stage that follows the one in the Pod's status message."""
     follows = {"operator": "In", "values": [after]} if after else {"operator": "DoesNotExist"}
     phase = {"key": ".status.phase", "operator": "In", "values": ["Pending", "Running"] if after else ["Pending"]}
     spec = {
@@ -42,7 +42,7 @@ def _make_stage(name: str, after: str, seconds: int, status: str, **more: Any) -
 
 @contextmanager
 def pod_starts(lab: Laboratory) -> Iterator[None]:
-    """Let new Pods start slowly while the block lasts."""
+    """Slow down the start of new Pods inside the block."""
     stages = (
         _make_stage(
             "pulling", "", SANDBOX_SECONDS, "", event={"type": "Normal", "reason": "Pulling", "message": "ray"}
@@ -55,7 +55,7 @@ def pod_starts(lab: Laboratory) -> Iterator[None]:
     usual = lab.plane.processes.get("kwok").command
     _restart_kwok(lab, [path if str(word).endswith("pod-ready.yaml") else word for word in usual])
     try:
-        # Or the start of kwok would count as the first phase.
+        # Wait for kwok, or its startup time would count towards the first phase.
         pods, spec = "/api/v1/namespaces/team-c/pods", {"containers": [{"name": "ray", "image": "ray"}]}
         lab.cluster.post(pods, {"metadata": {"name": "first"}, "spec": spec})
         wait_until("kwok", lambda: "message" in lab.cluster.get(f"{pods}/first")["status"], 60.0)

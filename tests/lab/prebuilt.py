@@ -13,7 +13,7 @@ _VERSION: Final = re.compile(r"v(\d+)\.(\d+)\.\d+")
 
 @dataclass(frozen=True, slots=True)
 class Prebuilt:
-    """A conda-forge package, pinned by the digest of its file for Linux on x86-64.
+    """A conda-forge package, pinned by the digest of its Linux x86-64 file.
 
     Elsewhere micromamba finds no such file, and the program is built.
     """
@@ -26,7 +26,7 @@ class Prebuilt:
         """Copy the program into a folder.
 
         Returns:
-            Where it is from, or "" where there is none.
+            Its source, or "" if it is unavailable.
         """
         target = folder / program
         # A wrapper, such as that of a version manager, does not work as a copy: the copy has to report its version.
@@ -38,7 +38,7 @@ class Prebuilt:
         return ""
 
     def _is_accepted(self, program: Path) -> bool:
-        """Whether it is of the same major release, and not older than the pinned minor one."""
+        """Whether the major version matches and the minor is not older."""
         try:
             done = subprocess.run([program, "version", "--short"], capture_output=True, text=True, check=False)
         except OSError:

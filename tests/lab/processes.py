@@ -14,18 +14,18 @@ _TERMINATION_SECONDS = 35.0
 _TAIL_BYTES = 1500
 
 DIE_WITH_PARENT = ("setpriv", "--pdeathsig", "KILL") if shutil.which("setpriv") else ()
-"""Prefix of a command that must not outlive its parent; only Linux has one."""
+"""Prefix of a command that must not outlive its parent; empty except on Linux."""
 
 
 class LabError(Exception):
-    """The lab cannot go on; the text says what happened and where to look."""
+    """A fatal lab error; the message says where to look."""
 
 
 def wait_until(what: str, is_true: Callable[[], bool], seconds: float, pause: float = 0.25) -> None:
-    """Wait for something.
+    """Poll a condition until it is true.
 
     Raises:
-        LabError: it did not come in time.
+        LabError: the wait timed out.
     """
     deadline = time.monotonic() + seconds
     while not is_true():
@@ -67,7 +67,10 @@ def run_command(
 
 @dataclass(slots=True)
 class Process:
-    """A part: what starts it, and what runs of it. ``enter`` are files that take its process id before it starts."""
+    """A component's command and process.
+
+    ``enter`` lists the ``cgroup.procs`` files that receive its PID before the command starts.
+    """
 
     name: str
     command: Sequence[str | Path]
@@ -77,9 +80,9 @@ class Process:
     running: "subprocess.Popen[bytes] | None" = None
 
     def start(self) -> None:
-        """Start it, at the end of its log.
+        """Start the process, appending to its log.
 
-        It dies with the lab, whatever ends that, and a Ctrl-C in the lab's terminal does not reach it.
+        It is killed when the lab exits for any reason. A Ctrl-C in the lab's terminal does not reach it.
         """
         # The shell enters the cgroups, so that the program sees its CPU limit from its first instruction on.
         enter = "".join(f"echo $$ > {path}; " for path in self.enter)
@@ -105,7 +108,7 @@ class Process:
             self.running.send_signal(number)
 
     def stop(self, number: signal.Signals = signal.SIGTERM) -> None:
-        """End it and wait for the end; one that does not heed a SIGTERM is killed."""
+        """Send the signal and wait; kill the process if it ignores it."""
         if self.running is None:
             return
         self.send(signal.SIGCONT)
@@ -118,10 +121,10 @@ class Process:
         self.running = None
 
     def check(self) -> None:
-        """See that it still runs.
+        """Check that the process has not exited unexpectedly.
 
         Raises:
-            LabError: it has ended, with the end of its log.
+            LabError: it has exited; the message includes the tail of its log.
         """
         if self.running is not None and self.running.poll() is not None:
             tail = self.log.read_bytes()[-_TAIL_BYTES:].decode("utf-8", "replace")
@@ -129,19 +132,19 @@ class Process:
 
 
 class Processes:
-    """All parts by name, in the order in which they were started."""
+    """The lab's processes by name, in start order."""
 
     def __init__(self) -> None:
         self._parts: dict[str, Process] = {}
 
     def start(self, process: Process) -> Process:
-        """Start a part; one of the same name has to have ended."""
+        """Start a process; any with the same name must have exited."""
         self._parts[process.name] = process
         process.start()
         return process
 
     def get(self, name: str) -> Process:
-        """A part.
+        """Return the process with this name.
 
         Raises:
             LabError: there is none of this name.
@@ -151,7 +154,7 @@ class Processes:
         return self._parts[name]
 
     def do(self, name: str, action: str) -> None:
-        """Pause, resume, kill or restart a part."""
+        """Pause, resume, kill or restart a process."""
         process = self.get(name)
         if action == "pause":
             process.send(signal.SIGSTOP)
@@ -163,21 +166,20 @@ class Processes:
             process.start()
 
     def check(self) -> None:
-        """See that all parts run that were not stopped on purpose."""
+        """Raise ``LabError`` if any process has exited unexpectedly."""
         for process in self._parts.values():
             process.check()
 
     def stop(self, name: str) -> None:
-        """End one part and forget it."""
+        """Stop a process and unregister it."""
         self.get(name).stop()
         del self._parts[name]
 
     def stop_all(self) -> None:
-        """End everything, the last started first."""
+        """Stop all processes in reverse start order."""
         for name in reversed(list(self._parts)):
             self._parts[name].stop()
         self._parts.clear()
 
     def pids(self) -> dict[str, int]:
-        """Process ids by name."""
         return {name: pid for name, process in self._parts.items() if (pid := process.pid) is not None}

@@ -15,7 +15,7 @@ _INTERVAL: Final = "5s"
 
 
 def start_prometheus(lab: Laboratory, tools: Toolbox, operator: Operator) -> str:
-    """Start it; the address that it will answer at."""
+    """Start Prometheus for the operator and its container; return its URL."""
     targets = {"kuberay-operator": operator.metrics, "container": lab.container_address()}
     jobs = [
         {"job_name": name, "static_configs": [{"targets": [address.split("/")[2]], "labels": {"namespace": "kuberay"}}]}
@@ -25,7 +25,7 @@ def start_prometheus(lab: Laboratory, tools: Toolbox, operator: Operator) -> str
 
 
 def run_prometheus(lab: Laboratory, tools: Toolbox, jobs: Sequence[dict[str, Any]], interval: str = _INTERVAL) -> str:
-    """Start one with these scrape jobs; the address that it will answer at."""
+    """Start Prometheus with these scrape jobs; return its URL."""
     path = lab.folder / "prometheus.yml"
     settings = {"global": {"scrape_interval": interval, "scrape_timeout": interval}, "scrape_configs": list(jobs)}
     path.write_text(yaml.safe_dump(settings), encoding="utf-8")

@@ -40,7 +40,7 @@ def ray_object(kind: str, namespace: str, name: str, workers: int) -> dict[str, 
 
 
 def is_ready(cluster: dict[str, Any]) -> bool:
-    """Whether a RayCluster says that it is ready, with all the workers that it asks for."""
+    """Whether a RayCluster is ready with all its desired workers."""
     status = cluster.get("status", {})
     wanted = sum(group["replicas"] for group in cluster["spec"]["workerGroupSpecs"])
     return bool(status.get("state") == "ready" and status.get("readyWorkerReplicas", 0) >= wanted)

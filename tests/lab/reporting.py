@@ -11,12 +11,12 @@ from typing import Any
 from tests.lab.binaries import versions
 from tests.lab.processes import LabError
 from tests.lab.scenario import load_scenario
-from tests.lab.suite import ADVISED, LOOP, Loop, Run, held_against
+from tests.lab.suite import ADVISED, LOOP, Loop, Run, check_recording
 from tests.verdicts import Answer
 
 
 def rewrite(document: Path, text: str, section: str = "runs") -> None:
-    """Put the tables between the two marks of a section of the document."""
+    """Replace the text between a section's begin and end markers."""
     first, last = f"<!-- {section}: begin -->\n", f"<!-- {section}: end -->\n"
     before, begin, rest = document.read_text(encoding="utf-8").partition(first)
     _, end, after = rest.partition(last)
@@ -26,7 +26,7 @@ def rewrite(document: Path, text: str, section: str = "runs") -> None:
 
 
 def tables(runs: Sequence[Run], shared: Mapping[str, Path]) -> str:
-    """All tables, with what is verdict on the reference recordings beside it."""
+    """Return all tables, including the verdicts on the reference recordings."""
     return "\n".join([*_heading(runs), *_verdicts(runs, shared), *_loops(runs)])
 
 
@@ -59,19 +59,19 @@ def _verdicts(runs: Sequence[Run], shared: Mapping[str, Path]) -> Iterator[str]:
     yield from table("scenario", "KubeRay", "runs", "verdict", "right", "verdict on the reference recording", "right")
     for name in dict.fromkeys(run.scenario for run in runs if run.scenario != ADVISED):
         same = [run for run in runs if run.scenario == name]
-        said = " / ".join(dict.fromkeys(f"{run.finding}: {run.advice}" for run in same))
+        verdicts = " / ".join(dict.fromkeys(f"{run.finding}: {run.advice}" for run in same))
         right = f"{sum(not run.faults for run in same)} of {len(same)}"
         release = load_scenario(name).operator.release
-        yield row(name, release, len(same), said, right, *_of_shared(shared.get(name)))
+        yield row(name, release, len(same), verdicts, right, *_check_reference(shared.get(name)))
     yield ""
 
 
-def _of_shared(folder: Path | None) -> tuple[str, str]:
-    """What is said of the recording of the same name, and whether it is right."""
+def _check_reference(folder: Path | None) -> tuple[str, str]:
+    """Return the verdict on a reference recording, and its faults or "yes"."""
     if folder is None:
         return "no such recording", ""
     key: dict[str, Any] = json.loads((folder / "expected.json").read_text(encoding="utf-8"))
-    run = held_against(Answer.of(key) if "primary" in key else None, folder.name, folder, {})
+    run = check_recording(Answer.of(key) if "primary" in key else None, folder.name, folder, {})
     return f"{run.finding}: {run.advice}", "; ".join(run.faults) or "yes"
 
 

@@ -1,4 +1,4 @@
-"""Running one scenario: from an empty cluster to a recording, made by the product's own ``record``."""
+"""Run one scenario on an empty cluster, and record it with the product's ``record``."""
 
 import contextlib
 import gzip
@@ -26,23 +26,21 @@ from tests.lab.processes import LabError, wait_until
 from tests.lab.scenario import Faults, OperatorSettings, Scenario
 
 PROGRAM: Final = (sys.executable, "-c", "from advisor.cli import main; main()")
-_LONGEST_SECONDS: Final = 3600
+_MAX_RECORD_SECONDS: Final = 3600
 
 
 @dataclass(slots=True)
 class _Phases:
-    """Named spans of the run, each from its start to the next one's."""
+    """Named phases of a run; each ends when the next starts."""
 
     started: list[tuple[str, float]] = field(default_factory=list)
 
     def begin(self, name: str) -> float:
-        """Begin a phase now."""
         now = time.time()
         self.started.append((name, now))
         return now
 
     def spans(self, end: float) -> list[dict[str, Any]]:
-        """All phases."""
         ends = [start for _, start in self.started[1:]] + [end]
         return [
             {"name": name, "start": round(start, 3), "end": round(till, 3)}
@@ -51,10 +49,10 @@ class _Phases:
 
 
 def run_scenario(lab: Laboratory, scenario: Scenario, out: Path) -> dict[str, Any]:
-    """Run a scenario and leave a recording in ``out``, with the measured figures and the verdict to be expected.
+    """Record a scenario in ``out``, with measured figures and the expected verdict.
 
     Returns:
-        What was measured.
+        The measured figures.
 
     Raises:
         LabError: a part of the lab fails.
@@ -106,13 +104,13 @@ def _run(lab: Laboratory, scenario: Scenario, out: Path) -> dict[str, Any]:
 
 @contextlib.contextmanager
 def _recorded(lab: Laboratory, scenario: Scenario, operator: Operator, out: Path) -> Iterator[None]:
-    """While this lasts, the product records, and the lab follows the objects."""
+    """Run ``record`` and log object changes inside the block."""
     objects_path = lab.folder / "objects.jsonl"
     objects = ObjectLog(lab.cluster, objects_path)
     command = [
         *(*PROGRAM, "record", "--out", str(out)),
         *("--scrape", operator.metrics, "--scrape", lab.container_address()),
-        *("--interval", f"{scenario.interval_seconds:g}s", "--for", f"{_LONGEST_SECONDS}s"),
+        *("--interval", f"{scenario.interval_seconds:g}s", "--for", f"{_MAX_RECORD_SECONDS}s"),
         *("--log", str(operator.log), "--objects", str(objects_path)),
         *("--version", scenario.operator.release, "--args", shlex.join(operator.args)),
     ]
@@ -135,18 +133,18 @@ def _recorded(lab: Laboratory, scenario: Scenario, operator: Operator, out: Path
 
 
 def _check_end(recorder: subprocess.Popen[str]) -> None:
-    said, _ = recorder.communicate(timeout=120.0)
+    output, _ = recorder.communicate(timeout=120.0)
     if recorder.returncode:
-        raise LabError(f"record ended with {recorder.returncode}: {said.strip()}")
+        raise LabError(f"record ended with {recorder.returncode}: {output.strip()}")
 
 
 def _complete(lab: Laboratory, scenario: Scenario, phases: _Phases, load_start: float, out: Path) -> dict[str, Any]:
-    """Add to the recording what the product does not know: the verbose log, what was done, what is right."""
+    """Add the verbose log, scenario details and expected results to the recording."""
     setup = json.loads((out / "setup.json").read_text(encoding="utf-8"))
     measured = measure(out, load_start, setup["end"])
     if scenario.operator.log_level is not None:
-        printed = lab.plane.processes.get("operator").log
-        with printed.open("rb") as source, gzip.open(out / "operator.stdout.log.gz", "wb") as target:
+        output_log = lab.plane.processes.get("operator").log
+        with output_log.open("rb") as source, gzip.open(out / "operator.stdout.log.gz", "wb") as target:
             shutil.copyfileobj(source, target)
     setup |= {
         "operator": "kuberay",

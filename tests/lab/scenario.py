@@ -16,15 +16,18 @@ _NAMESPACES: Final = ("team-a", "team-b", "team-c")
 
 
 class ScenarioError(Exception):
-    """A scenario that cannot be read or run; the text says where and what to do."""
+    """A scenario cannot be read or run."""
 
 
 class _Record(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """A mapping of the file; a key that it does not know is refused."""
+    """A YAML mapping that rejects unknown keys."""
 
 
 class OperatorSettings(_Record, frozen=True, kw_only=True):
-    """Which KubeRay runs, and with which settings; ``standby`` means that the one recorded never leads."""
+    """The KubeRay release and its settings.
+
+    With ``standby``, the recorded operator never becomes the leader.
+    """
 
     release: KubeRayRelease = KUBERAY_RELEASES[-1]
     concurrency: int = 1
@@ -37,7 +40,7 @@ class OperatorSettings(_Record, frozen=True, kw_only=True):
 
 
 class Existing(_Record, frozen=True, kw_only=True):
-    """RayClusters that are ready before the recording starts, named ``rc-000`` and so on."""
+    """RayClusters that are ready before recording, named ``rc-000`` and so on."""
 
     clusters: int
     workers: int
@@ -45,7 +48,7 @@ class Existing(_Record, frozen=True, kw_only=True):
 
 
 class Rule(_Record, frozen=True, kw_only=True):
-    """What the proxy does with a request of these methods whose path matches: see ``go/faultproxy``."""
+    """A fault for requests that match methods and path; see ``go/faultproxy``."""
 
     methods: tuple[str, ...] = ()
     path: str = ""
@@ -65,14 +68,14 @@ class Dashboard(_Record, frozen=True, kw_only=True):
 
 
 class Faults(_Record, frozen=True, kw_only=True):
-    """What stands between the operator and the API server; the first rule that matches decides."""
+    """Faults between the operator and the API server; the first match applies."""
 
     rules: tuple[Rule, ...] = ()
     dashboard: Dashboard = Dashboard()
 
 
 class Create(_Record, frozen=True, kw_only=True):
-    """``count`` objects, all at once or one every ``every_seconds``, named ``PREFIX-000`` and so on."""
+    """Creates ``count`` objects, ``every_seconds`` apart, named ``PREFIX-000`` and so on."""
 
     count: int
     workers: int
@@ -90,16 +93,19 @@ class Scale(_Record, frozen=True, kw_only=True):
 
 
 class Nudge(_Record, frozen=True, kw_only=True):
-    """Every ``every_seconds`` writes the spec of the next existing RayCluster; every second time with a worker more."""
+    """Writes the next RayCluster's spec every ``every_seconds``.
+
+    Every second write adds a worker.
+    """
 
     seconds: float
     every_seconds: float
 
 
 class Write(_Record, frozen=True, kw_only=True):
-    """Another client that writes one annotation or label of the clusters named, or of any existing one.
+    """Clients that repeatedly write one annotation or label of RayClusters.
 
-    ``per_second`` is of each of the ``writers``.
+    Empty ``clusters`` means all existing ones. ``per_second`` is the rate of each writer.
     """
 
     seconds: float
@@ -110,21 +116,24 @@ class Write(_Record, frozen=True, kw_only=True):
 
 
 class Hold(_Record, frozen=True, kw_only=True):
-    """Puts a finalizer on the worker Pods of a namespace, so that those deleted stay Terminating; or takes it off."""
+    """Adds or releases a finalizer on a namespace's worker Pods.
+
+    Deleted Pods stay Terminating while they have it.
+    """
 
     namespace: str
     release: bool = False
 
 
 class Part(_Record, frozen=True, kw_only=True):
-    """Pauses, resumes, kills or restarts a part of the lab: its name, for example kube-scheduler, kwok or operator."""
+    """Pauses, resumes, kills or restarts a component: kube-scheduler, kwok, operator, etc."""
 
     name: str
     do: Literal["pause", "resume", "kill", "restart"]
 
 
 class Step(_Record, frozen=True, kw_only=True):
-    """One step of the load: exactly one of its keys."""
+    """One load step; exactly one field must be set."""
 
     create: Create | None = None
     wait_ready_seconds: float | None = None
@@ -137,7 +146,7 @@ class Step(_Record, frozen=True, kw_only=True):
     sleep_seconds: float | None = None
 
     def action(self) -> tuple[str, Any]:
-        """The step's key and what it holds."""
+        """Return the name and value of the field that is set."""
         return next((key, value) for key in self.__struct_fields__ if (value := getattr(self, key)) is not None)
 
     def __post_init__(self) -> None:
@@ -155,15 +164,16 @@ class Expected(_Record, frozen=True, kw_only=True):
     advice: dict[Literal["concurrency", "qps", "burst"], Direction] = {}
 
     def answer(self) -> Answer:
-        """In the form that reports are compared with."""
+        """Convert to the ``Answer`` that reports are checked against."""
         return Answer(
             self.primary, self.also_accept, self.must_not, {str(name): wanted for name, wanted in self.advice.items()}
         )
 
 
 class Scenario(_Record, frozen=True, kw_only=True):
-    """Everything about one run. ``paused`` parts stand still from before the operator starts to the end.
+    """The definition of one run.
 
+    ``paused`` components are paused from before the operator starts until the run ends.
     ``more_releases`` names other KubeRay releases that get the same load; each is a scenario named ``NAME-RELEASE``.
     ``more_settings`` has other concurrency, QPS and burst for it; each is a scenario named ``NAME-cWORKERS-qQPS``.
     """
@@ -186,10 +196,10 @@ class Scenario(_Record, frozen=True, kw_only=True):
 
 
 def names(folder: Path = FOLDER) -> list[str]:
-    """All scenarios, of a file with several releases or settings each.
+    """Return all scenario names, including release and settings variants.
 
     Raises:
-        ScenarioError: a file is not as described.
+        ScenarioError: a file is invalid.
     """
     return sorted(name for path in folder.glob("*.yaml") for name, _ in _read_variants(path))
 
@@ -213,7 +223,7 @@ def load_scenario(name: str, folder: Path = FOLDER) -> Scenario:
     """Read a scenario.
 
     Raises:
-        ScenarioError: there is none of this name, or it is not as described.
+        ScenarioError: the name is unknown, or the file is invalid.
     """
     for path in sorted(folder.glob("*.yaml")):
         if name.startswith(path.stem) and (found := dict(_read_variants(path)).get(name)):

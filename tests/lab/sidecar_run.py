@@ -20,14 +20,14 @@ from tests.ports import free_ports
 
 _START_SECONDS: Final = 60.0
 _HOLD_SECONDS: Final = 4.0
-"""What the sidecar shows is what was there a little before: it waits for log lines and events that are late."""
+"""The sidecar's metrics lag, because it waits for late log lines and events."""
 _CONTROLLER: Final = "raycluster"
 _PROGRAM: Final = "from advisor.cli import main; main()"
 
 
 @dataclass(frozen=True, slots=True)
 class Phase:
-    """What was seen in one phase.
+    """Measurements of one phase.
 
     Attributes:
         name: the phase.
@@ -45,7 +45,7 @@ class Phase:
 
 
 class _Reader:
-    """Reads both endpoints while something happens."""
+    """Scrapes the operator and the sidecar during a phase."""
 
     def __init__(self, operator: Operator, address: str) -> None:
         self._operator = operator.metrics
@@ -54,17 +54,17 @@ class _Reader:
         self.errors: dict[str, list[float]] = {}
 
     def read_until(self, stop: threading.Event) -> None:
-        """Read both about every second."""
+        """Scrape about once per second until ``stop`` is set."""
         while not stop.wait(1.0):
-            self.look()
+            self.scrape()
 
-    def taken(self) -> tuple[dict[str, list[float]], dict[str, list[float]]]:
-        """Depths and errors since the last time."""
+    def take_samples(self) -> tuple[dict[str, list[float]], dict[str, list[float]]]:
+        """Return and reset the collected depths and errors."""
         depths, errors, self.depths, self.errors = self.depths, self.errors, {}, {}
         return depths, errors
 
-    def look(self) -> None:
-        """Read both once."""
+    def scrape(self) -> None:
+        """Scrape the operator's queue depth and the sidecar's depth error."""
         own = samples(self._operator)
         for labels, value in own.get("workqueue_depth", ()):
             if labels["controller"] == _CONTROLLER:
@@ -74,7 +74,7 @@ class _Reader:
                 self.errors.setdefault(labels["priority"], []).append(abs(value))
 
     def totals(self) -> tuple[dict[str, float], dict[str, float]]:
-        """The operator's counters, and the sidecar's: reconciles, hand-offs and their wait."""
+        """Return the operator's and the sidecar's reconciles, dequeues and queue wait."""
         own, mine = samples(self._operator), samples(self._address)
         return (
             {
@@ -91,7 +91,7 @@ class _Reader:
 
 
 def run_sidecar(lab: Laboratory, say: Callable[[str], None]) -> list[Phase]:
-    """Both phases, each with what was seen.
+    """Run the burst and restart phases, and return their measurements.
 
     Raises:
         LabError: a part does not start, or a cluster does not become ready.
@@ -109,7 +109,7 @@ def run_sidecar(lab: Laboratory, say: Callable[[str], None]) -> list[Phase]:
 
 @contextmanager
 def sidecar(lab: Laboratory, operator: Operator, *options: str) -> Iterator[str]:
-    """The sidecar as a process beside an operator; the address of its metrics.
+    """Run the sidecar beside an operator, and yield its metrics URL.
 
     Raises:
         LabError: it does not start.
@@ -141,10 +141,10 @@ def _burst(lab: Laboratory) -> None:
 
 
 def _restart(lab: Laboratory, operator: Operator) -> None:
-    # Slow enough that the initial list is seen while it is worked off.
+    # Slow the operator down, so that scrapes see the backlog of the initial list.
     lab.container.limit_cpu(0.15)
     take_step(lab, Step(part=Part(name="operator", do="restart")))
-    # Its controllers start once the lease of the process before has run out.
+    # Its controllers start once the previous process's lease has expired.
     wait_until("the operator to lead", lambda: operator.exposes("controller_runtime_max_concurrent"), 90.0)
     time.sleep(8.0)
 
@@ -166,7 +166,7 @@ def _phase(name: str, reader: _Reader, what: Callable[[], None], *, restarted: b
         {key: after[key] - before[key] for key in after}
         for after, before in zip(reader.totals(), (own_before, mine_before), strict=True)
     )
-    depths, errors = reader.taken()
+    depths, errors = reader.take_samples()
     return Phase(
         name=name,
         depth_peak={label: max(values) for label, values in depths.items()},
@@ -184,7 +184,7 @@ def _text(address: str) -> str:
 
 
 def samples(address: str) -> dict[str, list[tuple[dict[str, str], float]]]:
-    """Labels and value of each sample at an address by its name; none where nobody answers."""
+    """Return labels and values by metric name; empty if the scrape fails."""
     found: dict[str, list[tuple[dict[str, str], float]]] = {}
     for family in text_string_to_metric_families(_text(address)):
         for sample in family.samples:

@@ -24,7 +24,7 @@ _NAMESPACE: Final = "team-a"
 
 
 def measure_size(lab: Laboratory) -> float:
-    """Create all, then replace one after the other; return the sidecar's peak memory in MiB."""
+    """Create RayClusters, then replace some; return the sidecar's peak memory in MiB."""
     operator = lab.start_operator(OperatorSettings(concurrency=2))
     with sidecar(lab, operator) as address:
         before = _scrape(address)
@@ -48,7 +48,7 @@ def measure_size(lab: Laboratory) -> float:
 
 
 def _start_clusters(lab: Laboratory, numbers: range) -> None:
-    """Create RayClusters, with a kubelet's Event for each Pod, and wait for the last one."""
+    """Create RayClusters and one Event per Pod; wait for the last cluster."""
     for number in numbers:
         lab.cluster.create_ray(ray_object("RayCluster", _NAMESPACE, f"rc-{number}", _WORKERS))
         for name in (f"rc-{number}-{index}" for index in range(_WORKERS + 1)):

@@ -27,8 +27,6 @@ Order = Literal["end", "break", "expire"]
 
 @dataclass(frozen=True, slots=True)
 class Request:
-    """One request as it came."""
-
     method: str
     path: str
     query: Mapping[str, str]
@@ -62,7 +60,7 @@ class _Change:
 
 @dataclass(frozen=True, slots=True)
 class _Target:
-    """What a path names: a collection, in one namespace or all, or one object."""
+    """A request's target: one object, or a namespaced or cluster-wide collection."""
 
     collection: str
     namespace: str
@@ -86,8 +84,6 @@ class _Target:
 
 
 class _Handler(BaseHTTPRequestHandler):
-    """Speaks HTTP for the server."""
-
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
     server: "ApiServer"
@@ -108,7 +104,7 @@ class _Handler(BaseHTTPRequestHandler):
         self._answer()
 
     def log_message(self, format: str, *args: object) -> None:
-        """Keep quiet."""
+        pass
 
     def _answer(self) -> None:
         url = urlsplit(self.path)
@@ -149,14 +145,14 @@ class _Handler(BaseHTTPRequestHandler):
 
 
 class ApiServer(ThreadingHTTPServer):
-    """Objects with versions, and watches of them.
+    """Stores versioned objects and serves watches.
 
     Attributes:
-        requests: all that came, in order.
-        ready: what ``/readyz`` says.
-        faults: what was last put to ``/faults``.
-        admit: changes each object before it is kept, as the operator and kwok would in time.
-        linger: lists during which what is deleted stays, Terminating.
+        requests: all received requests, in order.
+        ready: whether ``/readyz`` succeeds.
+        faults: the body of the last request to ``/faults``.
+        admit: changes each object before it is stored, as the operator and kwok eventually would.
+        linger: the number of list requests for which deleted objects stay Terminating.
     """
 
     daemon_threads = True
@@ -180,19 +176,18 @@ class ApiServer(ThreadingHTTPServer):
         self._closing = False
 
     def handle_error(self, request: object, client_address: object) -> None:
-        """A client that goes away is no matter."""
+        """Ignore client disconnects."""
 
     @property
     def url(self) -> str:
-        """Where it serves."""
         return f"http://127.0.0.1:{self.server_address[1]}"
 
     @property
     def version(self) -> str:
-        """The version of the last change."""
+        """The resource version of the last change."""
         return str(self._version)
 
-    # What tests do.
+    # Methods for tests.
 
     def refuse(
         self,
@@ -204,35 +199,37 @@ class ApiServer(ThreadingHTTPServer):
         times: int = 1_000_000,
         then: Callable[[], object] = lambda: None,
     ) -> None:
-        """Answer requests whose path holds a match with an error, so many times, and do something each time."""
+        """Fail up to ``times`` matching requests, calling ``then`` for each.
+
+        ``path`` is a regular expression.
+        """
         with self._changed:
             self._refusals.append(_Refusal(method, re.compile(path), status, text, times, then))
 
     def put(self, collection: str, body: Body) -> str:
-        """Create or replace an object, as another client would; its version."""
+        """Create or replace an object as another client; return its version."""
         metadata = body["metadata"]
         with self._changed:
-            return self._keep(_Key(collection, metadata.get("namespace", ""), metadata["name"]), copy.deepcopy(body))
+            return self._store(_Key(collection, metadata.get("namespace", ""), metadata["name"]), copy.deepcopy(body))
 
     def remove(self, collection: str, namespace: str, name: str) -> str:
-        """Delete an object, as another client would; the version of its end."""
+        """Delete an object as another client; return the deletion's version."""
         with self._changed:
             self._drop(_Key(collection, namespace, name))
             return self.version
 
     def objects(self, collection: str) -> list[Body]:
-        """What is there, in order of namespace and name."""
+        """Return the stored objects, sorted by namespace and name."""
         with self._changed:
             return [copy.deepcopy(obj) for key, obj in sorted(self._objects.items()) if key.collection == collection]
 
     def order(self, order: Order) -> None:
-        """Make all open watches end, break off, or say that their version has expired, after what they have to tell."""
+        """End, break or expire all open watches after their pending events."""
         with self._changed:
             self._orders.append(order)
             self._changed.notify_all()
 
     def close(self) -> None:
-        """End watches and serving."""
         with self._changed:
             self._closing = True
             self._changed.notify_all()
@@ -240,17 +237,17 @@ class ApiServer(ThreadingHTTPServer):
         self.server_close()
 
     def sent(self, method: str, path: str = "", *, watch: bool = False) -> list[Request]:
-        """Requests of a method whose path holds a text; watches, or all others."""
+        """Return received watches or other requests, by method and path substring."""
         return [
             request
             for request in list(self.requests)
             if request.method == method and path in request.path and (request.query.get("watch") == "true") == watch
         ]
 
-    # What requests do.
+    # Request handling.
 
     def answer(self, request: Request) -> tuple[int, Body | str | None]:
-        """Status and body; no body is a watch."""
+        """Return the status and body; a None body means a watch."""
         with self._changed:
             for refusal in self._refusals:
                 if refusal.method == request.method and refusal.left and refusal.path.search(request.path):
@@ -258,7 +255,7 @@ class ApiServer(ThreadingHTTPServer):
                     refusal.then()
                     return refusal.status, refusal.text
             if request.path == "/faults":
-                # The proxy's, which asks for no token.
+                # The fault proxy's endpoint needs no token.
                 self.faults = request.body
                 return 200, {}
             if request.headers.get("Authorization") != f"Bearer {TOKEN}":
@@ -273,10 +270,10 @@ class ApiServer(ThreadingHTTPServer):
         return status, copy.deepcopy(body)
 
     def follow(self, request: Request, send: Callable[[Body], None]) -> Iterator[Order]:
-        """Send changes after a version as they come; at most one order, after which the watch is over."""
+        """Send changes after the requested version; yield at most one closing order."""
         target, version = _Target.of(request.path), int(request.query["resourceVersion"])
         with self._changed:
-            obeyed = len(self._orders)
+            first_order = len(self._orders)
             self.watching += 1
         try:
             while True:
@@ -284,8 +281,8 @@ class ApiServer(ThreadingHTTPServer):
                     fresh = [
                         change for change in self._changes if change.version > version and target.holds(change.key)
                     ]
-                    given = self._orders[obeyed : obeyed + 1]
-                    if not fresh and not given:
+                    orders = self._orders[first_order : first_order + 1]
+                    if not fresh and not orders:
                         if self._closing:
                             return
                         self._changed.wait(1.0)
@@ -293,8 +290,8 @@ class ApiServer(ThreadingHTTPServer):
                 for item in fresh:
                     send({"type": item.event, "object": item.body})
                     version = item.version
-                if given:
-                    yield given[0]
+                if orders:
+                    yield orders[0]
                     return
         finally:
             with self._changed:
@@ -321,7 +318,7 @@ class ApiServer(ThreadingHTTPServer):
         namespaced = target.collection.rpartition("/")[2] not in _CLUSTER_SCOPED
         if namespaced and request.body["metadata"].get("namespace") != target.namespace:
             return 400, _status(400, "the namespace of the object does not match the namespace on the request")
-        self._keep(key, request.body)
+        self._store(key, request.body)
         return 201, self._objects[key]
 
     def _patch(self, request: Request, target: _Target) -> tuple[int, Body]:
@@ -330,7 +327,7 @@ class ApiServer(ThreadingHTTPServer):
         if target.key not in self._objects:
             return 404, _status(404, f'"{target.name}" not found')
         body = _merged(self._objects[target.key], request.body)
-        self._keep(target.key, body)
+        self._store(target.key, body)
         if "deletionTimestamp" in body["metadata"] and not body["metadata"].get("finalizers") and not self.linger:
             self._drop(target.key)
         return 200, body
@@ -342,13 +339,13 @@ class ApiServer(ThreadingHTTPServer):
         for key in keys:
             if self._objects[key]["metadata"].get("finalizers") or self.linger:
                 body = _merged(self._objects[key], {"metadata": {"deletionTimestamp": _now()}})
-                self._keep(key, body)
+                self._store(key, body)
             else:
                 self._drop(key)
         return 200, _status(200, "deleted")
 
     def _linger(self, target: _Target) -> None:
-        """A list brings what is Terminating nearer to its end."""
+        """Count down ``linger``; at zero, drop Terminating objects without finalizers."""
         gone = [
             key
             for key, obj in self._objects.items()
@@ -360,21 +357,21 @@ class ApiServer(ThreadingHTTPServer):
             for key in gone:
                 self._drop(key)
 
-    def _keep(self, key: _Key, body: Body) -> str:
+    def _store(self, key: _Key, body: Body) -> str:
         old = self._objects.get(key)
         metadata: Body = body["metadata"]
         metadata.setdefault("creationTimestamp", _now())
         changed = old is None or old.get("spec") != body.get("spec")
         metadata["generation"] = (old["metadata"]["generation"] if old else 0) + changed
         self.admit(body)
-        self._note("ADDED" if old is None else "MODIFIED", key, body)
+        self._record_change("ADDED" if old is None else "MODIFIED", key, body)
         self._objects[key] = body
         return self.version
 
     def _drop(self, key: _Key) -> None:
-        self._note("DELETED", key, self._objects.pop(key))
+        self._record_change("DELETED", key, self._objects.pop(key))
 
-    def _note(self, event: str, key: _Key, body: Body) -> None:
+    def _record_change(self, event: str, key: _Key, body: Body) -> None:
         self._version += 1
         body["metadata"]["resourceVersion"] = self.version
         self._changes.append(_Change(self._version, event, key, copy.deepcopy(body)))
@@ -390,7 +387,7 @@ def _now() -> str:
 
 
 def _merged(old: Any, patch: Any) -> Any:
-    """RFC 7386."""
+    """Apply a JSON merge patch (RFC 7386)."""
     if not isinstance(patch, dict):
         return patch
     merged = dict(old) if isinstance(old, dict) else {}
@@ -404,7 +401,6 @@ def _merged(old: Any, patch: Any) -> Any:
 
 @contextmanager
 def api_server() -> Iterator[ApiServer]:
-    """A server while the block lasts."""
     server = ApiServer()
     thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01})
     thread.start()
@@ -417,7 +413,6 @@ def api_server() -> Iterator[ApiServer]:
 
 @contextmanager
 def connected(server: ApiServer, token: str = TOKEN) -> Iterator[Cluster]:
-    """The lab's client of a server."""
     cluster = Cluster(server.url, token)
     try:
         yield cluster
@@ -426,7 +421,7 @@ def connected(server: ApiServer, token: str = TOKEN) -> Iterator[Cluster]:
 
 
 def pod(namespace: str, name: str, *, ready: bool = False, **labels: str) -> Body:
-    """A Pod as the API server shows it; labels are those of ``ray.io/``, with _ for -."""
+    """Return a Pod; label ``node_type`` becomes ``ray.io/node-type``, and so on."""
     return {
         "kind": "Pod",
         "metadata": {
@@ -442,12 +437,11 @@ def pod(namespace: str, name: str, *, ready: bool = False, **labels: str) -> Bod
 
 
 def raycluster(namespace: str, name: str, workers: int = 1) -> Body:
-    """A RayCluster as the lab makes it."""
     return ray_object("RayCluster", namespace, name, workers)
 
 
 def make_ready(body: Body) -> None:
-    """Give a RayCluster the status that the operator gives one whose Pods are all ready."""
+    """Set a RayCluster's status to ready with all its workers."""
     if body.get("kind") == "RayCluster":
         workers = sum(group["replicas"] for group in body["spec"]["workerGroupSpecs"])
         body["status"] = {

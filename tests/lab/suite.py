@@ -22,7 +22,7 @@ from tests.verdicts import Answer
 
 LOOP: Final = "saturated-one-worker-1.8.0"
 ADVISED: Final = f"{LOOP}-advised"
-"""The load of ``LOOP`` again, under the concurrency advised on it."""
+"""The rerun of ``LOOP`` with the advised concurrency."""
 SUITE: Final = (
     LOOP,
     "throttled-client-1.8.0",
@@ -36,28 +36,27 @@ SUITE: Final = (
 
 @dataclass(frozen=True, slots=True)
 class Run:
-    """One run of a scenario, and what the product says about it."""
+    """One run of a scenario, with the product's report."""
 
     scenario: str
     folder: Path
     measured: dict[str, Any]
     report: Report
     faults: tuple[str, ...]
-    """What is wrong about the report; empty where it is right or where nothing is expected."""
+    """The report's deviations from the expected verdict; empty if none is expected."""
 
     @property
     def workers(self) -> int:
-        """The concurrency that it ran with."""
         return round(self.report.settings.concurrency.value or 0)
 
     @property
     def wait(self) -> float:
-        """Seconds that a key waited, in the mean of the load."""
+        """Mean queue wait during the load, in seconds."""
         return float(self.measured["raycluster"]["queue_wait_seconds_mean"])
 
     @property
     def finding(self) -> str:
-        """The code that comes first."""
+        """The code of the first finding."""
         return self.report.findings[0].code.value
 
     @property
@@ -69,7 +68,7 @@ class Run:
 def run_one(
     lab: Laboratory, name: str, out: Path, say: Callable[[str], None], *, concurrency: int | None = None
 ) -> Run:
-    """Run a scenario, with another concurrency if one is given, and analyse it."""
+    """Run and analyse a scenario, optionally with another concurrency."""
     scenario = load_scenario(name)
     if concurrency is not None:
         scenario = _with_concurrency(scenario, concurrency)
@@ -86,26 +85,26 @@ def _with_concurrency(scenario: Scenario, concurrency: int) -> Scenario:
 
 
 def judge(name: str, scenario: Scenario, folder: Path, measured: dict[str, Any]) -> Run:
-    """What the product says about a recording, against what is expected of the scenario."""
-    return held_against(None if scenario.expected is None else scenario.expected.answer(), name, folder, measured)
+    """Analyse a recording, and compare it with the scenario's expected verdict."""
+    return check_recording(None if scenario.expected is None else scenario.expected.answer(), name, folder, measured)
 
 
-def held_against(answer: Answer | None, name: str, folder: Path, measured: dict[str, Any]) -> Run:
-    """What the product says about a recording, against the right answer if there is one."""
+def check_recording(answer: Answer | None, name: str, folder: Path, measured: dict[str, Any]) -> Run:
+    """Analyse a recording, and compare it with the answer, if any."""
     report = analyse(RecordingSource(folder), Options())
     return Run(name, folder, measured, report, () if answer is None else tuple(answer.faults(report)))
 
 
 def closed_loop(lab: Laboratory, out: Path, say: Callable[[str], None]) -> list[str]:
-    """Set the concurrency that is advised on a saturated operator, run the same load again, and compare.
+    """Rerun the saturated scenario with the advised concurrency, and compare.
 
     Returns:
-        What did not come as it should; empty where the wait fell, into the interval that was predicted.
+        The faults; empty if the wait fell into the predicted interval.
 
     Raises:
-        LabError: there is no run to begin with, or a part of the lab fails.
+        LabError: the first run is missing, or a component fails.
     """
-    if not _is_whole(out / LOOP):
+    if not _is_complete(out / LOOP):
         raise LabError(f"{LOOP} left no recording in {out}")
     before = _read_run(out / LOOP)
     advised = before.report.advice.concurrency.value
@@ -119,7 +118,7 @@ def closed_loop(lab: Laboratory, out: Path, say: Callable[[str], None]) -> list[
 
 @dataclass(frozen=True, slots=True)
 class Loop:
-    """A change that was advised, and what came of it (seconds)."""
+    """An advised change and its result; waits are in seconds."""
 
     workers_before: int
     workers_after: int
@@ -130,7 +129,6 @@ class Loop:
 
     @classmethod
     def of(cls, before: Run, after: Run) -> "Loop":
-        """From both runs."""
         comparison = compare_reports(before.report, after.report, ComparisonRules())
         check = next(
             prediction for prediction in comparison.predictions if prediction.quantity == "queue_wait_seconds_mean"
@@ -139,7 +137,6 @@ class Loop:
 
     @property
     def text(self) -> str:
-        """One line."""
         return (
             f"{self.workers_before} -> {self.workers_after} workers: {self.outcome.value}; mean wait "
             f"{self.wait_before:.2f} -> {self.wait_after:.2f} s in the load; predicted {self.check.then:.2f} "
@@ -149,7 +146,7 @@ class Loop:
 
     @property
     def faults(self) -> list[str]:
-        """What did not come as it should."""
+        """Deviations from the predicted improvement."""
         found = []
         if self.outcome is not Outcome.BETTER:
             found.append(f"the comparison says {self.outcome.value}, not better")
@@ -161,18 +158,18 @@ class Loop:
 
 
 def read_runs(out: Path) -> list[Run]:
-    """All runs of earlier calls, analysed anew: ``out/run-N/SCENARIO`` each."""
-    return [_read_run(folder) for folder in sorted(out.glob("run-*/*")) if _is_whole(folder)]
+    """Analyse all complete runs in ``out/run-N/SCENARIO`` again."""
+    return [_read_run(folder) for folder in sorted(out.glob("run-*/*")) if _is_complete(folder)]
 
 
-def _is_whole(folder: Path) -> bool:
-    """Whether a run came to its end: what was measured is written last."""
+def _is_complete(folder: Path) -> bool:
+    """Whether a run finished; ``expected.json`` is written last."""
     return (folder / "expected.json").is_file()
 
 
 def _read_run(folder: Path) -> Run:
-    """A run of an earlier call; of that under the advised settings no verdict is expected."""
+    """Read a saved run; the advised rerun has no expected verdict."""
     measured = json.loads((folder / "expected.json").read_text(encoding="utf-8"))["measured"]
     if folder.name == ADVISED:
-        return held_against(None, ADVISED, folder, measured)
+        return check_recording(None, ADVISED, folder, measured)
     return judge(folder.name, load_scenario(folder.name), folder, measured)

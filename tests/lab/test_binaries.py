@@ -66,12 +66,12 @@ def sources(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 @pytest.fixture
 def cache(tmp_path: Path) -> Path:
-    """Where programs are kept; it does not exist yet."""
+    """A cache folder that does not exist yet."""
     return tmp_path / "cache" / "lab"
 
 
 class FakeGo:
-    """A program named go on PATH that notes how it was called."""
+    """A fake ``go`` on PATH that records its calls."""
 
     def __init__(self, folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         self._calls, self._patch = folder / "calls", monkeypatch
@@ -85,14 +85,14 @@ class FakeGo:
         monkeypatch.delenv("FAKE_GO_FAILS", raising=False)
 
     def fail(self, why: str | None) -> None:
-        """Let every call fail from now on, or none."""
+        """Make later calls fail with this message; None makes them succeed."""
         if why is None:
             self._patch.delenv("FAKE_GO_FAILS")
         else:
             self._patch.setenv("FAKE_GO_FAILS", why)
 
     def calls(self) -> list[str]:
-        """Each call since the last look: where, whether with C, and the arguments."""
+        """Return and clear the recorded calls: folder, CGO_ENABLED and arguments."""
         if not self._calls.exists():
             return []
         lines = self._calls.read_text(encoding="utf-8").splitlines()
@@ -102,19 +102,17 @@ class FakeGo:
 
 @pytest.fixture
 def go(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeGo:
-    """Go, as far as builds need it."""
     return FakeGo(tmp_path / "fake", monkeypatch)
 
 
 def write(folder: Path, files: Mapping[str, str]) -> None:
-    """A folder of files."""
     folder.mkdir(parents=True, exist_ok=True)
     for name, text in files.items():
         (folder / name).write_text(text, encoding="utf-8")
 
 
 def quiet(_: str) -> None:
-    """Say nothing."""
+    pass
 
 
 class TestKey:
@@ -182,9 +180,9 @@ class TestToolbox:
 
     def test_program_and_folder_names_are_unique(self, monkeypatch: pytest.MonkeyPatch, cache: Path) -> None:
         monkeypatch.setattr(binaries, "MODULES", MODULES)
-        made = [name for module in MODULES for name in (*module.programs, *module.copies)]
-        assert len(set(made)) == len(made)
-        assert {"etcd", "kube-apiserver", "kwok", "faultproxy", "crds-1.7.0", "operator-1.7.0"} <= set(made)
+        names = [name for module in MODULES for name in (*module.programs, *module.copies)]
+        assert len(set(names)) == len(names)
+        assert {"etcd", "kube-apiserver", "kwok", "faultproxy", "crds-1.7.0", "operator-1.7.0"} <= set(names)
         assert toolbox(cache).missing() == [name for module in MODULES for name in module.programs]
 
 
@@ -226,15 +224,15 @@ class TestBuild:
         assert go.calls() == []
 
     def test_nothing_is_built_twice(self, cache: Path, go: FakeGo) -> None:
-        said: list[str] = []
-        build(said.append, cache)
+        messages: list[str] = []
+        build(messages.append, cache)
         go.calls()
-        assert said[:2] == ["tool: building tool", "tool: building helper"]
-        assert said[2].startswith("tool: ready after ")
-        said.clear()
-        assert build(said.append, cache).missing() == []
+        assert messages[:2] == ["tool: building tool", "tool: building helper"]
+        assert messages[2].startswith("tool: ready after ")
+        messages.clear()
+        assert build(messages.append, cache).missing() == []
         assert go.calls() == []
-        assert said == [
+        assert messages == [
             f"tool: built before, in {cache / f'tool-{TOOL.key()}'}",
             f"other: built before, in {cache / f'other-{OTHER.key()}'}",
         ]

@@ -20,12 +20,12 @@ POD: Final = (
     ("namespace", "kuberay"),
     ("pod", "kuberay-operator-0"),
 )
-FIRST: Final[Mapping[str, Mapping[str, str]]] = {
+V1_FILES: Final[Mapping[str, Mapping[str, str]]] = {
     "cpu": {"cpu.cfs_quota_us": "-1\n", "cpu.stat": "nr_periods 0\nnr_throttled 0\nthrottled_time 0\n"},
     "cpuacct": {"cpuacct.usage": "0\n"},
     "memory": {"memory.usage_in_bytes": "0\n", "memory.stat": "cache 0\ntotal_inactive_file 0\n"},
 }
-SECOND: Final[Mapping[str, str]] = {
+V2_FILES: Final[Mapping[str, str]] = {
     "cpu.max": "max 100000\n",
     "cpu.stat": "usage_usec 0\nuser_usec 0\nsystem_usec 0\n",
     "memory.current": "0\n",
@@ -37,14 +37,14 @@ Populate = Callable[[Path], None]
 
 @pytest.fixture(autouse=True)
 def _quick_shutdown(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A server looks often whether it is to end."""
+    """Shorten the poll interval, so that servers shut down quickly."""
     serve = functools.partialmethod(ThreadingHTTPServer.serve_forever, 0.01)
     monkeypatch.setattr(ThreadingHTTPServer, "serve_forever", serve)
 
 
 @contextmanager
 def kernel(monkeypatch: pytest.MonkeyPatch, root: Path, populate: Populate) -> Iterator[None]:
-    """Below ``root`` folders behave as the kernel's: made with files in them, and removed with these."""
+    """Imitate cgroupfs below ``root``: mkdir creates files, and rmdir removes them."""
     mkdir, rmdir = Path.mkdir, Path.rmdir
 
     def make(path: Path, mode: int = 0o777, parents: bool = False, exist_ok: bool = False) -> None:
@@ -65,14 +65,13 @@ def kernel(monkeypatch: pytest.MonkeyPatch, root: Path, populate: Populate) -> I
 
 
 def write(folder: Path, files: Mapping[str, str]) -> None:
-    """Files of a cgroup, and the one that takes processes."""
+    """Write a cgroup's files and an empty ``cgroup.procs``."""
     for name, text in {"cgroup.procs": "", **files}.items():
         (folder / name).write_text(text, encoding="utf-8")
 
 
 @pytest.fixture
 def root(tmp_path: Path) -> Path:
-    """Where cgroups are mounted."""
     root = tmp_path / "cgroup"
     root.mkdir()
     return root
@@ -80,23 +79,23 @@ def root(tmp_path: Path) -> Path:
 
 @pytest.fixture
 def first(root: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Container]:
-    """A container on version 1: a hierarchy for each controller."""
-    for kind in FIRST:
+    """A cgroup v1 container, with one hierarchy per controller."""
+    for kind in V1_FILES:
         (root / kind).mkdir()
-    with kernel(monkeypatch, root, lambda path: write(path, FIRST[path.parent.name])):
+    with kernel(monkeypatch, root, lambda path: write(path, V1_FILES[path.parent.name])):
         yield make_container(NAME, root)
 
 
 @pytest.fixture
 def second(root: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Container]:
-    """A container on version 2: one hierarchy."""
+    """A cgroup v2 container, with a single hierarchy."""
     (root / "cgroup.controllers").write_text("cpu io memory pids\n", encoding="utf-8")
-    with kernel(monkeypatch, root, lambda path: write(path, SECOND)):
+    with kernel(monkeypatch, root, lambda path: write(path, V2_FILES)):
         yield make_container(NAME, root)
 
 
-def scraped(container: Container) -> Exposition:
-    """What the product reads of a container over HTTP."""
+def scrape(container: Container) -> Exposition:
+    """Scrape the container's metrics, and parse them with the product's parser."""
     server = serve_container(container)
     try:
         answer = httpx.get(f"http://127.0.0.1:{server.server_address[1]}/metrics", trust_env=False)
@@ -110,8 +109,8 @@ def scraped(container: Container) -> Exposition:
 
 
 def values(container: Container) -> dict[str, float]:
-    """The figures by name, all of the operator's container."""
-    found = scraped(container)
+    """Return metric values by name, after checking their types and labels."""
+    found = scrape(container)
     assert found.malformed == 0
     for sample in found.samples:
         assert sample.name in found.types
@@ -122,7 +121,7 @@ def values(container: Container) -> dict[str, float]:
 
 class TestVersion1:
     def test_processes_enter_each_hierarchy(self, first: Container, root: Path) -> None:
-        assert first.entrances() == tuple(root / kind / NAME / "cgroup.procs" for kind in FIRST)
+        assert first.entrances() == tuple(root / kind / NAME / "cgroup.procs" for kind in V1_FILES)
 
     @pytest.mark.parametrize(("cores", "quota"), [(2.5, "250000"), (0.08, "8000"), (None, "-1")])
     def test_cpu_limit_is_written_as_quota_per_period(
@@ -164,7 +163,7 @@ class TestVersion1:
         (root / "memory").mkdir()
         for kind in ("cpu", "cpuacct"):
             (root / kind).symlink_to("cpu,cpuacct")
-        files = {"cpu,cpuacct": {**FIRST["cpu"], **FIRST["cpuacct"]}, "memory": FIRST["memory"]}
+        files = {"cpu,cpuacct": {**V1_FILES["cpu"], **V1_FILES["cpuacct"]}, "memory": V1_FILES["memory"]}
         with kernel(monkeypatch, root, lambda path: write(path, files[path.parent.resolve().name])):
             container = make_container(NAME, root)
             container.limit_cpu(0.5)
@@ -217,7 +216,7 @@ class TestVersion2:
         self, root: Path, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         (root / "cgroup.controllers").write_text("memory pids\n", encoding="utf-8")
-        files = {name: text for name, text in SECOND.items() if not name.startswith("cpu.max")}
+        files = {name: text for name, text in V2_FILES.items() if not name.startswith("cpu.max")}
         with kernel(monkeypatch, root, lambda path: write(path, files)):
             assert isinstance(make_container(NAME, root), NoContainer)
         assert [path.name for path in root.iterdir()] == ["cgroup.controllers"]
@@ -234,7 +233,7 @@ def test_each_scrape_reads_current_figures(second: Container, root: Path) -> Non
         server.shutdown()
         server.server_close()
     second.limit_cpu(0.5)
-    found = scraped(second)
+    found = scrape(second)
     assert [dict(sample.labels).get("unit") for sample in found.samples if sample.name.startswith("kube_")] == ["core"]
     assert [dict(sample.labels).get("resource") for sample in found.samples if sample.name.startswith("kube_")] == [
         "cpu"
@@ -261,14 +260,14 @@ class TestNoContainer:
         assert container.entrances() == ()
         assert list(container.samples()) == []
         with pytest.raises(UnusableExpositionError, match="no sample"):
-            scraped(container)
+            scrape(container)
         container.remove()
 
     @pytest.mark.parametrize("version", [1, 2])
     def test_unwritable_cgroups_give_no_container(
         self, root: Path, monkeypatch: pytest.MonkeyPatch, version: int
     ) -> None:
-        for kind in FIRST:
+        for kind in V1_FILES:
             (root / kind).mkdir()
         if version == 2:
             (root / "cgroup.controllers").touch()

@@ -16,7 +16,7 @@ from tests.lab.processes import wait_until
 from tests.support import HANG_SECONDS
 
 _MISSING: Final = toolbox().missing((*API_ONLY, "helm"))
-_NOTES: Final = frozenset({"resourceVersion", "managedFields"})
+_VOLATILE_FIELDS: Final = frozenset({"resourceVersion", "managedFields"})
 pytestmark = [
     pytest.mark.release,
     pytest.mark.skipif(bool(_MISSING), reason=f"the lab is not built ({', '.join(_MISSING)}); make lab-build"),
@@ -25,13 +25,12 @@ pytestmark = [
 
 @pytest.fixture(scope="module")
 def objects(plane: ApiOnly) -> Objects:
-    """Its objects."""
     return Objects(plane.cluster, OPERATOR_NAMESPACE)
 
 
 @pytest.fixture(scope="class")
 def foreign_kinds(plane: ApiOnly, objects: Objects) -> Iterator[None]:
-    """The kinds of other products while the tests of a class last."""
+    """Install the third-party CRDs for one test class."""
     made = foreign_definitions()
     objects.apply(made)
 
@@ -46,15 +45,18 @@ def foreign_kinds(plane: ApiOnly, objects: Objects) -> Iterator[None]:
     wait_until("their end", lambda: not any(served()), HANG_SECONDS)
 
 
-def _given(mode: Path | None) -> list[str | Path]:
+def _values_arguments(mode: Path | None) -> list[str | Path]:
     return [] if mode is None else ["--values", mode]
 
 
 def _content(manifests: list[dict[str, Any]]) -> dict[str, dict[str, Any]]:
-    """Objects as the server has them, but for its own notes of who wrote what when (claims get new ones each time)."""
+    """Index objects by kind and name, without resourceVersion and managedFields.
+
+    Those fields change on every apply of a PersistentVolumeClaim.
+    """
     return {
         f"{manifest['kind']}/{manifest['metadata']['name']}": manifest
-        | {"metadata": {name: value for name, value in manifest["metadata"].items() if name not in _NOTES}}
+        | {"metadata": {name: value for name, value in manifest["metadata"].items() if name not in _VOLATILE_FIELDS}}
         for manifest in manifests
     }
 
@@ -64,7 +66,7 @@ class TestEachMode:
     def test_mode_applies_idempotently_and_removes_cleanly(
         self, objects: Objects, foreign_kinds: None, mode: Path | None
     ) -> None:
-        manifests = rendered(toolbox(), *_given(mode), namespace=OPERATOR_NAMESPACE)
+        manifests = rendered(toolbox(), *_values_arguments(mode), namespace=OPERATOR_NAMESPACE)
         assert manifests
         objects.ensure_namespaces(manifests)
         before = objects.everything()
@@ -110,8 +112,8 @@ def test_default_values_need_no_crds(objects: Objects) -> None:
 
 def test_monitoring_needs_only_service_monitor_and_rule_crds(objects: Objects) -> None:
     switches = ("serviceMonitor", "prometheusRule", "dashboards", "networkPolicy")
-    asked = [word for name in switches for word in ("--set", f"{name}.enabled=true")]
-    manifests = rendered(toolbox(), *asked, namespace=OPERATOR_NAMESPACE)
+    arguments = [word for name in switches for word in ("--set", f"{name}.enabled=true")]
+    manifests = rendered(toolbox(), *arguments, namespace=OPERATOR_NAMESPACE)
     unknown = {manifest["kind"] for manifest in manifests if not objects.knows(manifest)}
     assert unknown == {"ServiceMonitor", "PrometheusRule"}
 

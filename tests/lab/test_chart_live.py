@@ -21,18 +21,17 @@ pytestmark = [
 
 @pytest.fixture(scope="module")
 def seen(shared: Path) -> Iterator[Seen]:
-    """All of it, once."""
     with installed(toolbox(), shared, print) as seen:
         yield seen
 
 
 def test_the_commands_of_the_manual_work(seen: Seen) -> None:
-    told = commands()
-    assert [command for command in told if not command.startswith((*NOT_SHOWN, "namespace="))] == list(seen.ran)
-    assert sum(command.startswith(NOT_SHOWN) for command in told) == len(NOT_SHOWN)
+    documented = commands()
+    assert [command for command in documented if not command.startswith((*NOT_SHOWN, "namespace="))] == list(seen.ran)
+    assert sum(command.startswith(NOT_SHOWN) for command in documented) == len(NOT_SHOWN)
     installation = next(iter(seen.ran.values()))
-    # The notes say the same as the manual's next line.
-    (forwarded,) = [command for command in told if "port-forward" in command]
+    # The chart's notes print the manual's port-forward command.
+    (forwarded,) = [command for command in documented if "port-forward" in command]
     assert forwarded.replace('"$namespace"', "kuberay").removesuffix(" 8095") in installation
 
 
@@ -41,10 +40,10 @@ def test_service_is_ready_before_its_first_report(seen: Seen) -> None:
 
 
 def test_the_watcher_follows_the_log_through_the_api_server(seen: Seen) -> None:
-    (asked, *_) = [path for path in seen.asked if "/containerLogs/" in path]
-    assert asked.startswith("/containerLogs/kuberay/kuberay-operator-")
-    assert "follow=true" in asked
-    assert "timestamps=true" in asked
+    (log_path, *_) = [path for path in seen.requested_paths if "/containerLogs/" in path]
+    assert log_path.startswith("/containerLogs/kuberay/kuberay-operator-")
+    assert "follow=true" in log_path
+    assert "timestamps=true" in log_path
     lines = {labels["outcome"]: value for labels, value in seen.watcher["kuberay_advisor_sidecar_log_lines_total"]}
     assert sum(lines.values()) > 0
 
@@ -67,9 +66,9 @@ def test_watcher_and_sidecar_export_waits_by_priority(seen: Seen, part: str) -> 
 def test_the_service_shows_the_operator(seen: Seen, reads: str) -> None:
     page, operators = seen.pages[reads]
     assert "kuberay/kuberay-operator" in page
-    (one,) = json.loads(operators)["operators"]
-    assert one["name"] == "kuberay/kuberay-operator"
-    assert one["report"] is not None
+    (operator,) = json.loads(operators)["operators"]
+    assert operator["name"] == "kuberay/kuberay-operator"
+    assert operator["report"] is not None
 
 
 def test_prometheus_scrapes_by_the_service_monitors(seen: Seen) -> None:

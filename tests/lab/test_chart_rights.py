@@ -50,17 +50,17 @@ Right = tuple[str, str, str, str]
 
 @dataclass(frozen=True, slots=True)
 class Installed:
-    """The chart in a namespace of its own, beside the operator's."""
+    """The chart, installed in a different namespace than the operator."""
 
     plane: ApiOnly
     account: str
     watched: tuple[str, ...]
-    """Namespaces that the operator watches; none for all."""
+    """Namespaces that the operator watches; empty means all."""
 
 
 @pytest.fixture(scope="module", params=[(), ("team-a", "team-b")], ids=["cluster-wide", "namespaced"])
 def installed(plane: ApiOnly, request: pytest.FixtureRequest) -> Iterator[Installed]:
-    """The chart's watcher, for an operator that watches all namespaces, and for one that watches two."""
+    """Install the watcher for a cluster-wide or a two-namespace operator."""
     watched: tuple[str, ...] = request.param
     arguments = ["--set", f"operator.namespace={OPERATOR_NAMESPACE},serve.enabled=false"]
     if watched:
@@ -87,13 +87,13 @@ def _account(manifests: Manifests) -> str:
 
 
 def may(installed: Installed, namespace: str, group: str, resource: str, verb: str) -> bool:
-    """Whether the API server would let the account do it."""
+    """Whether the watcher's service account has this permission."""
     user = f"system:serviceaccount:{_OURS}:{installed.account}"
     return allowed(installed.plane, user, (namespace, group, resource, verb))
 
 
 def allowed(plane: ApiOnly, user: str, right: Right) -> bool:
-    """Whether the API server would let a user do it."""
+    """Whether a user has this permission, according to a SubjectAccessReview."""
     namespace, group, resource, verb = right
     name, _, part = resource.partition("/")
     attributes = {"namespace": namespace, "group": group, "resource": name, "subresource": part, "verb": verb}
@@ -119,13 +119,13 @@ def test_account_has_exactly_the_needed_permissions(installed: Installed) -> Non
     rights = everything(installed.plane)
     assert len(rights) > 1000
 
-    def held(user: str, asked: list[Right]) -> list[Right]:
+    def filter_allowed(user: str, candidates: list[Right]) -> list[Right]:
         with ThreadPoolExecutor(8) as pool:
-            answers = pool.map(lambda right: allowed(installed.plane, user, right), asked)
-            return [right for right, is_allowed in zip(asked, answers, strict=True) if is_allowed]
+            answers = pool.map(lambda right: allowed(installed.plane, user, right), candidates)
+            return [right for right, is_allowed in zip(candidates, answers, strict=True) if is_allowed]
 
-    mine = held(f"system:serviceaccount:{_OURS}:{installed.account}", rights)
-    anybody = held(f"system:serviceaccount:{_OURS}:nobody", mine)
+    mine = filter_allowed(f"system:serviceaccount:{_OURS}:{installed.account}", rights)
+    anybody = filter_allowed(f"system:serviceaccount:{_OURS}:nobody", mine)
     places = installed.watched or (OPERATOR_NAMESPACE, "team-a", "team-c", "")
     wanted = {
         (place, group, resource, verb)
@@ -141,13 +141,11 @@ def test_account_has_exactly_the_needed_permissions(installed: Installed) -> Non
 
 @pytest.fixture
 def token(installed: Installed) -> str:
-    """A token of the account, as the kubelet would ask for."""
     return installed.plane.cluster.token(_OURS, installed.account)
 
 
 @pytest.fixture
 def client(installed: Installed, token: str, tmp_path: Path) -> Iterator[KubeClient]:
-    """The product's own client with that token."""
     path = write_kubeconfig(tmp_path / "kubeconfig", installed.plane.api_address, token)
     client = connect(ClientSettings(kubeconfig=path, qps=-1.0), threading.Event())
     yield client

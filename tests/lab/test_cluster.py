@@ -13,14 +13,12 @@ A = "/apis/ray.io/v1/namespaces/team-a/rayclusters/rc-000"
 
 @pytest.fixture
 def server() -> Iterator[ApiServer]:
-    """An empty API server."""
     with api_server() as server:
         yield server
 
 
 @pytest.fixture
 def cluster(server: ApiServer) -> Iterator[Cluster]:
-    """The lab's client of it."""
     with connected(server) as cluster:
         yield cluster
 

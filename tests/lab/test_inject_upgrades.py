@@ -40,10 +40,10 @@ class Installed:
 
     Attributes:
         plane: the API server.
-        namespace: where it is.
+        namespace: KubeRay's namespace.
         manifests: what KubeRay's chart renders.
-        folder: for files.
-        path: programs first on PATH.
+        folder: a temporary folder.
+        path: a folder that is prepended to PATH.
     """
 
     plane: ApiOnly
@@ -74,62 +74,65 @@ class Installed:
 
     def objects(self, version: str) -> list[dict[str, Any]]:
         """The operator's Deployment as a release of the chart renders it."""
-        (one,) = (
+        (deployment,) = (
             document
             for document in yaml.safe_load_all(self.manifests.read_text(encoding="utf-8"))
             if document and document["kind"] == "Deployment"
         )
-        one["metadata"]["namespace"] = self.namespace
-        one["spec"]["template"]["spec"]["containers"][0]["image"] = f"quay.io/kuberay/operator:v{version}"
-        return [one]
+        deployment["metadata"]["namespace"] = self.namespace
+        deployment["spec"]["template"]["spec"]["containers"][0]["image"] = f"quay.io/kuberay/operator:v{version}"
+        return [deployment]
 
     def helm(self, verb: str, version: str, *options: str) -> subprocess.CompletedProcess[str]:
-        """Install or upgrade."""
         return self.run(
             "helm", verb, "kuberay-operator", self.chart(version), f"--namespace={self.namespace}", *options
         )
 
     def apply(self, manifests: list[dict[str, Any]], *options: str) -> subprocess.CompletedProcess[str]:
-        """Apply with kubectl."""
         return self.run("kubectl", "apply", "--filename=-", *options, text=yaml.safe_dump_all(manifests))
 
     def inject(self) -> None:
-        """Change the Deployment in the cluster, as `kubectl get | kuberay-advisor inject | kubectl apply` does."""
+        """Run `kubectl get | kuberay-advisor inject | kubectl apply`."""
         found = self.run("kubectl", f"--namespace={self.namespace}", "get", "deployment", "--output=yaml")
         injected = self.run("kuberay-advisor", "inject", "--quiet", text=found.stdout)
         applied = self.run("kubectl", "apply", "--filename=-", text=injected.stdout)
         assert applied.returncode == 0, found.stderr + injected.stderr + applied.stderr
 
-    def seen(self) -> tuple[str, bool, bool]:
-        """The operator's release, whether it writes its log to a file, and whether the sidecar is there."""
+    def read_state(self) -> tuple[str, bool, bool]:
+        """Return the operator's version, and whether log flag and sidecar are present."""
         found = self.run("kubectl", f"--namespace={self.namespace}", "get", "deployment", "--output=json")
-        (one,) = json.loads(found.stdout)["items"]
-        containers = {container["name"]: container for container in one["spec"]["template"]["spec"]["containers"]}
+        (deployment,) = json.loads(found.stdout)["items"]
+        containers = {
+            container["name"]: container for container in deployment["spec"]["template"]["spec"]["containers"]
+        }
         operator = containers["kuberay-operator"]
         writes = any(argument.startswith(_LOG) for argument in operator["args"])
         return operator["image"].rpartition(":v")[2], writes, _SIDECAR in containers
 
 
-Way = Callable[[Installed, str, str], subprocess.CompletedProcess[str]]
+Deployer = Callable[[Installed, str, str], subprocess.CompletedProcess[str]]
 """Installs a version, or upgrades to it."""
 
 
-def by_helm(*options: str, first: Sequence[str] | None = None) -> Way:
-    """With Helm; others may be the options of the installation."""
+def by_helm(*options: str, first: Sequence[str] | None = None) -> Deployer:
+    """Deploy with Helm; ``first`` replaces the options for the initial install."""
     return lambda installed, verb, version: installed.helm(
         verb, version, *(options if first is None or verb == "upgrade" else first)
     )
 
 
-def by_argo_cd(*options: str) -> Way:
-    """As Argo CD syncs."""
+def by_argo_cd(*options: str) -> Deployer:
+    """Deploy like an Argo CD sync."""
     return lambda installed, _, version: installed.apply(
         installed.objects(version), "--field-manager=argocd-controller", *options
     )
 
 
 def by_flux(installed: Installed, verb: str, version: str) -> subprocess.CompletedProcess[str]:
-    """As Flux's Kustomizations are applied: what kubectl wrote becomes theirs first, and is then theirs to remove."""
+    """Deploy like a Flux Kustomization.
+
+    Flux first takes over kubectl's fields, so that its apply removes them.
+    """
     manager = "kustomize-controller"
     if verb == "upgrade":
         path = f"/apis/apps/v1/namespaces/{installed.namespace}/deployments/kuberay-operator"
@@ -158,16 +161,16 @@ def programs(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture
 def make(plane: ApiOnly, shared: Path, tmp_path: Path, programs: Path) -> Callable[[str], Installed]:
-    """KubeRay's manifests of some values, and a namespace for them."""
+    """A factory that pairs KubeRay's rendered manifests with a new namespace."""
 
-    def made(values: str) -> Installed:
+    def create_installation(values: str) -> Installed:
         namespace = f"{values}-{uuid.uuid4().hex[:8]}"
         plane.cluster.post(
             "/api/v1/namespaces", {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": namespace}}
         )
         return Installed(plane, namespace, shared / "manifests" / f"{values}.yaml", tmp_path, programs)
 
-    return made
+    return create_installation
 
 
 ALL: Final = (True, True)
@@ -187,17 +190,17 @@ GONE: Final = (False, False)
     ids=["helm 3", "helm 4 forced, flux helmrelease", "argo cd", "argo cd on the server", "flux kustomization"],
 )
 def test_sidecar_and_log_flag_survive_upgrade_as_documented(
-    make: Callable[[str], Installed], way: Way, survives: tuple[bool, bool], with_log: tuple[bool, bool]
+    make: Callable[[str], Installed], way: Deployer, survives: tuple[bool, bool], with_log: tuple[bool, bool]
 ) -> None:
     for values, wanted in (("default", survives), ("logging", with_log)):
         installed = make(values)
         done = way(installed, "install", "1.7.0")
         assert done.returncode == 0, done.stderr
         installed.inject()
-        assert installed.seen() == ("1.7.0", True, True)
+        assert installed.read_state() == ("1.7.0", True, True)
         done = way(installed, "upgrade", "1.8.0")
         assert done.returncode == 0, done.stderr
-        assert installed.seen() == ("1.8.0", *wanted), values
+        assert installed.read_state() == ("1.8.0", *wanted), values
 
 
 def test_helm_4_reports_conflict_unless_log_is_in_values(make: Callable[[str], Installed]) -> None:
@@ -208,7 +211,7 @@ def test_helm_4_reports_conflict_unless_log_is_in_values(make: Callable[[str], I
         done = installed.helm("upgrade", "1.8.0")
         assert done.returncode == code, done.stderr
         assert ("conflict" in done.stderr) == bool(code)
-        assert installed.seen() == ("1.7.0" if code else "1.8.0", True, True)
+        assert installed.read_state() == ("1.7.0" if code else "1.8.0", True, True)
 
 
 @pytest.mark.parametrize("options", [CLIENT, SERVER], ids=["helm 3", "helm 4"])
@@ -219,6 +222,6 @@ def test_a_post_renderer_keeps_the_sidecar(make: Callable[[str], Installed], opt
     for verb, version in (("install", "1.7.0"), ("upgrade", "1.8.0")):
         done = installed.helm(verb, version, *rendered)
         assert done.returncode == 0, done.stderr
-        assert installed.seen() == (version, True, True)
+        assert installed.read_state() == (version, True, True)
     assert installed.helm("upgrade", "1.8.0", *options).returncode == 0
-    assert installed.seen() == ("1.8.0", False, False)
+    assert installed.read_state() == ("1.8.0", False, False)

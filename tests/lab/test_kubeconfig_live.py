@@ -43,7 +43,7 @@ _RBAC: Final = "/apis/rbac.authorization.k8s.io/v1"
 
 
 class User:
-    """Somebody with a kubeconfig whose rights are a ClusterRole, everywhere or in some namespaces.
+    """A kubeconfig user bound to a ClusterRole, cluster-wide or in some namespaces.
 
     Every request of an analysis has to be a read.
     """
@@ -52,7 +52,10 @@ class User:
         self.lab, self._metrics, self._folder = lab, metrics, folder
 
     def analyze_twice(self, namespace: str, seconds: int) -> list[dict[str, Any]]:
-        """The reports with rights everywhere, and in one namespace and the operator's, of the same time."""
+        """Return two simultaneous reports, with cluster-wide and with namespaced permissions.
+
+        The namespaced permissions cover ``namespace`` and the operator's namespace.
+        """
         with ThreadPoolExecutor() as pool:
             everywhere = pool.submit(self._analyze, f"all-{namespace}", seconds=seconds)
             somewhere = self._analyze(f"only-{namespace}", namespace, OPERATOR_NAMESPACE, seconds=seconds)
@@ -61,7 +64,7 @@ class User:
         return [everywhere.result(), somewhere]
 
     def _analyze(self, name: str, *namespaces: str, seconds: int) -> dict[str, Any]:
-        """Observe the cluster with the documented role; the report."""
+        """Analyse the cluster with the documented role, and return the report."""
         cluster = self.lab.cluster
         account = {"metadata": {"name": name, "namespace": OPERATOR_NAMESPACE}}
         cluster.post(f"/api/v1/namespaces/{OPERATOR_NAMESPACE}/serviceaccounts", account)
@@ -72,21 +75,21 @@ class User:
             cluster.post(f"{_RBAC}/clusterrolebindings", binding)
         for namespace in namespaces:
             cluster.post(f"{_RBAC}/namespaces/{namespace}/rolebindings", binding)
-        with pod_proxy(self.lab.plane.api_address, self._metrics) as (address, asked):
+        with pod_proxy(self.lab.plane.api_address, self._metrics) as (address, requests):
             token = cluster.token(OPERATOR_NAMESPACE, name)
             config = write_kubeconfig(self._folder / name, address, token, next(iter(namespaces), "default"))
             program = [sys.executable, "-c", "from advisor.cli import main; main()", "analyze", "--kubernetes"]
             options = ["--kubeconfig", str(config), "--for", f"{seconds}s", "--output", "json"]
             done = subprocess.run([*program, *options], capture_output=True, text=True, check=False)
         assert done.returncode == 0, done.stderr
-        assert {method for method, _ in asked} == {"GET"}
+        assert {method for method, _ in requests} == {"GET"}
         report: dict[str, Any] = json.loads(done.stdout)
         return report
 
 
 @pytest.fixture(scope="module")
 def user(tmp_path_factory: pytest.TempPathFactory) -> Iterator[User]:
-    """A KubeRay operator that the cluster has as a Pod, and a ClusterRole as documented."""
+    """Start an operator with a Pod object, and create the documented ClusterRole."""
     with laboratory(toolbox(), print) as lab, kubelet(lab.cluster) as logs:
         operator = lab.start_operator(OperatorSettings(release=_RELEASE, concurrency=4))
         logs.logs["kuberay-operator"] = operator.log

@@ -22,24 +22,24 @@ from tests.ports import free_ports
 
 @pytest.fixture
 def server() -> Iterator[ApiServer]:
-    """An empty API server, which is the proxy's administration as well."""
+    """An empty API server that also serves the proxy's ``/faults``."""
     with api_server() as server:
         yield server
 
 
 @pytest.fixture
-def said() -> list[str]:
-    """What the lab said."""
+def messages() -> list[str]:
+    """The lab's progress messages."""
     return []
 
 
 @pytest.fixture
-def lab(server: ApiServer, said: list[str], tmp_path: Path) -> Iterator[Laboratory]:
-    """A laboratory whose API server and proxy are the one in memory; nothing else runs in it."""
+def lab(server: ApiServer, messages: list[str], tmp_path: Path) -> Iterator[Laboratory]:
+    """A laboratory with only the in-memory API server and proxy."""
     plane = ControlPlane(Toolbox({}), tmp_path)
     plane.cluster.close()
     plane._ports = dataclasses.replace(plane._ports, proxy_admin=server.server_address[1])
-    lab = Laboratory(Toolbox({}), tmp_path, plane, NoContainer(), said.append)
+    lab = Laboratory(Toolbox({}), tmp_path, plane, NoContainer(), messages.append)
     with connected(server) as cluster:
         plane.cluster = cluster
         yield lab
@@ -47,22 +47,22 @@ def lab(server: ApiServer, said: list[str], tmp_path: Path) -> Iterator[Laborato
 
 
 def take(lab: Laboratory, **step: Any) -> None:
-    """Take a step that is written as in a scenario."""
+    """Run a step given in scenario syntax."""
     take_step(lab, msgspec.convert(step, Step))
 
 
 def names(server: ApiServer, collection: str = RAYCLUSTERS) -> list[str]:
-    """What is there, as ``NAMESPACE/NAME``."""
+    """Return the stored objects as ``NAMESPACE/NAME``."""
     return [f"{obj['metadata']['namespace']}/{obj['metadata']['name']}" for obj in server.objects(collection)]
 
 
 def workers(server: ApiServer) -> list[int]:
-    """The workers that each cluster asks for."""
+    """Return each cluster's desired worker count."""
     return [obj["spec"]["workerGroupSpecs"][0]["replicas"] for obj in server.objects(RAYCLUSTERS)]
 
 
 def fill(server: ApiServer, count: int) -> None:
-    """Clusters of two workers in team-a and team-b, in turn."""
+    """Store two-worker clusters, alternating between team-a and team-b."""
     for number in range(count):
         server.put(RAYCLUSTERS, raycluster(("team-a", "team-b")[number % 2], f"rc-{number:03d}", 2))
 
@@ -111,16 +111,18 @@ class TestExisting:
 
 
 class TestWaitReady:
-    def test_ready_clusters_end_the_wait_silently(self, lab: Laboratory, server: ApiServer, said: list[str]) -> None:
+    def test_ready_clusters_end_the_wait_silently(
+        self, lab: Laboratory, server: ApiServer, messages: list[str]
+    ) -> None:
         server.admit = make_ready
         fill(server, 2)
         take(lab, wait_ready_seconds=600.0)
-        assert said == []
+        assert messages == []
 
-    def test_timeout_is_reported_but_is_no_error(self, lab: Laboratory, server: ApiServer, said: list[str]) -> None:
+    def test_timeout_is_reported_but_is_no_error(self, lab: Laboratory, server: ApiServer, messages: list[str]) -> None:
         fill(server, 1)
         take(lab, wait_ready_seconds=0.0)
-        (message,) = said
+        (message,) = messages
         assert re.search("clusters ready: .* 0 s$", message)
 
 
@@ -157,14 +159,13 @@ class TestScaleAndNudge:
 
 
 class TestWrite:
-    def of(self, server: ApiServer) -> list[Request]:
-        """The writes."""
+    def list_writes(self, server: ApiServer) -> list[Request]:
         return server.sent("PATCH", "/rayclusters/")
 
     def test_annotation_writes_touch_only_the_named_cluster(self, lab: Laboratory, server: ApiServer) -> None:
         fill(server, 3)
         take(lab, write={"field": "annotations", "clusters": ["team-b/rc-001"], "per_second": 50.0, "seconds": 0.2})
-        writes = self.of(server)
+        writes = self.list_writes(server)
         wanted = [{"metadata": {"annotations": {"example.com/heartbeat": str(n)}}} for n in range(1, len(writes) + 1)]
         assert [write.body for write in writes] == wanted
         assert {write.path for write in writes} == {lab.cluster.ray_path("team-b/rc-001")}
@@ -174,10 +175,14 @@ class TestWrite:
     def test_several_writers_write_labels_of_existing_clusters(self, lab: Laboratory, server: ApiServer) -> None:
         fill(server, 4)
         take(lab, write={"field": "labels", "per_second": 200.0, "writers": 2, "seconds": 0.3})
-        numbers = [int(request.body["metadata"]["labels"]["example.com/heartbeat"]) for request in self.of(server)]
+        numbers = [
+            int(request.body["metadata"]["labels"]["example.com/heartbeat"]) for request in self.list_writes(server)
+        ]
         assert sorted(set(numbers)) == list(range(1, max(numbers) + 1))
         assert max(numbers.count(number) for number in numbers) <= 2
-        assert {request.path for request in self.of(server)} <= {lab.cluster.ray_path(name) for name in names(server)}
+        assert {request.path for request in self.list_writes(server)} <= {
+            lab.cluster.ray_path(name) for name in names(server)
+        }
 
     def test_conflict_or_missing_cluster_is_no_error(self, lab: Laboratory, server: ApiServer) -> None:
         server.put(RAYCLUSTERS, raycluster("team-a", "rc-000"))
@@ -186,7 +191,7 @@ class TestWrite:
         take(lab, write={"field": "labels", "clusters": given, "per_second": 100.0, "seconds": 0.2})
         server.remove(RAYCLUSTERS, "team-a", "rc-000")
         take(lab, write={"field": "labels", "clusters": given, "per_second": 100.0, "seconds": 0.1})
-        assert {request.path for request in self.of(server)} == {lab.cluster.ray_path(given[0])}
+        assert {request.path for request in self.list_writes(server)} == {lab.cluster.ray_path(given[0])}
 
     def test_other_refusal_fails_the_step(self, lab: Laboratory, server: ApiServer) -> None:
         fill(server, 1)

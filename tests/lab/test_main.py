@@ -12,7 +12,7 @@ from tests.support import ROOT
 
 
 def lab(cache: Path, *args: str) -> subprocess.CompletedProcess[str]:
-    """The lab's command line, with programs from a folder."""
+    """Run the lab's command line with this build cache."""
     environ = {**os.environ, "PYTHONPATH": str(ROOT), "KUBERAY_LAB_CACHE": str(cache)}
     command = [sys.executable, "-m", "tests.lab", *args]
     return subprocess.run(command, cwd=cache, env=environ, capture_output=True, text=True, check=False)
@@ -31,9 +31,9 @@ def test_smoke_run_is_skipped_if_lab_is_not_built(tmp_path: Path) -> None:
     assert done.stdout.startswith("lab: left out, ")
     assert done.stdout.endswith(" not built; make lab-build builds everything\n")
     needed = {"faultproxy", "operator-1.6.1", "operator-1.7.0", "operator-1.8.0", "etcd", "kwok", "kube-apiserver"}
-    told = {word.strip(",") for word in done.stdout.split()}
-    assert needed <= told
-    assert {"helm", "prometheus", "promtool"} & told == set()
+    words = {word.strip(",") for word in done.stdout.split()}
+    assert needed <= words
+    assert {"helm", "prometheus", "promtool"} & words == set()
     assert list(tmp_path.iterdir()) == []
 
 

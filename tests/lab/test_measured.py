@@ -15,7 +15,7 @@ LIMITER, REQUESTS = "rest_client_rate_limiter_duration_seconds", "rest_client_re
 
 
 def record(folder: Path, *, samples: str = "", changes: Iterable[dict[str, Any]] = ()) -> Path:
-    """A recording of these samples and object changes."""
+    """Write a recording with these samples and object changes."""
     with gzip.open(folder / "metrics.om.gz", "wt", encoding="utf-8") as text:
         text.write(f"{samples}# EOF\n")
     with gzip.open(folder / "objects.jsonl.gz", "wt", encoding="utf-8") as text:
@@ -27,12 +27,12 @@ def cluster(
     t: float, name: str, event: str, state: str | None = None, desired: int | None = None, ready: int | None = None
 ) -> dict[str, Any]:
     """One change of a RayCluster."""
-    one = {"t": t, "event": event, "kind": "RayCluster", "namespace": "team-a", "name": name}
-    return one | {"state": state, "desired": desired, "ready_workers": ready}
+    change = {"t": t, "event": event, "kind": "RayCluster", "namespace": "team-a", "name": name}
+    return change | {"state": state, "desired": desired, "ready_workers": ready}
 
 
-def life(name: str, created: float, ready: float, workers: int = 2) -> list[dict[str, Any]]:
-    """A RayCluster from its creation to its being ready."""
+def make_lifecycle(name: str, created: float, ready: float, workers: int = 2) -> list[dict[str, Any]]:
+    """Return a RayCluster's changes from creation to ready."""
     return [
         cluster(created, name, "ADDED"),
         cluster(created + 0.1, name, "MODIFIED", None, workers, 0),
@@ -48,8 +48,10 @@ def samples(key: str, *points: tuple[float, float]) -> str:
 
 class TestReadyTimes:
     def test_makespan_and_percentiles_follow_from_ready_times(self, tmp_path: Path) -> None:
-        lives = [life(f"rc-{number:03d}", START + number, START + 2 * number + 1) for number in range(20)]
-        changes = sorted(itertools.chain(*lives), key=lambda change: change["t"])
+        lifecycles = [
+            make_lifecycle(f"rc-{number:03d}", START + number, START + 2 * number + 1) for number in range(20)
+        ]
+        changes = sorted(itertools.chain(*lifecycles), key=lambda change: change["t"])
         assert measure(record(tmp_path, changes=changes), START, END) == {
             "load_start": START,
             "clusters_created": 20,
@@ -65,16 +67,16 @@ class TestReadyTimes:
         }
 
     def test_single_cluster_gives_equal_percentiles(self, tmp_path: Path) -> None:
-        found = measure(record(tmp_path, changes=life("rc-000", START + 0.25, START + 5.5)), START, END)
+        found = measure(record(tmp_path, changes=make_lifecycle("rc-000", START + 0.25, START + 5.5)), START, END)
         assert {value for name, value in found.items() if name.startswith("ready_seconds")} == {5.25}
         assert found["makespan_seconds"] == 5.25
 
     def test_clusters_from_before_the_load_are_ignored(self, tmp_path: Path) -> None:
         changes = [
             cluster(START - 6.0, "old", "EXISTING", "ready", 2, 2),
-            *life("early", START - 5.0, START - 2.0),
+            *make_lifecycle("early", START - 5.0, START - 2.0),
             cluster(START + 1.0, "old", "MODIFIED", "ready", 3, 3),
-            *life("new", START + 2.0, START + 4.0),
+            *make_lifecycle("new", START + 2.0, START + 4.0),
         ]
         found = measure(record(tmp_path, changes=changes), START, END)
         assert (found["clusters_created"], found["clusters_ready"]) == (1, 1)
@@ -82,7 +84,7 @@ class TestReadyTimes:
 
     def test_creation_just_before_the_load_counts(self, tmp_path: Path) -> None:
         """Up to half a second is allowed for the difference between two clocks."""
-        changes = [*life("new", START - 0.4, START + 1.6), *life("early", START - 0.6, START + 1.0)]
+        changes = [*make_lifecycle("new", START - 0.4, START + 1.6), *make_lifecycle("early", START - 0.6, START + 1.0)]
         found = measure(record(tmp_path, changes=changes), START, END)
         assert (found["clusters_created"], found["makespan_seconds"]) == (1, 2.0)
 
@@ -99,7 +101,7 @@ class TestReadyTimes:
         assert measure(record(tmp_path, changes=changes), START, END)["ready_seconds_mean"] == 7.0
 
     def test_without_all_ready_there_is_no_makespan(self, tmp_path: Path) -> None:
-        changes = [*life("rc-000", START, START + 3.0), cluster(START, "rc-001", "ADDED")]
+        changes = [*make_lifecycle("rc-000", START, START + 3.0), cluster(START, "rc-001", "ADDED")]
         found = measure(record(tmp_path, changes=changes), START, END)
         assert (found["clusters_created"], found["clusters_ready"]) == (2, 1)
         assert found["ready_seconds_p100"] == 3.0
@@ -107,7 +109,9 @@ class TestReadyTimes:
 
     def test_other_kinds_are_ignored(self, tmp_path: Path) -> None:
         changes = [
-            {**change, "kind": kind} for kind in ("Pod", "RayJob") for change in life("rc-000", START, START + 3.0)
+            {**change, "kind": kind}
+            for kind in ("Pod", "RayJob")
+            for change in make_lifecycle("rc-000", START, START + 3.0)
         ]
         found = measure(record(tmp_path, changes=changes), START, END)
         assert found == {"load_start": START, "clusters_created": 0, "clusters_ready": 0, "cpu_seconds": 0}
@@ -217,7 +221,7 @@ def test_stored_measurements_are_reproduced_from_recordings(shared: Path, name: 
     wanted: dict[str, Any] = json.loads((folder / "expected.json").read_text(encoding="utf-8"))["measured"]
     setup = json.loads((folder / "setup.json").read_text(encoding="utf-8"))
     found = measure(folder, wanted["load_start"], setup["end"])
-    # There it was polled, from before the first creation on.
+    # The stored makespan was polled, starting before the first creation.
     assert 0.0 < wanted.pop("makespan_seconds") - found.pop("makespan_seconds") < 1.0
     wanted["ready_seconds_p100"] = wanted.pop("ready_seconds_max")
     for part in ("raycluster", "client"):

@@ -23,7 +23,10 @@ echo "$1" > "$FAKE_CALLS"
 
 @pytest.fixture
 def path(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """A folder that is first on PATH, with a micromamba, and without Go or a tool behind it."""
+    """A folder first on a minimal PATH, with a fake micromamba.
+
+    Neither Go nor ``tool`` is on that PATH.
+    """
     folder = tmp_path / "bin"
     folder.mkdir()
     put(folder / "micromamba", MICROMAMBA)
@@ -34,14 +37,13 @@ def path(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 @pytest.fixture
 def target(tmp_path: Path) -> Path:
-    """Where the program comes to."""
     folder = tmp_path / "target"
     folder.mkdir()
     return folder
 
 
 def put(path: Path, text: str) -> None:
-    """Write a program."""
+    """Write an executable file."""
     path.write_text(text, encoding="utf-8")
     path.chmod(0o755)
 

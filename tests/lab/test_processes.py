@@ -16,24 +16,22 @@ SLEEP = ("sleep", "600")
 
 @pytest.fixture
 def parts() -> Iterator[Processes]:
-    """Parts that end with the test."""
     parts = Processes()
     yield parts
     parts.stop_all()
 
 
 def soon(what: str, is_true: Callable[[], bool]) -> None:
-    """Wait for what another process does."""
     wait_until(what, is_true, 30.0, pause=0.01)
 
 
-def until_said(part: Process, text: str) -> None:
-    """Wait until a part has printed exactly this."""
+def wait_for_log(part: Process, text: str) -> None:
+    """Wait until the process's log equals this text."""
     soon("its words", lambda: part.log.read_text(encoding="utf-8") == text)
 
 
 def state(pid: int | None) -> str:
-    """The kernel's letter for a process; nothing where there is none."""
+    """Return the state letter from /proc, or "" for a missing process."""
     try:
         return Path(f"/proc/{pid}/stat").read_text(encoding="utf-8").rpartition(")")[2].split()[0]
     except (FileNotFoundError, ProcessLookupError):
@@ -41,7 +39,7 @@ def state(pid: int | None) -> str:
 
 
 def is_running(pid: int | None, program: str = "sleep") -> bool:
-    """Whether a process has come to be this program, and is neither dead nor a corpse."""
+    """Whether the process runs this program and is neither zombie nor dead."""
     try:
         name = Path(f"/proc/{pid}/comm").read_text(encoding="utf-8").strip()
     except (FileNotFoundError, ProcessLookupError):
@@ -50,7 +48,6 @@ def is_running(pid: int | None, program: str = "sleep") -> bool:
 
 
 def shell(name: str, text: str, log: Path) -> Process:
-    """A part that runs a shell script."""
     return Process(name, ("sh", "-c", text), log)
 
 
@@ -110,7 +107,7 @@ def test_paused_process_resumes_with_the_same_pid(parts: Processes, tmp_path: Pa
 def test_paused_process_can_be_stopped_gracefully(parts: Processes, tmp_path: Path) -> None:
     part = shell("one", 'trap "echo told; exit 0" TERM; echo ready; while :; do sleep 0.02; done', tmp_path / "one.log")
     parts.start(part)
-    until_said(part, "ready\n")
+    wait_for_log(part, "ready\n")
     pid = part.pid
     parts.do("one", "pause")
     soon("the pause", lambda: state(pid) == "T")
@@ -123,7 +120,7 @@ def test_killed_process_is_no_failure_and_can_restart(parts: Processes, tmp_path
         "one", 'trap "echo told; exit 0" TERM INT HUP; echo ready; while :; do sleep 0.02; done', tmp_path / "one.log"
     )
     parts.start(part)
-    until_said(part, "ready\n")
+    wait_for_log(part, "ready\n")
     first = part.pid
     parts.do("one", "kill")
     assert not is_running(first, "sh")
@@ -131,7 +128,7 @@ def test_killed_process_is_no_failure_and_can_restart(parts: Processes, tmp_path
     assert parts.pids() == {}
     parts.do("one", "restart")
     assert part.pid not in (None, first)
-    until_said(part, "ready\nready\n")
+    wait_for_log(part, "ready\nready\n")
 
 
 def test_restart_replaces_the_process(parts: Processes, tmp_path: Path) -> None:
@@ -149,7 +146,7 @@ def test_process_that_ignores_sigterm_is_killed(
     monkeypatch.setattr(module, "_TERMINATION_SECONDS", 0.1)
     part = shell("one", 'trap "" TERM; echo ready; exec sleep 600', tmp_path / "one.log")
     parts.start(part)
-    until_said(part, "ready\n")
+    wait_for_log(part, "ready\n")
     pid = part.pid
     parts.stop("one")
     assert not is_running(pid)
@@ -162,10 +159,10 @@ def test_unexpected_exit_reports_code_and_log_tail(parts: Processes, tmp_path: P
     soon("its end", lambda: part.pid is None)
     with pytest.raises(LabError) as failed:
         parts.check()
-    told = str(failed.value)
-    assert told.startswith(f"one ended with 3; the end of {tmp_path / 'one.log'}:\n")
-    assert told.endswith("line 499\ncannot listen\n")
-    assert "line 100\n" not in told
+    message = str(failed.value)
+    assert message.startswith(f"one ended with 3; the end of {tmp_path / 'one.log'}:\n")
+    assert message.endswith("line 499\ncannot listen\n")
+    assert "line 100\n" not in message
 
 
 def test_signals_to_an_ended_process_do_nothing(parts: Processes, tmp_path: Path) -> None:
@@ -196,7 +193,7 @@ def test_all_stop_in_reverse_order(parts: Processes, tmp_path: Path) -> None:
         end = f"sleep 0.05; echo {name} >> {order}; exit 0"
         text = f"trap '{end}' TERM; echo ready; while :; do sleep 0.02; done"
         part = parts.start(shell(name, text, tmp_path / f"{name}.log"))
-        until_said(part, "ready\n")
+        wait_for_log(part, "ready\n")
     parts.stop_all()
     assert order.read_text(encoding="utf-8").split() == ["operator", "api", "etcd"]
     assert parts.pids() == {}

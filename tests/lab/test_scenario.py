@@ -35,25 +35,25 @@ UNRECORDED: Final = frozenset(
         *(name for name in names() if name.startswith(("classic-", "short-", "sizing-", "workers-"))),
     }
 )
-"""Scenarios that no shared recording is of."""
+"""Scenarios without a shared recording."""
 SMALL: Final = {"description": "little", "injected": "nothing", "load": [{"sleep_seconds": 1}]}
 
 
 def write(folder: Path, content: object, name: str = "one") -> Path:
-    """A scenario's file; text as it is, anything else as YAML."""
+    """Write a scenario file: strings unchanged, anything else as YAML."""
     path = folder / f"{name}.yaml"
     path.write_text(content if isinstance(content, str) else yaml.safe_dump(content), encoding="utf-8")
     return path
 
 
 def read(folder: Path, **changes: object) -> Scenario:
-    """A small scenario with changes."""
+    """Load a minimal scenario with these overrides."""
     write(folder, {**SMALL, **changes})
     return load_scenario("one", folder)
 
 
-def refused(folder: Path, content: object) -> str:
-    """What is said of a file that is refused, without its name, which has to come first."""
+def read_error(folder: Path, content: object) -> str:
+    """Return the load error, after checking and removing its path prefix."""
     start = f"{write(folder, content)}: "
     with pytest.raises(ScenarioError) as failed:
         load_scenario("one", folder)
@@ -90,16 +90,18 @@ class TestShipped:
     @pytest.mark.parametrize("name", names())
     def test_steps_name_only_existing_clusters(self, name: str) -> None:
         scenario = load_scenario(name)
-        there: set[str] = set()
+        known: set[str] = set()
         if scenario.existing is not None:
-            made = scenario.existing
-            there |= _made(Create(count=made.clusters, workers=made.workers, namespaces=made.namespaces))
+            existing = scenario.existing
+            known |= _list_cluster_names(
+                Create(count=existing.clusters, workers=existing.workers, namespaces=existing.namespaces)
+            )
         for step in scenario.load:
             if step.create is not None and step.create.kind == "RayCluster":
-                there |= _made(step.create)
+                known |= _list_cluster_names(step.create)
             named = (step.scale.clusters if step.scale else ()) + (step.write.clusters if step.write else ())
-            assert set(named) <= there
-            assert there or not (step.nudge or step.write)
+            assert set(named) <= known
+            assert known or not (step.nudge or step.write)
 
     @pytest.mark.parametrize("name", sorted(set(names()) - UNRECORDED))
     def test_expected_verdict_matches_the_reference_recording(self, name: str, shared: Path) -> None:
@@ -123,7 +125,7 @@ class TestShipped:
             assert load_scenario(name).operator.release == setup["version"], name
 
 
-def _made(create: Create) -> set[str]:
+def _list_cluster_names(create: Create) -> set[str]:
     spaces = create.namespaces
     return {f"{spaces[number % len(spaces)]}/{create.prefix}-{number:03d}" for number in range(create.count)}
 
@@ -234,22 +236,24 @@ class TestSteps:
         assert len(Step.__struct_fields__) == 9
 
     @pytest.mark.parametrize(
-        ("step", "told"),
+        ("step", "message"),
         [
             ({}, "not 0: none"),
             ({"sleep_seconds": None}, "not 0: none"),
             ({"sleep_seconds": 1.0, "wait_ready_seconds": 2.0}, "not 2: wait_ready_seconds, sleep_seconds"),
         ],
     )
-    def test_step_without_exactly_one_key_is_rejected(self, tmp_path: Path, step: dict[str, object], told: str) -> None:
-        text = refused(tmp_path, {**SMALL, "load": [{"sleep_seconds": 1.0}, step]})
-        assert told in text
+    def test_step_without_exactly_one_key_is_rejected(
+        self, tmp_path: Path, step: dict[str, object], message: str
+    ) -> None:
+        text = read_error(tmp_path, {**SMALL, "load": [{"sleep_seconds": 1.0}, step]})
+        assert message in text
         assert "$.load" in text
 
 
 class TestRefused:
     @pytest.mark.parametrize(
-        ("changes", "told"),
+        ("changes", "message"),
         [
             ({"loads": []}, "unknown field `loads`"),
             ({"operator": {"concurency": 2}}, "unknown field `concurency` - at `$.operator`"),
@@ -267,22 +271,22 @@ class TestRefused:
         ],
     )
     def test_unknown_key_or_invalid_value_is_rejected(
-        self, tmp_path: Path, changes: dict[str, object], told: str
+        self, tmp_path: Path, changes: dict[str, object], message: str
     ) -> None:
-        assert told in refused(tmp_path, {**SMALL, **changes})
+        assert message in read_error(tmp_path, {**SMALL, **changes})
 
     @pytest.mark.parametrize("key", ["description", "injected", "load"])
     def test_missing_required_key_is_rejected(self, tmp_path: Path, key: str) -> None:
-        told = refused(tmp_path, {name: value for name, value in SMALL.items() if name != key})
-        assert told == f"Object missing required field `{key}`"
+        message = read_error(tmp_path, {name: value for name, value in SMALL.items() if name != key})
+        assert message == f"Object missing required field `{key}`"
 
     @pytest.mark.parametrize("text", ["", "- a\n- b\n", "just words\n"])
     def test_non_mapping_is_rejected(self, tmp_path: Path, text: str) -> None:
-        assert refused(tmp_path, text).startswith("Expected `object`, got ")
+        assert read_error(tmp_path, text).startswith("Expected `object`, got ")
 
     @pytest.mark.parametrize("text", ["load: [", "a: b: c\n", "load: !!python/object:os.system {}\n", "\tload: 1\n"])
     def test_invalid_yaml_is_rejected_with_position(self, tmp_path: Path, text: str) -> None:
-        assert "line 1, column " in refused(tmp_path, text)
+        assert "line 1, column " in read_error(tmp_path, text)
 
     def test_unknown_name_lists_the_known_scenarios(self, tmp_path: Path) -> None:
         write(tmp_path, SMALL, "two")

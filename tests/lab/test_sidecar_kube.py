@@ -33,13 +33,13 @@ _RULES: Final = [
     {"apiGroups": [""], "resources": ["pods/log"], "verbs": ["get"]},
     {"apiGroups": ["batch"], "resources": ["jobs"], "verbs": _READ},
 ]
-"""What a chart gives the sidecar's service account."""
+"""The chart's RBAC rules for the sidecar's service account."""
 _RBAC: Final = "rbac.authorization.k8s.io"
 
 
 @pytest.fixture(scope="module")
 def token(plane: ApiOnly) -> str:
-    """The token of a service account with the chart's rights."""
+    """The token of a service account with the chart's RBAC rules."""
     metadata = {"name": "sidecar"}
     plane.cluster.post(
         f"/api/v1/namespaces/{OPERATOR_NAMESPACE}/serviceaccounts",
@@ -75,7 +75,6 @@ def token(plane: ApiOnly) -> str:
 
 @pytest.fixture
 def client(plane: ApiOnly, token: str, tmp_path: Path) -> Iterator[KubeClient]:
-    """The product's client with that token."""
     path = write_kubeconfig(tmp_path / "kubeconfig", plane.api_address, token)
     client = connect(ClientSettings(kubeconfig=path, qps=-1.0), threading.Event())
     yield client
@@ -129,14 +128,14 @@ def test_caches_recover_from_api_server_restart_and_expired_versions(
     plane: ApiOnly, client: KubeClient, caplog: pytest.LogCaptureFixture
 ) -> None:
     caplog.set_level("INFO", "advisor.sidecar")
-    looked: dict[str, bool] = {}
+    is_cached: dict[str, bool] = {}
     operator = EmbeddedOperator(
-        client, lambda _now, label, key, cache: looked.__setitem__(key, cache.get(label, key) is not None)
+        client, lambda _now, label, key, cache: is_cached.__setitem__(key, cache.get(label, key) is not None)
     )
     operator.start()
     wait_until("the first lists", lambda: operator.has_synced, 30.0)
     plane.cluster.create_ray(ray_object("RayCluster", "team-b", "before", 0))
-    wait_until("an event", lambda: looked.get("team-b/before") is True, 10.0)
+    wait_until("an event", lambda: is_cached.get("team-b/before") is True, 10.0)
 
     plane.processes.do("kube-apiserver", "kill")
     wait_until("its loss", lambda: all(f"{kind}: " in caplog.text for kind in KINDS), 60.0)
@@ -145,9 +144,9 @@ def test_caches_recover_from_api_server_restart_and_expired_versions(
     plane.cluster.delete(plane.cluster.ray_path("team-b/before"))
     plane.cluster.create_ray(ray_object("RayCluster", "team-b", "after", 0))
     plane.compact()
-    # What was told before the restart is not in the memory of the new server, so that it says 410.
-    wait_until("what came meanwhile", lambda: looked.get("team-b/after") is True, 90.0)
-    wait_until("what went meanwhile", lambda: looked.get("team-b/before") is False, 30.0)
+    # The new server has no history from before the restart, so it responds with 410.
+    wait_until("what came meanwhile", lambda: is_cached.get("team-b/after") is True, 90.0)
+    wait_until("what went meanwhile", lambda: is_cached.get("team-b/before") is False, 30.0)
     wait_until("a new list", lambda: "RayCluster: watched again" in caplog.messages, 90.0)
     keys = {
         f"{cluster['metadata']['namespace']}/{cluster['metadata']['name']}" for cluster in plane.cluster.ray_clusters()

@@ -29,7 +29,7 @@ def test_shadow_queue_matches_the_operators_metrics() -> None:
     own_wait, wait = phases[0].wait_mean_seconds
     assert wait == pytest.approx(own_wait, rel=0.1), phases[0]
     own_wait, wait = phases[1].wait_mean_seconds
-    # Everything enters at once there, when the log says that sources start: some ten milliseconds early.
+    # After a restart, all keys are enqueued when the log reports that sources start: tens of milliseconds early.
     assert wait == pytest.approx(own_wait, rel=0.1, abs=0.15), phases[1]
 
 

@@ -41,31 +41,30 @@ LOOP: Final = Loop(
 
 @pytest.fixture(scope="module")
 def throttled() -> Run:
-    """A run of an operator whose client is throttled, judged as its scenario says."""
+    """A run with a throttled client, checked against its scenario."""
     name = "throttled-one-worker"
     return judge(name, load_scenario(name), RECORDINGS / name, {"raycluster": {"queue_wait_seconds_mean": 1.5}})
 
 
 @pytest.fixture(scope="module")
 def out(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """What a suite of two scenarios, run twice, and one closed loop left."""
+    """An output folder with two suite runs, one closed loop included."""
     out = tmp_path_factory.mktemp("out")
-    _left(out / "run-1" / "throttled-one-worker", RECORDINGS / "throttled-one-worker", 30.0, 2.0)
-    _left(out / "run-2" / "throttled-one-worker", RECORDINGS / "throttled-one-worker", 33.0, 2.5)
-    _left(out / "run-1" / "standby-replica", RECORDINGS / "standby-replica", None, None)
-    _left(out / "run-1" / SATURATED, EXAMPLE, 27.0, 8.25)
-    _left(out / "run-1" / ADVISED, RECORDINGS / "after-ten-workers", 17.0, 1.75)
+    _write_run(out / "run-1" / "throttled-one-worker", RECORDINGS / "throttled-one-worker", 30.0, 2.0)
+    _write_run(out / "run-2" / "throttled-one-worker", RECORDINGS / "throttled-one-worker", 33.0, 2.5)
+    _write_run(out / "run-1" / "standby-replica", RECORDINGS / "standby-replica", None, None)
+    _write_run(out / "run-1" / SATURATED, EXAMPLE, 27.0, 8.25)
+    _write_run(out / "run-1" / ADVISED, RECORDINGS / "after-ten-workers", 17.0, 1.75)
     (out / "run-2" / "broken-off").mkdir()
     return out
 
 
 @pytest.fixture(scope="module")
 def runs(out: Path) -> list[Run]:
-    """These, read."""
     return read_runs(out)
 
 
-def _left(folder: Path, recording: Path, makespan: float | None, wait: float | None) -> None:
+def _write_run(folder: Path, recording: Path, makespan: float | None, wait: float | None) -> None:
     shutil.copytree(recording, folder)
     measured: dict[str, Any] = {"load_start": START}
     if makespan is not None:
@@ -76,7 +75,7 @@ def _left(folder: Path, recording: Path, makespan: float | None, wait: float | N
 
 
 def expecting(**expected: Any) -> Scenario:
-    """A scenario with this verdict."""
+    """Return a scenario with this expected verdict."""
     scenario = load_scenario("throttled-one-worker")
     return msgspec.structs.replace(scenario, expected=msgspec.convert(expected, Expected))
 
@@ -145,7 +144,7 @@ class TestLoop:
         assert (loop.workers_before, loop.workers_after) == (1, 10)
         assert (loop.wait_before, loop.wait_after) == (8.25, 1.75)
         assert loop.outcome is Outcome.BETTER
-        # Four were advised, and ten were taken.
+        # Four workers were advised, but the second run used ten.
         assert loop.check.quantity == "queue_wait_seconds_mean"
         assert loop.check.result is PredictionResult.NOT_CHECKED
         assert len(loop.faults) == 1
@@ -154,19 +153,19 @@ class TestLoop:
 class TestClosedLoop:
     @pytest.fixture
     def lab(self, tmp_path: Path) -> Laboratory:
-        """A laboratory in which nothing runs: these loops end before it would."""
+        """An unstarted laboratory; these loops return before running anything."""
         plane = ControlPlane(Toolbox({}), tmp_path)
         plane.cluster.close()
         return Laboratory(Toolbox({}), tmp_path, plane, NoContainer(), print)
 
     def test_missing_advice_is_a_fault_with_its_reason(self, lab: Laboratory, tmp_path: Path) -> None:
-        _left(tmp_path / SATURATED, RECORDINGS / "standby-replica", 1.0, 1.0)
-        said: list[str] = []
-        (fault,) = closed_loop(lab, tmp_path, said.append)
+        _write_run(tmp_path / SATURATED, RECORDINGS / "standby-replica", 1.0, 1.0)
+        messages: list[str] = []
+        (fault,) = closed_loop(lab, tmp_path, messages.append)
         start = "no concurrency is advised; "
         assert fault.startswith(start)
         assert len(fault) > len(start)
-        assert said == []
+        assert messages == []
 
     def test_missing_first_run_is_an_error(self, lab: Laboratory, tmp_path: Path) -> None:
         with pytest.raises(LabError, match=f"{SATURATED} left no recording"):
@@ -192,7 +191,7 @@ class TestReports:
 
     @pytest.fixture
     def text(self, runs: list[Run], tmp_path: Path) -> str:
-        """All tables, with a shared recording of one of the scenarios beside them."""
+        """All tables, with a reference recording for one scenario."""
         shutil.copytree(RECORDINGS / "throttled-one-worker", tmp_path / "shared" / "throttled-one-worker")
         key = {"primary": "hot-key", "also_accept": [], "must_not": [], "advice": {}}
         path = tmp_path / "shared" / "throttled-one-worker" / "expected.json"

@@ -24,7 +24,7 @@ _SETTINGS: Final = {
 
 
 def measure_once(scenario: Scenario, folder: Path, record: Record) -> dict[str, Any]:
-    """Return the measured figures of a scenario; it runs only if the folder has none yet."""
+    """Return a scenario's figures, running it only if the folder has none."""
     path = folder / "expected.json"
     if not path.is_file():
         record(scenario, folder)
@@ -32,7 +32,7 @@ def measure_once(scenario: Scenario, folder: Path, record: Record) -> dict[str, 
 
 
 def apply_advice(settings: OperatorSettings, advice: Advice) -> OperatorSettings:
-    """Return the settings with the advice; an upgrade goes to the lab's release of that series."""
+    """Apply the advice; an upgrade selects the lab's release of that series."""
     if advice.upgrade is not None:
         series = f"{advice.upgrade.release}."
         settings = replace(settings, release=next(name for name in KUBERAY_RELEASES if name.startswith(series)))

@@ -30,7 +30,7 @@ def _open_node() -> Node:
 
 
 def _prepare(stack: contextlib.ExitStack, node: Node, *, has_chart: bool = True) -> None:
-    """Build the images, start the node unless it runs, and install KubeRay and the source tree's chart."""
+    """Build images, start the node if needed, install KubeRay and our chart."""
     tools = build_programs(_say)
     images = {
         name: image for name, image in list_images(tools).items() if has_chart or name not in ("compiler", RELEASE)

@@ -20,29 +20,35 @@ NAMESPACE: Final = "team-a"
 _CASES: Final = Path(__file__).parent / "cases"
 _READ_VERBS: Final = frozenset({"get", "list", "watch"})
 _NOT_STORED: Final = frozenset({"portforward", "selfsubjectaccessreviews"})
-"""Creating these opens a connection or asks a question."""
+"""Creating these stores nothing: it opens a connection or checks a permission."""
 _SETTINGS: Final = ("concurrency", "qps", "burst", "cpu_cores", "memory_bytes")
 
 
 class _Record(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """A mapping of the file; an unknown key is refused."""
+    """A YAML mapping that rejects unknown keys."""
 
 
 class RayObject(_Record, frozen=True, kw_only=True):
-    """A small Ray object named ``demo``. The mappings replace keys of the part that they are named after."""
+    """A small Ray object named ``demo``.
+
+    Each mapping overrides keys of the part that it is named after.
+    """
 
     kind: str = "RayCluster"
     spec: dict[str, Any] = {}
     cluster: dict[str, Any] = {}
     worker_group: dict[str, Any] | None = None
-    """Without it the head is alone."""
+    """None means no workers."""
     head_pod: dict[str, Any] = {}
     head_container: dict[str, Any] = {}
     head_params: dict[str, str] = {}
 
 
 class Step(_Record, frozen=True, kw_only=True):
-    """One action. With ``until``, the command is repeated until its output matches that regular expression."""
+    """One action.
+
+    With ``until``, the command is repeated until its output matches that regular expression.
+    """
 
     ray: RayObject | None = None
     apply: dict[str, Any] | None = None
@@ -51,7 +57,10 @@ class Step(_Record, frozen=True, kw_only=True):
 
 
 class ExpectedReason(_Record, frozen=True, kw_only=True):
-    """The report's first reason. ``object`` and ``message`` are regular expressions; ``link`` is what ``why`` marks."""
+    """The report's first reason.
+
+    ``object`` and ``message`` are regular expressions; ``link`` is the link that ``why`` marks.
+    """
 
     kind: str
     object: str
@@ -60,7 +69,10 @@ class ExpectedReason(_Record, frozen=True, kw_only=True):
 
 
 class Case(_Record, frozen=True, kw_only=True):
-    """What happens on the node, and what the product has to say. Without ``expected``, that is no warning."""
+    """Steps on the node, and the expected report.
+
+    Without ``expected``, the report must have no warning.
+    """
 
     description: str
     before: tuple[Step, ...] = ()
@@ -69,7 +81,7 @@ class Case(_Record, frozen=True, kw_only=True):
     observe_seconds: int | None = None
     expected: ExpectedReason | None = None
     may_raise: tuple[str, ...] = ()
-    """Settings whose increase is the fix, and no tuning."""
+    """Settings that the advice may raise, because that fixes the fault."""
     requests: tuple[str, ...] = ()
     """Subresources that the command line must have used."""
     paste_namespace: str = NAMESPACE
@@ -100,7 +112,7 @@ def load_cases(names: Iterable[str] = (), folder: Path = _CASES) -> dict[str, Ca
 
 
 def check_report(case: Case, report: Mapping[str, Any]) -> list[str]:
-    """What is wrong in a JSON report of a case."""
+    """Return the faults in a case's JSON report."""
     faults = [
         f"advises to {report['advice'][setting]['direction']} {setting}"
         for setting in _SETTINGS
@@ -128,7 +140,7 @@ def _check_reason(expected: ExpectedReason, reason: Mapping[str, Any]) -> list[s
 
 
 def check_audit_log(case: Case, lines: Iterable[str], user: str) -> list[str]:
-    """What is wrong in the product's requests: an attempt to write, or a missing request of the user."""
+    """Return faults for attempted writes and for missing expected requests."""
     faults, used = set(), set()
     for event in map(json.loads, lines):
         target = event.get("objectRef", {})

@@ -36,7 +36,7 @@ def apply(node: Node, manifests: Manifests, namespace: str = OPERATOR_NAMESPACE)
 
 
 def install(node: Node, tools: Toolbox, images: Mapping[str, Image]) -> None:
-    """Install everything, or bring it up to date with the source tree; the chart only if its image is given."""
+    """Install or update everything; the chart only if its image is given."""
     tags = {"pause": "1", "ray": RAY_VERSION, "kuberay-operator": f"v{_KUBERAY}"}
     tags |= {RELEASE: images[RELEASE].tag()} if RELEASE in images else {}
     for name, tag in tags.items():
@@ -52,7 +52,6 @@ def install(node: Node, tools: Toolbox, images: Mapping[str, Image]) -> None:
 
 
 def create_namespace(name: str) -> dict[str, Any]:
-    """The manifest of a namespace."""
     return {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}
 
 
@@ -70,7 +69,7 @@ def read_kuberay() -> Manifests:
 
 
 def read_documented_role(text: str, user: str) -> Manifests:
-    """The manual's Role or ClusterRole that contains a text, and its binding to a user."""
+    """Return the manual's role that contains ``text``, and a binding for ``user``."""
     pages = "\n".join(path.read_text(encoding="utf-8") for path in sorted((ROOT / "docs").rglob("*.md")))
     blocks = [block for block in re.findall(r"```yaml\n(.*?)```", pages, re.DOTALL) if text in block]
     if not blocks:

@@ -27,16 +27,19 @@ _CERTIFICATES: Final = "etc/ssl/certs/ca-certificates.crt"
 
 @dataclass(frozen=True, slots=True)
 class Image:
-    """An image and its inputs. ``files`` maps names in the build context to files or folders."""
+    """An image and its inputs.
+
+    ``files`` maps names in the build context to files or folders.
+    """
 
     name: str
     files: Mapping[str, Path]
     arguments: Mapping[str, str] = field(default_factory=dict)
     prepare: Callable[[Path], None] | None = None
-    """Adds to the context what is fetched; its versions belong in ``arguments``."""
+    """Downloads files into the context; their versions belong in ``arguments``."""
 
     def tag(self) -> str:
-        """A digest of the build arguments, and of the names and content of the files."""
+        """Return a digest of the build arguments, file names and contents."""
         digest = hashlib.sha256(repr(sorted(self.arguments.items())).encode())
         for name, path in sorted(self.context().items()):
             digest.update(name.encode() + b"\0" + hashlib.sha256(path.read_bytes()).digest())
@@ -64,7 +67,7 @@ def buildah(*arguments: str | Path) -> list[str | Path]:
 
 
 def list_images(tools: Toolbox) -> dict[str, Image]:
-    """All images by name, each after those that it is built on."""
+    """Return all images by name, in dependency order."""
     base = Image("base", {".": _RECIPES / "base"}, {"DEBIAN": _DEBIAN, "PYTHON": _PYTHON}, _install_root)
     on_base = {"BASE_IMAGE": base.reference()}
     compiler = Image("compiler", {".": _RECIPES / "compiler"}, on_base)

@@ -37,7 +37,7 @@ class Hierarchy:
 
     @property
     def mount_point(self) -> Path:
-        """Where it is mounted by convention."""
+        """The conventional mount point."""
         return Path("/sys/fs/cgroup", self.controllers.removeprefix("name=") or "unified")
 
     @property
@@ -61,7 +61,6 @@ def parse_hierarchies(text: str) -> list[Hierarchy]:
 
 
 def read_hierarchies() -> list[Hierarchy]:
-    """The cgroup hierarchies of this process."""
     return parse_hierarchies(Path("/proc/self/cgroup").read_text(encoding="utf-8"))
 
 
@@ -76,7 +75,7 @@ class Node:
         self.path = os.pathsep.join([*map(str, folders), os.environ["PATH"]])
 
     def find_pid(self) -> int | None:
-        """The process that holds the node's namespaces, if it runs."""
+        """Return the PID that holds the node's namespaces, or None."""
         try:
             pid = int((self.folder / "pid").read_text(encoding="utf-8"))
             return pid if f"/{_CGROUP}\n" in Path(f"/proc/{pid}/cgroup").read_text(encoding="utf-8") else None
@@ -84,7 +83,7 @@ class Node:
             return None
 
     def enter(self, *command: str | Path, user: str = "super-admin") -> list[str]:
-        """A command line that runs a client in the node's network, as a Kubernetes user.
+        """Wrap a command to run in the node's network as ``user``.
 
         Raises:
             LabError: the node does not run.
@@ -118,7 +117,9 @@ class Node:
 
 @contextlib.contextmanager
 def start_node(node: Node) -> Iterator[Process]:
-    """Start the node, and wait until it is Ready. Its logs stay in the folder afterwards.
+    """Start the node, and wait until it is Ready.
+
+    Its logs stay in the folder afterwards.
 
     Raises:
         LabError: it runs already, or does not start.
@@ -156,7 +157,10 @@ def _is_ready(node: Node, process: Process) -> bool:
 
 @contextlib.contextmanager
 def _create_cgroups() -> Iterator[list[Path]]:
-    """A cgroup in each hierarchy, below this process's own, so that the caller's limits hold for all Pods."""
+    """Create a cgroup per hierarchy, below this process's own.
+
+    The caller's limits then apply to all Pods.
+    """
     cgroups = [hierarchy.mount_point / hierarchy.path.lstrip("/") / _CGROUP for hierarchy in read_hierarchies()]
     try:
         for cgroup in cgroups:

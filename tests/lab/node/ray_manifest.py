@@ -13,7 +13,6 @@ _CLUSTER_KEYS: Final = {"RayJob": "rayClusterSpec", "RayService": "rayClusterCon
 
 
 def render_ray_object(wanted: RayObject) -> dict[str, Any]:
-    """The manifest of a case's Ray object."""
     head = {
         "rayStartParams": _PARAMS | wanted.head_params,
         "template": _render_template({"name": "ray-head", **wanted.head_container}, wanted.head_pod),

@@ -12,7 +12,7 @@ from tests.lab.node.machine import RAY_USER, Node
 from tests.lab.processes import run_command, wait_until
 
 FOLDER: Final = "round-trip"
-"""Below a case's recording."""
+"""A subfolder of a case's recording."""
 PASTES: Final = {
     "get-pods.txt": "get pods",
     "describe.txt": "describe pods,rayclusters,rayjobs,rayservices",
@@ -23,7 +23,10 @@ _WAIT_SECONDS: Final = 120
 
 
 def save_round_trip(node: Node, case: Case, folder: Path) -> None:
-    """Wait until ``why`` has more to say than "waiting"; save its answer, the objects and kubectl's output."""
+    """Save the answer of ``why``, the objects and kubectl's output.
+
+    Waits until the state in the answer is no longer "waiting".
+    """
     folder.mkdir(parents=True)
     command = ("kubectl", "kuberay-advisor", "why", case.ray_object, f"--namespace={NAMESPACE}", "--output=json")
 
@@ -44,14 +47,14 @@ def save_round_trip(node: Node, case: Case, folder: Path) -> None:
 
 
 def check_why(case: Case, answer: Mapping[str, Any]) -> list[str]:
-    """What is wrong in a JSON answer of ``why``."""
+    """Return the faults in a JSON answer of ``why``."""
     (chain,), expected = answer["chains"], case.expected
     faults = [f"could not read {note['where']}" for note in answer["notes"]]
     if expected is None:
         is_right = chain["state"] in ("ready", "finished") and chain["start_seconds"]
         return faults if is_right else [*faults, f"is {chain['state']}, with the start {chain['start_seconds']}"]
     cause = chain["cause"] or {}
-    # What the operator's own Pod states cannot be read in the object's namespace.
+    # The status of the operator's Pod cannot be read from the object's namespace.
     reason = expected.kind if case.paste_namespace == NAMESPACE else None
     found, wanted = (chain["state"], cause.get("link"), cause.get("reason")), ("blocked", expected.link, reason)
     if found != wanted:
@@ -62,7 +65,7 @@ def check_why(case: Case, answer: Mapping[str, Any]) -> list[str]:
 
 
 def check_pasted_report(case: Case, report: Mapping[str, Any]) -> list[str]:
-    """What is wrong in the JSON report of kubectl's output."""
+    """Return the faults in the JSON report on kubectl's output."""
     assert case.expected is not None
     first = next(iter(report["reasons"]), {"kind": "no reason", "message": ""})
     if first["kind"] == case.expected.kind and re.search(case.expected.message, first["message"]):
@@ -71,7 +74,7 @@ def check_pasted_report(case: Case, report: Mapping[str, Any]) -> list[str]:
 
 
 def check_round_trip(node: Node, case: Case, folder: Path) -> list[str]:
-    """What is wrong in the saved answer of ``why``, and in the analysis of the saved output."""
+    """Check the saved ``why`` answer and the analysis of kubectl's output."""
     faults = [f"why: {fault}" for fault in check_why(case, json.loads((folder / "why.json").read_bytes()))]
     if case.expected is not None:
         report = node.run("kuberay-advisor", "analyze", *(folder / name for name in PASTES), "--output=json")

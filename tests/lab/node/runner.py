@@ -38,9 +38,9 @@ _EVIDENCE: Final = {
 
 
 def run_case(node: Node, case: Case, out: Path, *, is_lean: bool = False) -> list[str]:
-    """Run a case, and return what is wrong. Reports, a recording and kubectl's output are left in ``out``.
+    """Run a case, and return its faults.
 
-    A lean run makes only the round trip.
+    Reports, a recording and kubectl's output are saved in ``out``. A lean run makes only the round trip.
     """
     shutil.rmtree(out, ignore_errors=True)
     out.mkdir(parents=True)
@@ -69,7 +69,7 @@ def run_case(node: Node, case: Case, out: Path, *, is_lean: bool = False) -> lis
 
 
 def _restart_operator_and_chart(node: Node) -> None:
-    """Leave nothing of an earlier case in logs, counters, Events or the service's history."""
+    """Clear earlier cases from logs, counters, Events and the service's history."""
     node.run("kubectl", "delete", "pods", "--all", IN_OPERATOR_NAMESPACE)
     # Without its lease, the new operator leads immediately.
     node.run("kubectl", "delete", "leases,events", "--all", IN_OPERATOR_NAMESPACE)
@@ -96,7 +96,10 @@ def _wait_for_output(node: Node, command: str, pattern: str) -> None:
 
 
 def _ask_product(node: Node, case: Case, out: Path) -> list[str]:
-    """Observe as a user with the manual's role; without ``observe_seconds``, for as long as the product decides."""
+    """Run the product with the manual's role, and check its reports.
+
+    Without ``observe_seconds``, the product chooses the duration.
+    """
     duration = [f"--for={case.observe_seconds}s"] if case.observe_seconds else []
     recorded = f"--for={case.observe_seconds or _RECORD_SECONDS}s"
     commands = {
@@ -127,7 +130,10 @@ def _run_plugin(node: Node, arguments: list[str], out: Path) -> str:
 
 
 def _check_service(node: Node, case: Case, ready_at: float, out: Path) -> list[str]:
-    """Check the first report that covers the case; a fault may take the service some more analyses to see."""
+    """Check the first service report that covers the case.
+
+    Later reports are tried too, because the service may need several analyses to detect a fault.
+    """
     faults = ["no report of the case"]
     deadline = time.monotonic() + _SERVICE_SECONDS
     while time.monotonic() < deadline:
