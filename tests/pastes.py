@@ -29,14 +29,14 @@ def _scrapes(path: Path) -> dict[float, list[str]]:
     return found
 
 
-def times_of(path: Path = EXAMPLE) -> list[float]:
+def list_scrape_times(path: Path = EXAMPLE) -> list[float]:
     """Return the times at which the operator was scraped."""
     return sorted(_scrapes(path))
 
 
 def paste(at: float, path: Path = EXAMPLE) -> str:
     """Return the text of the last scrape at or before ``at``."""
-    time = max(scrape_time for scrape_time in times_of(path) if scrape_time <= at)
+    time = max(scrape_time for scrape_time in list_scrape_times(path) if scrape_time <= at)
     return "".join(f"{line}\n" for line in _scrapes(path)[time])
 
 

@@ -31,7 +31,7 @@ def get(port: int, path: str, headers: Mapping[str, str] | None = None) -> tuple
         connection.close()
 
 
-def port_of(log: Path) -> int | None:
+def read_port(log: Path) -> int | None:
     """Return the port from the log's "serving" line, or None before it."""
     line = next((line for line in log.read_text().splitlines() if line.startswith("serving ")), None)
     return None if line is None else int(line.partition(";")[0].rstrip("/").rpartition(":")[2])

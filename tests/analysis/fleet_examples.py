@@ -36,7 +36,7 @@ def facts(folder: Path, name: str, text: str) -> FleetEntry:
     return FleetEntry(name=name, facts=str(path))
 
 
-def fleet_of(folder: Path) -> tuple[FleetEntry, ...]:
+def make_fleet(folder: Path) -> tuple[FleetEntry, ...]:
     """Return four entries: healthy, saturated, missing file, and more saturated."""
     return (
         facts(folder, "calm", CALM),
@@ -46,11 +46,11 @@ def fleet_of(folder: Path) -> tuple[FleetEntry, ...]:
     )
 
 
-def plan_of(entries: Sequence[FleetEntry], folder: Path, **other: object) -> FleetPlan:
+def make_fleet_plan(entries: Sequence[FleetEntry], folder: Path, **other: object) -> FleetPlan:
     return FleetPlan(entries, folder, **{"options": Options(), **other})
 
 
-class Here:
+class InlineEngine:
     """An engine that runs tasks sequentially in this process.
 
     Args:
@@ -61,7 +61,7 @@ class Here:
     def __init__(self, after: int | None = None, between: Callable[[], None] = lambda: None) -> None:
         self.after = after
         self.between = between
-        self.asked: list[object] = []
+        self.tasks: list[object] = []
         self.seconds: list[float] = []
 
     def run(
@@ -79,7 +79,7 @@ class Here:
         self, function: Callable[[_Task], _Result], tasks: Sequence[_Task], seconds: Sequence[float]
     ) -> Generator[tuple[int, TaskOutcome[_Result]]]:
         """Run the tasks in reverse order."""
-        self.asked = list(tasks)
+        self.tasks = list(tasks)
         self.seconds = list(seconds)
         for count, place in enumerate(reversed(range(len(tasks)))):
             if count == self.after:

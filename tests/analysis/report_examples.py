@@ -58,7 +58,7 @@ def after_ten() -> Report:
     return analyse(RecordingSource(AFTER), Options())
 
 
-def made(
+def make_example(
     figures: Mapping[str, float | None] | None = None,
     *,
     code: FindingCode = FindingCode.WORKERS_SATURATED,
@@ -106,7 +106,7 @@ def scaled(**factors: float) -> dict[str, float | None]:
     }
 
 
-def moved(report: Report, begin: float) -> Report:
+def shift_report(report: Report, begin: float) -> Report:
     """Shift the report so that its verdict episode starts at ``begin``.
 
     Without such an episode, the source window starts then.

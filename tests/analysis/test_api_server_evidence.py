@@ -142,5 +142,5 @@ def test_server_metrics_are_read_through_the_kubeconfig_after_a_failed_read(clus
 
 def test_forbidden_server_metrics_are_asked_for_once_and_not_mentioned(cluster):
     report = cluster.analyze("--kubernetes", seconds=0.4)
-    assert sum(request.path == "/metrics" for request in cluster.api.asked) == 1
+    assert sum(request.path == "/metrics" for request in cluster.api.requests) == 1
     assert '"/metrics"' not in str(get_notes(report))

@@ -11,7 +11,7 @@ from advisor.model.report import Report
 from advisor.model.results.comparison import Comparison, Outcome, Trend
 from advisor.model.signals import EpisodeKind
 from advisor.report.rendering.json_report import format_json
-from tests.analysis.report_examples import BURST, made, scaled
+from tests.analysis.report_examples import BURST, make_example, scaled
 
 RULES = ComparisonRules()
 
@@ -29,7 +29,7 @@ ANYTHING = st.one_of(AMOUNTS, st.floats(min_value=-1e3, max_value=-1e-3))
 
 def reports(values: st.SearchStrategy[float | None]) -> st.SearchStrategy[Report]:
     return st.builds(
-        made,
+        make_example,
         st.fixed_dictionaries(dict.fromkeys(BURST, values)),
         code=st.sampled_from(FindingCode),
         severity=st.sampled_from(Severity),
@@ -74,13 +74,10 @@ def test_swapping_the_sides_swaps_better_and_worse(before: Report, after: Report
 def test_swapping_sides_with_similar_load_swaps_the_outcome(
     factor: float, before: float, pods: float, ready: float
 ) -> None:
-    one = made(scaled(waiting_key_seconds=before))
-    other = made(
+    one = make_example(scaled(waiting_key_seconds=before))
+    other = make_example(
         scaled(
-            waiting_key_seconds=before * factor,
-            pods_created=pods,
-            ready_seconds_mean=ready,
-            ready_seconds_p95=ready,
+            waiting_key_seconds=before * factor, pods_created=pods, ready_seconds_mean=ready, ready_seconds_p95=ready
         )
     )
     forth, back = compare(one, other), compare(other, one)

@@ -31,7 +31,7 @@ from advisor.model.results.fleet import Fleet, FleetKnob, FleetOperator, FleetVe
 from advisor.report.rendering.json_report import render_json
 from advisor.sources.files.facts import read_facts
 from advisor.sources.fleet_file import FleetEntry, ScrapeSpec
-from tests.analysis.fleet_examples import CALM, SATURATED, Here, facts, fleet_of, plan_of
+from tests.analysis.fleet_examples import CALM, SATURATED, InlineEngine, facts, make_fleet, make_fleet_plan
 from tests.engines.test_ray import FakeRay
 from tests.messages import Mentions
 from tests.support import HANG_SECONDS, ROOT
@@ -42,8 +42,8 @@ _Result = TypeVar("_Result")
 RECORDINGS = ROOT / "tests" / "data" / "recordings"
 
 
-def list_analysed_names(engine: Here) -> list[str]:
-    return [task.entry.name for task in engine.asked if isinstance(task, FleetTask)]
+def list_analysed_names(engine: InlineEngine) -> list[str]:
+    return [task.entry.name for task in engine.tasks if isinstance(task, FleetTask)]
 
 
 def read_fleet_json(folder: Path) -> Fleet:
@@ -58,8 +58,8 @@ def strip_times(run: FleetRun) -> Fleet:
 
 def test_each_operator_gets_a_report_and_a_row_worst_first(tmp_path: Path) -> None:
     out = tmp_path / "out"
-    entries = fleet_of(tmp_path)
-    run = analyse_fleet(plan_of(entries, out), Here())
+    entries = make_fleet(tmp_path)
+    run = analyse_fleet(make_fleet_plan(entries, out), InlineEngine())
     assert [operator.name for operator in run.fleet.operators] == ["needier", "needy", "calm", "gone"]
     alone = make_report(load_facts(read_facts(tmp_path / "needy.facts.yaml")), Options())
     alone = msgspec.structs.replace(alone, operator="needy")
@@ -77,7 +77,7 @@ def test_each_operator_gets_a_report_and_a_row_worst_first(tmp_path: Path) -> No
 
 
 def test_the_result_fits_its_schema(tmp_path: Path) -> None:
-    analyse_fleet(plan_of(fleet_of(tmp_path), tmp_path / "out"), Here())
+    analyse_fleet(make_fleet_plan(make_fleet(tmp_path), tmp_path / "out"), InlineEngine())
     schema = json.loads((ROOT / "advisor" / "schemas" / "fleet-v1.schema.json").read_text(encoding="utf-8"))
     jsonschema.validate(json.loads((tmp_path / "out" / "fleet.json").read_text(encoding="utf-8")), schema)
 
@@ -85,7 +85,7 @@ def test_the_result_fits_its_schema(tmp_path: Path) -> None:
 def test_recording_row_has_data_time_and_stated_settings(tmp_path: Path) -> None:
     path = RECORDINGS / "grid-c1-q100" / "metrics.om.gz"
     entry = FleetEntry(name="one", recording=str(path), version="1.6.1", args=("--qps=30", "--burst=40"))
-    (operator,) = analyse_fleet(plan_of([entry], tmp_path), Here()).fleet.operators
+    (operator,) = analyse_fleet(make_fleet_plan([entry], tmp_path), InlineEngine()).fleet.operators
     assert operator.verdict is not None
     assert operator.verdict.data_until == pytest.approx(1795982672.0, abs=2.0)
     assert (operator.verdict.version, operator.verdict.qps.current, operator.verdict.burst.current) == (
@@ -97,14 +97,14 @@ def test_recording_row_has_data_time_and_stated_settings(tmp_path: Path) -> None
 
 def test_every_engine_gives_identical_results(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     entries = [
-        *fleet_of(tmp_path),
+        *make_fleet(tmp_path),
         FleetEntry(name="standby", recording=str(RECORDINGS / "standby-replica" / "metrics.om.gz")),
     ]
     monkeypatch.setitem(sys.modules, "ray", FakeRay(is_up=True))
     results, reports = [], []
-    for name, engine in (("here", Here()), ("local", LocalEngine(2)), ("ray", get_engine("ray"))):
+    for name, engine in (("here", InlineEngine()), ("local", LocalEngine(2)), ("ray", get_engine("ray"))):
         out = tmp_path / name
-        results.append(strip_times(analyse_fleet(plan_of(entries, out), engine)))
+        results.append(strip_times(analyse_fleet(make_fleet_plan(entries, out), engine)))
         reports.append({path.name: path.read_bytes() for path in out.glob("*.json") if path.name != "fleet.json"})
     assert results[0] == results[1] == results[2]
     assert reports[0] == reports[1] == reports[2]
@@ -118,22 +118,22 @@ def test_every_engine_gives_identical_results(tmp_path: Path, monkeypatch: pytes
 def test_extra_report_format_is_written_beside_the_json(form: str, ending: str, begin: str, tmp_path: Path) -> None:
     entries = [facts(tmp_path, "needy", SATURATED)]
     out = tmp_path / "out"
-    analyse_fleet(plan_of(entries, out, form=form), Here())
+    analyse_fleet(make_fleet_plan(entries, out, form=form), InlineEngine())
     assert (out / f"needy.{ending}").read_text(encoding="utf-8").startswith(begin)
-    analyse_fleet(plan_of(entries, out), Here())
+    analyse_fleet(make_fleet_plan(entries, out), InlineEngine())
     assert sorted(path.name for path in out.iterdir()) == ["fleet.json", "needy.json"]
 
 
 def test_second_run_repeats_only_failed_operators(tmp_path: Path) -> None:
-    entries = fleet_of(tmp_path)
-    first = analyse_fleet(plan_of(entries, tmp_path / "out"), Here(), clock=lambda: 1000.0)
-    again = Here()
-    second = analyse_fleet(plan_of(entries, tmp_path / "out"), again, clock=lambda: 2000.0)
+    entries = make_fleet(tmp_path)
+    first = analyse_fleet(make_fleet_plan(entries, tmp_path / "out"), InlineEngine(), clock=lambda: 1000.0)
+    again = InlineEngine()
+    second = analyse_fleet(make_fleet_plan(entries, tmp_path / "out"), again, clock=lambda: 2000.0)
     assert list_analysed_names(again) == ["gone"]
     assert second.reused == 3
     assert (second.fleet.began, second.fleet.made) == (1000.0, 2000.0)
     assert second.fleet.operators[:3] == first.fleet.operators[:3]
-    assert [task.now for task in again.asked if isinstance(task, FleetTask)] == [1000.0]
+    assert [task.now for task in again.tasks if isinstance(task, FleetTask)] == [1000.0]
 
 
 @pytest.mark.parametrize("change", ["facts", "options", "form", "told", "report", "fresh"])
@@ -141,7 +141,7 @@ def test_changed_input_or_settings_are_analysed_again(change: str, tmp_path: Pat
     recording = RECORDINGS / "standby-replica" / "metrics.om.gz"
     entries = [facts(tmp_path, "calm", CALM), FleetEntry(name="standby", recording=str(recording))]
     out = tmp_path / "out"
-    analyse_fleet(plan_of(entries, out), Here(), clock=lambda: 1000.0)
+    analyse_fleet(make_fleet_plan(entries, out), InlineEngine(), clock=lambda: 1000.0)
     wanted = ["calm"]
     other: dict[str, object] = {}
     options = override(Options(), ("thresholds.wait_target_seconds=7",))
@@ -155,33 +155,33 @@ def test_changed_input_or_settings_are_analysed_again(change: str, tmp_path: Pat
     else:
         wanted = ["calm", "standby"]
         other[change] = {"options": options, "form": "text", "fresh": True}[change]
-    engine = Here()
-    run = analyse_fleet(plan_of(entries, out, **other), engine, clock=lambda: 2000.0)
+    engine = InlineEngine()
+    run = analyse_fleet(make_fleet_plan(entries, out, **other), engine, clock=lambda: 2000.0)
     assert list_analysed_names(engine) == wanted
     assert run.fleet.began == (1000.0 if len(wanted) == 1 else 2000.0)
 
 
 def test_removed_operator_has_no_row_but_keeps_its_report(tmp_path: Path) -> None:
-    entries = fleet_of(tmp_path)
-    analyse_fleet(plan_of(entries, tmp_path / "out"), Here())
-    run = analyse_fleet(plan_of(entries[:1], tmp_path / "out"), Here())
+    entries = make_fleet(tmp_path)
+    analyse_fleet(make_fleet_plan(entries, tmp_path / "out"), InlineEngine())
+    run = analyse_fleet(make_fleet_plan(entries[:1], tmp_path / "out"), InlineEngine())
     assert [operator.name for operator in run.fleet.operators] == ["calm"]
     assert (tmp_path / "out" / "needy.json").is_file()
 
 
 def test_ctrl_c_keeps_what_is_finished(tmp_path: Path) -> None:
-    plan = plan_of(fleet_of(tmp_path), tmp_path / "out")
+    plan = make_fleet_plan(make_fleet(tmp_path), tmp_path / "out")
     with pytest.raises(FleetInterruptedError) as error:
-        analyse_fleet(plan, Here(after=2), clock=lambda: 1000.0)
+        analyse_fleet(plan, InlineEngine(after=2), clock=lambda: 1000.0)
     finished = error.value.finished.fleet
     assert [operator.name for operator in finished.operators] == ["needier", "gone"]
     assert finished.left == ("calm", "needy")
     assert read_fleet_json(plan.folder) == finished
-    engine = Here()
+    engine = InlineEngine()
     run = analyse_fleet(plan, engine, clock=lambda: 2000.0)
     assert list_analysed_names(engine) == ["calm", "needy", "gone"]
     assert (run.reused, run.fleet.began, run.fleet.left) == (1, 1000.0, ())
-    uninterrupted = analyse_fleet(plan_of(plan.entries, tmp_path / "other"), Here())
+    uninterrupted = analyse_fleet(make_fleet_plan(plan.entries, tmp_path / "other"), InlineEngine())
     assert strip_times(run) == strip_times(uninterrupted)
 
 
@@ -194,46 +194,46 @@ def test_state_is_saved_during_the_run(tmp_path: Path, monkeypatch: pytest.Monke
         state = read_fleet_json(out)
         seen.append((len(state.operators), len(state.left)))
 
-    analyse_fleet(plan_of(fleet_of(tmp_path), out), Here(between=look))
+    analyse_fleet(make_fleet_plan(make_fleet(tmp_path), out), InlineEngine(between=look))
     assert seen == [(0, 4), (1, 3), (2, 2), (3, 1)]
 
 
 def test_interrupted_fresh_run_drops_old_rows(tmp_path: Path) -> None:
-    plan = plan_of(fleet_of(tmp_path), tmp_path / "out")
-    analyse_fleet(plan, Here())
+    plan = make_fleet_plan(make_fleet(tmp_path), tmp_path / "out")
+    analyse_fleet(plan, InlineEngine())
     with pytest.raises(FleetInterruptedError):
-        analyse_fleet(plan_of(plan.entries, plan.folder, fresh=True), Here(after=1))
+        analyse_fleet(make_fleet_plan(plan.entries, plan.folder, fresh=True), InlineEngine(after=1))
     assert [operator.name for operator in read_fleet_json(plan.folder).operators] == ["needier"]
 
 
 @pytest.mark.parametrize("content", [b"{", b'{"schema": "kuberay-advisor/report/v1"}', b"\xff", b"[]"])
 def test_a_state_that_cannot_be_read_is_not_overwritten(content: bytes, tmp_path: Path) -> None:
     (tmp_path / "fleet.json").write_bytes(content)
-    plan = plan_of([facts(tmp_path, "calm", CALM)], tmp_path)
+    plan = make_fleet_plan([facts(tmp_path, "calm", CALM)], tmp_path)
     with pytest.raises(InputFormatError, match=r"fleet.*--fresh"):
-        analyse_fleet(plan, Here())
+        analyse_fleet(plan, InlineEngine())
     assert (tmp_path / "fleet.json").read_bytes() == content
-    assert analyse_fleet(plan_of(plan.entries, tmp_path, fresh=True), Here()).fleet.analysed()
+    assert analyse_fleet(make_fleet_plan(plan.entries, tmp_path, fresh=True), InlineEngine()).fleet.analysed()
 
 
 def test_folder_in_place_of_state_file_is_an_error(tmp_path: Path) -> None:
     (tmp_path / "fleet.json").mkdir()
     with pytest.raises(InputNotFoundError, match=r"fleet\.json: cannot be read"):
-        analyse_fleet(plan_of([], tmp_path), Here())
+        analyse_fleet(make_fleet_plan([], tmp_path), InlineEngine())
 
 
 def test_file_in_place_of_output_folder_is_an_error(tmp_path: Path) -> None:
     (tmp_path / "out").write_text("mine", encoding="utf-8")
     with pytest.raises(OutputError, match="cannot be made"):
-        analyse_fleet(plan_of(fleet_of(tmp_path), tmp_path / "out"), Here())
+        analyse_fleet(make_fleet_plan(make_fleet(tmp_path), tmp_path / "out"), InlineEngine())
 
 
 def test_a_failure_leaves_no_old_report(tmp_path: Path) -> None:
     entries = [facts(tmp_path, "calm", CALM)]
     out = tmp_path / "out"
-    analyse_fleet(plan_of(entries, out, form="text"), Here())
+    analyse_fleet(make_fleet_plan(entries, out, form="text"), InlineEngine())
     facts(tmp_path, "calm", "facts: none")
-    run = analyse_fleet(plan_of(entries, out, form="text"), Here())
+    run = analyse_fleet(make_fleet_plan(entries, out, form="text"), InlineEngine())
     ((_, failure),) = run.fleet.failed()
     assert failure.where == f"{tmp_path / 'calm.facts.yaml'}:1"
     assert "there is no key `facts`" in failure.error
@@ -247,7 +247,9 @@ def test_internal_error_becomes_a_failure_row(tmp_path: Path, monkeypatch: pytes
         raise ZeroDivisionError("division by zero")
 
     monkeypatch.setattr("advisor.analysis.fleet.load_entry", broken)
-    ((_, failure),) = analyse_fleet(plan_of([facts(tmp_path, "a", CALM)], tmp_path), Here()).fleet.failed()
+    ((_, failure),) = analyse_fleet(
+        make_fleet_plan([facts(tmp_path, "a", CALM)], tmp_path), InlineEngine()
+    ).fleet.failed()
     assert failure.error == Mentions("fault ... ZeroDivisionError: division by zero")
     assert failure.where.startswith("test_fleet.py:")
     assert failure.exit_code == 70
@@ -278,7 +280,7 @@ def test_hanging_operator_times_out_without_affecting_others(tmp_path: Path) -> 
         facts(tmp_path, "calm", CALM),
         facts(tmp_path, "needy", SATURATED),
     ]
-    run = analyse_fleet(plan_of(entries, out, limit_seconds=0.2), LimitsFirstTask(1))
+    run = analyse_fleet(make_fleet_plan(entries, out, limit_seconds=0.2), LimitsFirstTask(1))
     assert [operator.name for operator in run.fleet.operators] == ["needy", "calm", "hangs"]
     failure = run.fleet.operators[2].failure
     assert failure is not None
@@ -287,7 +289,7 @@ def test_hanging_operator_times_out_without_affecting_others(tmp_path: Path) -> 
     assert sorted(path.name for path in out.glob(".*")) == [".mine.partial", ".other.json.1.partial"]
 
 
-class FailingEngine(Here):
+class FailingEngine(InlineEngine):
     """Loses a worker on the first task and fails after the second."""
 
     def attempt(
@@ -302,7 +304,7 @@ class FailingEngine(Here):
 
 
 def test_worker_death_and_engine_failure_keep_finished_results(tmp_path: Path) -> None:
-    plan = plan_of(fleet_of(tmp_path), tmp_path / "out")
+    plan = make_fleet_plan(make_fleet(tmp_path), tmp_path / "out")
     with pytest.raises(AdvisorError, match=r"engine ray.*is gone"):
         analyse_fleet(plan, FailingEngine())
     state = read_fleet_json(plan.folder)
@@ -314,9 +316,9 @@ def test_worker_death_and_engine_failure_keep_finished_results(tmp_path: Path) -
 def test_scrape_duration_is_added_to_the_time_limit(tmp_path: Path) -> None:
     scrape = ScrapeSpec(urls=("http://127.0.0.1:1/metrics",), duration="5m")
     entries = [facts(tmp_path, "calm", CALM), FleetEntry(name="live", scrape=scrape)]
-    engine = Here(after=0)
+    engine = InlineEngine(after=0)
     with pytest.raises(FleetInterruptedError):
-        analyse_fleet(plan_of(entries, tmp_path, limit_seconds=60.0), engine)
+        analyse_fleet(make_fleet_plan(entries, tmp_path, limit_seconds=60.0), engine)
     assert engine.seconds == [60.0, 360.0]
 
 
@@ -324,15 +326,17 @@ def test_report_missing_from_the_folder_is_a_failure(tmp_path: Path, monkeypatch
     """On Ray, the nodes must share the folder."""
     verdict = analyse_task(FleetTask(facts(tmp_path, "calm", CALM), 0.0, Options(), tmp_path))
     monkeypatch.setattr("advisor.analysis.fleet.analyse_task", lambda _: verdict)
-    (operator,) = analyse_fleet(plan_of([facts(tmp_path, "calm", CALM)], tmp_path / "out"), Here()).fleet.operators
+    (operator,) = analyse_fleet(
+        make_fleet_plan([facts(tmp_path, "calm", CALM)], tmp_path / "out"), InlineEngine()
+    ).fleet.operators
     assert operator.failure is not None
     assert operator.failure.hint == Mentions("share ... folder")
 
 
 def test_progress_counts_done_failed_and_left(tmp_path: Path) -> None:
-    plan = plan_of(fleet_of(tmp_path), tmp_path / "out")
+    plan = make_fleet_plan(make_fleet(tmp_path), tmp_path / "out")
     progress: list[str] = []
-    analyse_fleet(plan, Here(), progress.append)
+    analyse_fleet(plan, InlineEngine(), progress.append)
     assert progress == [
         "operators: 0 done, 0 failed, 4 left",
         "operators: 1 done, 0 failed, 3 left",
@@ -341,14 +345,14 @@ def test_progress_counts_done_failed_and_left(tmp_path: Path) -> None:
         "operators: 3 done, 1 failed, 0 left",
     ]
     again: list[str] = []
-    analyse_fleet(plan, Here(), again.append)
+    analyse_fleet(plan, InlineEngine(), again.append)
     assert again[0] == "operators: 3 done, 0 failed, 1 left"
 
 
 def test_any_name_gets_its_own_report_file(tmp_path: Path) -> None:
     names = ("prod/eu", ".hidden", "fleet", "FLEET.x", "../up")
     entries = [msgspec.structs.replace(facts(tmp_path, "calm", CALM), name=name) for name in names]
-    run = analyse_fleet(plan_of(entries, tmp_path / "out"), Here())
+    run = analyse_fleet(make_fleet_plan(entries, tmp_path / "out"), InlineEngine())
     assert {operator.name: operator.report for operator in run.fleet.operators} == {
         "prod/eu": "prod+eu.json",
         ".hidden": "%2Ehidden.json",

@@ -7,9 +7,9 @@ from advisor.analysis.inputs.scrape_evidence import ScrapeEvidence, derive_scrap
 from advisor.model.inputs.facts import ControllerFacts
 from advisor.model.inputs.source_data import Setup
 from advisor.sources.forms import FileSpec, open_files
-from tests.pastes import STARTED, paste, save, times_of
+from tests.pastes import STARTED, list_scrape_times, paste, save
 
-TIMES: Final = times_of()
+TIMES: Final = list_scrape_times()
 FIRST, BUSY, LATER, IDLE = TIMES[6], TIMES[8], TIMES[13], TIMES[-1]
 LAST_GC: Final = "go_memstats_last_gc_time_seconds"
 

@@ -12,7 +12,7 @@ from advisor.analysis.comparing.setting_changes import (
 from advisor.model.report import Report
 from advisor.model.results.comparison import ChangeState, Comparison, Outcome
 from advisor.model.signals import EpisodeKind
-from tests.analysis.report_examples import CONTROLLER, after_ten, example, made, moved
+from tests.analysis.report_examples import CONTROLLER, after_ten, example, make_example, shift_report
 from tests.messages import Mentions
 
 SEEN = 5000.0
@@ -21,15 +21,15 @@ RULES = ChangeRules(settle_seconds=60.0, watch_seconds=1000.0)
 
 def compare_with_example(after: Report) -> Comparison:
     """Compare the example report with a later one."""
-    found = measure_change(example(), moved(after, SEEN + 60.0), SEEN, RULES)
+    found = measure_change(example(), shift_report(after, SEEN + 60.0), SEEN, RULES)
     assert found is not None
     return found
 
 
 class TestBasis:
     def test_baseline_keeps_predictions_when_advice_was_followed(self) -> None:
-        partly = make_change_baseline(example(), 6, 3000.0, made(known={"concurrency": 2.0}).settings)
-        basis = make_change_baseline(example(), 7, 4000.0, made(known={"concurrency": 4.0}).settings)
+        partly = make_change_baseline(example(), 6, 3000.0, make_example(known={"concurrency": 2.0}).settings)
+        basis = make_change_baseline(example(), 7, 4000.0, make_example(known={"concurrency": 4.0}).settings)
         assert (partly.reason, basis.reason) == (Mentions("become 4 ... 2"), "")
         assert (basis.report, basis.time, basis.predictions) == (7, 4000.0, example().predictions)
         assert basis.before.timeline is None
@@ -40,7 +40,7 @@ class TestBasis:
         assert basis.reason == Mentions("concurrency ... become 4 ... 10")
 
     def test_baseline_notes_a_report_without_predictions(self) -> None:
-        basis = make_change_baseline(made(), 7, 4000.0, after_ten().settings)
+        basis = make_change_baseline(make_example(), 7, 4000.0, after_ten().settings)
         assert basis.reason == Mentions("predicted nothing")
 
     def test_baseline_round_trips_through_json(self) -> None:
@@ -51,31 +51,27 @@ class TestBasis:
 class TestMeasure:
     def test_only_episodes_after_settling_measure_a_change(self) -> None:
         for begin in (SEEN - 100.0, SEEN, SEEN + 59.0):
-            assert measure_change(example(), moved(after_ten(), begin), SEEN, RULES) is None
+            assert measure_change(example(), shift_report(after_ten(), begin), SEEN, RULES) is None
         assert compare_with_example(after_ten()).outcome is Outcome.BETTER
 
     def test_startup_episode_does_not_measure_a_change(self) -> None:
-        start = made(kind=EpisodeKind.STARTUP)
-        assert measure_change(example(), moved(start, SEEN + 100.0), SEEN, RULES) is None
+        start = make_example(kind=EpisodeKind.STARTUP)
+        assert measure_change(example(), shift_report(start, SEEN + 100.0), SEEN, RULES) is None
 
     def test_report_without_episodes_uses_its_whole_window(self) -> None:
-        after = moved(msgspec.structs.replace(made(), episodes=()), SEEN + 60.0)
-        assert measure_change(made(), after, SEEN, RULES) is not None
-        assert measure_change(made(), after, SEEN + 1.0, RULES) is None
+        after = shift_report(msgspec.structs.replace(make_example(), episodes=()), SEEN + 60.0)
+        assert measure_change(make_example(), after, SEEN, RULES) is not None
+        assert measure_change(make_example(), after, SEEN + 1.0, RULES) is None
 
     def test_predictions_are_checked(self) -> None:
-        advised = made({f"{CONTROLLER}queue_wait_seconds_mean": 3.0}, known={"concurrency": 4.0})
+        advised = make_example({f"{CONTROLLER}queue_wait_seconds_mean": 3.0}, known={"concurrency": 4.0})
         by_name = {prediction.quantity: prediction for prediction in compare_with_example(advised).predictions}
         wait = by_name["queue_wait_seconds_mean"]
         assert (wait.measured, wait.result.value) == (3.0, "inside")
 
     def test_less_load_is_not_comparable(self) -> None:
-        quiet = made(
-            {
-                "demand.pods_created": 60.0,
-                "demand.clusters_created": 10.0,
-                f"{CONTROLLER}queue_wait_seconds_mean": 0.1,
-            },
+        quiet = make_example(
+            {"demand.pods_created": 60.0, "demand.clusters_created": 10.0, f"{CONTROLLER}queue_wait_seconds_mean": 0.1},
             known={"concurrency": 4.0},
         )
         found = compare_with_example(quiet)
@@ -103,7 +99,7 @@ class TestState:
     ) -> None:
         outcomes = {
             True: compare_with_example(after_ten()),
-            False: compare_with_example(made(refuses=True)),
+            False: compare_with_example(make_example(refuses=True)),
             None: None,
         }
         assert get_change_state(outcomes[is_measured], SEEN, following, now, RULES) is expected

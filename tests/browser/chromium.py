@@ -60,7 +60,7 @@ class Watch:
         self.said.append(str(error))
 
 
-def needed(name: str, found: str | Path | None) -> str:
+def require_tool(name: str, found: str | Path | None) -> str:
     """Return a required tool's path; if missing, skip, or fail with CI=true."""
     if found is not None and Path(found).exists():
         return str(found)
@@ -70,7 +70,7 @@ def needed(name: str, found: str | Path | None) -> str:
 @contextmanager
 def launch_chromium() -> Iterator[Browser]:
     """Launch Debian's Chromium."""
-    path = needed("chromium", shutil.which("chromium"))
+    path = require_tool("chromium", shutil.which("chromium"))
     expect.set_options(timeout=_TIMEOUT_MS)
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=path, args=list(_OPTIONS))

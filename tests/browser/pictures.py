@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 from playwright.sync_api import Browser
 
 from tests.browser.chromium import Watch, launch_chromium, open_page
-from tests.served import port_of
+from tests.served import read_port
 from tests.support import ROOT, until
 
 PICTURES: Final = ROOT / "docs" / "pictures"
@@ -42,7 +42,7 @@ def main() -> int:
             try:
                 until(lambda: "from now on two simulated operators are live" in log.read_text(), 120.0)
                 with launch_chromium() as browser:
-                    _take(browser, f"http://127.0.0.1:{port_of(log)}")
+                    _take(browser, f"http://127.0.0.1:{read_port(log)}")
             finally:
                 process.terminate()
     return 0

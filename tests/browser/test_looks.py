@@ -10,7 +10,7 @@ import pytest
 from playwright.sync_api import Browser, Page
 
 from advisor.model.finding import FindingCode, Severity
-from tests.browser.chromium import MODULES, Watch, needed, open_page, save_screenshot, serve_app
+from tests.browser.chromium import MODULES, Watch, open_page, require_tool, save_screenshot, serve_app
 from tests.web.running_service import NOW, World, failure, target
 from tests.web.sidecar_history import key, keys_view, queue_view, store_views
 
@@ -158,7 +158,7 @@ def test_page_fits_every_theme_and_width_without_errors(tabs: Tabs, name: str, s
 
 @pytest.mark.parametrize("name", PAGES)
 def test_page_passes_axe_and_shows_focus(tabs: Tabs, name: str) -> None:
-    axe = needed("axe-core", MODULES / "axe-core" / "axe.min.js")
+    axe = require_tool("axe-core", MODULES / "axe-core" / "axe.min.js")
     page, _ = tabs.at(PAGES[name], scripts=True)
     page.keyboard.press("Tab")
     skip = page.locator("a.skip")

@@ -5,7 +5,7 @@ from typing import Final
 
 import pytest
 
-from tests.browser.chromium import MODULES, needed
+from tests.browser.chromium import MODULES, require_tool
 from tests.support import ROOT
 
 FOLDER: Final = ROOT / "tests" / "browser"
@@ -21,7 +21,7 @@ LOCK: Final = json.loads((FOLDER / "package-lock.json").read_text(encoding="utf-
     ],
 )
 def test_vendored_file_equals_the_published_one(ours: str, theirs: str) -> None:
-    published = needed("uplot", MODULES / "uplot" / theirs)
+    published = require_tool("uplot", MODULES / "uplot" / theirs)
     shipped = files("advisor.service.web").joinpath("static", "vendor", "uplot", ours)
     assert shipped.read_bytes() == Path(published).read_bytes()
 
@@ -42,12 +42,12 @@ class TestRequiredTool:
     def test_missing_tool_skips_with_a_hint(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.delenv("CI", raising=False)
         with pytest.raises(pytest.skip.Exception, match=r"chromium.*`make test`"):
-            needed("chromium", None)
+            require_tool("chromium", None)
 
     def test_missing_tool_fails_in_ci(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setenv("CI", "true")
         with pytest.raises(pytest.fail.Exception, match="need axe-core"):
-            needed("axe-core", "/nowhere/axe.min.js")
+            require_tool("axe-core", "/nowhere/axe.min.js")
 
     def test_existing_tool_is_returned(self, tmp_path: Path) -> None:
-        assert needed("it", tmp_path) == str(tmp_path)
+        assert require_tool("it", tmp_path) == str(tmp_path)

@@ -6,16 +6,16 @@ from playwright.sync_api import Browser, Page, expect
 from advisor.analysis.whatif.job_queue import JobQueueRules
 from tests.browser.chromium import Watch, open_page, save_screenshot, serve_app
 from tests.support import HANG_SECONDS, until
-from tests.web.whatif_requests import Asking, Clocked, Played, played, results
+from tests.web.whatif_requests import FakeWorker, ManualClock, WhatIfWorld, make_fake_runner, results
 
-Stage = tuple[Asking, list[Played]]
+Stage = tuple[WhatIfWorld, list[FakeWorker]]
 
 
 @pytest.fixture
 def stage() -> Iterator[Stage]:
     """A watched operator, and a what-if runner with fake processes."""
-    whatifs, begun = played(JobQueueRules(at_a_time=1, most_waiting=1), Clocked())
-    world = Asking(whatifs=whatifs)
+    whatifs, begun = make_fake_runner(JobQueueRules(at_a_time=1, most_waiting=1), ManualClock())
+    world = WhatIfWorld(whatifs=whatifs)
     world.watched()
     whatifs.start()
     results()

@@ -80,7 +80,7 @@ class Cluster:
         self.api.hangs = lambda request: request.path == get_metrics_path() and not holds()
 
     def count_requests(self, part):
-        return sum(part in request.path for request in self.api.asked)
+        return sum(part in request.path for request in self.api.requests)
 
 
 @contextlib.contextmanager

@@ -10,10 +10,10 @@ from typing import Any, Final
 import pytest
 
 from advisor import RecordingSource, load_source
-from tests.pastes import EXAMPLE, paste, save, times_of
+from tests.pastes import EXAMPLE, list_scrape_times, paste, save
 from tests.support import run
 
-BUSY: Final = times_of()[8]
+BUSY: Final = list_scrape_times()[8]
 LINE: Final = "Waited for 17.2s due to client-side throttling, not priority and fairness\n"
 
 

@@ -19,19 +19,19 @@ from advisor.cli.analyzing.fleet_command import FleetRequest, run_fleet
 from advisor.cli.options import fleet_options as fleetoptions
 from advisor.cli.options.fleet_options import FleetOptions, fleet_options
 from advisor.sources.fleet_file import FleetEntry
-from tests.analysis.fleet_examples import CALM, SATURATED, Here, facts, fleet_of
+from tests.analysis.fleet_examples import CALM, SATURATED, InlineEngine, facts, make_fleet
 from tests.cli.test_output_options import on_a_terminal, read_terminal
 from tests.messages import Mentions
 from tests.support import ROOT, run, until
 
 
 @pytest.fixture(autouse=True)
-def engines(monkeypatch: pytest.MonkeyPatch) -> list[tuple[str, int | None, Here]]:
+def engines(monkeypatch: pytest.MonkeyPatch) -> list[tuple[str, int | None, InlineEngine]]:
     """Analyse operators in this process, and record each requested engine."""
-    created: list[tuple[str, int | None, Here]] = []
+    created: list[tuple[str, int | None, InlineEngine]] = []
 
-    def named(name: str, *, workers: int | None = None) -> Here:
-        created.append((name, workers, Here()))
+    def named(name: str, *, workers: int | None = None) -> InlineEngine:
+        created.append((name, workers, InlineEngine()))
         return created[-1][2]
 
     monkeypatch.setattr("advisor.cli.analyzing.fleet_command.get_engine", named)
@@ -102,7 +102,7 @@ def test_fleet_needs_output_folder_and_summary_format(folder: Path | None, form:
 
 def test_fleet_file_is_analysed_with_set_and_fail_on(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file = tmp_path / "fleet.yaml"
-    lines = "".join(f"- {{name: {member.name}, facts: {member.facts}}}\n" for member in fleet_of(tmp_path))
+    lines = "".join(f"- {{name: {member.name}, facts: {member.facts}}}\n" for member in make_fleet(tmp_path))
     file.write_text(f"operators:\n{lines}", encoding="utf-8")
     given = ("--fleet", str(file), "--out", str(tmp_path / "out"), "--fail-on", "critical", "--output", "json")
     assert run("analyze", *given, "--set", "policy.target_utilisation=0.3") == 1
@@ -130,7 +130,7 @@ def test_fleet_excludes_other_inputs(
 
 @pytest.mark.parametrize("form", ["text", "markdown", "json"])
 def test_the_summary_is_printed(form: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    assert run_fleet(make_request(fleet_of(tmp_path), tmp_path / "out", form)) == 0
+    assert run_fleet(make_request(make_fleet(tmp_path), tmp_path / "out", form)) == 0
     printed = capsys.readouterr()
     assert printed.err == ""
     assert printed.out.index("needier") < printed.out.index("needy") < printed.out.index("calm")
@@ -142,14 +142,14 @@ def test_a_terminal_gets_colour(
 ) -> None:
     monkeypatch.setenv("FORCE_COLOR", "1")
     monkeypatch.setenv("TERM", "xterm")
-    assert run_fleet(make_request(fleet_of(tmp_path), tmp_path / "out")) == 0
+    assert run_fleet(make_request(make_fleet(tmp_path), tmp_path / "out")) == 0
     assert "\x1b[1;31mcritical" in capsys.readouterr().out
 
 
 def test_reused_results_are_noted_on_stderr(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str], engines: list[tuple[str, int | None, Here]]
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], engines: list[tuple[str, int | None, InlineEngine]]
 ) -> None:
-    entries = fleet_of(tmp_path)[:2]
+    entries = make_fleet(tmp_path)[:2]
     assert run_fleet(make_request(entries, tmp_path / "out", jobs=3)) == 0
     first = capsys.readouterr()
     assert run_fleet(make_request(entries, tmp_path / "out", jobs=3)) == 0
@@ -159,7 +159,7 @@ def test_reused_results_are_noted_on_stderr(
     assert again.err.endswith(" UTC; --fresh analyses them again\n")
     assert run_fleet(make_request(entries, tmp_path / "out", fresh=True)) == 0
     assert capsys.readouterr().err == ""
-    assert [(name, jobs, len(engine.asked)) for name, jobs, engine in engines] == [
+    assert [(name, jobs, len(engine.tasks)) for name, jobs, engine in engines] == [
         ("local", 3, 2),
         ("local", 3, 0),
         ("local", None, 2),
@@ -189,8 +189,8 @@ def test_exit_code_follows_failures_and_fail_on(
 def test_ctrl_c_shows_what_is_finished(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr("advisor.cli.analyzing.fleet_command.get_engine", lambda *_, **__: Here(after=1))
-    assert run_fleet(make_request(fleet_of(tmp_path), tmp_path / "out")) == 130
+    monkeypatch.setattr("advisor.cli.analyzing.fleet_command.get_engine", lambda *_, **__: InlineEngine(after=1))
+    assert run_fleet(make_request(make_fleet(tmp_path), tmp_path / "out")) == 130
     printed = capsys.readouterr()
     assert printed.err.splitlines() == [Mentions("interrupted: 1 of 4 ... without --fresh")]
     assert "Interrupted: 1 of 4" in printed.out

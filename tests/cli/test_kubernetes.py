@@ -11,7 +11,7 @@ import yaml
 
 from tests.cli.live_cluster import Cluster, forbid, serve_cluster
 from tests.docs.pages import read_example
-from tests.kubernetes.fake_api_server import ApiServer, Asked, raw
+from tests.kubernetes.fake_api_server import ApiServer, ReceivedRequest, raw
 from tests.kubernetes.operator_cluster import (
     POD,
     get_metrics_path,
@@ -66,13 +66,13 @@ def test_the_documented_role_allows_every_request(cluster: Cluster) -> None:
     install_operator(cluster.api)
     cluster.api.forwarded[f"kuberay/{POD}"] = read_idle_metrics
     cluster.analyze("--kubernetes")
-    used = {get_rbac_access(request) for request in cluster.api.asked if request.path != "/metrics"}  # optional
+    used = {get_rbac_access(request) for request in cluster.api.requests if request.path != "/metrics"}  # optional
     assert ("", "pods/portforward", "get") in used
     assert used <= allowed
     assert cluster.api.verbs == {"GET"}
 
 
-def get_rbac_access(request: Asked) -> tuple[str, str, str]:
+def get_rbac_access(request: ReceivedRequest) -> tuple[str, str, str]:
     """Return a request's API group, resource and verb, as RBAC sees them."""
     match = re.fullmatch(
         r"/(?:api|apis/(?P<group>[^/]+))/[^/]+(?:/namespaces/[^/]+)?/(?P<resource>[^/]+)(?P<name>/[^/]+)?(?P<sub>/[^/]+)?.*",

@@ -67,7 +67,7 @@ def has_metrics(report):
 
 def test_complete_observation_has_no_notes_and_lists_nothing_twice(cluster):
     assert cluster.read_notes() == {}
-    lists = Counter((request.path, str(request.query)) for request in cluster.api.asked if "limit" in request.query)
+    lists = Counter((request.path, str(request.query)) for request in cluster.api.requests if "limit" in request.query)
     assert set(lists.values()) == {1}
     assert cluster.api.verbs == {"GET"}
 
@@ -135,7 +135,7 @@ def test_logs_of_two_replicas_are_merged_by_time(cluster, tmp_path):
 
 
 def count_follows(cluster, pod):
-    return sum(f"/{pod}/log" in request.path and "follow" in request.query for request in cluster.api.asked)
+    return sum(f"/{pod}/log" in request.path and "follow" in request.query for request in cluster.api.requests)
 
 
 def wait_for_scrapes(cluster, pod=POD):
@@ -272,7 +272,7 @@ def test_refused_watch_keeps_the_list(cluster):
         return "rayclusters" in request.path and "watch" in request.query
 
     cluster.api.refuse = lambda request: 403 if is_watch(request) else None
-    cluster.hold_scrapes_until(lambda: sum(map(is_watch, cluster.api.asked)) > 1)
+    cluster.hold_scrapes_until(lambda: sum(map(is_watch, cluster.api.requests)) > 1)
     report = cluster.analyze("--kubernetes")
     assert "watch" in get_notes(report)["changes of objects of kind RayCluster"]
     assert report["source"]["object_changes"] == 1

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.served import OPERATOR_METRICS, get, port_of
+from tests.served import OPERATOR_METRICS, get, read_port
 from tests.sources.servers import answer, serving
 from tests.support import HANG_SECONDS, until
 
@@ -25,8 +25,8 @@ def service(
     log = folder / "log"
     with log.open("w") as file, subprocess.Popen(command, stdin=subprocess.PIPE, stderr=file, text=True) as process:
         try:
-            until(lambda: port_of(log) or process.poll() is not None)
-            port = port_of(log)
+            until(lambda: read_port(log) or process.poll() is not None)
+            port = read_port(log)
             assert port is not None, log.read_text()
             yield process, port
         finally:

@@ -9,12 +9,12 @@ import pytest
 from advisor.sidecar.settings import LogPod, Settings
 from tests.messages import Mentions
 from tests.sources.servers import serving
-from tests.sources.test_sidecar import files, holding
+from tests.sources.test_sidecar import files, serve_files
 from tests.support import run
 
 
 @pytest.fixture
-def asked(monkeypatch: pytest.MonkeyPatch) -> list[Settings]:
+def started_settings(monkeypatch: pytest.MonkeyPatch) -> list[Settings]:
     """Record each sidecar's settings instead of running it."""
     found: list[Settings] = []
 
@@ -28,18 +28,18 @@ def asked(monkeypatch: pytest.MonkeyPatch) -> list[Settings]:
 
 
 class TestOptions:
-    def test_no_options_give_default_settings(self, asked: list[Settings]) -> None:
+    def test_no_options_give_default_settings(self, started_settings: list[Settings]) -> None:
         assert run("sidecar") == 0
-        assert asked == [Settings()]
+        assert started_settings == [Settings()]
 
-    def test_every_option_reaches_the_settings(self, asked: list[Settings]) -> None:
+    def test_every_option_reaches_the_settings(self, started_settings: list[Settings]) -> None:
         text = (
             "--operator-metrics https://op:8443/m --scrape-interval 2s --operator-cpu-limit 0.5 --log-file /l/op.log "
             "--from-start --no-watch --namespace a --namespace b --kubeconfig /k --qps 3 --burst 4 "
             "--reconcile-concurrency 2 --keys 5 --cpu-budget 0.2 --memory-limit 64 --listen [::1]:9 --max-series 99"
         )
         assert run("sidecar", *text.split()) == 0
-        assert asked == [
+        assert started_settings == [
             Settings(
                 operator_metrics="https://op:8443/m",
                 scrape_interval_seconds=2.0,
@@ -62,7 +62,7 @@ class TestOptions:
         ]
 
     def test_environment_sets_options_and_flags_override_it(
-        self, asked: list[Settings], monkeypatch: pytest.MonkeyPatch
+        self, started_settings: list[Settings], monkeypatch: pytest.MonkeyPatch
     ) -> None:
         for name, value in {
             "OPERATOR_METRICS": "http://a:1/metrics",
@@ -77,7 +77,7 @@ class TestOptions:
         }.items():
             monkeypatch.setenv(f"KUBERAY_ADVISOR_SIDECAR_{name}", value)
         assert run("sidecar", "--keys", "8") == 0
-        assert asked == [
+        assert started_settings == [
             Settings(
                 operator_metrics="http://a:1/metrics",
                 log_stdin=True,
@@ -100,10 +100,10 @@ class TestOptions:
         ],
     )
     def test_log_pod_is_selected_by_name_or_labels(
-        self, asked: list[Settings], value: tuple[str, ...], pod: LogPod
+        self, started_settings: list[Settings], value: tuple[str, ...], pod: LogPod
     ) -> None:
         assert run("sidecar", "--log-pod", *value) == 0
-        assert asked[0].log_pod == pod
+        assert started_settings[0].log_pod == pod
 
     @pytest.mark.parametrize(
         ("args", "error"),
@@ -121,16 +121,16 @@ class TestOptions:
         ],
     )
     def test_invalid_sidecar_options_exit_with_2(
-        self, asked: list[Settings], capsys: pytest.CaptureFixture[str], args: tuple[str, ...], error: str
+        self, started_settings: list[Settings], capsys: pytest.CaptureFixture[str], args: tuple[str, ...], error: str
     ) -> None:
         assert run("sidecar", *args) == 2
         assert capsys.readouterr().err == Mentions(error)
-        assert asked == []
+        assert started_settings == []
 
 
 class TestAnalyze:
     def test_analyze_reads_a_sidecar(self, capsys: pytest.CaptureFixture[str]) -> None:
-        with serving(holding(files())) as server:
+        with serving(serve_files(files())) as server:
             assert run("analyze", "--sidecar", server.url, "--output", "json", "--header", "X-A: b") == 0
             assert {handler.headers["X-A"] for handler in server.requests} == {"b"}
         printed = capsys.readouterr()
@@ -156,6 +156,6 @@ class TestAnalyze:
         assert error in capsys.readouterr().err
 
     def test_missing_sidecar_exits_with_3(self, capsys: pytest.CaptureFixture[str]) -> None:
-        with serving(holding({})) as server:
+        with serving(serve_files({})) as server:
             assert run("analyze", "--sidecar", server.url) == 3
         assert "status 404 Not Found" in capsys.readouterr().err

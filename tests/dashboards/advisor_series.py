@@ -16,7 +16,7 @@ from tests.analysis.report_examples import example
 from tests.prometheusserver.targets import target, with_target
 from tests.web.running_service import World
 from tests.web.running_service import target as schedule
-from tests.web.sidecar_history import text_of, views
+from tests.web.sidecar_history import render_exposition, views
 
 STEP_SECONDS: Final = 2.0
 """The sidecar's scrape interval, the same as in the recordings."""
@@ -50,7 +50,7 @@ def write_history(recording: Path, path: Path, report: Report | None = None) -> 
         times = []
         for time, view in views(recording, STEP_SECONDS):
             times.append(time)
-            to.writelines(with_target(_timed(text_of(view), time), _SIDECAR))
+            to.writelines(with_target(_timed(render_exposition(view), time), _SIDECAR))
         to.writelines(with_target(_service(times, report or example()), _SERVICE))
         to.write(_END)
 

@@ -59,7 +59,7 @@ def answers(address: str, recording: Path) -> Answers:
     return found
 
 
-class Played:
+class RecordingQueries:
     """Serves recordings; those in `WITH_SIDECAR` also get sidecar and service metrics."""
 
     def __init__(self, prometheus_of: PrometheusOf, recordings: Path, folder: Path) -> None:
@@ -78,25 +78,30 @@ class Played:
 
 
 @pytest.fixture(scope="module")
-def played(system_prometheus_of: PrometheusOf, shared: Path, tmp_path_factory: pytest.TempPathFactory) -> Played:
+def recording_queries(
+    system_prometheus_of: PrometheusOf, shared: Path, tmp_path_factory: pytest.TempPathFactory
+) -> RecordingQueries:
     """Query results by recording; each recording is replayed once."""
-    return Played(system_prometheus_of, shared / "recordings", tmp_path_factory.mktemp("histories"))
+    return RecordingQueries(system_prometheus_of, shared / "recordings", tmp_path_factory.mktemp("histories"))
 
 
 @pytest.mark.parametrize("name", [*WITH_SIDECAR, *OPERATOR_ALONE])
-def test_no_query_fails(played: Played, name: str) -> None:
-    assert {query: answer.complaint for query, answer in played.of(name).items() if answer.complaint} == {}
+def test_no_query_fails(recording_queries: RecordingQueries, name: str) -> None:
+    assert {query: answer.complaint for query, answer in recording_queries.of(name).items() if answer.complaint} == {}
 
 
-def test_each_query_has_data_on_some_recording(played: Played) -> None:
+def test_each_query_has_data_on_some_recording(recording_queries: RecordingQueries) -> None:
     seen = {
-        query for name in (*WITH_SIDECAR, *OPERATOR_ALONE) for query, answer in played.of(name).items() if answer.curves
+        query
+        for name in (*WITH_SIDECAR, *OPERATOR_ALONE)
+        for query, answer in recording_queries.of(name).items()
+        if answer.curves
     }
     assert {str(query) for query in queries()} - seen == set(WITHOUT_DATA)
 
 
-def test_empty_panels_on_kuberay_1_6_give_a_reason(played: Played) -> None:
-    empty = empty_panels(played.of("saturated-classic-queue"))
+def test_empty_panels_on_kuberay_1_6_give_a_reason(recording_queries: RecordingQueries) -> None:
+    empty = empty_panels(recording_queries.of("saturated-classic-queue"))
     no_value_texts = {
         str(panel): panel.json["fieldConfig"]["defaults"]["noValue"] for panel in panels() if panel.type != "text"
     }
@@ -108,29 +113,29 @@ def test_empty_panels_on_kuberay_1_6_give_a_reason(played: Played) -> None:
     assert {"operator-overview: Utilisation of the workers", "operator-overview: Queue wait"} & empty == set()
 
 
-def test_standby_shows_leader_status_but_no_utilisation_or_cpu(played: Played) -> None:
-    found = played.of("standby-replica")
+def test_standby_shows_leader_status_but_no_utilisation_or_cpu(recording_queries: RecordingQueries) -> None:
+    found = recording_queries.of("standby-replica")
     assert found["operator-overview: Leader [0]"].curves == 1
     assert found["operator-overview: Utilisation of the workers [0]"].curves == 0
     assert found["operator-overview: CPU [0]"].curves == 0
 
 
-def test_panels_show_the_injected_faults(played: Played) -> None:
-    saturated = played.of("saturated-classic-queue")
+def test_panels_show_the_injected_faults(recording_queries: RecordingQueries) -> None:
+    saturated = recording_queries.of("saturated-classic-queue")
     assert 0.95 <= saturated["operator-overview: Utilisation of the workers [0]"].highest <= 1.15
     assert saturated["operator-overview: Backlog [0]"].highest == 100.0
     assert saturated["operator-overview: Backlog [1]"].highest == 99.0
     assert saturated["operator-overview: Queue wait [0]"].highest > 10.0
-    limited = played.of("cpu-limited")
+    limited = recording_queries.of("cpu-limited")
     assert limited["operator-overview: Throttled periods [0]"].highest > 0.5
     assert limited["operator-overview: CPU [0]"].highest < 1.5 * limited["operator-overview: CPU [2]"].highest
-    refused = played.of("api-server-overloaded-429")
+    refused = recording_queries.of("api-server-overloaded-429")
     assert refused["client-and-api: Answers 429 [0]"].highest > 0.05
     assert refused["client-and-api: Retries inside the client [0]"].highest > 1.0
-    hot = played.of("hot-key-big-scale-up")
+    hot = recording_queries.of("hot-key-big-scale-up")
     assert hot["keys: Hot keys [0]"].highest == 1.0
     assert hot["keys: Workers taken by each key [0]"].highest > 0.5
-    resync = played.of("restart-resync")
+    resync = recording_queries.of("restart-resync")
     assert 2.0 < resync["queue-and-priorities: Wait by priority [0]"].highest < 4.0
     assert resync["queue-and-priorities: Starving priorities [0]"].highest == 0.0
 

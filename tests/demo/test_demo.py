@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.served import get, port_of
+from tests.served import get, read_port
 from tests.support import HANG_SECONDS, until
 
 PROGRAM = (sys.executable, "-c", "from advisor.cli import main; main()", "demo")
@@ -43,7 +43,7 @@ def list_files(folder: Path) -> list[str]:
 def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) -> None:
     with run_demo(tmp_path, "--listen-port", "0") as (process, log):
         until(lambda: "are live" in log.read_text())
-        port = port_of(log)
+        port = read_port(log)
         assert port is not None
         for path in ("/", "/operators/kuberay", "/operators/kuberay-staging", "/data"):
             assert get(port, path)[0] == 200
@@ -81,7 +81,7 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
 @pytest.mark.process_coverage
 def test_sigterm_during_startup_exits_cleanly(tmp_path: Path) -> None:
     with run_demo(tmp_path, "--listen-port", "0") as (process, log):
-        until(lambda: port_of(log))
+        until(lambda: read_port(log))
         process.send_signal(signal.SIGTERM)
         assert process.wait(HANG_SECONDS) == 0
         assert "are live" not in log.read_text()

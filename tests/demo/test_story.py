@@ -82,7 +82,7 @@ class PhaseObserver:
 
 
 @pytest.fixture(scope="module")
-def played(request: pytest.FixtureRequest) -> tuple[PhaseObserver, Store]:
+def replayed_story(request: pytest.FixtureRequest) -> tuple[PhaseObserver, Store]:
     """Replay the whole story once, with the phases of the selected tests."""
     store = Store.open(None, now=BEGIN)
     names = {item.name for item in request.session.items if item.path == request.path}
@@ -99,8 +99,8 @@ def played(request: pytest.FixtureRequest) -> tuple[PhaseObserver, Store]:
 @pytest.mark.parametrize(
     "phase", [PHASES[0], *(pytest.param(phase, marks=pytest.mark.release) for phase in PHASES[1:])]
 )
-def test_each_fault_is_found_within_two_analyses(played: tuple[PhaseObserver, Store], phase: float) -> None:
-    judged = judge(STORY, played[0].seen[phase])
+def test_each_fault_is_found_within_two_analyses(replayed_story: tuple[PhaseObserver, Store], phase: float) -> None:
+    judged = judge(STORY, replayed_story[0].seen[phase])
     assert [(judgement.chapter.name, judgement.found) for judgement in judged if not judgement.is_right] == []
     assert [judgement.chapter.name for judgement in judged if judgement.after_seconds is None] == []
     assert all(
@@ -110,8 +110,8 @@ def test_each_fault_is_found_within_two_analyses(played: tuple[PhaseObserver, St
     )
 
 
-def test_demo_applies_the_advice_and_service_records_changes(played: tuple[PhaseObserver, Store]) -> None:
-    store = played[1]
+def test_demo_applies_the_advice_and_service_records_changes(replayed_story: tuple[PhaseObserver, Store]) -> None:
+    store = replayed_story[1]
     changes = [(change.setting, change.before, change.after) for change in reversed(store.changes(MAIN))]
     # The first and third changes follow advice; the second is the injected fault.
     assert changes[0][:2] == ("concurrency", 1.0)
@@ -124,8 +124,8 @@ def test_demo_applies_the_advice_and_service_records_changes(played: tuple[Phase
     assert raised in {advice.qps.value for advice in advised}
 
 
-def test_stuck_clusters_lead_with_their_reason_while_earlier_faults_are_over(played):
-    store = played[1]
+def test_stuck_clusters_lead_with_their_reason_while_earlier_faults_are_over(replayed_story):
+    store = replayed_story[1]
     report = decode_report(store.document(store.latest(MAIN).id))
     assert (report.reasons[0].kind, report.state.is_ongoing) == ("quota-exceeded", True)
     assert [finding.code for finding in report.findings if finding.until is None] == [FindingCode.ERROR_RETRIES]
@@ -197,10 +197,10 @@ def test_replayed_samples_equal_scraped_samples() -> None:
     operator.live(30_000_000_000)
     parser = ExpositionParser(SELECTION, "127.0.0.1:9")
     parser.feed(exposition_text(list(operator_families(operator)), openmetrics=False).encode())
-    scraped, played = parser.finish(), scrape_operator(operator, SELECTION, "127.0.0.1:9")
-    assert sorted(played.samples) == sorted(scraped.samples)
-    assert played.types == scraped.types
-    assert len(played.samples) > 100
+    scraped, replayed_story = parser.finish(), scrape_operator(operator, SELECTION, "127.0.0.1:9")
+    assert sorted(replayed_story.samples) == sorted(scraped.samples)
+    assert replayed_story.types == scraped.types
+    assert len(replayed_story.samples) > 100
 
 
 def test_no_advised_settings_without_report_or_store() -> None:

@@ -382,7 +382,7 @@ def codes(diagnosis: Diagnosis) -> list[str]:
     return [finding.code.value for finding in diagnosis.findings]
 
 
-def diagnosis_of(*findings: Finding, of: Case | None = None) -> Diagnosis:
+def make_diagnosis(*findings: Finding, of: Case | None = None) -> Diagnosis:
     return Diagnosis(of or case(), findings)
 
 
@@ -433,6 +433,6 @@ def assert_evident(finding: Finding) -> None:
     assert finding.lost_seconds >= 0.0
 
 
-def checks_of(finding: Finding) -> dict[str, bool | None]:
+def get_check_results(finding: Finding) -> dict[str, bool | None]:
     """Map each check's question to whether it refutes the finding."""
     return {check.question: check.refuted for check in finding.checks}

@@ -25,11 +25,11 @@ from tests.diagnosis.builders import (
     codes,
     controller,
     diagnosed,
-    diagnosis_of,
     estimated,
     found,
     key,
     loaded_client,
+    make_diagnosis,
     process,
     saturated,
     unknown_controller,
@@ -151,7 +151,7 @@ def episode(
         window=window, busy_workers_mean=busy / seconds, busy_worker_seconds=busy, waiting_key_seconds=lost
     )
     code = FindingCode.HEALTHY if severity is Severity.INFO else FindingCode.HOT_KEY
-    return diagnosis_of(a_finding(code, severity), of=case(controller_signals, kind=kind, window=window))
+    return make_diagnosis(a_finding(code, severity), of=case(controller_signals, kind=kind, window=window))
 
 
 @pytest.mark.parametrize(
@@ -171,7 +171,7 @@ def test_verdict_episode_is_the_one_with_most_lost_time(episodes: tuple[Diagnosi
 
 
 def test_verdict_prefers_an_episode_without_refusal() -> None:
-    refusal = diagnosis_of(a_finding(FindingCode.INSUFFICIENT_DATA, Severity.CRITICAL, refuses=True))
+    refusal = make_diagnosis(a_finding(FindingCode.INSUFFICIENT_DATA, Severity.CRITICAL, refuses=True))
     assert verdict_index([refusal, episode(Severity.WARNING, lost=1.0)]) == 1
 
 

@@ -14,7 +14,7 @@ from advisor.service.state.notices import Notifier, NotifyRules
 from tests.sources.servers import sequence, serving, snapshots
 from tests.support import ROOT
 from tests.web.running_service import World
-from tests.web.test_targets import GOING, configured, run_of
+from tests.web.test_targets import GOING, configured, make_inline_plan
 
 PAGE: Final = (ROOT / "docs" / "architecture.md").read_text(encoding="utf-8")
 PACKAGE: Final = Path(inspect.getfile(advisor)).parent
@@ -54,7 +54,7 @@ def test_listed_functions_are_called_in_order() -> None:
     world = World(now=time.time())
     with serving(sequence(snapshots())) as server:
         config = configured({"name": "eu", "scrape": {"urls": [server.url], "interval": "1s"}})
-        watched = run_of(config, history=SampleHistory(world.store))
+        watched = make_inline_plan(config, history=SampleHistory(world.store))
         sys.setprofile(note)
         try:
             for _ in snapshots():

@@ -77,7 +77,7 @@ class Machine:
         """Return the folder of a stage's files; ``/usr/local`` has a separate layer."""
         return self._folder / (stage.name or "image") / "root"
 
-    def is_able(self) -> str:
+    def find_overlay_problem(self) -> str:
         """Return why overlays cannot be mounted here, or ""."""
         stage = Stage("probe", "")
         try:

@@ -17,7 +17,7 @@ import pytest
 import advisor
 from tests.image.dockerfile import Stage, read_dockerfile
 from tests.image.rootfs import Machine, base_python, find_skip_reason
-from tests.served import OPERATOR_METRICS, get, port_of
+from tests.served import OPERATOR_METRICS, get, read_port
 from tests.sources.servers import answer, serving
 from tests.support import ROOT, until
 
@@ -65,7 +65,7 @@ def built() -> Iterator[Built]:
     patterns = (ROOT / ".dockerignore").read_text(encoding="utf-8")
     machine = Machine(folder, base_python(release), ROOT, patterns)
     try:
-        if reason := machine.is_able():
+        if reason := machine.find_overlay_problem():
             pytest.skip(reason)
         machine.build(stages)
         yield Built(machine, stages[-1])
@@ -121,8 +121,8 @@ def test_service_answers_probes_and_exits_on_stop_signal(built: Built, tmp_path:
         log = tmp_path / "log"
         with log.open("w") as file, subprocess.Popen(command, env=environ, stderr=file, text=True) as process:
             try:
-                until(lambda: port_of(log) or process.poll() is not None)
-                port = port_of(log)
+                until(lambda: read_port(log) or process.poll() is not None)
+                port = read_port(log)
                 assert port is not None, log.read_text()
                 assert get(port, "/healthz")[0] == 200
                 assert get(port, "/readyz")[0] == 200

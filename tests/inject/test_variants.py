@@ -8,11 +8,11 @@ from advisor.errors import AdvisorError, InputFormatError, NothingToAnalyseError
 from advisor.manifests.inject.injection import InjectionResult, inject, remove
 from advisor.manifests.inject.options import Options, parse_cores, parse_mebibytes
 from advisor.sidecar.settings import Settings
-from tests.cli.test_sidecar import asked
+from tests.cli.test_sidecar import started_settings
 from tests.inject.manifests import deployment
 from tests.support import run
 
-__all__ = ["asked"]
+__all__ = ["started_settings"]
 
 OPTIONS: Final = Options(image="advisor:1")
 CONFIG: Final = {"command": ["/manager"], "args": ["--config=/etc/k/c.yaml"], "volumeMounts": [
@@ -296,14 +296,14 @@ class TestOperatorSelection:
 
 
 class TestSidecar:
-    def test_sidecar_command_accepts_the_injected_arguments(self, asked: list[Settings]) -> None:
+    def test_sidecar_command_accepts_the_injected_arguments(self, started_settings: list[Settings]) -> None:
         container = {
             "args": ["--metrics-addr", "10.0.0.1:9999", "--watch-namespace=a, b"],
             "resources": {"limits": {"cpu": "1.5"}},
         }
         options = Options(image="a:1", port=9000, memory="96Mi", arguments=("--keys=5",))
         assert run(*get_sidecar_args(options, container=container)) == 0
-        (settings,) = asked
+        (settings,) = started_settings
         assert str(settings.log_file) == "/var/log/kuberay/operator.log"
         assert settings.operator_metrics == "http://10.0.0.1:9999/metrics"
         assert settings.operator_cpu_limit_cores == 1.5

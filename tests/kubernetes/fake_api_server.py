@@ -25,10 +25,10 @@ GONE: Final = (
     b'{"type": "ERROR", "object": {"kind": "Status", "code": 410, "message": "too old resource version",'
     b' "reason": "Expired"}}\n'
 )
-Refuse = Callable[["Asked"], int | None]
+Refuse = Callable[["ReceivedRequest"], int | None]
 
 
-class Asked(NamedTuple):
+class ReceivedRequest(NamedTuple):
     """A received request; ``cuts`` counts the stream cuts before it."""
 
     method: str
@@ -65,7 +65,7 @@ class ApiServer:
     """The fake server's state; tests may change any attribute at any time.
 
     Attributes:
-        asked: all requests so far.
+        requests: all requests so far.
         page_objects: page size of paged lists, regardless of the client's limit.
         gone_as_event: whether an expired version is reported as a watch event instead of an HTTP status.
         refuse: returns the error status for a request, or None to serve it.
@@ -84,11 +84,11 @@ class ApiServer:
 
     def __init__(self) -> None:
         self.changed = threading.Condition()
-        self.asked: list[Asked] = []
+        self.requests: list[ReceivedRequest] = []
         self.proxied: dict[str, Callable[[], bytes]] = {}
         self.forwarded: dict[str, Callable[[], bytes]] = {}
         self.previous_logs: dict[str, list[tuple[str, str]]] = {}
-        self.hangs: Callable[[Asked], bool] = lambda _: False
+        self.hangs: Callable[[ReceivedRequest], bool] = lambda _: False
         self.unserved: tuple[str, ...] = ()
         self.clock_offset_seconds = 0.0
         self.has_log_ages = False
@@ -110,7 +110,7 @@ class ApiServer:
 
     @property
     def verbs(self) -> set[str]:
-        return {request.method for request in self.asked}
+        return {request.method for request in self.requests}
 
     def now(self) -> float:
         """Unix time by the server's clock."""
@@ -178,7 +178,7 @@ class ApiServer:
             self.logs[pod] = list(lines)
             self.changed.notify_all()
 
-    def page(self, request: Asked, plural: str, namespace: str) -> dict[str, Any] | None:
+    def page(self, request: ReceivedRequest, plural: str, namespace: str) -> dict[str, Any] | None:
         """Return one page of a list, or None if its token expired."""
         with self.changed:
             token = request.query.get("continue", "")
@@ -200,7 +200,7 @@ class ApiServer:
         with self.changed:
             return version < self._oldest
 
-    def events(self, request: Asked, plural: str, namespace: str, seconds: float) -> Iterator[bytes]:
+    def events(self, request: ReceivedRequest, plural: str, namespace: str, seconds: float) -> Iterator[bytes]:
         """Yield watch events until the stream is cut or times out."""
         version = int(request.query["resourceVersion"])
         ends_at = time.monotonic() + seconds
@@ -227,7 +227,7 @@ class ApiServer:
             if is_over:
                 return
 
-    def log_lines(self, request: Asked, pod: str) -> Iterator[bytes]:
+    def log_lines(self, request: ReceivedRequest, pod: str) -> Iterator[bytes]:
         """Yield a Pod's log; with ``follow``, until it is cut or replaced."""
         since = request.query.get("sinceTime", "")
         with self.changed:
@@ -254,7 +254,7 @@ class ApiServer:
             if is_over:
                 return
 
-    def _selected(self, request: Asked, plural: str, namespace: str) -> list[dict[str, Any]]:
+    def _selected(self, request: ReceivedRequest, plural: str, namespace: str) -> list[dict[str, Any]]:
         found = []
         for body in self._objects[plural].values():
             if _matches(body, request, namespace):
@@ -269,7 +269,7 @@ def _key(body: dict[str, Any]) -> str:
     return f"{body['metadata']['namespace']}/{body['metadata']['name']}"
 
 
-def _matches(body: dict[str, Any], request: Asked, namespace: str) -> bool:
+def _matches(body: dict[str, Any], request: ReceivedRequest, namespace: str) -> bool:
     fields = body | {"involvedObject.name": body.get("involvedObject", {}).get("name")}
     return (
         namespace in ("", body["metadata"]["namespace"])
@@ -283,13 +283,13 @@ def _has_all(values: dict[str, Any], selector: str) -> bool:
     return all(values.get(name) == value if is_equal else name in values for name, is_equal, value in terms)
 
 
-def _format_log(lines: list[tuple[str, str]], request: Asked) -> bytes:
+def _format_log(lines: list[tuple[str, str]], request: ReceivedRequest) -> bytes:
     tail = lines[-int(request.query.get("tailLines", 0)) :]
     text = "".join(f"{stamp} {line}\n" for stamp, line in tail).encode()
     return text[: int(request.query.get("limitBytes", len(text)))]
 
 
-def _apply_accept_header(body: dict[str, Any], request: Asked) -> dict[str, Any]:
+def _apply_accept_header(body: dict[str, Any], request: ReceivedRequest) -> dict[str, Any]:
     if "PartialObjectMetadata" not in request.accept:
         return body
     return {part: value for part, value in body.items() if part not in {"spec", "status"}}
@@ -318,7 +318,7 @@ class _Handler(BaseHTTPRequestHandler):
     def date_time_string(self, timestamp: float | None = None) -> str:
         return super().date_time_string(self.server.api.now())
 
-    def _route(self, request: Asked) -> None:
+    def _route(self, request: ReceivedRequest) -> None:
         api = self.server.api
         *_, last = parts = request.path.strip("/").split("/")
         namespace = parts[parts.index("namespaces") + 1] if "namespaces" in parts else ""
@@ -341,7 +341,7 @@ class _Handler(BaseHTTPRequestHandler):
         else:
             self._json({"kind": "APIResourceList"})
 
-    def _forward(self, request: Asked, pod: str) -> None:
+    def _forward(self, request: ReceivedRequest, pod: str) -> None:
         send, _ = accept_port_forward(self, int(request.query["ports"]))
         if (read := self.server.api.forwarded.get(pod)) is None:
             send(BytesMessage(ERROR + b"error forwarding port: connection refused"))
@@ -349,7 +349,7 @@ class _Handler(BaseHTTPRequestHandler):
             body = read()
             send(BytesMessage(DATA + b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body)))
 
-    def _log(self, request: Asked, pod: str) -> None:
+    def _log(self, request: ReceivedRequest, pod: str) -> None:
         api = self.server.api
         if "previous" not in request.query:
             parts = api.log_lines(request, pod)
@@ -366,17 +366,17 @@ class _Handler(BaseHTTPRequestHandler):
 
     do_POST = do_PUT = do_PATCH = do_DELETE = _refuse_write
 
-    def _note(self) -> Asked:
+    def _note(self) -> ReceivedRequest:
         parts = urlsplit(self.path)
         query = {name: values[0] for name, values in parse_qs(parts.query).items()}
         api = self.server.api
         with api.changed:
-            request = Asked(self.command, parts.path, query, self.headers.get("Accept", ""), api.cuts)
-            api.asked.append(request)
+            request = ReceivedRequest(self.command, parts.path, query, self.headers.get("Accept", ""), api.cuts)
+            api.requests.append(request)
             api.changed.notify_all()
         return request
 
-    def _watch(self, request: Asked, plural: str, namespace: str) -> None:
+    def _watch(self, request: ReceivedRequest, plural: str, namespace: str) -> None:
         api = self.server.api
         if not api.is_gone(int(request.query["resourceVersion"])):
             self._stream(
@@ -387,7 +387,7 @@ class _Handler(BaseHTTPRequestHandler):
         else:
             self._status(410, "too old resource version")
 
-    def _one(self, request: Asked, plural: str, key: str) -> None:
+    def _one(self, request: ReceivedRequest, plural: str, key: str) -> None:
         with self.server.api.changed:
             body = self.server.api._objects[plural].get(key)
         if body is None:

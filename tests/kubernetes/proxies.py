@@ -6,7 +6,7 @@ import socket
 import socketserver
 import threading
 
-from tests.sources.servers import lasting
+from tests.sources.servers import serve_in_thread
 
 
 def _accept_connect(handler):
@@ -46,5 +46,5 @@ def proxying(scheme, target_port, tls_context=None):
     server.accept = _accept_socks if scheme == "socks5" else _accept_connect
     if scheme == "https":
         server.socket = tls_context.wrap_socket(server.socket, server_side=True)
-    with lasting(server, threading.Event()):
+    with serve_in_thread(server, threading.Event()):
         yield f"{scheme}://127.0.0.1:{server.server_address[1]}", server.requests

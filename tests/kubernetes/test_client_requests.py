@@ -26,11 +26,11 @@ def client(api, tmp_path):
 
 @pytest.mark.parametrize("status", [429, 503])
 def test_request_with_retry_after_is_repeated(api, client, status):
-    api.refuse = lambda _: status if len(api.asked) % 3 else None
+    api.refuse = lambda _: status if len(api.requests) % 3 else None
     api.refusal_headers = {"Retry-After": "0"}
     assert b"items" in client.list_page(Selection(PODS))
     client.watch(Selection(PODS), "1", 1).close()
-    assert len(api.asked) == 6
+    assert len(api.requests) == 6
 
 
 @pytest.mark.parametrize(
@@ -48,18 +48,18 @@ def test_lasting_refusal_is_raised(api, client, status, headers, requests):
     api.refusal_headers = headers
     with pytest.raises(KubeError) as refused:
         client.list_page(Selection(PODS), timeout_seconds=40.0)
-    assert (refused.value.status, len(api.asked)) == (status, requests)
+    assert (refused.value.status, len(api.requests)) == (status, requests)
 
 
 def test_closing_ends_pause_before_retry(api, client):
     api.refuse = lambda _: 429
     api.refusal_headers = {"Retry-After": "60"}
-    closer = threading.Thread(target=lambda: (until(lambda: bool(api.asked)), client.close()))
+    closer = threading.Thread(target=lambda: (until(lambda: bool(api.requests)), client.close()))
     closer.start()
     with pytest.raises(KubeError):
         client.list_page(Selection(PODS))
     closer.join()
-    assert len(api.asked) == 1
+    assert len(api.requests) == 1
 
 
 def hang(handler):

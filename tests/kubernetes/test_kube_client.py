@@ -45,11 +45,11 @@ def test_list_sends_limit_token_and_label_selector(api: ApiServer, client: KubeC
     api.page_objects = 1
     first = client.list_page(Selection(PODS))
     assert b'"name": "a"' in first
-    assert api.asked[0].path == "/api/v1/pods"
-    assert api.asked[0].query == {"limit": "500", "labelSelector": "ray.io/cluster"}
+    assert api.requests[0].path == "/api/v1/pods"
+    assert api.requests[0].query == {"limit": "500", "labelSelector": "ray.io/cluster"}
     assert b'"name": "c"' in client.list_page(Selection(PODS, "team-a"), "1")
-    assert api.asked[1].path == "/api/v1/namespaces/team-a/pods"
-    assert api.asked[1].query["continue"] == "1"
+    assert api.requests[1].path == "/api/v1/namespaces/team-a/pods"
+    assert api.requests[1].query["continue"] == "1"
 
 
 @pytest.mark.parametrize(("kind", "is_partial"), [("Service", True), ("Job", True), ("Pod", False)])
@@ -223,4 +223,4 @@ def test_outside_a_pod_the_kubeconfig_of_the_environment_is_used(
     client = connect(ClientSettings(qps=-1.0), threading.Event())
     client.list_page(CLUSTERS)
     client.close()
-    assert len(api.asked) == 1
+    assert len(api.requests) == 1

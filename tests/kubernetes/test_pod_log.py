@@ -86,7 +86,7 @@ def api() -> ApiServer:
 
 def list_log_starts(api: ApiServer) -> list[tuple[str, str]]:
     """Return ``sinceTime`` and ``sinceSeconds`` of each log request."""
-    logs = [request.query for request in api.asked if request.path.endswith("/log")]
+    logs = [request.query for request in api.requests if request.path.endswith("/log")]
     return [(query.get("sinceTime", ""), query.get("sinceSeconds", "")) for query in logs]
 
 
@@ -99,7 +99,7 @@ def test_lines_arrive_without_their_timestamps(api: ApiServer, tmp_path: Path) -
         until(lambda: run.lines == ['{"msg": "one"}', "two words", "no time"])
         assert run.log.pod == "kuberay/operator"
         assert (run.log.connections, run.log.errors, run.log.problem) == (1, 0, "")
-    query = next(request.query for request in api.asked if request.path.endswith("/log"))
+    query = next(request.query for request in api.requests if request.path.endswith("/log"))
     assert query["follow"] == query["timestamps"] == "true"
 
 

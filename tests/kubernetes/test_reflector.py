@@ -16,7 +16,7 @@ from advisor.sources.kubernetes.api.client import KubeClient
 from advisor.sources.kubernetes.api.reader import LONGEST_LINE_BYTES, KubeError, split_lines
 from advisor.sources.kubernetes.informer import Reflector
 from advisor.sources.kubernetes.kinds import KINDS, ObservedObject, Selection
-from tests.kubernetes.fake_api_server import ApiServer, Asked, connected, raw, served
+from tests.kubernetes.fake_api_server import ApiServer, ReceivedRequest, connected, raw, served
 from tests.support import HANG_SECONDS, until
 
 CLUSTERS = Selection(KINDS["RayCluster"])
@@ -86,8 +86,8 @@ def api() -> ApiServer:
     return api
 
 
-def list_watch_requests(api: ApiServer) -> list[Asked]:
-    return [request for request in api.asked if request.query.get("watch")]
+def list_watch_requests(api: ApiServer) -> list[ReceivedRequest]:
+    return [request for request in api.requests if request.query.get("watch")]
 
 
 def test_watch_continues_from_the_version_of_the_paged_list(api: ApiServer, tmp_path: Path) -> None:

@@ -22,7 +22,7 @@ from tests.kubernetes.port_forward_server import DATA, accept_port_forward
 from tests.kubernetes.proxies import proxying
 from tests.kubernetes.test_kubeconfig import write_context, write_plugin
 from tests.sources.prometheus.certificates import Authority, server_context
-from tests.sources.servers import Server, lasting, send
+from tests.sources.servers import Server, send, serve_in_thread
 from tests.support import until
 
 V1 = "client.authentication.k8s.io/v1"
@@ -56,7 +56,7 @@ def start_server(authority):
             server = Server(respond)
             context = server_context(pair or authority.sign("api"), **options)
             server.socket = context.wrap_socket(server.socket, server_side=True)
-            stack.enter_context(lasting(server, server.released))
+            stack.enter_context(serve_in_thread(server, server.released))
             port = server.server_address[1]
             return port, {"server": f"https://127.0.0.1:{port}", "certificate-authority": str(authority.cert)}
 

@@ -33,13 +33,13 @@ _RULES: Final = [
     {"apiGroups": [""], "resources": ["pods/log"], "verbs": ["get"]},
     {"apiGroups": ["batch"], "resources": ["jobs"], "verbs": _READ},
 ]
-"""The chart's RBAC rules for the sidecar's service account."""
+"""Read-only rules for the client's tests; the chart grants less, without `get` on objects."""
 _RBAC: Final = "rbac.authorization.k8s.io"
 
 
 @pytest.fixture(scope="module")
 def token(plane: ApiOnly) -> str:
-    """The token of a service account with the chart's RBAC rules."""
+    """The token of a service account with read-only rules."""
     metadata = {"name": "sidecar"}
     plane.cluster.post(
         f"/api/v1/namespaces/{OPERATOR_NAMESPACE}/serviceaccounts",
@@ -81,7 +81,7 @@ def client(plane: ApiOnly, token: str, tmp_path: Path) -> Iterator[KubeClient]:
     client.close()
 
 
-def test_chart_role_allows_all_reads(plane: ApiOnly, client: KubeClient) -> None:
+def test_read_only_role_allows_all_reads(plane: ApiOnly, client: KubeClient) -> None:
     """No Pod exists, so the allowed log request ends with 404."""
     plane.cluster.create_ray(ray_object("RayCluster", "team-a", "rbac", 0))
     for kind in KINDS.values():

@@ -24,7 +24,7 @@ from advisor.sources.fleet_file import FleetEntry
 from advisor.sources.metrics.scraping import Clock
 from tests.support import PATIENT_MAIN, ROOT
 from tests.web.running_service import NOW
-from tests.web.whatif_requests import Asking
+from tests.web.whatif_requests import WhatIfWorld
 
 SATURATED = ROOT / "advisor" / "examples" / "saturated-one-worker"
 RECORDINGS = ROOT / "tests" / "data" / "recordings"
@@ -83,7 +83,7 @@ def make_operators(**source: object) -> LocalOperators:
 def run_service(folder: Path, settings: dict[str, object]) -> Iterator[Advisor]:
     """A service with a fresh report of one saturated operator."""
     with Store.open(folder / "history.db", now=NOW) as store:
-        Asking(store=store).watched("one")
+        WhatIfWorld(store=store).watched("one")
     flags = {"listen.port": 0, "store.path": str(folder / "history.db"), **settings}
     advisor = Advisor(load_config(None, {}, flags), _StoppedCalendar())
     advisor.start()

@@ -6,7 +6,7 @@ from advisor.service.web import mcp_endpoint
 from tests.messages import Mentions
 from tests.web.running_service import NOW, World, failure
 from tests.web.setting_changes import BEGIN, Watched, advised, before
-from tests.web.whatif_requests import Asking, Clocked, played
+from tests.web.whatif_requests import ManualClock, WhatIfWorld, make_fake_runner
 
 
 def call(world, tool, **arguments):
@@ -58,10 +58,10 @@ def test_a_change_is_unknown_until_it_is_measured():
 
 def test_whatifs_keep_to_the_limits_of_the_service(monkeypatch):
     monkeypatch.setattr(mcp_endpoint, "WAIT_SECONDS", 0.0)
-    world = Asking()
+    world = WhatIfWorld()
     world.watched()
     assert "what-if runs are disabled" in call(world, "what_if", concurrency=2)
-    world.whatifs, _ = played(JobQueueRules(), Clocked(), per_minute=1)
+    world.whatifs, _ = make_fake_runner(JobQueueRules(), ManualClock(), per_minute=1)
     for _ in range(2):
         assert "repeat this call" in call(world, "what_if", concurrency=2)
     assert "too many what-if runs" in call(world, "what_if", concurrency=3)

@@ -18,11 +18,11 @@ import pytest
 from tests.lab.processes import wait_until
 from tests.ports import free_ports
 from tests.prometheusserver import server as module
+from tests.prometheusserver.direct_queries import Labels, instant, samples
 from tests.prometheusserver.fixtures import PrometheusOf
 from tests.prometheusserver.server import ServerError, create_tsdb, metrics_file, running, served
 from tests.prometheusserver.targets import Target, target, with_target
 from tests.prometheusserver.tools import Tool
-from tests.prometheusserver.whatif_requests import Labels, instant, samples
 from tests.support import HANG_SECONDS, ROOT, skip_unless_linux
 
 LABEL = re.compile(r'(\w+)="([^"]*)"')

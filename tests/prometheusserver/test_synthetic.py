@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
+from tests.prometheusserver.direct_queries import instant, samples
 from tests.prometheusserver.server import create_tsdb, running
 from tests.prometheusserver.synthetic import BLOCK_SECONDS, NATURES, START, Fleet, Week
 from tests.prometheusserver.tools import Tool
-from tests.prometheusserver.whatif_requests import instant, samples
 
 LE = re.compile(r'le="([^"]*)",')
 CLUSTER = re.compile(r',cluster="([^"]*)"')

@@ -22,11 +22,11 @@ from tests.diagnosis.builders import (
     client,
     controller,
     demand,
-    diagnosis_of,
     estimated,
     key,
     loaded_client,
     log,
+    make_diagnosis,
     process,
     saturated,
     settings,
@@ -35,17 +35,17 @@ from tests.diagnosis.builders import (
 
 POLICY: Final = Policy()
 ARGS: Final = ("manager", "--reconcile-concurrency=1", "--qps=100", "--burst=200")
-SATURATED: Final = diagnosis_of(
+SATURATED: Final = make_diagnosis(
     a_finding(FindingCode.WORKERS_SATURATED, Severity.CRITICAL, next_steps=("raise it",)),
     of=case(saturated(), loaded_client()),
 )
 
 
-def make_diagnosis(
+def diagnose_with(
     code: FindingCode, severity: Severity = Severity.WARNING, kind: EpisodeKind = EpisodeKind.LOAD
 ) -> Diagnosis:
     """Build a diagnosis with one finding."""
-    return diagnosis_of(
+    return make_diagnosis(
         a_finding(code, severity, next_steps=(f"see to {code.value}",)), of=case(saturated(), kind=kind)
     )
 
@@ -62,7 +62,7 @@ def make_diagnosis(
     ],
 )
 def test_saturated_episode_drives_advice_if_verdict_changes_no_setting(code: FindingCode) -> None:
-    diagnosis = make_diagnosis(code)
+    diagnosis = diagnose_with(code)
     advice, basis = make_advice([diagnosis, SATURATED], diagnosis, POLICY, ARGS)
     assert basis is SATURATED
     assert advice.concurrency.direction is Direction.RAISE
@@ -72,7 +72,7 @@ def test_saturated_episode_drives_advice_if_verdict_changes_no_setting(code: Fin
 
 @pytest.mark.parametrize("code", [FindingCode.INSUFFICIENT_DATA, FindingCode.NOT_LEADER])
 def test_refusal_gives_no_number_for_any_setting(code: FindingCode) -> None:
-    refusal = diagnosis_of(a_finding(code, refuses=True), of=case(saturated(), process(cpu_limit_cores=0.1)))
+    refusal = make_diagnosis(a_finding(code, refuses=True), of=case(saturated(), process(cpu_limit_cores=0.1)))
     advice, _ = make_advice([refusal], refusal, POLICY, ARGS)
     assert {(knob.direction, knob.value) for _, knob in advice.knobs()} == {(Direction.NO_NUMBER, None)}
     assert (advice.concurrency.current, advice.cpu_cores.current) == (1.0, 0.1)
@@ -90,7 +90,7 @@ def test_refusal_gives_no_number_for_any_setting(code: FindingCode) -> None:
     ],
 )
 def test_blocking_verdict_is_not_overruled_by_another_episode(code: FindingCode) -> None:
-    diagnosis = make_diagnosis(code)
+    diagnosis = diagnose_with(code)
     _, basis = make_advice([diagnosis, SATURATED], diagnosis, POLICY, ARGS)
     assert basis is diagnosis
 
@@ -98,21 +98,23 @@ def test_blocking_verdict_is_not_overruled_by_another_episode(code: FindingCode)
 @pytest.mark.parametrize(
     "other",
     [
-        make_diagnosis(FindingCode.WORKERS_SATURATED, Severity.INFO),
-        make_diagnosis(FindingCode.WORKERS_SATURATED, kind=EpisodeKind.STARTUP),
-        make_diagnosis(FindingCode.WORKERS_SATURATED, kind=EpisodeKind.QUIET),
-        make_diagnosis(FindingCode.ERROR_RETRIES),
+        diagnose_with(FindingCode.WORKERS_SATURATED, Severity.INFO),
+        diagnose_with(FindingCode.WORKERS_SATURATED, kind=EpisodeKind.STARTUP),
+        diagnose_with(FindingCode.WORKERS_SATURATED, kind=EpisodeKind.QUIET),
+        diagnose_with(FindingCode.ERROR_RETRIES),
     ],
 )
 def test_notes_startups_and_other_findings_do_not_drive_advice(other: Diagnosis) -> None:
-    diagnosis = make_diagnosis(FindingCode.HEALTHY, Severity.INFO)
+    diagnosis = diagnose_with(FindingCode.HEALTHY, Severity.INFO)
     _, basis = make_advice([diagnosis, other], diagnosis, POLICY, ARGS)
     assert basis is diagnosis
 
 
 def test_episode_with_most_lost_time_drives_advice() -> None:
-    mild = diagnosis_of(a_finding(FindingCode.WORKERS_SATURATED), of=case(saturated(backlog_mean=2.0), loaded_client()))
-    diagnosis = make_diagnosis(FindingCode.HEALTHY, Severity.INFO)
+    mild = make_diagnosis(
+        a_finding(FindingCode.WORKERS_SATURATED), of=case(saturated(backlog_mean=2.0), loaded_client())
+    )
+    diagnosis = diagnose_with(FindingCode.HEALTHY, Severity.INFO)
     _, basis = make_advice([diagnosis, mild, SATURATED], diagnosis, POLICY, ARGS)
     assert basis is SATURATED
 
@@ -120,7 +122,7 @@ def test_episode_with_most_lost_time_drives_advice() -> None:
 def test_actions_are_unique_and_at_most_six() -> None:
     steps = tuple(f"step {number}" for number in range(5))
     findings = [a_finding(code, next_steps=(*steps, code.value)) for code in list(FindingCode)[:4]]
-    diagnosis = diagnosis_of(*findings)
+    diagnosis = make_diagnosis(*findings)
     advice, _ = make_advice([diagnosis], diagnosis, POLICY, ())
     assert advice.actions == (*steps, "workers-saturated")
 

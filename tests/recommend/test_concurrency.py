@@ -16,8 +16,8 @@ from tests.diagnosis.builders import (
     a_finding,
     case,
     controller,
-    diagnosis_of,
     loaded_client,
+    make_diagnosis,
     points,
     process,
     saturated,
@@ -37,7 +37,7 @@ def policy(**values: float) -> Policy:
 def advise_saturated(*parts: object, **options: Given) -> tuple[Direction, float | None, float | None]:
     """Return direction, current and advised concurrency for a saturated operator."""
     chosen = options.pop("policy", POLICY)
-    advice = concurrency_advice(diagnosis_of(SATURATED, of=case(*parts, **options)), chosen)
+    advice = concurrency_advice(make_diagnosis(SATURATED, of=case(*parts, **options)), chosen)
     return advice.direction, advice.current, advice.value
 
 
@@ -113,7 +113,7 @@ def test_raise_is_bounded_by_largest_step() -> None:
     controller_signals = saturated(workers=2.0, oldest_wait_seconds_peak=600.0)
     assert advise_saturated(controller_signals) == (Direction.RAISE, 2.0, 8.0)
     assert advise_saturated(controller_signals, policy=policy(largest_step=2.0)) == (Direction.RAISE, 2.0, 4.0)
-    advice = concurrency_advice(diagnosis_of(SATURATED, of=case(controller_signals)), POLICY)
+    advice = concurrency_advice(make_diagnosis(SATURATED, of=case(controller_signals)), POLICY)
     assert "4 x" in advice.reason
 
 
@@ -126,24 +126,24 @@ def test_raise_stops_where_one_more_worker_hardly_helps() -> None:
         10.0,
         14.0,
     )
-    advice = concurrency_advice(diagnosis_of(SATURATED, of=case(busy, settings(concurrency=10.0))), POLICY)
+    advice = concurrency_advice(make_diagnosis(SATURATED, of=case(busy, settings(concurrency=10.0))), POLICY)
     assert re.search("raycluster .*briefly", advice.reason)
 
 
 def test_reason_names_the_point_of_diminishing_returns() -> None:
     busy = saturated(workers=10.0, oldest_wait_seconds_peak=4.0)
-    advice = concurrency_advice(diagnosis_of(SATURATED, of=case(busy, settings(concurrency=10.0))), POLICY)
+    advice = concurrency_advice(make_diagnosis(SATURATED, of=case(busy, settings(concurrency=10.0))), POLICY)
     assert advice.value == 13.0
     assert "beyond 13 " in advice.reason
 
 
 def test_shared_flag_follows_the_neediest_controller() -> None:
     jobs = saturated("rayjob", workers=4.0, oldest_wait_seconds_peak=11.0, reconciles_per_second=None)
-    advice = concurrency_advice(diagnosis_of(SATURATED, of=case(saturated(workers=4.0), jobs)), POLICY)
+    advice = concurrency_advice(make_diagnosis(SATURATED, of=case(saturated(workers=4.0), jobs)), POLICY)
     assert advice.value == 12.0
     assert "wait of raycluster is 15 s" in advice.reason
     jobs = saturated("rayjob", workers=4.0, oldest_wait_seconds_peak=25.0)
-    advice = concurrency_advice(diagnosis_of(SATURATED, of=case(saturated(workers=4.0), jobs)), POLICY)
+    advice = concurrency_advice(make_diagnosis(SATURATED, of=case(saturated(workers=4.0), jobs)), POLICY)
     assert advice.value == 16.0
     assert "wait of rayjob is 25 s" in advice.reason
     assert "about 20" in advice.reason
@@ -152,7 +152,7 @@ def test_shared_flag_follows_the_neediest_controller() -> None:
 def test_controller_with_fixed_workers_does_not_affect_the_flag() -> None:
     mtls = saturated("raycluster-mtls", oldest_wait_seconds_peak=90.0)
     calm = controller(workers=4.0, busy_workers_mean=0.5)
-    advice = concurrency_advice(diagnosis_of(SATURATED, of=case(calm, mtls)), POLICY)
+    advice = concurrency_advice(make_diagnosis(SATURATED, of=case(calm, mtls)), POLICY)
     assert (advice.direction, advice.value) == (Direction.KEEP, 4.0)
     assert "does not reach raycluster-mtls" in advice.reason
     busy = saturated(workers=4.0, oldest_wait_seconds_peak=2.0)
@@ -160,7 +160,7 @@ def test_controller_with_fixed_workers_does_not_affect_the_flag() -> None:
 
 
 def test_flag_is_kept_if_all_controllers_have_fixed_workers() -> None:
-    advice = concurrency_advice(diagnosis_of(SATURATED, of=case(saturated("raycluster-mtls"), settings())), POLICY)
+    advice = concurrency_advice(make_diagnosis(SATURATED, of=case(saturated("raycluster-mtls"), settings())), POLICY)
     assert (advice.direction, advice.value) == (Direction.KEEP, 4.0)
     assert "does not reach" in advice.reason
 
@@ -187,7 +187,7 @@ def test_flag_is_not_raised_for_rayjobs_before_1_2() -> None:
     jobs = saturated("rayjob")
     calm = controller(workers=10.0, busy_workers_mean=1.0)
     known = settings(version="1.1.1", concurrency=1.0)
-    advice = concurrency_advice(diagnosis_of(SATURATED, of=case(jobs, calm, known)), POLICY)
+    advice = concurrency_advice(make_diagnosis(SATURATED, of=case(jobs, calm, known)), POLICY)
     assert advice.direction is Direction.KEEP
     assert "does not reach rayjob" in advice.reason
 
@@ -201,7 +201,7 @@ def test_raise_starts_from_workers_of_the_neediest_controller() -> None:
 def test_enough_workers_are_kept() -> None:
     episode = case(controller("rayjob", workers=8.0, busy_workers_mean=2.0))
     slow = a_finding(FindingCode.EXTERNAL_CALL_SLOW, Severity.WARNING)
-    advice = concurrency_advice(diagnosis_of(slow, of=episode), POLICY)
+    advice = concurrency_advice(make_diagnosis(slow, of=episode), POLICY)
     assert (advice.direction, advice.current, advice.value) == (Direction.KEEP, 8.0, 8.0)
     assert "enough" in advice.reason
 
@@ -238,23 +238,23 @@ def test_unknown_busy_time_gives_no_number() -> None:
     ],
 )
 def test_other_findings_keep_concurrency_with_their_reason(code: FindingCode, reason: str) -> None:
-    advice = concurrency_advice(diagnosis_of(a_finding(code), of=case(saturated(workers=2.0))), POLICY)
+    advice = concurrency_advice(make_diagnosis(a_finding(code), of=case(saturated(workers=2.0))), POLICY)
     assert (advice.direction, advice.current, advice.value) == (Direction.KEEP, 2.0, 2.0)
     assert reason in advice.reason
 
 
 def test_info_finding_keeps_concurrency() -> None:
     note = a_finding(FindingCode.EXTERNAL_CALL_SLOW, Severity.INFO)
-    assert concurrency_advice(diagnosis_of(note, of=case(saturated())), POLICY).direction is Direction.KEEP
+    assert concurrency_advice(make_diagnosis(note, of=case(saturated())), POLICY).direction is Direction.KEEP
 
 
 @pytest.mark.parametrize("code", [FindingCode.CPU_LIMITED, FindingCode.API_SERVER_SLOW, FindingCode.CLIENT_THROTTLED])
 def test_warning_of_another_bottleneck_forbids_a_raise(code: FindingCode) -> None:
     first = a_finding(FindingCode.EXTERNAL_CALL_SLOW, Severity.CRITICAL)
     episode = case(saturated("rayjob", workers=2.0))
-    advice = concurrency_advice(diagnosis_of(first, a_finding(code, Severity.WARNING), of=episode), POLICY)
+    advice = concurrency_advice(make_diagnosis(first, a_finding(code, Severity.WARNING), of=episode), POLICY)
     assert advice.direction is Direction.KEEP
-    free = concurrency_advice(diagnosis_of(first, a_finding(code, Severity.INFO), of=episode), POLICY)
+    free = concurrency_advice(make_diagnosis(first, a_finding(code, Severity.INFO), of=episode), POLICY)
     assert free.direction is Direction.RAISE
 
 
@@ -267,7 +267,7 @@ def advise_over_provisioned(
     """Return direction and advised concurrency for an over-provisioned operator."""
     episode = case(controller(workers=workers, active_workers_peak=peak), window=window)
     advice = concurrency_advice(
-        diagnosis_of(a_finding(FindingCode.OVER_PROVISIONED, Severity.INFO), of=episode), chosen
+        make_diagnosis(a_finding(FindingCode.OVER_PROVISIONED, Severity.INFO), of=episode), chosen
     )
     return advice.direction, advice.value
 
@@ -288,7 +288,7 @@ def test_lowering_needs_a_long_observation_with_load() -> None:
 def test_an_unknown_setting_is_not_lowered() -> None:
     episode = case(controller(workers=64.0), settings(concurrency=None), window=HOUR)
     found = a_finding(FindingCode.OVER_PROVISIONED, Severity.INFO)
-    advice = concurrency_advice(diagnosis_of(found, of=episode), POLICY)
+    advice = concurrency_advice(make_diagnosis(found, of=episode), POLICY)
     assert (advice.direction, advice.value) == (Direction.KEEP, None)
 
 
@@ -303,7 +303,7 @@ MEMORY = a_finding(FindingCode.MEMORY_LIMITED, Severity.CRITICAL)
 
 def test_contention_lowers_to_the_best_measured_concurrency() -> None:
     episode = case(saturated(workers=8.0, scaling=points(w4=0.3, w8=0.22)))
-    advice = concurrency_advice(diagnosis_of(CONTENTION, of=episode), POLICY)
+    advice = concurrency_advice(make_diagnosis(CONTENTION, of=episode), POLICY)
     assert (advice.direction, advice.current, advice.value) == (Direction.LOWER, 8.0, 4.0)
     assert advice.reason.startswith("4 reconcile workers ")
 
@@ -323,13 +323,13 @@ def test_oom_kill_lowers_to_what_the_load_needs(
     busy: float, kills: float | None, current: float | None, direction: Direction, value: float | None
 ) -> None:
     parts = (controller(workers=10.0, busy_workers_mean=busy), process(oom_kills=kills), settings(concurrency=current))
-    advice = concurrency_advice(diagnosis_of(MEMORY, of=case(*parts)), POLICY)
+    advice = concurrency_advice(make_diagnosis(MEMORY, of=case(*parts)), POLICY)
     assert (advice.direction, advice.current, advice.value) == (direction, current, value)
 
 
 def test_memory_warning_forbids_a_raise() -> None:
     short = a_finding(FindingCode.MEMORY_LIMITED, Severity.WARNING)
-    advice = concurrency_advice(diagnosis_of(SATURATED, short, of=case(saturated())), POLICY)
+    advice = concurrency_advice(make_diagnosis(SATURATED, short, of=case(saturated())), POLICY)
     assert (advice.direction, advice.value) == (Direction.KEEP, 1.0)
     assert "memory limit" in advice.reason
 
@@ -343,7 +343,7 @@ def test_stuck_reconciles_forbid_a_raise(rate: float, longest: float, direction:
         "rayjob", workers=3.0, work_seconds_mean=2.0, reconciles_per_second=rate, longest_running_seconds=longest
     )
     slow = a_finding(FindingCode.EXTERNAL_CALL_SLOW, Severity.CRITICAL)
-    advice = concurrency_advice(diagnosis_of(slow, of=case(stuck)), POLICY)
+    advice = concurrency_advice(make_diagnosis(slow, of=case(stuck)), POLICY)
     assert advice.direction is direction
     if direction is Direction.KEEP:
         assert re.search("never end block 1 ", advice.reason)
@@ -377,10 +377,10 @@ def test_lowering_estimates_an_unknown_peak_from_the_mean() -> None:
     """Two busy workers on average count as eight at the peak, each with a headroom of four."""
     episode = case(controller(workers=64.0, active_workers_peak=None, busy_workers_mean=2.0), window=HOUR)
     found = a_finding(FindingCode.OVER_PROVISIONED, Severity.INFO)
-    advice = concurrency_advice(diagnosis_of(found, of=episode), POLICY)
+    advice = concurrency_advice(make_diagnosis(found, of=episode), POLICY)
     assert (advice.direction, advice.value) == (Direction.LOWER, 32.0)
     unknown = case(unknown_controller(max_concurrent_reconciles=64.0), settings(concurrency=64.0))
-    assert concurrency_advice(diagnosis_of(found, of=unknown), POLICY).direction is Direction.KEEP
+    assert concurrency_advice(make_diagnosis(found, of=unknown), POLICY).direction is Direction.KEEP
 
 
 @pytest.mark.parametrize(
@@ -399,7 +399,7 @@ def test_flat_measured_throughput_forbids_a_raise(
     workers: float, scaling: tuple[ScalingPoint, ...], direction: Direction
 ) -> None:
     episode = case(saturated(workers=workers, scaling=scaling, oldest_wait_seconds_peak=60.0), loaded_client())
-    advice = concurrency_advice(diagnosis_of(SATURATED, of=episode), POLICY)
+    advice = concurrency_advice(make_diagnosis(SATURATED, of=episode), POLICY)
     assert advice.direction is direction
     if direction is Direction.KEEP:
         assert re.search("measured .*raycluster", advice.reason)

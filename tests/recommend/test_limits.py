@@ -13,7 +13,7 @@ from tests.diagnosis.builders import (
     client,
     controller,
     demand,
-    diagnosis_of,
+    make_diagnosis,
     settings,
     signals,
 )
@@ -37,7 +37,7 @@ def throttled_qps(
     """Return the QPS advice for a throttled client."""
     known = settings(version=version, concurrency=workers, qps=current)
     episode = case(controller(), client(write_api_seconds_mean=seconds), known)
-    return qps_advice(diagnosis_of(THROTTLED, of=episode), KEPT, options.get("policy", POLICY))
+    return qps_advice(make_diagnosis(THROTTLED, of=episode), KEPT, options.get("policy", POLICY))
 
 
 def test_bucket_demand_is_workers_over_write_time() -> None:
@@ -97,7 +97,7 @@ def test_a_release_without_the_flag_gives_a_direction_only() -> None:
 def test_qps_rises_to_100_unless_release_lacks_the_flag(version: str) -> None:
     known = settings(version=version, concurrency=16.0, qps=20.0)
     episode = case(controller(), client(write_api_seconds_mean=0.02), known)
-    advice = qps_advice(diagnosis_of(THROTTLED, of=episode), KEPT, POLICY)
+    advice = qps_advice(make_diagnosis(THROTTLED, of=episode), KEPT, POLICY)
     assert advice.value == (None if version == "1.4.0" else 100.0)
 
 
@@ -112,7 +112,7 @@ def test_qps_rises_to_100_unless_release_lacks_the_flag(version: str) -> None:
     ],
 )
 def test_a_limiter_that_does_not_bind_is_kept(known: object, requests: object, reason: str) -> None:
-    diagnosis = diagnosis_of(a_finding(FindingCode.HOT_KEY), of=case(controller(), known, requests))
+    diagnosis = make_diagnosis(a_finding(FindingCode.HOT_KEY), of=case(controller(), known, requests))
     qps = qps_advice(diagnosis, KEPT, POLICY)
     burst = burst_advice(diagnosis, qps, POLICY)
     for knob in (qps, burst):
@@ -123,7 +123,7 @@ def test_a_limiter_that_does_not_bind_is_kept(known: object, requests: object, r
 
 def test_info_finding_keeps_qps() -> None:
     note = a_finding(FindingCode.CLIENT_THROTTLED, Severity.INFO)
-    diagnosis = diagnosis_of(a_finding(FindingCode.HEALTHY, Severity.INFO), note)
+    diagnosis = make_diagnosis(a_finding(FindingCode.HEALTHY, Severity.INFO), note)
     assert qps_advice(diagnosis, KEPT, POLICY).direction is Direction.KEEP
 
 
@@ -135,7 +135,7 @@ def advise_qps_with_workers(
 ) -> KnobAdvice:
     """Return the QPS advice when concurrency rises; ``rate`` is Pods per second."""
     episode = case(controller(), settings(version=version, qps=qps), demand(sustained_pods_per_second=rate))
-    return qps_advice(diagnosis_of(SATURATED, of=episode), workers or raise_advice(1.0, 4.0), POLICY)
+    return qps_advice(make_diagnosis(SATURATED, of=episode), workers or raise_advice(1.0, 4.0), POLICY)
 
 
 @pytest.mark.parametrize(
@@ -156,7 +156,7 @@ def test_a_bucket_with_room_is_kept(rate: float | None, qps: float | None) -> No
 
 def test_bucket_full_ratio_is_configurable() -> None:
     episode = case(controller(), settings(qps=10.0), demand(sustained_pods_per_second=5.0))
-    diagnosis = diagnosis_of(SATURATED, of=episode)
+    diagnosis = make_diagnosis(SATURATED, of=episode)
     assert qps_advice(diagnosis, raise_advice(1.0, 4.0), policy(bucket_full_ratio=0.5)).direction is Direction.RAISE
 
 
@@ -168,14 +168,14 @@ def test_qps_is_kept_without_a_known_raise_that_needs_it_or_a_flag() -> None:
     assert advise_qps_with_workers(20.0, 20.0, version="1.3.0").direction is Direction.KEEP
     little = policy(qps_headroom=0.5)
     episode = case(controller(), settings(qps=10.0), demand(sustained_pods_per_second=9.0))
-    assert qps_advice(diagnosis_of(SATURATED, of=episode), raise_advice(4.0, 5.0), little).direction is Direction.KEEP
+    assert qps_advice(make_diagnosis(SATURATED, of=episode), raise_advice(4.0, 5.0), little).direction is Direction.KEEP
 
 
 def advise_burst(qps: float, *, burst: float | None, fanout: float | None, **values: float) -> KnobAdvice:
     """Return the Burst advice when QPS is raised to ``qps``."""
     episode = case(controller(), settings(qps=20.0, burst=burst), demand(largest_fanout_pods=fanout))
     knob = KnobAdvice(direction=Direction.RAISE, current=20.0, value=qps, reason="")
-    return burst_advice(diagnosis_of(THROTTLED, of=episode), knob, policy(**values))
+    return burst_advice(make_diagnosis(THROTTLED, of=episode), knob, policy(**values))
 
 
 @pytest.mark.parametrize(
@@ -207,7 +207,7 @@ def test_unknown_settings_give_a_direction_only() -> None:
     assert advise_burst(100.0, burst=None, fanout=None).value is None
     episode = case(controller(), settings(qps=None, burst=30.0))
     unknown = KnobAdvice(direction=Direction.RAISE, current=None, value=None, reason="")
-    advice = burst_advice(diagnosis_of(THROTTLED, of=episode), unknown, POLICY)
+    advice = burst_advice(make_diagnosis(THROTTLED, of=episode), unknown, POLICY)
     assert (advice.direction, advice.value) == (Direction.RAISE, None)
 
 
@@ -216,7 +216,7 @@ def test_unknown_settings_give_a_direction_only() -> None:
 )
 def test_qps_and_burst_are_kept_if_api_server_returns_429(ratio: float, direction: Direction) -> None:
     busy = client(write_api_seconds_mean=0.02, requests_per_second=20.0, too_many_requests_ratio=ratio)
-    diagnosis = diagnosis_of(THROTTLED, of=case(controller(), busy, settings(concurrency=4.0, qps=20.0, burst=40.0)))
+    diagnosis = make_diagnosis(THROTTLED, of=case(controller(), busy, settings(concurrency=4.0, qps=20.0, burst=40.0)))
     qps = qps_advice(diagnosis, KEPT, POLICY)
     burst = burst_advice(diagnosis, qps, POLICY)
     assert (qps.direction, burst.direction) == (direction, direction)
@@ -226,4 +226,4 @@ def test_qps_and_burst_are_kept_if_api_server_returns_429(ratio: float, directio
 def test_few_429_responses_do_not_forbid_a_raise() -> None:
     rare = client(write_api_seconds_mean=0.02, requests_per_second=1.0, too_many_requests_ratio=0.04)
     episode = case(controller(), rare, settings(concurrency=4.0, qps=20.0))
-    assert qps_advice(diagnosis_of(THROTTLED, of=episode), KEPT, POLICY).direction is Direction.RAISE
+    assert qps_advice(make_diagnosis(THROTTLED, of=episode), KEPT, POLICY).direction is Direction.RAISE

@@ -8,8 +8,8 @@ from tests.diagnosis.builders import (
     case,
     client,
     controller,
-    diagnosis_of,
     loaded_client,
+    make_diagnosis,
     process,
     saturated,
     settings,
@@ -29,7 +29,7 @@ def predict_by_quantity(
 ) -> dict[str, Prediction]:
     """Return predictions by quantity; each interval must contain ``now`` and ``then``."""
     advice = Advice(concurrency=concurrency, qps=qps, burst=UNKNOWN, cpu_cores=UNKNOWN, memory_bytes=UNKNOWN)
-    predictions = predict(diagnosis_of(SATURATED, of=case(*parts)), advice)
+    predictions = predict(make_diagnosis(SATURATED, of=case(*parts)), advice)
     for prediction in predictions:
         assert prediction.low <= prediction.then <= prediction.high
         assert prediction.low <= prediction.now <= prediction.high

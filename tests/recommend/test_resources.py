@@ -5,7 +5,7 @@ from advisor.diagnosis.advice.advise import cpu_advice, memory_advice
 from advisor.model.advice import Direction, KnobAdvice
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.inputs.policy import Policy
-from tests.diagnosis.builders import a_finding, case, controller, diagnosis_of, process, saturated, signals
+from tests.diagnosis.builders import a_finding, case, controller, make_diagnosis, process, saturated, signals
 
 POLICY = Policy()
 MEBIBYTE = 1024.0**2
@@ -17,7 +17,7 @@ def advise_cpu(
     used: float | None, limit: float | None, throttled: float | None = None, workers: KnobAdvice = KEPT
 ) -> tuple[Direction, float | None]:
     container = process(cpu_cores=used, cpu_limit_cores=limit, cpu_throttled_ratio=throttled)
-    advice = cpu_advice(diagnosis_of(LIMITED, of=case(saturated(), container)), workers, POLICY)
+    advice = cpu_advice(make_diagnosis(LIMITED, of=case(saturated(), container)), workers, POLICY)
     assert advice.current == limit
     assert advice.reason
     return advice.direction, advice.value
@@ -51,7 +51,7 @@ def test_cpu_headroom_is_configurable() -> None:
     container = process(cpu_cores=0.05, cpu_limit_cores=0.1, cpu_throttled_ratio=0.0)
     fourfold = KnobAdvice(direction=Direction.RAISE, current=1.0, value=4.0, reason="")
     full = msgspec.structs.replace(POLICY, cpu_headroom=1.0)
-    advice = cpu_advice(diagnosis_of(LIMITED, of=case(saturated(), container)), fourfold, full)
+    advice = cpu_advice(make_diagnosis(LIMITED, of=case(saturated(), container)), fourfold, full)
     assert advice.value == 0.2
 
 
@@ -63,7 +63,7 @@ def test_unknown_cpu_is_kept(used: float | None, limit: float | None) -> None:
 def advise_memory(used: float | None, limit: float | None, policy: Policy = POLICY) -> tuple[Direction, float | None]:
     """Return the memory advice; the figures apply to the whole observation."""
     whole = signals(controller(), process(memory_bytes=used, memory_limit_bytes=limit))
-    advice = memory_advice(diagnosis_of(LIMITED, of=case(controller(), whole=whole)), policy)
+    advice = memory_advice(make_diagnosis(LIMITED, of=case(controller(), whole=whole)), policy)
     assert advice.current == limit
     assert advice.reason
     return advice.direction, advice.value
@@ -100,5 +100,5 @@ def test_oom_kill_raises_the_limit_regardless_of_current_use(
 ) -> None:
     """A restarted process uses little memory."""
     episode = case(controller(), process(memory_bytes=used, memory_limit_bytes=limit, oom_kills=2.0))
-    knob = memory_advice(diagnosis_of(LIMITED, of=episode), POLICY)
+    knob = memory_advice(make_diagnosis(LIMITED, of=episode), POLICY)
     assert (knob.direction, knob.value) == advice

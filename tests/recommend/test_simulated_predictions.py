@@ -10,7 +10,7 @@ from advisor.diagnosis.advice.simulated_predictions import simulate_load
 from advisor.model.inputs.policy import Policy
 from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.workload import Arrival, Existing, Workload
-from tests.simulator.points import point, result_of
+from tests.simulator.points import point, simulate_point
 
 ONE = OperatorSettings(concurrency=1)
 NOW = Sizing(1.0, 100.0, math.inf)
@@ -34,7 +34,7 @@ def test_interval_for_more_workers_contains_the_true_ready_time():
     by_name = predict(point(ONE), concurrency=4)
     ready = by_name["ready_seconds_mean"]
     assert ready.now == point(ONE).measured.ready_seconds_mean
-    assert ready.low <= result_of(replace(ONE, concurrency=4)).ready_seconds_mean <= ready.high
+    assert ready.low <= simulate_point(replace(ONE, concurrency=4)).ready_seconds_mean <= ready.high
     assert by_name["drain_seconds"].then < 0.5 * by_name["drain_seconds"].now
     assert by_name["api_requests_per_second"].then > 2.0 * by_name["api_requests_per_second"].now
     assert by_name["cpu_cores"].then > by_name["cpu_cores"].now

@@ -16,7 +16,7 @@ from advisor.report.documents.comparison import make_comparison_document
 from advisor.report.rendering.json_report import comparison_schema, format_json
 from advisor.report.rendering.text_renderer import print_document
 from advisor.sources.recordings.recording import RecordingSource
-from tests.analysis.report_examples import CONTROLLER, DEMAND, EXAMPLE, after_ten, example, made
+from tests.analysis.report_examples import CONTROLLER, DEMAND, EXAMPLE, after_ten, example, make_example
 from tests.messages import Mentions
 from tests.report.forms import comparison_markdown, plain_comparison, render_comparison_html
 from tests.report.hostile import TEXT, hostile_value
@@ -36,8 +36,8 @@ def worked() -> Comparison:
 @pytest.fixture(scope="module")
 def refused() -> Comparison:
     """Compares a refused analysis that has fewer figures with a normal one."""
-    before = made(dict.fromkeys(DEMAND), code=FindingCode.NOT_LEADER, refuses=True, version=None)
-    return compare_reports(before, made(known={"qps": -1.0}), ComparisonRules())
+    before = make_example(dict.fromkeys(DEMAND), code=FindingCode.NOT_LEADER, refuses=True, version=None)
+    return compare_reports(before, make_example(known={"qps": -1.0}), ComparisonRules())
 
 
 def test_text_matches_golden(worked: Comparison, golden: Golden) -> None:
@@ -63,7 +63,7 @@ def test_refusal_markdown_matches_golden(refused: Comparison, golden: Golden) ->
 def test_checked_predictions_are_a_table(golden: Golden) -> None:
     settings = {"concurrency": 4.0, "qps": 100.0, "burst": 200.0}
     after = msgspec.structs.replace(
-        made({f"{CONTROLLER}queue_wait_seconds_mean": 3.0, "process.cpu_cores": None}, known=settings),
+        make_example({f"{CONTROLLER}queue_wait_seconds_mean": 3.0, "process.cpu_cores": None}, known=settings),
         episodes=example().episodes,
     )
     result = compare_reports(example(), after, ComparisonRules())
@@ -94,7 +94,7 @@ def test_html_escapes_hostile_text(worked: Comparison) -> None:
 
 
 def test_unchanged_settings_markdown_matches_golden(golden: Golden) -> None:
-    same = made(known={"concurrency": 4.0, "cpu_limit_cores": 0.5})
+    same = make_example(known={"concurrency": 4.0, "cpu_limit_cores": 0.5})
     predictions = (msgspec.structs.replace(example().predictions[0], low=1.0, high=5.0),)
     before = msgspec.structs.replace(same, predictions=predictions)
     result = compare_reports(before, same, ComparisonRules())
@@ -103,8 +103,8 @@ def test_unchanged_settings_markdown_matches_golden(golden: Golden) -> None:
 
 
 def test_different_loads_add_an_equal_load_column() -> None:
-    larger = made({"demand.clusters_created": 120.0, "demand.pods_created": 720.0})
-    text = plain_comparison(compare_reports(made(), larger, ComparisonRules()), width=WIDTH)
+    larger = make_example({"demand.clusters_created": 120.0, "demand.pods_created": 720.0})
+    text = plain_comparison(compare_reports(make_example(), larger, ComparisonRules()), width=WIDTH)
     lines = [re.split(r"  +", line.strip()) for line in text.splitlines()]
     assert ["quantity", "before", "after", "change", "at equal load"] in lines
     assert ["* cluster ready time, mean", "24 s", "24 s", "0%", "-17%", "better"] in lines

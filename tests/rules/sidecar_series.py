@@ -16,7 +16,7 @@ from advisor.sidecar.log.log_reader import LogBatch
 from advisor.sidecar.shadow.observer import Observer
 from advisor.sources.metrics.exposition_parser import Exposition
 from advisor.sources.recordings.recording import RecordingSource
-from tests.web.sidecar_history import pieces, text_of
+from tests.web.sidecar_history import pieces, render_exposition
 
 NAMES: Final = frozenset(
     {
@@ -89,4 +89,4 @@ def _find_restarts(folder: Path) -> list[float]:
 def _text(observer: Observer, time: float) -> str:
     found = observer.look(time)
     view = SidecarView(shadows=found.shadows, hot_keys=found.hot_keys, key_state=found.key_state)
-    return text_of(view)
+    return render_exposition(view)

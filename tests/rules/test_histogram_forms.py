@@ -10,10 +10,10 @@ from typing import Final
 import pytest
 import yaml
 
+from tests.prometheusserver.direct_queries import instant
 from tests.prometheusserver.remote_write import FLAGS, write
 from tests.prometheusserver.server import running
 from tests.prometheusserver.tools import Tool
-from tests.prometheusserver.whatif_requests import instant
 from tests.rules.cases import BAD, CASES
 from tests.rules.histogram_forms import FORMS, MINUTES, START, WHOLE, make_series
 from tests.rules.replaying import Rules, fired, inlined

@@ -107,7 +107,7 @@ def test_initial_objects_are_reconciled_at_low_priority(api: ApiServer, tmp_path
     assert found is not None
     assert found.uid == "uid-one"
     assert api.verbs == {"GET"}
-    assert not any("secrets" in request.path for request in api.asked)
+    assert not any("secrets" in request.path for request in api.requests)
 
 
 def test_changes_come_at_priority_zero(api: ApiServer, tmp_path: Path) -> None:
@@ -201,7 +201,7 @@ def test_only_configured_namespaces_are_read_and_reconciled(api, tmp_path, names
         until(lambda: ("raycluster", "team-b/b") in [call[:2] for call in reconciler.calls])
         assert operator.get("raycluster", "team-b/b").name == "b"
         assert (operator.get("raycluster", "team-c/c"), operator.list_pods("team-c/c")) == (None, ())
-    assert {request.path.partition("/namespaces/")[2].partition("/")[0] for request in api.asked} == set(namespaces)
+    assert {request.path.partition("/namespaces/")[2].partition("/")[0] for request in api.requests} == set(namespaces)
 
 
 def test_log_and_timers_trigger_reconciles(api: ApiServer, tmp_path: Path) -> None:
@@ -234,8 +234,8 @@ def test_pulling_event_gives_the_sandbox_time(
                 [operator.get_start(listed_pod).sandbox for listed_pod in operator.list_pods("team-a/one")] == [sandbox]
             )
         )
-        until(lambda: any(request.path.endswith("/events") for request in api.asked))
-    assert {request.query["fieldSelector"] for request in api.asked if request.path.endswith("/events")} == {
+        until(lambda: any(request.path.endswith("/events") for request in api.requests))
+    assert {request.query["fieldSelector"] for request in api.requests if request.path.endswith("/events")} == {
         "reason=Pulling"
     }
 

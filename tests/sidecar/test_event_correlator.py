@@ -276,7 +276,7 @@ class TestLists:
         assert world.correlator.knows_queue(CLUSTERS)
 
 
-class TestKindOfQueue:
+class TestQueueKind:
     def test_depth_without_priority_label_selects_classic_queue(self, world: World) -> None:
         world.scrape(1.0, {"": 0.0})
         world.has(2.0, cluster("a"), owned("Job", "j", owner="a", owner_kind="RayJob"))

@@ -30,7 +30,7 @@ def count_open_files() -> int:
     return len(list(Path("/proc/self/fd").iterdir()))
 
 
-class TestWhereItBegins:
+class TestStartPosition:
     def test_existing_file_is_followed_from_its_end(self, log: RotatingLog) -> None:
         log.write(b"old\n")
         follower = make_follower(log)

@@ -33,7 +33,7 @@ def observe_update(keys: HotKeys, at: float, *writers: Writer, kind: str = "RayC
     keys.observe_update(START + at, ObservedObject(kind=kind, namespace="a", name=name, writers=writers))
 
 
-class TestComesOften:
+class TestFrequentKeys:
     def test_constantly_reconciled_key_is_hot(self) -> None:
         keys = HotKeys()
         named = {}
@@ -133,7 +133,7 @@ class TestHysteresis:
         assert 5.0 <= since.pop() - START <= 12.0
 
 
-class TestWhatIsTold:
+class TestReportedFigures:
     def test_busy_share_is_per_controller(self) -> None:
         keys = HotKeys()
         for number in range(200):

@@ -93,7 +93,7 @@ class TestOrder:
         assert get_view(observer, 21.0).shadows[0].by_priority["0"].depth_error == 0.0
 
 
-class TestWhatIsKnown:
+class TestAvailableFigures:
     def test_queue_figures_are_absent_without_watches(self) -> None:
         observer = make_observer(has_watches=False)
         observer.add_log_batch(LogBatch([record(0.0), record(2.0, Subject.END, delay_seconds=300.0)]))

@@ -10,7 +10,7 @@ def sample(series: str, value: float, /, **labels: str) -> Sample:
     return Sample(series, tuple(sorted(labels.items())), value)
 
 
-class TestGaugesOf:
+class TestParsing:
     def test_each_metric_fills_its_field(self) -> None:
         found = parse_gauges(
             [

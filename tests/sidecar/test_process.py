@@ -85,7 +85,7 @@ def stop_process(process: "subprocess.Popen[str]", number: signal.Signals = sign
     return code, process.stderr.read()
 
 
-class TestLifeOfTheProcess:
+class TestLifecycle:
     @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
     def test_signal_ends_the_process_with_0(self, number: signal.Signals) -> None:
         with (

@@ -235,4 +235,4 @@ def test_crash_is_counted_without_previous_log_or_watches(tmp_path):
     metrics = f"http://127.0.0.1:{free_port()}/metrics"
     with watching(api, tmp_path, metrics, "--no-watch", "--log-pod", SELECTOR) as address:
         until(lambda: list_blocked(address) == {("Operator", "operator-crashes"): 1})
-    assert all("/namespaces/kuberay/" in request.path for request in api.asked)
+    assert all("/namespaces/kuberay/" in request.path for request in api.requests)

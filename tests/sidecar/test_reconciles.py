@@ -255,7 +255,7 @@ class TestWorkers:
         assert not world.tracker.is_exact("rayservice")
 
 
-class TestLateWords:
+class TestLateLines:
     def test_late_error_is_reported_for_the_ended_reconcile(self, world: World) -> None:
         world.take(line(1.0, "a", "1"), last_line(1.2, "a", "1"))
         (first,) = world.tick(2.5)

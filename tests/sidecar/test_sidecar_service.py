@@ -197,7 +197,7 @@ class TestBesideAnOperator:
             kubeconfig = write_kubeconfig(tmp_path / "kubeconfig", server)
             options = ("--operator-metrics", metrics, "--log-pod", pod, "--kubeconfig", str(kubeconfig), "--no-watch")
             with sidecar(*options) as (address, process):
-                until(lambda: any(request.path.endswith("/log") for request in api.asked))
+                until(lambda: any(request.path.endswith("/log") for request in api.requests))
                 for message in ("Reconciling Ingress", "Unconditional requeue after"):
                     text = line(message, "a", seconds=300).strip()
                     api.say("team-a/operator-0", json.loads(text)["ts"], text)

@@ -112,7 +112,7 @@ class TestMerged:
         assert list(Curve.merge([]).times) == []
 
 
-class TestTimeOf:
+class TestTimeAtTotal:
     @pytest.mark.parametrize(
         ("total", "time"), [(-3, 0.0), (0, 0.0), (1, 5.0), (2, 10.0), (3, 22.5), (6, 30.0), (99, 30.0)]
     )

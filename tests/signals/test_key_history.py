@@ -130,7 +130,7 @@ class TestCosts:
         assert [(key.namespace, key.name) for key in history.keys] == [("team", "other")]
 
 
-class TestWhatIsKnown:
+class TestAvailableFigures:
     @pytest.mark.parametrize("found", [SeriesStore(), store(lag(3)), store(counter("team/a", 1.0))])
     def test_no_history_without_keys_or_two_scrapes(self, found: SeriesStore) -> None:
         assert make_key_history(found) is None

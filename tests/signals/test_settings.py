@@ -139,7 +139,7 @@ def test_limits_come_from_kube_state_metrics() -> None:
     assert (found.cpu_limit_cores.known, found.memory_limit_bytes.known) == (True, False)
 
 
-class TestVersionFromWhatIsExposed:
+class TestVersionFromSeries:
     def test_single_compatible_release_is_inferred(self) -> None:
         found = resolve_settings(Setup(), exposed=(latest(),), workers=None, cpu_limit=None, memory_limit=None)
         assert (found.version, found.version_inferred) == (latest().series, True)

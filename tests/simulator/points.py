@@ -21,7 +21,7 @@ TRUTH = WorldParameters(
 BURST = Workload(arrivals=tuple(Arrival(0.02 * index, f"team/rc-{index:02d}", 6) for index in range(30)))
 
 
-def result_of(settings: OperatorSettings, workload: Workload = BURST, world: WorldParameters = TRUTH) -> RunResult:
+def simulate_point(settings: OperatorSettings, workload: Workload = BURST, world: WorldParameters = TRUTH) -> RunResult:
     return simulate(workload, settings, world, random.Random(11))
 
 
@@ -52,7 +52,7 @@ def measured(result: RunResult) -> MeasuredFigures:
 
 
 def point(settings: OperatorSettings, workload: Workload = BURST, name: str = "") -> OperatingPoint:
-    result = result_of(settings, workload)
+    result = simulate_point(settings, workload)
     return OperatingPoint(
         name=name or f"c{settings.concurrency}-q{settings.qps:g}",
         settings=settings,

@@ -6,7 +6,7 @@ import pytest
 from advisor.simulator.fitting.calibration import Calibration, calibrate
 from advisor.simulator.fitting.operating_point import MeasuredFigures
 from advisor.simulator.parameters import OperatorSettings, QueueKind
-from tests.simulator.points import TRUTH, point, result_of
+from tests.simulator.points import TRUTH, point, simulate_point
 
 ONE = OperatorSettings(concurrency=1)
 MANY = OperatorSettings(concurrency=16)
@@ -56,7 +56,7 @@ def test_request_time_comes_from_busy_time_without_histograms() -> None:
     seen = point(settings)
     blind = replace(seen.measured, api_seconds_by_verb=(), write_seconds=0.05, limiter_wait_seconds_mean=None)
     found = calibrate([replace(seen, measured=blind)], random.Random)
-    result = result_of(settings)
+    result = simulate_point(settings)
     main = result.controller("raycluster")
     assert main is not None
     held = sum(request.requests for request in result.requests if request.kind not in {"Event", "Lease"})

@@ -6,7 +6,7 @@ import pytest
 from advisor.simulator.fitting.calibration import Calibration, calibrate
 from advisor.simulator.forecast import QUANTITIES, Estimate, Forecast, ForecastTask, forecast
 from advisor.simulator.parameters import OperatorSettings
-from tests.simulator.points import BURST, point, result_of
+from tests.simulator.points import BURST, point, simulate_point
 
 ONE = OperatorSettings(concurrency=1)
 MANY = OperatorSettings(concurrency=16)
@@ -47,7 +47,7 @@ def estimate(prediction: Forecast, quantity: str) -> Estimate:
 def test_forecast_near_calibrated_points_is_within_15_percent(
     two_points: Calibration, settings: OperatorSettings
 ) -> None:
-    truth, guess = result_of(settings), forecast_burst(two_points, settings)
+    truth, guess = simulate_point(settings), forecast_burst(two_points, settings)
     for quantity in ("makespan_seconds", "ready_seconds_mean"):
         assert estimate(guess, quantity).value == pytest.approx(getattr(truth, quantity), rel=0.15)
 
@@ -63,7 +63,7 @@ def test_one_point_gives_wider_interval_for_more_workers(one_point: Calibration,
         estimate(forecast_burst(fitted, MANY, draws=16), "makespan_seconds") for fitted in (two_points, one_point)
     )
     assert wide.high - wide.low > 1.5 * (narrow.high - narrow.low)
-    assert wide.low <= (result_of(MANY).makespan_seconds or 0.0) <= wide.high
+    assert wide.low <= (simulate_point(MANY).makespan_seconds or 0.0) <= wide.high
 
 
 def test_interval_is_narrow_when_limiter_sets_the_pace(two_points: Calibration) -> None:

@@ -70,12 +70,12 @@ def serving(behave: Behaviour, *, tls: bool = False, port: int = 0) -> Iterator[
         context.load_cert_chain(TLS / "cert.pem", TLS / "key.pem")
         server.socket = context.wrap_socket(server.socket, server_side=True)
         server.scheme = "https"
-    with lasting(server, server.released):
+    with serve_in_thread(server, server.released):
         yield server
 
 
 @contextmanager
-def lasting(server: ThreadingHTTPServer, released: threading.Event) -> Iterator[None]:
+def serve_in_thread(server: ThreadingHTTPServer, released: threading.Event) -> Iterator[None]:
     """Serve in a thread, and release blocked handlers on exit."""
     thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01})
     thread.start()

@@ -106,7 +106,7 @@ class TestSeriesKey:
         assert parse_series_key(key) is None
 
 
-class TestWhatIsKept:
+class TestSelection:
     def test_selected_series_are_kept_with_all_labels(self, tmp_path: Path) -> None:
         store, notes = read(
             tmp_path,
@@ -202,7 +202,7 @@ class TestWhatIsKept:
         assert notes == []
 
 
-class TestWhatIsNoted:
+class TestNotes:
     def test_malformed_lines_are_counted_with_first_line_number(self, tmp_path: Path) -> None:
         store, notes = read(
             tmp_path,
@@ -265,7 +265,7 @@ class TestWhatIsNoted:
         assert note.startswith("cut off after line ")
 
 
-class TestWhatIsRefused:
+class TestRejectedFiles:
     @pytest.mark.parametrize(
         ("content", "message"),
         [

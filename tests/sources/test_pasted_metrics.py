@@ -8,10 +8,10 @@ from advisor.errors import InputFormatError
 from advisor.signals.samples.series_names import SELECTION
 from advisor.sources.metrics.pasted_metrics import PastedScrape, has_sample_times, read_pasted_metrics
 from tests.messages import Mentions
-from tests.pastes import EXAMPLE, paste, times_of
+from tests.pastes import EXAMPLE, list_scrape_times, paste
 
-BUSY: Final = paste(times_of()[8])
-LATER: Final = paste(times_of()[12])
+BUSY: Final = paste(list_scrape_times()[8])
+LATER: Final = paste(list_scrape_times()[12])
 HEADERS: Final = "HTTP/1.1 200 OK\nContent-Type: text/plain; version=0.0.4\nDate: Thu, 24 Dec 2026 18:30:05 GMT\n\n"
 
 

@@ -37,7 +37,7 @@ def files(folder: Path = EXAMPLE) -> dict[str, bytes]:
     }
 
 
-def holding(held: dict[str, bytes], prefix: str = "") -> Behaviour:
+def serve_files(held: dict[str, bytes], prefix: str = "") -> Behaviour:
     """Serve these files like a sidecar; other paths give 404."""
 
     def behave(handler: Handler) -> None:
@@ -54,7 +54,7 @@ def holding(held: dict[str, bytes], prefix: str = "") -> Behaviour:
 @contextmanager
 def open_source(held: dict[str, bytes]) -> Iterator[SidecarSource]:
     """Yield a source backed by a fake sidecar with these files."""
-    with serving(holding(held)) as server, SidecarSource(parse_sidecar_url(root(server)), Access()) as source:
+    with serving(serve_files(held)) as server, SidecarSource(parse_sidecar_url(root(server)), Access()) as source:
         yield source
 
 
@@ -105,19 +105,19 @@ class TestReading:
 
     def test_origin_names_the_sidecar(self) -> None:
         with (
-            serving(holding({"metrics.om": TINY})) as server,
+            serving(serve_files({"metrics.om": TINY})) as server,
             SidecarSource(parse_sidecar_url(server.url), Access()) as source,
         ):
             assert source.series(DEPTH).origin == f"sidecar {server.endpoint.instance}"
 
     def test_path_prefix_is_kept(self) -> None:
-        with serving(holding({"metrics.om": TINY}, "/proxy")) as server:
+        with serving(serve_files({"metrics.om": TINY}, "/proxy")) as server:
             with SidecarSource(parse_sidecar_url(f"{root(server)}/proxy"), Access()) as source:
                 assert source.series(DEPTH).sample_count() == 1
             assert {handler.path.rpartition("/")[0] for handler in server.requests} == {"/proxy/v1/recording"}
 
     def test_headers_are_sent(self) -> None:
-        with serving(holding({"metrics.om": TINY})) as server:
+        with serving(serve_files({"metrics.om": TINY})) as server:
             with SidecarSource(parse_sidecar_url(server.url), Access({"X-Scope": "a"})) as source:
                 source.series(DEPTH)
             assert [handler.headers["X-Scope"] for handler in server.requests] == ["a"] * 4
@@ -142,7 +142,7 @@ class TestReading:
 class TestProblems:
     def test_missing_sidecar_error_names_url_and_curl_command(self) -> None:
         with (
-            serving(holding({})) as server,
+            serving(serve_files({})) as server,
             SidecarSource(parse_sidecar_url(server.url), Access()) as source,
             pytest.raises(InputNotFoundError) as caught,
         ):

@@ -39,13 +39,13 @@ def verdict(
     )
 
 
-def document_of(number: int, length: int = 400) -> bytes:
+def make_document(number: int, length: int = 400) -> bytes:
     """Build a report-like document; only its values vary with the number."""
     lines = (f'{{"quantity": "figure {at}", "value": {(at * 7919 + number * 31) % 1000}}}' for at in range(length))
     return "\n".join(lines).encode()
 
 
-def samples_of(adds: float, depth: float, **labels: str) -> list[tuple[str, tuple[tuple[str, str], ...], float]]:
+def make_samples(adds: float, depth: float, **labels: str) -> list[tuple[str, tuple[tuple[str, str], ...], float]]:
     """A scrape of a counter and a gauge."""
     pairs = tuple(sorted({"name": "raycluster", **labels}.items()))
     return [("workqueue_adds_total", pairs, adds), ("workqueue_depth", pairs, depth)]

@@ -7,7 +7,7 @@ import pytest
 
 from advisor.service.store import compression
 from advisor.service.store.compression import Block, decode, encode
-from tests.store.store_examples import document_of
+from tests.store.store_examples import make_document
 
 BLOCK = Block([1.0, 2.0], [[3.0, 4.5], [5.0, 5.0]], {1: [5.0, 6.0]})
 ALONE = Block([1.0], [[3.0]], {})
@@ -45,7 +45,7 @@ def test_negative_zero_is_preserved() -> None:
 
 
 def test_similar_document_compresses_beyond_deflate_window() -> None:
-    base, text = document_of(1, 4000), document_of(1, 4000).replace(b"figure 17", b"figure xx")
+    base, text = make_document(1, 4000), make_document(1, 4000).replace(b"figure 17", b"figure xx")
     packed = compression.pack_against(base, text)
     assert len(text) > 150_000
     assert len(packed) * 10 < len(compression.pack(text))

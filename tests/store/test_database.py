@@ -12,19 +12,19 @@ from advisor.errors import AdvisorError, InputError, OutputError
 from advisor.service.store.database import APPLICATION_ID, MIGRATIONS, migrate
 from advisor.service.store.errors import StoreOpenError, StoreReadError, StoreWriteError
 from advisor.service.store.store import Store
-from tests.store.store_examples import FAILURE, NOW, document_of, samples_of, verdict
+from tests.store.store_examples import FAILURE, NOW, make_document, make_samples, verdict
 
 
 def test_new_history_keeps_data_after_reopening(tmp_path: Path) -> None:
     path = tmp_path / "a folder?" / "100%" / "history.db"
     with Store.open(path, now=NOW) as store:
-        report_id = store.add_report("a", NOW, verdict(), document_of(1))
-        store.add_samples("a", NOW, samples_of(1.0, 2.0))
+        report_id = store.add_report("a", NOW, verdict(), make_document(1))
+        store.add_samples("a", NOW, make_samples(1.0, 2.0))
         assert store.problem is None
         assert store.size_bytes() >= path.stat().st_size > 0
     assert [entry.name for entry in path.parent.iterdir()] == ["history.db"]
     with Store.open(path, now=NOW) as store:
-        assert store.document(report_id) == document_of(1)
+        assert store.document(report_id) == make_document(1)
         assert store.add_report("a", NOW, verdict(), b"{}") > report_id
         assert store.problem is None
 

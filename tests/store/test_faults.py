@@ -11,7 +11,7 @@ import pytest
 from advisor.model.signal import Window
 from advisor.service.store.errors import StoreReadError, StoreWriteError
 from advisor.service.store.store import Store
-from tests.store.store_examples import FAILURE, NOW, document_of, samples_of, verdict
+from tests.store.store_examples import FAILURE, NOW, make_document, make_samples, verdict
 from tests.support import ROOT
 
 WRITER = """
@@ -23,9 +23,9 @@ store = Store.open(Path(sys.argv[1]), now=NOW)
 number = 0
 while True:
     number += 1
-    report = store.add_report("a", NOW + number, verdict(), document_of(number))
+    report = store.add_report("a", NOW + number, verdict(), make_document(number))
     print(report, number, flush=True)
-    store.add_samples("a", NOW + number, samples_of(number, 0.0))
+    store.add_samples("a", NOW + number, make_samples(number, 0.0))
     if number % 7 == 0:
         store.prune(NOW + 7200 + number * 600)
 """
@@ -38,7 +38,7 @@ from advisor.service.store.errors import StoreWriteError
 from tests.store.store_examples import *
 import os
 store = Store.open(Path(sys.argv[1]), now=NOW)
-first = store.add_report("a", NOW, verdict(), document_of(1))
+first = store.add_report("a", NOW, verdict(), make_document(1))
 _, hard = resource.getrlimit(resource.RLIMIT_FSIZE)
 resource.setrlimit(resource.RLIMIT_FSIZE, (600_000, hard))
 kept = [first]
@@ -48,10 +48,10 @@ try:
 except StoreWriteError as error:
     print("raised", error)
 assert store.latest("a").id == kept[-1]
-assert store.document(first) == document_of(1)
+assert store.document(first) == make_document(1)
 assert all(store.document(report_id) for report_id in kept)
 resource.setrlimit(resource.RLIMIT_FSIZE, (hard, hard))
-kept.append(store.add_report("a", NOW, verdict(), document_of(2)))
+kept.append(store.add_report("a", NOW, verdict(), make_document(2)))
 assert [row.id for row in store.reports("a", limit=2000)] == kept[::-1]
 store.close()
 print("recovered", len(kept))
@@ -81,7 +81,7 @@ def test_kill_loses_no_report(tmp_path: Path, reports: int) -> None:
         assert len(printed) >= reports
         for line in printed:
             report_id, number = map(int, line.split())
-            assert store.document(report_id) == document_of(number)
+            assert store.document(report_id) == make_document(number)
         # The samples of a report were added before the next one.
         samples = sum(len(series) for series in store.series("a", Window(0, 2 * NOW))[:1])
         assert samples >= min(len(printed) - 1, 1)
@@ -127,7 +127,7 @@ def test_a_full_disk_raises_and_recovers(tmp_path: Path, path: str | None) -> No
         writer.execute("PRAGMA max_page_count = 1000000")
         assert store.document(store.add_report("b", NOW, verdict(), noise)) == noise
         for at in range(3):
-            store.add_samples("b", NOW + at, samples_of(1.0, 1.0))
+            store.add_samples("b", NOW + at, make_samples(1.0, 1.0))
         assert len(store.series("b", Window(NOW, NOW + 9))[0]) == 3
         assert store.set_outcome(change, noise, None)
 

@@ -9,7 +9,7 @@ from advisor.service.store.errors import StoreReadError
 from advisor.service.store.records import FailureRow, OperatorStatus, ReportRow, WhatIfSnapshotRow
 from advisor.service.store.retention import DAY
 from advisor.service.store.store import Store
-from tests.store.store_examples import FAILURE, NOW, document_of, failure, verdict
+from tests.store.store_examples import FAILURE, NOW, failure, make_document, verdict
 
 
 @pytest.fixture
@@ -19,7 +19,7 @@ def store() -> Iterator[Store]:
 
 
 def test_report_round_trips(store: Store) -> None:
-    text = document_of(1) + b"\xff\x00"
+    text = make_document(1) + b"\xff\x00"
     report_id = store.add_report("a", NOW, verdict(FindingCode.HOT_KEY), text)
     assert store.latest("a") == ReportRow(report_id, "a", NOW, verdict(FindingCode.HOT_KEY))
     assert store.document(report_id) == text
@@ -30,8 +30,8 @@ def test_report_round_trips(store: Store) -> None:
 
 
 def test_consecutive_documents_of_any_size_round_trip(store: Store) -> None:
-    texts = [document_of(number, 1500 + number) for number in range(10)]
-    texts += [b"", b"x", bytes(range(256)) * 300, document_of(3)]
+    texts = [make_document(number, 1500 + number) for number in range(10)]
+    texts += [b"", b"x", bytes(range(256)) * 300, make_document(3)]
     ids = [store.add_report("a", NOW + at, verdict(), text) for at, text in enumerate(texts)]
     assert [store.document(report_id) for report_id in ids] == texts
 
@@ -133,10 +133,10 @@ def test_damaged_document_or_verdict_raises_read_error(store: Store, what: str) 
 
 
 def test_damaged_base_document_does_not_affect_new_report(store: Store) -> None:
-    store.add_report("a", NOW, verdict(), document_of(1))
+    store.add_report("a", NOW, verdict(), make_document(1))
     with store._connections.write() as connection:
         connection.execute("UPDATE documents SET data = x'00'")
-    assert store.document(store.add_report("a", NOW + 1, verdict(), document_of(2))) == document_of(2)
+    assert store.document(store.add_report("a", NOW + 1, verdict(), make_document(2))) == make_document(2)
 
 
 def test_whatif_snapshot_survives_analysis_without_one() -> None:

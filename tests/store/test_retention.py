@@ -8,7 +8,7 @@ import pytest
 
 from advisor.model.finding import FindingCode
 from advisor.service.store.store import Store
-from tests.store.store_examples import FAILURE, HOUR, document_of, verdict
+from tests.store.store_examples import FAILURE, HOUR, make_document, verdict
 
 DAY = 24 * HOUR
 START = 1_799_971_200.0
@@ -32,14 +32,14 @@ def test_old_reports_are_thinned_to_hourly_and_changed_verdicts(store: Store) ->
     for minute in range(0, 180, 5):
         finding = FindingCode.HOT_KEY if minute == 65 else FindingCode.HEALTHY
         advised = 4.0 if minute >= 130 else None
-        store.add_report("a", START + minute * 60, verdict(finding, concurrency=advised), document_of(minute))
+        store.add_report("a", START + minute * 60, verdict(finding, concurrency=advised), make_document(minute))
     pass_days(store, 1, 2)
     assert len(store.reports("a")) == 36
     pass_days(store, 3, 3)
     left = store.reports("a")
     assert [(row.time - START) / 60 for row in left] == [175, 130, 115, 70, 65, 55, 0]
     texts = [store.document(row.id) for row in left]
-    assert texts == [document_of(round((row.time - START) / 60)) for row in left]
+    assert texts == [make_document(round((row.time - START) / 60)) for row in left]
 
 
 def test_flapping_verdicts_are_thinned_to_twelve_per_hour(store: Store) -> None:
@@ -50,11 +50,11 @@ def test_flapping_verdicts_are_thinned_to_twelve_per_hour(store: Store) -> None:
 
 
 def test_reports_expire_after_thirty_days_and_changes_after_a_year(store: Store) -> None:
-    report_id = store.add_report("a", START, verdict(), document_of(1))
+    report_id = store.add_report("a", START, verdict(), make_document(1))
     store.add_failure("gone", START, FAILURE)
     store.add_change("a", START, "qps", 1.0, 2.0)
     pass_days(store, 1, 30)
-    assert store.document(report_id) == document_of(1)
+    assert store.document(report_id) == make_document(1)
     pass_days(store, 31, 31)
     assert store.document(report_id) is None
     assert store.reports("a") == []
@@ -66,11 +66,11 @@ def test_reports_expire_after_thirty_days_and_changes_after_a_year(store: Store)
 
 
 def test_base_document_is_kept_until_its_dependents_expire(store: Store) -> None:
-    ids = [store.add_report("a", START + at * HOUR / 4, verdict(), document_of(at)) for at in range(4)]
+    ids = [store.add_report("a", START + at * HOUR / 4, verdict(), make_document(at)) for at in range(4)]
     pass_days(store, 1, 3)
-    assert [store.document(report_id) for report_id in ids[:3]] == [document_of(0), None, None]
-    store.add_report("b", START, verdict(), document_of(9))
-    b = [store.add_report("b", START + at, verdict(), document_of(at)) for at in (5, 6)]
+    assert [store.document(report_id) for report_id in ids[:3]] == [make_document(0), None, None]
+    store.add_report("b", START, verdict(), make_document(9))
+    b = [store.add_report("b", START + at, verdict(), make_document(at)) for at in (5, 6)]
     pass_days(store, 4, 31)
     with store._connections.read() as connection:
         (left,) = connection.execute("SELECT count(*) FROM documents").fetchone()

@@ -11,7 +11,7 @@ from advisor.service.store.store import Store
 from advisor.signals.samples.curves import Curve, Gauge
 from advisor.signals.samples.series_names import SELECTION
 from advisor.sources.recordings.recording import RecordingSource
-from tests.store.store_examples import HOUR, NOW, samples_of
+from tests.store.store_examples import HOUR, NOW, make_samples
 from tests.support import ROOT
 
 ALL = Window(0.0, 1e12)
@@ -29,7 +29,7 @@ def fill(store: Store, start: float, end: float, pause: float) -> None:
     """Add scrapes: a counter rising by one a second, and hourly depth spikes."""
     time = start + pause
     while time <= end:
-        store.add_samples("a", time, samples_of(time - start, 99.0 if time % HOUR == 30.0 else 1.0))
+        store.add_samples("a", time, make_samples(time - start, 99.0 if time % HOUR == 30.0 else 1.0))
         time += pause
 
 
@@ -40,8 +40,8 @@ def get_series(found: list[Series], name: str) -> Series:
 
 def test_samples_are_read_as_ordered_series(store: Store) -> None:
     for at in (3, 1, 2, 4):
-        store.add_samples("a", NOW + at, samples_of(10.0 * at, at / 3))
-    store.add_samples("b", NOW, samples_of(1.0, 1.0))
+        store.add_samples("a", NOW + at, make_samples(10.0 * at, at / 3))
+    store.add_samples("b", NOW, make_samples(1.0, 1.0))
     store.add_samples("a", NOW, [])
     found = store.series("a", Window(NOW + 1, NOW + 3))
     assert [series.name for series in found] == ["workqueue_adds_total", "workqueue_depth"]
@@ -53,10 +53,10 @@ def test_samples_are_read_as_ordered_series(store: Store) -> None:
 
 
 def test_series_may_appear_and_last_duplicate_sample_wins(store: Store) -> None:
-    store.add_samples("a", NOW, samples_of(1.0, 0.0))
-    store.add_samples("a", NOW + 1, [*samples_of(2.0, 0.0), ("up", (), 1.0)])
-    store.add_samples("a", NOW + 2, samples_of(3.0, 0.0))
-    store.add_samples("a", NOW + 2, samples_of(4.0, 0.0))
+    store.add_samples("a", NOW, make_samples(1.0, 0.0))
+    store.add_samples("a", NOW + 1, [*make_samples(2.0, 0.0), ("up", (), 1.0)])
+    store.add_samples("a", NOW + 2, make_samples(3.0, 0.0))
+    store.add_samples("a", NOW + 2, make_samples(4.0, 0.0))
     found = store.series("a", ALL)
     assert list(get_series(found, "up").times) == [NOW + 1]
     assert list(get_series(found, "workqueue_adds_total").values) == [1.0, 2.0, 4.0]
@@ -65,7 +65,7 @@ def test_series_may_appear_and_last_duplicate_sample_wins(store: Store) -> None:
 def test_series_are_filtered_by_name(store: Store) -> None:
     fill(store, NOW - 6 * HOUR, NOW, 60.0)
     store.prune(NOW)
-    store.add_samples("a", NOW + 1.0, [*samples_of(5.0, 2.0), ("extra", (), 1.0)])
+    store.add_samples("a", NOW + 1.0, [*make_samples(5.0, 2.0), ("extra", (), 1.0)])
     names = frozenset({"workqueue_depth", "none"})
     assert store.series("a", ALL, names) == [get_series(store.series("a", ALL), "workqueue_depth")]
     assert store.peaks("a", ALL, names) == [get_series(store.peaks("a", ALL), "workqueue_depth")]
@@ -78,7 +78,7 @@ def test_sampled_until_is_time_of_last_scrape(store: Store) -> None:
     fill(store, NOW - 6 * HOUR, NOW - 4 * HOUR, 60.0)
     store.prune(NOW)
     assert store.sampled_until("a") == NOW - 4 * HOUR
-    store.add_samples("a", NOW, samples_of(1.0, 1.0))
+    store.add_samples("a", NOW, make_samples(1.0, 1.0))
     assert store.sampled_until("a") == NOW
 
 
@@ -115,14 +115,14 @@ def test_thinned_spike_stays_in_peaks_but_not_in_mean(store: Store) -> None:
 
 
 def test_unthinned_gauge_samples_are_their_own_peaks(store: Store) -> None:
-    store.add_samples("a", NOW, samples_of(1.0, 7.0))
+    store.add_samples("a", NOW, make_samples(1.0, 7.0))
     assert [(series.name, list(series.values)) for series in store.peaks("a", ALL)] == [("workqueue_depth", [7.0])]
 
 
 def test_late_sample_in_thinned_range_is_kept(store: Store) -> None:
     fill(store, MIDNIGHT, MIDNIGHT + HOUR, 15.0)
     store.prune(MIDNIGHT + 5 * HOUR)
-    store.add_samples("a", MIDNIGHT + 100.5, samples_of(100.5, 1.0))
+    store.add_samples("a", MIDNIGHT + 100.5, make_samples(100.5, 1.0))
     store.prune(MIDNIGHT + 6 * HOUR)
     series = get_series(store.series("a", ALL), "workqueue_adds_total")
     assert MIDNIGHT + 100.5 in series.times
@@ -151,23 +151,23 @@ def test_counter_increases_of_a_recording_survive_thinning(store: Store) -> None
 
 
 def test_unused_series_names_are_pruned_and_can_return(store: Store) -> None:
-    store.add_samples("a", MIDNIGHT, samples_of(1.0, 1.0, pod="old"))
-    store.add_samples("a", MIDNIGHT, samples_of(1.0, 1.0, pod="old"))
+    store.add_samples("a", MIDNIGHT, make_samples(1.0, 1.0, pod="old"))
+    store.add_samples("a", MIDNIGHT, make_samples(1.0, 1.0, pod="old"))
     store.prune(MIDNIGHT)
     for day in range(35):
         store.prune(MIDNIGHT + day * DAY)
     with store._connections.read() as connection:
         assert connection.execute("SELECT count(*) FROM columns").fetchone() == (0,)
-    store.add_samples("a", MIDNIGHT + 40 * DAY, samples_of(2.0, 1.0, pod="old"))
+    store.add_samples("a", MIDNIGHT + 40 * DAY, make_samples(2.0, 1.0, pod="old"))
     assert list(store.series("a", ALL)[0].values) == [2.0]
 
 
 @pytest.mark.parametrize("damage", ["UPDATE samples SET data = x'00'", "DELETE FROM columns"])
 def test_damaged_samples_are_skipped_and_counted(store: Store, damage: str) -> None:
-    store.add_samples("a", NOW, samples_of(1.0, 1.0))
+    store.add_samples("a", NOW, make_samples(1.0, 1.0))
     with store._connections.write() as connection:
         connection.execute(damage)
     assert store.series("a", ALL) == []
     assert store.unreadable.count_by_operator() == {"": 1}
-    store.add_samples("a", NOW + 1, samples_of(2.0, 1.0, pod="new"))
+    store.add_samples("a", NOW + 1, make_samples(2.0, 1.0, pod="new"))
     assert [list(series.values) for series in store.series("a", ALL)] == [[2.0], [1.0]]

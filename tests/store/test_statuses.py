@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from advisor.service.store.store import Store
-from tests.store.store_examples import FAILURE, NOW, samples_of, verdict
+from tests.store.store_examples import FAILURE, NOW, make_samples, verdict
 
 
 def test_status_cache_is_invalidated_by_failures_and_pruning_not_samples(tmp_path: Path) -> None:
@@ -14,7 +14,7 @@ def test_status_cache_is_invalidated_by_failures_and_pruning_not_samples(tmp_pat
         store.add_report("a", NOW, verdict(), b"{}")
         (first,) = store.statuses()
         assert store.statuses()[0] is first
-        store.add_samples("a", NOW, samples_of(1.0, 1.0))
+        store.add_samples("a", NOW, make_samples(1.0, 1.0))
         assert store.statuses()[0] is first
         store.add_failure("b", NOW, FAILURE)
         assert [status.operator for status in store.statuses()] == ["a", "b"]

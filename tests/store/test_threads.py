@@ -8,7 +8,7 @@ import pytest
 
 from advisor.model.signal import Window
 from advisor.service.store.store import Store
-from tests.store.store_examples import HOUR, NOW, document_of, samples_of, verdict
+from tests.store.store_examples import HOUR, NOW, make_document, make_samples, verdict
 
 REPORTS = 60
 
@@ -20,8 +20,8 @@ def test_readers_see_whole_reports_while_others_write(tmp_path: Path, path: str 
 
         def write(operator: str) -> int:
             for number in range(REPORTS):
-                store.add_report(operator, NOW + number, verdict(wait_seconds=number), document_of(number))
-                store.add_samples(operator, NOW - 4 * HOUR + number * 15, samples_of(number, 1.0))
+                store.add_report(operator, NOW + number, verdict(wait_seconds=number), make_document(number))
+                store.add_samples(operator, NOW - 4 * HOUR + number * 15, make_samples(number, 1.0))
             return REPORTS
 
         def read() -> int:
@@ -31,7 +31,7 @@ def test_readers_see_whole_reports_while_others_write(tmp_path: Path, path: str 
                     assert status.report is not None
                     number = round(status.report.time - NOW)
                     assert status.report.verdict.queue_wait_seconds == number
-                    assert store.document(status.report.id) == document_of(number)
+                    assert store.document(status.report.id) == make_document(number)
                     seen += 1
                 latest = store.latest("a")
                 assert (latest.id if latest else 0) >= newest

@@ -16,7 +16,7 @@ from advisor.service.state.history import load_sent_notices
 from advisor.service.state.service_state import decode_report
 from advisor.service.store.errors import StoreReadError
 from advisor.service.store.store import Store
-from tests.store.store_examples import FAILURE, HOUR, NOW, document_of, samples_of, verdict
+from tests.store.store_examples import FAILURE, HOUR, NOW, make_document, make_samples, verdict
 
 BROKEN: Final = (b"", b"{}", b"\xff\xfe", b'{"finding": "of-a-newer-version"}')
 
@@ -30,7 +30,7 @@ def damage(store: Store, statement: str, *parameters: object) -> None:
 @pytest.mark.parametrize("data", BROKEN)
 def test_unreadable_verdict_is_skipped_and_counted(caplog: pytest.LogCaptureFixture, data: bytes) -> None:
     with Store.open(None, now=NOW) as store:
-        ids = [store.add_report("a", NOW + at, verdict(), document_of(at)) for at in range(5)]
+        ids = [store.add_report("a", NOW + at, verdict(), make_document(at)) for at in range(5)]
         store.add_report("b", NOW, verdict(), b"{}")
         damage(store, "UPDATE reports SET verdict = ? WHERE id IN (?, ?)", data, ids[4], ids[2])
         with caplog.at_level(logging.WARNING):
@@ -83,8 +83,8 @@ def test_change_with_unreadable_prediction_is_still_listed() -> None:
 def test_unreadable_samples_are_skipped_until_pruned() -> None:
     with Store.open(None, now=NOW) as store:
         for at in range(4):
-            store.add_samples("a", NOW + at, samples_of(float(at), 1.0))
-        store.add_samples("a", NOW + 4, samples_of(4.0, 1.0, pod="other"))
+            store.add_samples("a", NOW + at, make_samples(float(at), 1.0))
+        store.add_samples("a", NOW + 4, make_samples(4.0, 1.0, pod="other"))
         damage(store, "UPDATE samples SET data = x'00' WHERE begins = ?", NOW + 1)
         damage(
             store,

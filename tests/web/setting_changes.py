@@ -12,7 +12,7 @@ from advisor.service.state.change_log import Change, list_changes
 from advisor.service.state.history import StoreSink
 from advisor.service.state.notices import Notifier, NotifyRules
 from advisor.service.store.store import Store
-from tests.analysis.report_examples import CONTROLLER, example, made, moved
+from tests.analysis.report_examples import CONTROLLER, example, make_example, shift_report
 from tests.web.running_service import NOW, World
 
 BEGIN = NOW - 7200.0
@@ -21,18 +21,18 @@ RULES = ChangeRules()
 
 def before(begin: float = BEGIN - 600.0) -> Report:
     """A report with one worker that advises four."""
-    return moved(example(), begin)
+    return shift_report(example(), begin)
 
 
 def advised(begin: float, *, workers: float = 4.0, wait_seconds: float = 3.0) -> Report:
     """A report on the same load, by default with the advised workers."""
-    return _with_workers(made({f"{CONTROLLER}queue_wait_seconds_mean": wait_seconds}), begin, workers)
+    return _with_workers(make_example({f"{CONTROLLER}queue_wait_seconds_mean": wait_seconds}), begin, workers)
 
 
 def quiet(begin: float, *, workers: float = 4.0) -> Report:
     """A report on a tenth of the load."""
     figures = {"demand.pods_created": 60.0, "demand.clusters_created": 10.0}
-    return _with_workers(made(figures, code=FindingCode.HEALTHY), begin, workers)
+    return _with_workers(make_example(figures, code=FindingCode.HEALTHY), begin, workers)
 
 
 def _with_workers(report: Report, begin: float, workers: float) -> Report:
@@ -43,7 +43,7 @@ def _with_workers(report: Report, begin: float, workers: float) -> Report:
         settings=msgspec.structs.replace(example().settings, concurrency=setting),
         advice=msgspec.structs.replace(example().advice, concurrency=knob),
     )
-    return moved(changed, begin)
+    return shift_report(changed, begin)
 
 
 @dataclass

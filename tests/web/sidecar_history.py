@@ -33,7 +33,7 @@ _LONGEST = "workqueue_longest_running_processor_seconds"
 _Item = LogRecord | Change[ObservedObject] | Exposition
 
 
-def text_of(view: SidecarView) -> str:
+def render_exposition(view: SidecarView) -> str:
     """Render a view as a metrics exposition."""
     registry = CollectorRegistry()
     registry.register(SidecarCollector(lambda: view))
@@ -43,7 +43,7 @@ def text_of(view: SidecarView) -> str:
 def parse_view(view: SidecarView) -> Exposition:
     """Return the samples of a view that the service stores."""
     parser = ExpositionParser(SIDECAR_SELECTION, INSTANCE)
-    parser.feed(text_of(view).encode())
+    parser.feed(render_exposition(view).encode())
     return parser.finish()
 
 

@@ -12,7 +12,7 @@ from advisor.model.results.comparison import ChangeState, Outcome
 from advisor.service.configuration.settings import load_config
 from advisor.service.server import Advisor
 from advisor.service.store.store import Store
-from tests.analysis.report_examples import after_ten, example, moved
+from tests.analysis.report_examples import after_ten, example, shift_report
 from tests.messages import Mentions
 from tests.web.running_service import NOW, World
 from tests.web.setting_changes import BEGIN, RULES, Watched, advised, before, quiet
@@ -184,10 +184,10 @@ class TestPage:
     def test_unadvised_change_is_shown_as_not_predicted(self) -> None:
         watched = Watched()
         watched.sees(BEGIN, before())
-        watched.sees(SEEN, moved(after_ten(), SEEN))
+        watched.sees(SEEN, shift_report(after_ten(), SEEN))
         reason = "become 4 and is 10"
         assert reason in page(watched.world(), "/changes/one").text
-        watched.sees(LATER, moved(after_ten(), LATER))
+        watched.sees(LATER, shift_report(after_ten(), LATER))
         text = page(watched.world(), "/changes/one").text
         assert reason in text
         assert "It got better" in text

@@ -5,7 +5,7 @@ from urllib.parse import urlencode
 
 import pytest
 
-from tests.analysis.report_examples import after_ten, moved
+from tests.analysis.report_examples import after_ten, shift_report
 from tests.messages import Mentions
 from tests.web.running_service import NOW, World
 from tests.web.setting_changes import Watched, before
@@ -19,7 +19,7 @@ def store_two_reports() -> tuple[World, int, int]:
     """Store a report with one worker, and one with ten an hour later."""
     watched = Watched()
     watched.sees(NOW - HOUR - 60.0, before(NOW - 2 * HOUR))
-    watched.sees(NOW - 60.0, moved(after_ten(), NOW - 300.0))
+    watched.sees(NOW - 60.0, shift_report(after_ten(), NOW - 300.0))
     second, first = (report.id for report in watched.store.reports("one"))
     return watched.world(), first, second
 
@@ -110,7 +110,7 @@ def test_operator_page_links_to_available_comparisons() -> None:
 def test_hostile_name_is_escaped_in_page_and_exports(name: str) -> None:
     watched = Watched(operator=name)
     watched.sees(NOW - HOUR, before(NOW - 2 * HOUR))
-    watched.sees(NOW, moved(after_ten(), NOW - 60.0))
+    watched.sees(NOW, shift_report(after_ten(), NOW - 60.0))
     world = watched.world()
     for path in (f"/compare?{urlencode({'from': name, 'to': name})}", "/compare"):
         seen = page(world, path)

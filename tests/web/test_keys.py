@@ -29,7 +29,7 @@ from tests.sidecar.sidecar_views import worst_case
 from tests.sources.servers import answer, serving
 from tests.support import HANG_SECONDS, until
 from tests.web.running_service import NOW, World, report, target
-from tests.web.sidecar_history import hot, key, keys_view, parse_view, replay_samples, store_views, text_of
+from tests.web.sidecar_history import hot, key, keys_view, parse_view, render_exposition, replay_samples, store_views
 from tests.web.test_exports import export_page
 from tests.web.test_pages import HOSTILE, ParsedPage, page
 from tests.web.test_routes import assert_matches_schema
@@ -319,7 +319,10 @@ class TestKept:
         assert (history["scrapes"], history["keys"][0]["busy_seconds"]) == (3, 2.0)
 
     def test_samples_beyond_the_limit_are_dropped(self) -> None:
-        world, body = World(kind=SIDECAR), text_of(keys_view(*(key(f"n/{number}", 1.0) for number in range(100))))
+        world, body = (
+            World(kind=SIDECAR),
+            render_exposition(keys_view(*(key(f"n/{number}", 1.0) for number in range(100)))),
+        )
         lines = [f'kuberay_advisor_key_busy_seconds_total{{object_name="x{number}"}} 1\n' for number in range(600)]
         with serving(answer((body + "".join(lines)).encode())) as server:
             config = load_config(None, {}, {"operators": [{"name": "one", "sidecar": {"url": server.url}}]})

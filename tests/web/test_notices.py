@@ -11,7 +11,7 @@ from advisor.model.finding import FindingCode, Severity
 from advisor.model.report import Report
 from advisor.service.state.freshness import Outdated
 from advisor.service.state.notices import Notice, NoticeKind, Notifier, NotifyRules, SentNotice
-from tests.analysis.report_examples import CONTROLLER, example, made
+from tests.analysis.report_examples import CONTROLLER, example, make_example
 
 HOUR = 3600.0
 CODES = (FindingCode.WORKERS_SATURATED, FindingCode.HOT_KEY, FindingCode.CLIENT_THROTTLED)
@@ -19,7 +19,7 @@ CODES = (FindingCode.WORKERS_SATURATED, FindingCode.HOT_KEY, FindingCode.CLIENT_
 
 def finding(code: FindingCode, severity: Severity = Severity.CRITICAL, *, refuses: bool = False) -> Report:
     """A report with one ongoing finding."""
-    report = made(code=code, severity=severity, refuses=refuses)
+    report = make_example(code=code, severity=severity, refuses=refuses)
     state = msgspec.structs.replace(report.state, is_ongoing=True, until=None)
     ongoing = msgspec.structs.replace(report.findings[0], until=None)
     return msgspec.structs.replace(report, findings=(ongoing,), state=state)
@@ -84,10 +84,7 @@ def test_only_configured_severities_are_notified() -> None:
 
 
 def test_highest_severity_of_a_code_is_used() -> None:
-    both = (
-        msgspec.structs.replace(SATURATED.findings[0], severity=Severity.INFO),
-        SATURATED.findings[0],
-    )
+    both = (msgspec.structs.replace(SATURATED.findings[0], severity=Severity.INFO), SATURATED.findings[0])
     report = msgspec.structs.replace(SATURATED, findings=both)
     assert [notice.severity for notice in Notifier(NotifyRules()).report("eu", 0.0, report)] == [Severity.CRITICAL]
 
@@ -136,12 +133,7 @@ def test_expired_and_removed_entries_are_forgotten() -> None:
     assert notifier.known == {}
 
 
-@given(
-    st.lists(
-        st.tuples(st.floats(1.0, 3000.0), st.sets(st.sampled_from(CODES))),
-        max_size=40,
-    )
-)
+@given(st.lists(st.tuples(st.floats(1.0, 3000.0), st.sets(st.sampled_from(CODES))), max_size=40))
 def test_notices_alternate_and_respect_the_cooldown(steps: list[tuple[float, set[FindingCode]]]) -> None:
     notifier, time = Notifier(NotifyRules(cooldown_seconds=HOUR)), 0.0
     history: dict[FindingCode, list[Notice]] = {code: [] for code in CODES}
@@ -172,7 +164,7 @@ def test_higher_severity_is_notified_as_worse():
 
 
 def with_backlog(count):
-    return msgspec.structs.replace(SATURATED, figures=made({f"{CONTROLLER}backlog_peak": count}).figures)
+    return msgspec.structs.replace(SATURATED, figures=make_example({f"{CONTROLLER}backlog_peak": count}).figures)
 
 
 def test_twice_as_many_waiting_objects_are_notified_as_worse():

@@ -20,7 +20,7 @@ from tests.messages import Mentions
 from tests.support import HANG_SECONDS, until
 from tests.web.running_service import NOW, World, failure, target
 from tests.web.setting_changes import Watched, advised, before
-from tests.web.whatif_requests import Asking, Clocked, played
+from tests.web.whatif_requests import ManualClock, WhatIfWorld, make_fake_runner
 
 DESCRIPTION: dict[str, Any] = json.loads(read_openapi())
 
@@ -229,8 +229,8 @@ class TestWhatIf:
     PATH = "/api/v1/operators/one/what-if"
 
     def test_whatif_is_accepted_and_polled_to_its_result(self) -> None:
-        whatifs, begun = played(JobQueueRules(), Clocked())
-        world = Asking(whatifs=whatifs)
+        whatifs, begun = make_fake_runner(JobQueueRules(), ManualClock())
+        world = WhatIfWorld(whatifs=whatifs)
         world.watched()
         whatifs.start()
         client = world.client()
@@ -251,8 +251,8 @@ class TestWhatIf:
         assert "With 4 workers" in client.get(found["page"]).text
 
     def test_delete_cancels_a_whatif(self) -> None:
-        whatifs, begun = played(JobQueueRules(), Clocked())
-        world = Asking(whatifs=whatifs)
+        whatifs, begun = make_fake_runner(JobQueueRules(), ManualClock())
+        world = WhatIfWorld(whatifs=whatifs)
         world.watched()
         whatifs.start()
         client = world.client()
@@ -275,14 +275,14 @@ class TestWhatIf:
         ],
     )
     def test_invalid_whatif_settings_are_a_problem_response(self, body: object, status: int, detail: str) -> None:
-        world = Asking(whatifs=played(JobQueueRules(), Clocked())[0])
+        world = WhatIfWorld(whatifs=make_fake_runner(JobQueueRules(), ManualClock())[0])
         world.watched()
         answer = world.client().post(self.PATH, json=body)
         assert (answer.status_code, answer.content_type) == (status, "application/problem+json")
         assert json.loads(answer.data)["detail"] == Mentions(detail)
 
     def test_refused_whatif_requests_have_their_status_codes(self) -> None:
-        world = Asking(whatifs=played(JobQueueRules(), Clocked(), per_minute=1)[0])
+        world = WhatIfWorld(whatifs=make_fake_runner(JobQueueRules(), ManualClock(), per_minute=1)[0])
         world.watched()
         world.analysed("idle")
         client = world.client()
@@ -295,7 +295,7 @@ class TestWhatIf:
         assert answer.content_type == "application/problem+json"
 
     def test_disabled_whatif_is_a_conflict(self) -> None:
-        world = Asking()
+        world = WhatIfWorld()
         world.watched()
         assert world.client().post(self.PATH, json={}).status_code == HTTPStatus.CONFLICT
         assert world.client().get("/api/v1/what-ifs/x").status_code == HTTPStatus.NOT_FOUND

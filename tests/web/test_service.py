@@ -15,14 +15,14 @@ from advisor.service.server import Advisor
 from advisor.service.store.store import Store
 from tests.support import HANG_SECONDS, until
 from tests.web.running_service import NOW
-from tests.web.whatif_requests import Asking, children
+from tests.web.whatif_requests import WhatIfWorld, children
 
 
 @pytest.fixture
 def path(tmp_path: Path) -> Path:
     """A history file with one analysed operator."""
     with Store.open(tmp_path / "history.db", now=NOW) as store:
-        Asking(store=store).watched("one")
+        WhatIfWorld(store=store).watched("one")
     return tmp_path / "history.db"
 
 

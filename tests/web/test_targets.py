@@ -41,7 +41,7 @@ from advisor.sources.net.endpoint import Access
 from tests.analysis.report_examples import AFTER
 from tests.sources.prometheus import stores
 from tests.sources.servers import Server, answer, hang, sequence, serving, snapshots
-from tests.sources.test_sidecar import files, holding, root
+from tests.sources.test_sidecar import files, root, serve_files
 from tests.support import HANG_SECONDS, until
 
 OPTIONS = Options()
@@ -54,7 +54,7 @@ def _patient_background_scrapes(monkeypatch):
 
 
 @dataclass
-class Kept:
+class MemoryHistory:
     """An in-memory sample history."""
 
     scrapes: list[tuple[str, float, Exposition]] = field(default_factory=list)
@@ -111,13 +111,15 @@ def run_inline(task: AnalysisTask, _seconds: float, _stop: threading.Event) -> A
     return analyse_task(task)
 
 
-def run_of(config: Config, history: "Kept | None" = None, bases: "Noted | None" = None) -> WatchPlan:
+def make_inline_plan(
+    config: Config, history: "MemoryHistory | None" = None, bases: "SnapshotRecorder | None" = None
+) -> WatchPlan:
     """Build a watch plan that analyses in this process."""
     return make_watch_plan(config.operators, config.schedule, OPTIONS, history=history, run=run_inline, snapshots=bases)
 
 
 @dataclass
-class Noted:
+class SnapshotRecorder:
     """Records what-if snapshots."""
 
     bases: list[tuple[str, bytes | None, str]] = field(default_factory=list)
@@ -131,19 +133,19 @@ class Noted:
 
 
 def test_each_analysis_stores_a_whatif_snapshot_or_the_reason() -> None:
-    noted = Noted()
-    with serving(holding(files(AFTER))) as server:
+    noted = SnapshotRecorder()
+    with serving(serve_files(files(AFTER))) as server:
         config = configured({"name": "eu", "sidecar": {"url": root(server)}, "args": ["--qps=55"]})
-        (target,) = run_of(config, bases=noted).targets
+        (target,) = make_inline_plan(config, bases=noted).targets
         assert target.analyse(GOING).operator == "eu"
         assert target.analyse(GOING).operator == "eu"
     (_, first, _), (name, second, missing) = noted.bases
     assert (name, missing, first) == ("eu", "", second)
     assert decode_snapshot(second or b"").settings.qps == 55.0
-    history = Kept()
+    history = MemoryHistory()
     with serving(sequence(snapshots())) as server:
         config = configured({"name": "us", "scrape": {"urls": [server.url]}})
-        plan = run_of(config, history=history, bases=noted)
+        plan = make_inline_plan(config, history=history, bases=noted)
         for _ in range(3):
             plan.scrapes[0].once()
         plan.targets[0].analyse(GOING)
@@ -152,9 +154,9 @@ def test_each_analysis_stores_a_whatif_snapshot_or_the_reason() -> None:
 
 
 def test_sidecar_is_analysed_with_configured_name_and_args() -> None:
-    with serving(holding(files(AFTER))) as server:
+    with serving(serve_files(files(AFTER))) as server:
         config = configured({"name": "eu", "sidecar": {"url": root(server)}, "args": ["--qps=55"], "version": "1.7.0"})
-        (target,) = run_of(config).targets
+        (target,) = make_inline_plan(config).targets
         report = target.analyse(GOING)
     assert (report.operator, report.source.kind, report.settings.version) == ("eu", "sidecar", "1.7.0")
     assert report.settings.qps.value == 55.0
@@ -166,7 +168,7 @@ def test_sidecar_is_analysed_with_configured_name_and_args() -> None:
 def test_scrape_without_history_adds_its_duration_to_the_time_limit() -> None:
     with serving(sequence(snapshots())) as server:
         config = configured({"name": "eu", "scrape": {"urls": [server.url], "for": "0.6s", "interval": "0.1s"}})
-        (target,) = run_of(config).targets
+        (target,) = make_inline_plan(config).targets
         assert target.limit_seconds == pytest.approx(35.6)
         report = target.analyse(GOING)
     assert (report.operator, report.source.kind) == ("eu", "scrape")
@@ -174,7 +176,7 @@ def test_scrape_without_history_adds_its_duration_to_the_time_limit() -> None:
 
 def test_unreachable_store_raises() -> None:
     config = configured({"name": "eu", "prometheus": {"url": "http://127.0.0.1:1"}})
-    (target,) = run_of(config).targets
+    (target,) = make_inline_plan(config).targets
     with pytest.raises(StoreUnreachableError):
         target.analyse(GOING)
 
@@ -186,24 +188,24 @@ def test_each_source_kind_gets_its_targets_and_scrapers(tmp_path: Path) -> None:
         {"name": "c", "sidecar": {"url": "http://x"}},
         {"name": "d", "fleet": {"url": "http://x"}},
     )
-    without = run_of(config)
+    without = make_inline_plan(config)
     assert [target.name for target in without.targets] == ["a", "b", "c", "d"]
     assert isinstance(without.targets[3], StoreDiscovery)
     assert without.targets[3].limit_seconds == 30.0
     assert without.scrapes == ()
-    kept = run_of(config, history=Kept())
+    kept = make_inline_plan(config, history=MemoryHistory())
     assert [target.history is not None for target in kept.targets[:3]] == [False, True, False]
     assert [scrape.name for scrape in kept.scrapes] == ["scrape b 127.0.0.1:1", "scrape b 127.0.0.1:2", "scrape c x:80"]
     lost = configured({"name": "b", "scrape": {"urls": ["https://x"], "ca_file": str(tmp_path / "none.pem")}})
     with pytest.raises(InputNotFoundError, match="holds no certificate"):
-        run_of(lost, history=Kept())
+        make_inline_plan(lost, history=MemoryHistory())
 
 
 def test_analysis_reads_scrapes_from_the_history() -> None:
-    history = Kept()
+    history = MemoryHistory()
     with serving(sequence(snapshots())) as server:
         config = configured({"name": "eu", "scrape": {"urls": [server.url], "interval": "0.05s"}, "version": "1.7.0"})
-        plan = run_of(config, history=history)
+        plan = make_inline_plan(config, history=history)
         (scrape,), (target,) = plan.scrapes, plan.targets
         with pytest.raises(NothingToAnalyseError):
             target.analyse(GOING)
@@ -224,12 +226,12 @@ def test_analysis_reads_scrapes_from_the_history() -> None:
     assert scrape.state.failures_total == 0
 
 
-def make_scraper(server: Server, keeper: Kept) -> BackgroundScraper:
+def make_scraper(server: Server, keeper: MemoryHistory) -> BackgroundScraper:
     return BackgroundScraper("eu", server.endpoint, Access(), 1.0, history=keeper)
 
 
 def test_failed_scrapes_are_counted_and_shown_in_health() -> None:
-    keeper = Kept()
+    keeper = MemoryHistory()
     with serving(answer(b"oops", status=500)) as server:
         scrape = make_scraper(server, keeper)
         scrape.once()
@@ -250,7 +252,7 @@ def test_failed_scrapes_are_counted_and_shown_in_health() -> None:
 
 
 def test_separate_process_gives_same_report_and_errors() -> None:
-    with serving(holding(files(AFTER))) as server:
+    with serving(serve_files(files(AFTER))) as server:
         (spec,) = configured({"name": "eu", "sidecar": {"url": root(server)}}).operators
         task = AnalysisTask(spec, time.time(), OPTIONS)
         found = run_in_process(task, HANG_SECONDS, GOING)
@@ -300,7 +302,7 @@ class RecordingSink:
 
 def test_hanging_process_does_not_block_another_operator(monkeypatch) -> None:
     monkeypatch.setattr("advisor.service.scheduling.targets._GRACE_SECONDS", HANG_SECONDS)
-    with serving(holding(files(AFTER))) as well, serving(hang) as stuck:
+    with serving(serve_files(files(AFTER))) as well, serving(hang) as stuck:
         config = configured(
             {"name": "a-stuck", "sidecar": {"url": root(stuck)}}, {"name": "well", "sidecar": {"url": root(well)}}
         )
@@ -331,7 +333,7 @@ def test_store_discovery_makes_a_target_per_kuberay_operator() -> None:
     ]
     with stores.serving(stores.succeed(marks)) as server:
         config = configured({"name": "dev", "fleet": {"url": server.url}, "version": "1.6.0"})
-        (store,) = run_of(config).targets
+        (store,) = make_inline_plan(config).targets
         assert isinstance(store, StoreDiscovery)
         found = store.analyse(GOING)
     assert [target.name for target in found] == ["dev/ray-a/operator", "dev/ray-b/operator"]
@@ -346,7 +348,7 @@ def test_store_discovery_follows_the_profile() -> None:
     marks = [make_discovery_labels("ray-a"), make_discovery_labels("flux-system", "kustomization")]
     with stores.serving(stores.succeed(marks)) as server:
         config = configured({"name": "dev", "fleet": {"url": server.url}, "profile": "flux"})
-        (store,) = run_of(config).targets
+        (store,) = make_inline_plan(config).targets
         (target,) = store.analyse(GOING)
     assert isinstance(target, OperatorTarget)
     assert (target.name, target.spec.profile) == ("dev/flux-system/operator", "flux")
@@ -354,6 +356,6 @@ def test_store_discovery_follows_the_profile() -> None:
 
 def test_store_without_operators_is_a_failure() -> None:
     with stores.serving(stores.succeed([])) as server:
-        (store,) = run_of(configured({"name": "dev", "fleet": {"url": server.url}})).targets
+        (store,) = make_inline_plan(configured({"name": "dev", "fleet": {"url": server.url}})).targets
         with pytest.raises(NothingToAnalyseError):
             store.analyse(GOING)

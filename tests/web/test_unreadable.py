@@ -6,7 +6,7 @@ import pytest
 from flask.testing import FlaskClient
 
 from advisor.service.store import compression
-from tests.store.store_examples import samples_of
+from tests.store.store_examples import make_samples
 from tests.web.running_service import NOW, World, failure
 
 PACKED: Final = compression.pack(b'{"of": "another version"}')
@@ -31,7 +31,7 @@ def world() -> World:
     world = World()
     for at in range(3):
         world.analysed("a", NOW - 600.0 + at)
-    world.store.add_samples("a", NOW - 60.0, samples_of(1.0, 1.0))
+    world.store.add_samples("a", NOW - 60.0, make_samples(1.0, 1.0))
     world.store.add_changes("a", NOW - 300.0, (("qps", 1.0, 2.0),), b"{}")
     world.store.set_outcome(1, b"{}", b"{}")
     world.store.set_whatif_snapshot("a", NOW - 60.0, b"{}")

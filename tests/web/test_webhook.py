@@ -25,7 +25,7 @@ from advisor.service.webhook import (
 )
 from tests.messages import Mentions
 from tests.ports import free_port
-from tests.sources.servers import lasting
+from tests.sources.servers import serve_in_thread
 from tests.support import HANG_SECONDS, until
 
 SECRET = "T0-very-secret"
@@ -102,7 +102,7 @@ def send_invalid_http(receiver: Receiver) -> None:
 @contextmanager
 def serve_webhook(behave: Behaviour) -> Iterator[Hook]:
     server = Hook(behave)
-    with lasting(server, server.released):
+    with serve_in_thread(server, server.released):
         yield server
 
 

@@ -14,14 +14,14 @@ from tests.support import HANG_SECONDS, until
 from tests.web.running_service import NOW
 from tests.web.test_pages import HOSTILE, ParsedPage
 from tests.web.test_whatif_page import FOUR, PATH, RULES, get_page, post_form, refreshes, submit_form
-from tests.web.whatif_requests import Asking, Clocked, played
+from tests.web.whatif_requests import ManualClock, WhatIfWorld, make_fake_runner
 
 
 class TestGuards:
-    def told(self, around: dict[str, str], **report: object) -> str:
+    def render_result(self, around: dict[str, str], **report: object) -> str:
         """Run a what-if with overridden report fields; return the page's text."""
-        whatifs, begun = played(RULES, Clocked())
-        world = Asking(whatifs=whatifs)
+        whatifs, begun = make_fake_runner(RULES, ManualClock())
+        world = WhatIfWorld(whatifs=whatifs)
         world.watched()
         row = world.store.latest("one")
         assert row is not None
@@ -38,7 +38,7 @@ class TestGuards:
         return get_page(client, address).text
 
     def test_unhelpful_raise_shows_the_objection_of_the_report(self) -> None:
-        world = Asking()
+        world = WhatIfWorld()
         world.watched()
         row = world.store.latest("one")
         assert row is not None
@@ -50,16 +50,16 @@ class TestGuards:
             "reason": "one key is never worked on twice at a time",
         }
         first = document["findings"][0] | {"code": FindingCode.HOT_KEY, "summary": "One key takes 80 % of all time."}
-        text = self.told(FOUR, advice=document["advice"] | {"concurrency": knob}, findings=[first])
+        text = self.render_result(FOUR, advice=document["advice"] | {"concurrency": knob}, findings=[first])
         assert text == Mentions("not recommend raising concurrency ... one key")
         assert "key takes 80 %" in text
-        assert "does not recommend" not in self.told(FOUR)
+        assert "does not recommend" not in self.render_result(FOUR)
 
 
 class TestRateLimit:
     def test_rate_limit_is_per_client(self) -> None:
-        whatifs, _ = played(JobQueueRules(), Clocked(), per_minute=2)
-        world = Asking(whatifs=whatifs)
+        whatifs, _ = make_fake_runner(JobQueueRules(), ManualClock(), per_minute=2)
+        world = WhatIfWorld(whatifs=whatifs)
         world.watched()
         client = world.client()
         for count in (2, 3):
@@ -72,8 +72,8 @@ class TestRateLimit:
         assert other.status_code == 303
 
     def test_rate_limit_is_per_user_behind_a_proxy(self) -> None:
-        whatifs, _ = played(JobQueueRules(), Clocked(), per_minute=1)
-        world = Asking(whatifs=whatifs, access=Access(user_header="X-User", proxies=["127.0.0.1"]))
+        whatifs, _ = make_fake_runner(JobQueueRules(), ManualClock(), per_minute=1)
+        world = WhatIfWorld(whatifs=whatifs, access=Access(user_header="X-User", proxies=["127.0.0.1"]))
         world.watched()
         client = world.client()
         found = [
@@ -84,8 +84,8 @@ class TestRateLimit:
 
 @pytest.mark.parametrize("name", HOSTILE)
 def test_hostile_names_are_escaped(name: str) -> None:
-    whatifs, begun = played(RULES, Clocked())
-    world = Asking(whatifs=whatifs)
+    whatifs, begun = make_fake_runner(RULES, ManualClock())
+    world = WhatIfWorld(whatifs=whatifs)
     world.watched(name)
     whatifs.start()
     client = world.client()

@@ -21,7 +21,15 @@ from tests.messages import Mentions
 from tests.support import HANG_SECONDS, until
 from tests.web.running_service import NOW
 from tests.web.test_pages import ParsedPage
-from tests.web.whatif_requests import TINY, Asking, Clocked, Played, basis, played, results
+from tests.web.whatif_requests import (
+    TINY,
+    FakeWorker,
+    ManualClock,
+    WhatIfWorld,
+    make_fake_runner,
+    make_snapshot,
+    results,
+)
 
 PATH = "/what-if/one"
 FOUR = {"concurrency": "4"}
@@ -29,17 +37,17 @@ RULES = JobQueueRules(at_a_time=1, most_waiting=1)
 
 
 @pytest.fixture
-def stage() -> Iterator[tuple[Asking, list[Played]]]:
+def stage() -> Iterator[tuple[WhatIfWorld, list[FakeWorker]]]:
     """A watched operator, and a what-if runner with fake processes."""
-    whatifs, begun = played(RULES, Clocked())
-    world = Asking(whatifs=whatifs)
+    whatifs, begun = make_fake_runner(RULES, ManualClock())
+    world = WhatIfWorld(whatifs=whatifs)
     world.watched()
     whatifs.start()
     yield world, begun
     assert whatifs.stop(HANG_SECONDS)
 
 
-Stage = tuple[Asking, list[Played]]
+Stage = tuple[WhatIfWorld, list[FakeWorker]]
 
 
 def post_form(client: FlaskClient, given: dict[str, str], path: str = PATH, **headers: str) -> TestResponse:
@@ -106,8 +114,8 @@ class TestForm:
         assert not begun
 
     def test_missing_load_is_explained_without_a_form(self) -> None:
-        whatifs, begun = played(RULES, Clocked())
-        world = Asking(whatifs=whatifs)
+        whatifs, begun = make_fake_runner(RULES, ManualClock())
+        world = WhatIfWorld(whatifs=whatifs)
         world.analysed("one")
         assert "next analysis" in get_page(world.client(), PATH).text
         world.store.set_whatif_snapshot("one", NOW, None, "the samples carry no load: missing QPS")
@@ -121,7 +129,7 @@ class TestForm:
         assert not begun
 
     def test_snapshot_in_unknown_format_is_unusable(self) -> None:
-        world = Asking(whatifs=played(RULES, Clocked())[0])
+        world = WhatIfWorld(whatifs=make_fake_runner(RULES, ManualClock())[0])
         world.analysed("one")
         world.store.set_whatif_snapshot("one", NOW, b'{"form": 7}')
         assert "cannot be read" in get_page(world.client(), PATH).text
@@ -144,14 +152,14 @@ class TestForm:
         begun[0].finish()
         until(lambda: not refreshes(get_page(world.client(), address)))
         assert "Concurrency was" not in get_page(world.client(), address).text
-        point = replace(basis().point, settings=replace(basis().settings, concurrency=4))
-        changed = msgspec.structs.replace(basis(), point=point)
+        point = replace(make_snapshot().point, settings=replace(make_snapshot().settings, concurrency=4))
+        changed = msgspec.structs.replace(make_snapshot(), point=point)
         world.store.set_whatif_snapshot("one", NOW - 1.0, encode_snapshot(changed))
         world.analysed("one", NOW - 1.0, concurrency=FleetKnob(direction=Direction.KEEP, current=4.0, value=4.0))
         assert get_page(world.client(), address).text == Mentions("Concurrency was 1 ... is 4 now")
 
     def test_disabled_whatif_names_the_setting(self) -> None:
-        world = Asking()
+        world = WhatIfWorld()
         world.watched()
         assert "whatif.at_a_time is 0" in get_page(world.client(), PATH).text
         assert post_form(world.client(), FOUR).status_code == 409
@@ -161,7 +169,7 @@ class TestForm:
 class TestRun:
     def test_real_run_predicts_less_wait_with_more_workers(self) -> None:
         whatifs = WhatIfRunner(JobQueueRules(limit_seconds=300.0), TINY)
-        world = Asking(whatifs=whatifs)
+        world = WhatIfWorld(whatifs=whatifs)
         world.watched()
         whatifs.start()
         client = world.client()
@@ -256,9 +264,9 @@ class TestRun:
         assert get_page(client, address).text == Mentions("Failed ... ended early")
 
     def test_run_is_abandoned_when_the_page_stops_polling(self) -> None:
-        clock = Clocked()
-        whatifs, begun = played(RULES, clock)
-        world = Asking(whatifs=whatifs)
+        clock = ManualClock()
+        whatifs, begun = make_fake_runner(RULES, clock)
+        world = WhatIfWorld(whatifs=whatifs)
         world.watched()
         whatifs.start()
         client = world.client()
@@ -276,7 +284,7 @@ class TestRun:
     def test_result_link_after_restart_offers_a_rerun(self, stage: Stage) -> None:
         world, _ = stage
         address = submit_form(world.client(), {"concurrency": "4", "qps": "off", "cpu": "0.5"})
-        whatifs, begun = played(RULES, Clocked())
+        whatifs, begun = make_fake_runner(RULES, ManualClock())
         world.whatifs = whatifs
         client = world.client()
         page = get_page(client, address)
@@ -330,7 +338,7 @@ def test_exported_result_has_no_form(stage: Stage, form: str) -> None:
 
 
 def test_damaged_snapshot_is_reported() -> None:
-    world = Asking(whatifs=played(RULES, Clocked())[0], store=Store.open(None, now=NOW))
+    world = WhatIfWorld(whatifs=make_fake_runner(RULES, ManualClock())[0], store=Store.open(None, now=NOW))
     world.watched()
     with world.store._connections.write() as connection:
         connection.execute("UPDATE bases SET data = x'00'")
@@ -338,6 +346,6 @@ def test_damaged_snapshot_is_reported() -> None:
 
 
 def test_fixture_results_match_the_requested_settings() -> None:
-    one = parse_candidate(FOUR, basis().settings)
-    assert make_axes_around(basis().settings, one, (None, None), workers=2, qps_values=1).concurrency == (1, 4)
+    one = parse_candidate(FOUR, make_snapshot().settings)
+    assert make_axes_around(make_snapshot().settings, one, (None, None), workers=2, qps_values=1).concurrency == (1, 4)
     assert [cell.concurrency for cell in results()[0].cells] == [1, 4]

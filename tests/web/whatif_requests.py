@@ -29,7 +29,7 @@ TINY = RunLimits(seconds=120.0, draws=1, draws_around=0, workers=2, qps_values=1
 
 
 @cache
-def basis(name: str = "one") -> WhatIfSnapshot:
+def make_snapshot(name: str = "one") -> WhatIfSnapshot:
     """Take a what-if snapshot of a real recording."""
     return take_snapshot(name, load_source(RecordingSource(ROOT / "advisor" / "examples" / "saturated-one-worker")))
 
@@ -37,11 +37,11 @@ def basis(name: str = "one") -> WhatIfSnapshot:
 @cache
 def results() -> tuple[WhatIf, WhatIf]:
     """Run a real what-if with four workers instead of one."""
-    candidate = parse_candidate({"concurrency": "4"}, basis().settings)
-    around = make_axes_around(basis().settings, candidate, (None, None), workers=2, qps_values=1)
+    candidate = parse_candidate({"concurrency": "4"}, make_snapshot().settings)
+    around = make_axes_around(make_snapshot().settings, candidate, (None, None), workers=2, qps_values=1)
     messages: list[WorkerMessage] = []
     run(
-        WhatIfTask(snapshot=basis(), candidate=candidate, around=around, draws=1, draws_around=0, seconds=60.0),
+        WhatIfTask(snapshot=make_snapshot(), candidate=candidate, around=around, draws=1, draws_around=0, seconds=60.0),
         messages.append,
     )
     answer, beside = (message.result for message in messages if isinstance(message, ResultMessage))
@@ -67,7 +67,7 @@ def command(process: int) -> str:
 
 
 @dataclass
-class Clocked(Clock):
+class ManualClock(Clock):
     """A manually advanced clock whose pauses last only 2 ms."""
 
     now: float = 1000.0
@@ -80,7 +80,7 @@ class Clocked(Clock):
 
 
 @dataclass
-class Played:
+class FakeWorker:
     """A fake worker process that sends the messages put into ``words``."""
 
     task: WhatIfTask
@@ -104,7 +104,7 @@ class Played:
 
 
 @dataclass
-class Asking(World):
+class WhatIfWorld(World):
     """A store and an application that accept what-if requests."""
 
     whatifs: WhatIfRunner | None = None
@@ -112,19 +112,21 @@ class Asking(World):
     def watched(self, name: str = "one") -> None:
         """Store an operator's report and its what-if snapshot."""
         self.analysed(name)
-        self.store.set_whatif_snapshot(name, NOW - 60.0, encode_snapshot(basis(name)))
+        self.store.set_whatif_snapshot(name, NOW - 60.0, encode_snapshot(make_snapshot(name)))
 
     def app(self) -> Flask:
         service = Service(self.store, lambda: self.targets, lambda: self.now, whatif_runner=self.whatifs)
         return create_app(service, self.access)
 
 
-def played(rules: JobQueueRules, clock: Clock, per_minute: int = 100) -> tuple[WhatIfRunner, list[Played]]:
+def make_fake_runner(
+    rules: JobQueueRules, clock: Clock, per_minute: int = 100
+) -> tuple[WhatIfRunner, list[FakeWorker]]:
     """Return a runner with fake processes, and those processes in starting order."""
-    begun: list[Played] = []
+    begun: list[FakeWorker] = []
 
-    def begin(task: WhatIfTask) -> Played:
-        begun.append(Played(task))
+    def begin(task: WhatIfTask) -> FakeWorker:
+        begun.append(FakeWorker(task))
         return begun[-1]
 
     return WhatIfRunner(rules, TINY, per_minute=per_minute, clock=clock, begin=begin), begun

@@ -22,7 +22,16 @@ from advisor.analysis.whatif.process import (
 from advisor.analysis.whatif.runner import BusyError, WhatIfRunner
 from advisor.simulator.forecast import GridAxes
 from tests.support import HANG_SECONDS, until
-from tests.web.whatif_requests import TINY, Clocked, Played, basis, children, command, played, results
+from tests.web.whatif_requests import (
+    TINY,
+    FakeWorker,
+    ManualClock,
+    children,
+    command,
+    make_fake_runner,
+    make_snapshot,
+    results,
+)
 
 RULES = JobQueueRules(at_a_time=1, most_waiting=1, lease_seconds=15.0, limit_seconds=35.0)
 NOBODY = (None, None)
@@ -30,38 +39,40 @@ NOBODY = (None, None)
 
 def workers(count: int) -> CandidateSettings:
     """Build candidate settings that change only the concurrency."""
-    return parse_candidate({"concurrency": str(count)}, basis().settings)
+    return parse_candidate({"concurrency": str(count)}, make_snapshot().settings)
 
 
 def task(**changed: object) -> WhatIfTask:
     """Build a real what-if task that finishes quickly."""
     around = GridAxes((1, 4), (100.0,), (), (None,))
-    usual = WhatIfTask(snapshot=basis(), candidate=workers(4), around=around, draws=0, draws_around=0, seconds=60.0)
+    usual = WhatIfTask(
+        snapshot=make_snapshot(), candidate=workers(4), around=around, draws=0, draws_around=0, seconds=60.0
+    )
     return msgspec.structs.replace(usual, **changed)
 
 
 @pytest.fixture
-def clock() -> Clocked:
+def clock() -> ManualClock:
     """A clock that does not advance by itself."""
-    return Clocked()
+    return ManualClock()
 
 
 @pytest.fixture
-def stage(clock: Clocked) -> Iterator[tuple[WhatIfRunner, list[Played]]]:
+def stage(clock: ManualClock) -> Iterator[tuple[WhatIfRunner, list[FakeWorker]]]:
     """A started runner and its fake processes, which the test controls."""
-    whatifs, processes = played(RULES, clock)
+    whatifs, processes = make_fake_runner(RULES, clock)
     whatifs.start()
     yield whatifs, processes
     assert whatifs.stop(HANG_SECONDS)
     assert not [thread for thread in threading.enumerate() if thread.name.startswith("what-if")]
 
 
-Stage = tuple[WhatIfRunner, list[Played]]
+Stage = tuple[WhatIfRunner, list[FakeWorker]]
 
 
 def submit(whatifs: WhatIfRunner, count: int, reader: str = "me") -> str:
     """Submit a what-if run with `count` workers."""
-    return whatifs.submit(reader, basis(), 1.0, workers(count), NOBODY)
+    return whatifs.submit(reader, make_snapshot(), 1.0, workers(count), NOBODY)
 
 
 def phase(whatifs: WhatIfRunner, name: str) -> Phase | None:
@@ -92,7 +103,7 @@ class TestRuns:
         assert submit(whatifs, 4) == name
         assert len(processes) == 1
 
-    def test_abandoned_run_is_ended_and_next_one_starts(self, stage: Stage, clock: Clocked) -> None:
+    def test_abandoned_run_is_ended_and_next_one_starts(self, stage: Stage, clock: ManualClock) -> None:
         whatifs, processes = stage
         left = submit(whatifs, 4)
         until(lambda: processes)
@@ -104,7 +115,7 @@ class TestRuns:
         assert phase(whatifs, left) is Phase.ABANDONED
         assert phase(whatifs, stays) is Phase.RUNNING
 
-    def test_polled_run_times_out_and_keeps_its_partial_result(self, stage: Stage, clock: Clocked) -> None:
+    def test_polled_run_times_out_and_keeps_its_partial_result(self, stage: Stage, clock: ManualClock) -> None:
         whatifs, processes = stage
         name = submit(whatifs, 4)
         until(lambda: processes)
@@ -162,8 +173,8 @@ class TestRuns:
         assert found.error == "no load"
 
 
-def test_rate_limit_applies_per_client_to_new_runs(clock: Clocked) -> None:
-    whatifs, _ = played(JobQueueRules(), clock, per_minute=2)
+def test_rate_limit_applies_per_client_to_new_runs(clock: ManualClock) -> None:
+    whatifs, _ = make_fake_runner(JobQueueRules(), clock, per_minute=2)
     first = submit(whatifs, 2)
     submit(whatifs, 3)
     with pytest.raises(BusyError, match="too many what-if runs") as caught:
@@ -176,8 +187,8 @@ def test_rate_limit_applies_per_client_to_new_runs(clock: Clocked) -> None:
     submit(whatifs, 5)
 
 
-def test_oldest_result_is_forgotten(clock: Clocked) -> None:
-    whatifs, processes = played(JobQueueRules(most_waiting=1, most_kept=2), clock)
+def test_oldest_result_is_forgotten(clock: ManualClock) -> None:
+    whatifs, processes = make_fake_runner(JobQueueRules(most_waiting=1, most_kept=2), clock)
     whatifs.start()
     names = []
     for count in (2, 3, 4):
@@ -190,8 +201,8 @@ def test_oldest_result_is_forgotten(clock: Clocked) -> None:
     assert whatifs.stop(HANG_SECONDS)
 
 
-def test_failure_to_start_process_fails_the_run(clock: Clocked) -> None:
-    def none(_: WhatIfTask) -> Played:
+def test_failure_to_start_process_fails_the_run(clock: ManualClock) -> None:
+    def none(_: WhatIfTask) -> FakeWorker:
         raise OSError("no more processes")
 
     whatifs = WhatIfRunner(RULES, TINY, clock=clock, begin=none)
@@ -204,8 +215,8 @@ def test_failure_to_start_process_fails_the_run(clock: Clocked) -> None:
     assert whatifs.stop(HANG_SECONDS)
 
 
-def test_failure_to_start_thread_frees_the_slot(clock: Clocked, monkeypatch: pytest.MonkeyPatch) -> None:
-    whatifs, processes = played(RULES, clock)
+def test_failure_to_start_thread_frees_the_slot(clock: ManualClock, monkeypatch: pytest.MonkeyPatch) -> None:
+    whatifs, processes = make_fake_runner(RULES, clock)
     whatifs.start()
     start = threading.Thread.start
 
@@ -223,12 +234,12 @@ def test_failure_to_start_thread_frees_the_slot(clock: Clocked, monkeypatch: pyt
     assert whatifs.stop(HANG_SECONDS)
 
 
-def test_process_that_starts_after_cancel_is_ended(clock: Clocked) -> None:
-    begins, processes = threading.Event(), list[Played]()
+def test_process_that_starts_after_cancel_is_ended(clock: ManualClock) -> None:
+    begins, processes = threading.Event(), list[FakeWorker]()
 
-    def begin(one: WhatIfTask) -> Played:
+    def begin(one: WhatIfTask) -> FakeWorker:
         begins.wait(HANG_SECONDS)
-        processes.append(Played(one))
+        processes.append(FakeWorker(one))
         return processes[-1]
 
     whatifs = WhatIfRunner(RULES, TINY, clock=clock, begin=begin)

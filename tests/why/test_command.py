@@ -78,7 +78,7 @@ def test_name_of_two_kinds_explains_both(namespace):
 
 def test_named_object_needs_few_selected_requests_in_its_namespace(namespace):
     namespace.explain(*BROKEN)
-    requests = namespace.api.asked
+    requests = namespace.api.requests
     assert len(requests) == 6
     assert all("/namespaces/team-a/" in request.path for request in requests)
     assert all({"labelSelector", "fieldSelector"} & set(request.query) for request in requests if request.query)
@@ -91,7 +91,7 @@ def test_events_beyond_first_page_are_requested_by_name(namespace):
         *CASES["state not written"][1:], warning("RayCluster/demo", "FailedToCreateService", QUOTA)
     )
     assert chain.cause.reason == "quota-exceeded"
-    assert not any("continue" in request.query for request in namespace.api.asked)
+    assert not any("continue" in request.query for request in namespace.api.requests)
 
 
 @pytest.mark.parametrize(("unserved", "reason"), [("/v1beta2", "queued"), ("", None)])

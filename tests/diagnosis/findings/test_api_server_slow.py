@@ -7,12 +7,12 @@ from tests.diagnosis.builders import (
     adjusted,
     budget,
     case,
-    checks_of,
     classic_client,
     client,
     controller,
     demand,
     examine,
+    get_check_results,
     loaded_client,
     must_find,
     process,
@@ -37,7 +37,7 @@ def test_slow_writes_filling_busy_time_are_critical() -> None:
     assert (finding.severity, finding.confidence) == (Severity.CRITICAL, Confidence.MEDIUM)
     assert finding.evidence[0].value == 0.2
     assert finding.lost_seconds == pytest.approx(0.9 * (1.0 - 0.03 / 0.2) * 2200.0)
-    assert list(checks_of(finding).items()) == [(Mentions("limiter"), None), (Mentions("CPU limit"), False)]
+    assert list(get_check_results(finding).items()) == [(Mentions("limiter"), None), (Mentions("CPU limit"), False)]
 
 
 def test_slow_writes_of_single_worker_are_info() -> None:
@@ -142,7 +142,7 @@ def test_measured_limiter_and_quota_answer_the_checks() -> None:
     requests = loaded_client(write_api_seconds_mean=0.2)
     episode = case(saturated(), requests, quota, budget(api_server=0.9, client_limiter=0.0))
     finding = must_find(CODE, episode)
-    assert set(checks_of(finding).values()) == {False}
+    assert set(get_check_results(finding).values()) == {False}
     assert finding.confidence is Confidence.HIGH
 
 

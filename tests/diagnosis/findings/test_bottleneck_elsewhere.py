@@ -6,10 +6,10 @@ from tests.diagnosis.builders import (
     Given,
     adjusted,
     case,
-    checks_of,
     controller,
     demand,
     examine,
+    get_check_results,
     must_find,
     unknown_controller,
 )
@@ -28,7 +28,7 @@ def test_pending_pods_with_idle_operator_are_a_warning() -> None:
     assert (finding.severity, finding.confidence) == (Severity.WARNING, Confidence.HIGH)
     assert finding.lost_seconds == pytest.approx(2980.0)
     assert finding.evidence[0].value == 3000.0
-    assert set(checks_of(finding).values()) == {False}
+    assert set(get_check_results(finding).values()) == {False}
 
 
 @pytest.mark.parametrize(("seconds", "holds"), [(60.0, True), (59.9, False), (None, False)])

@@ -6,11 +6,11 @@ from tests.diagnosis.builders import (
     Given,
     adjusted,
     case,
-    checks_of,
     client,
     controller,
     demand,
     examine,
+    get_check_results,
     log,
     must_find,
     saturated,
@@ -35,7 +35,7 @@ def test_missing_pods_and_skipped_group_give_high_confidence() -> None:
     assert (finding.severity, finding.confidence) == (Severity.WARNING, Confidence.HIGH)
     assert [evidence.value for evidence in finding.evidence[:3]] == [1.0, 250.0, 300.0]
     assert finding.lost_seconds == pytest.approx(299.0)
-    assert True not in checks_of(finding).values()
+    assert True not in get_check_results(finding).values()
 
 
 @pytest.mark.parametrize(("seconds", "holds"), [(61.0, True), (60.9, False), (None, False)])

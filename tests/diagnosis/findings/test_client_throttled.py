@@ -9,13 +9,13 @@ from tests.diagnosis.builders import (
     adjusted,
     budget,
     case,
-    checks_of,
     classic_client,
     client,
     controller,
     demand,
     estimated,
     examine,
+    get_check_results,
     loaded_client,
     log,
     must_find,
@@ -46,7 +46,7 @@ def test_measured_limiter_time_is_critical() -> None:
     assert (finding.severity, finding.confidence) == (Severity.CRITICAL, Confidence.HIGH)
     assert finding.evidence[0].value == 0.6
     assert [evidence for evidence in finding.evidence if evidence.text.startswith("QPS 100, Burst 200")]
-    assert list(checks_of(finding).items()) == [(Mentions("API server"), False)]
+    assert list(get_check_results(finding).items()) == [(Mentions("API server"), False)]
     assert finding.lost_seconds == pytest.approx(0.6 * (2000.0 + 100.0))
 
 
@@ -116,7 +116,7 @@ def test_pod_rate_at_qps_is_found_before_1_7(rate: float, holds: bool) -> None:
     assert (finding is not None) == holds
     if finding is not None:
         assert finding.confidence is Confidence.MEDIUM
-        assert list(checks_of(finding).items()) == [(Mentions("API server"), None)]
+        assert list(get_check_results(finding).items()) == [(Mentions("API server"), None)]
 
 
 def test_plateau_tolerance_is_configurable() -> None:

@@ -8,11 +8,11 @@ from tests.diagnosis.builders import (
     Given,
     adjusted,
     case,
-    checks_of,
     codes,
     controller,
     diagnosed,
     examine,
+    get_check_results,
     loaded_client,
     must_find,
     points,
@@ -30,7 +30,7 @@ def test_higher_throughput_with_fewer_workers_is_critical() -> None:
     assert "most done with 4 " in finding.summary
     assert "8" in finding.evidence[0].text
     assert finding.lost_seconds == 2000.0 + 800.0
-    assert list(checks_of(finding).items()) == [(Mentions("throughput"), False)]
+    assert list(get_check_results(finding).items()) == [(Mentions("throughput"), False)]
 
 
 def test_contention_excludes_workers_saturated() -> None:

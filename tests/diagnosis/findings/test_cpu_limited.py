@@ -6,9 +6,9 @@ from tests.diagnosis.builders import (
     NO_CONTROLLERS,
     adjusted,
     case,
-    checks_of,
     controller,
     examine,
+    get_check_results,
     loaded_client,
     must_find,
     process,
@@ -27,7 +27,7 @@ def test_process_at_its_quota_is_critical() -> None:
     finding = must_find(CODE, case(saturated(), loaded_client(), quota()))
     assert (finding.severity, finding.confidence) == (Severity.CRITICAL, Confidence.HIGH)
     assert [evidence.value for evidence in finding.evidence[:3]] == [0.095, 0.1, 0.6]
-    assert list(checks_of(finding).items()) == [(Mentions("seldom stopped"), False)]
+    assert list(get_check_results(finding).items()) == [(Mentions("seldom stopped"), False)]
 
 
 @pytest.mark.parametrize(
@@ -64,7 +64,7 @@ def test_idle_operator_at_quota_is_info(busy: float, severity: Severity) -> None
 def test_unknown_throttling_gives_medium_confidence() -> None:
     finding = must_find(CODE, case(saturated(), quota(0.1, 0.1, None)))
     assert finding.confidence is Confidence.MEDIUM
-    assert list(checks_of(finding).items()) == [(Mentions("seldom stopped"), None)]
+    assert list(get_check_results(finding).items()) == [(Mentions("seldom stopped"), None)]
 
 
 def test_cpu_limited_is_found_without_a_controller() -> None:

@@ -8,7 +8,6 @@ from tests.diagnosis.builders import (
     adjusted,
     budget,
     case,
-    checks_of,
     classic_client,
     client,
     controller,
@@ -16,6 +15,7 @@ from tests.diagnosis.builders import (
     estimated,
     examine,
     external,
+    get_check_results,
     must_find,
     process,
     saturated,
@@ -39,7 +39,7 @@ def test_unexplained_worker_time_is_critical() -> None:
     assert (finding.severity, finding.confidence) == (Severity.CRITICAL, Confidence.HIGH)
     assert finding.subject == "rayjob"
     assert finding.evidence[0].value == 0.85
-    assert list(checks_of(finding).items()) == [(Mentions("API server"), None)]  # its share is not given
+    assert list(get_check_results(finding).items()) == [(Mentions("API server"), None)]  # its share is not given
 
 
 @pytest.mark.parametrize(("low", "holds"), [(0.5, True), (0.49, False), (0.0, False)])
@@ -84,7 +84,7 @@ def classic(writes: float | None = 1.0, *more: object, busy: float = 2.0) -> tup
 def test_before_1_7_few_writes_give_medium_confidence() -> None:
     finding = must_find(CODE, case(*classic(), queue="classic"))
     assert finding.confidence is Confidence.MEDIUM
-    assert list(checks_of(finding).items()) == [(Mentions("API server"), None)]
+    assert list(get_check_results(finding).items()) == [(Mentions("API server"), None)]
 
 
 @pytest.mark.parametrize(("writes", "holds"), [(9.7, True), (9.9, False), (None, False)])

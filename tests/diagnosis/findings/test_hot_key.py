@@ -8,9 +8,9 @@ from tests.diagnosis.builders import (
     Given,
     adjusted,
     case,
-    checks_of,
     controller,
     examine,
+    get_check_results,
     key,
     must_find,
     saturated,
@@ -40,7 +40,7 @@ def test_key_waiting_for_itself_is_critical_and_named() -> None:
     assert finding.evidence[0].value == 0.9
     assert "team/big" in finding.summary
     assert "--show-managed-fields" in finding.next_steps[-1]
-    assert list(checks_of(finding).items()) == [(Mentions("other objects"), False)]
+    assert list(get_check_results(finding).items()) == [(Mentions("other objects"), False)]
 
 
 @pytest.mark.parametrize(("share", "holds"), [(0.5, True), (0.49, False)])
@@ -132,7 +132,7 @@ def test_gauge_thresholds_are_configurable() -> None:
 
 def test_unknown_backlog_leaves_the_check_open() -> None:
     finding = must_find(CODE, case(unknown_controller(), key(reconciles=500)))
-    assert list(checks_of(finding).items()) == [(Mentions("other objects"), None)]
+    assert list(get_check_results(finding).items()) == [(Mentions("other objects"), None)]
 
 
 def test_unknown_figures_give_no_finding() -> None:

@@ -6,11 +6,11 @@ from tests.diagnosis.builders import (
     Value,
     adjusted,
     case,
-    checks_of,
     codes,
     controller,
     diagnosed,
     examine,
+    get_check_results,
     loaded_client,
     must_find,
     process,
@@ -32,7 +32,7 @@ def test_oom_kills_are_critical() -> None:
     assert (finding.severity, finding.confidence) == (Severity.CRITICAL, Confidence.HIGH)
     assert [evidence.value for evidence in finding.evidence] == [0.2 * LIMIT, LIMIT, 3.0, 0.0]
     assert finding.lost_ratio == 1.0
-    assert list(checks_of(finding).items()) == [(Mentions("restarts"), None)]  # lease errors are not known
+    assert list(get_check_results(finding).items()) == [(Mentions("restarts"), None)]  # lease errors are not known
 
 
 @pytest.mark.parametrize(

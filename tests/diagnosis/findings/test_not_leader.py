@@ -7,9 +7,9 @@ from tests.diagnosis.builders import (
     Value,
     adjusted,
     case,
-    checks_of,
     controller,
     examine,
+    get_check_results,
     loaded_client,
     log,
     must_find,
@@ -25,7 +25,7 @@ def test_standby_is_a_warning() -> None:
     finding = must_find(CODE, case(NO_CONTROLLERS, process(leader=0.0)))
     assert (finding.severity, finding.confidence) == (Severity.WARNING, Confidence.HIGH)
     assert finding.evidence[0].value == 0.0
-    assert list(checks_of(finding).items()) == [(Mentions("reconcile"), False)]
+    assert list(get_check_results(finding).items()) == [(Mentions("reconcile"), False)]
 
 
 @pytest.mark.parametrize(("leader", "holds"), [(0.0, True), (0.49, True), (0.5, False), (1.0, False), (None, False)])
@@ -44,7 +44,7 @@ def test_repeated_lease_loss_is_a_warning_without_refusal() -> None:
     assert (finding.severity, finding.confidence, finding.refuses) == (Severity.WARNING, Confidence.HIGH, False)
     assert "keeps losing its lease" in finding.title
     assert [evidence.value for evidence in finding.evidence] == [4.0, None, 3.0, None, 0.0]
-    assert list(checks_of(finding).items()) == [(Mentions("memory"), False)]
+    assert list(get_check_results(finding).items()) == [(Mentions("memory"), False)]
     assert finding.lost_ratio == 1.0
 
 
@@ -69,7 +69,7 @@ def test_logged_lease_losses_count_by_rate(losses: float, hours: float, holds: b
 def test_oom_kills_answer_the_memory_check(kills: Value, refuted: bool | None) -> None:
     """A killed process loses its lease too."""
     finding = must_find(CODE, case(controller(), process(lease_errors_per_hour=4.0, oom_kills=kills)))
-    assert list(checks_of(finding).items()) == [(Mentions("memory"), refuted)]
+    assert list(get_check_results(finding).items()) == [(Mentions("memory"), refuted)]
 
 
 def test_standby_refuses_advice() -> None:

@@ -6,9 +6,9 @@ from tests.diagnosis.builders import (
     Given,
     adjusted,
     case,
-    checks_of,
     controller,
     examine,
+    get_check_results,
     must_find,
     saturated,
     signals,
@@ -27,7 +27,7 @@ def test_many_idle_workers_are_info() -> None:
     finding = must_find(CODE, case(idle()))
     assert (finding.severity, finding.confidence) == (Severity.INFO, Confidence.MEDIUM)
     assert [evidence.value for evidence in finding.evidence[:2]] == [64.0, 2.0]
-    assert set(checks_of(finding).values()) == {False}
+    assert set(get_check_results(finding).values()) == {False}
 
 
 @pytest.mark.parametrize(

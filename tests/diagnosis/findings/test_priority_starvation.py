@@ -6,9 +6,9 @@ from tests.diagnosis.builders import (
     Given,
     adjusted,
     case,
-    checks_of,
     controller,
     examine,
+    get_check_results,
     must_find,
     priorities,
     saturated,
@@ -28,7 +28,7 @@ def test_starved_low_priority_is_critical() -> None:
     assert (finding.severity, finding.confidence, finding.subject) == (Severity.CRITICAL, Confidence.HIGH, "raycluster")
     assert [evidence.value for evidence in finding.evidence] == [90.0, 3.0, 1.0]
     assert finding.lost_seconds == 9000.0
-    assert checks_of(finding) == {"Is the queue of real changes empty?": False}
+    assert get_check_results(finding) == {"Is the queue of real changes empty?": False}
 
 
 def test_starvation_is_a_warning_despite_short_mean_wait() -> None:

@@ -5,11 +5,11 @@ from tests.diagnosis.builders import (
     Given,
     adjusted,
     case,
-    checks_of,
     codes,
     controller,
     diagnosed,
     examine,
+    get_check_results,
     must_find,
     unknown_controller,
 )
@@ -44,7 +44,7 @@ def test_ten_retries_a_second_on_classic_queue_are_a_warning() -> None:
     )
     assert [evidence.value for evidence in finding.evidence] == [10.0, 10.0, 0.0, 0.1]
     assert finding.lost_ratio == 1.0
-    assert set(checks_of(finding).values()) == {False}
+    assert set(get_check_results(finding).values()) == {False}
 
 
 def test_twenty_ray_services_on_the_classic_queue_are_healthy() -> None:
@@ -63,7 +63,7 @@ def test_uncounted_timers_are_not_taken_for_retries() -> None:
 def test_unknown_operator_leaves_the_timer_check_open() -> None:
     finding = examine_retrying(requeue_after_ratio=None)
     assert finding is not None
-    assert (Mentions("timers"), None) in list(checks_of(finding).items())
+    assert (Mentions("timers"), None) in list(get_check_results(finding).items())
 
 
 @pytest.mark.parametrize(("queue", "confidence"), [("classic", Confidence.HIGH), ("unknown", Confidence.MEDIUM)])

@@ -11,12 +11,12 @@ from tests.diagnosis.builders import (
     Given,
     adjusted,
     case,
-    checks_of,
     codes,
     controller,
     demand,
     diagnosed,
     examine,
+    get_check_results,
     loaded_client,
     must_find,
     priorities,
@@ -40,7 +40,7 @@ def test_initial_list_at_startup_is_found() -> None:
     assert finding.subject == "raycluster"
     assert finding.evidence[0].value == 300.0
     assert finding.lost_seconds == 2000.0
-    assert set(checks_of(finding).values()) == {False}
+    assert set(get_check_results(finding).values()) == {False}
 
 
 @pytest.mark.parametrize(
@@ -95,7 +95,7 @@ def test_all_objects_queued_after_restart_are_found() -> None:
         "raycluster",
     )
     assert [evidence.value for evidence in finding.evidence] == [2.0, 450.0, 6.0]
-    assert list(checks_of(finding).items()) == [(Mentions("real changes"), False)]
+    assert list(get_check_results(finding).items()) == [(Mentions("real changes"), False)]
 
 
 @pytest.mark.parametrize(
@@ -138,7 +138,7 @@ def test_late_periodic_load_is_a_warning() -> None:
         "raycluster",
     )
     assert [evidence.value for evidence in finding.evidence] == [300.0, 2.0, 0.1, None]
-    assert list(checks_of(finding).items()) == [(Mentions("wait ... worker"), False)]
+    assert list(get_check_results(finding).items()) == [(Mentions("wait ... worker"), False)]
 
 
 @pytest.mark.parametrize(

@@ -4,9 +4,9 @@ from advisor.model.finding import Confidence, FindingCode, Severity
 from tests.diagnosis.builders import (
     Value,
     case,
-    checks_of,
     controller,
     examine,
+    get_check_results,
     loaded_client,
     must_find,
     saturated,
@@ -24,7 +24,7 @@ def test_unapplied_concurrency_flag_is_critical() -> None:
     assert [evidence.value for evidence in finding.evidence] == [10.0, 1.0, 6.0]
     assert finding.next_steps == (Mentions("arguments ... --config ... rollout"),)
     assert finding.lost_seconds == 2100.0
-    assert list(checks_of(finding).items()) == [(Mentions("metric ... flag"), False)]
+    assert list(get_check_results(finding).items()) == [(Mentions("metric ... flag"), False)]
 
 
 @pytest.mark.parametrize(("version", "reached"), [("1.1.1", False), ("1.2.0", True), (None, True)])

@@ -7,11 +7,11 @@ from tests.diagnosis.builders import (
     Given,
     adjusted,
     case,
-    checks_of,
     classic_client,
     controller,
     demand,
     examine,
+    get_check_results,
     key,
     loaded_client,
     log,
@@ -38,7 +38,7 @@ def test_busy_workers_with_backlog_are_critical() -> None:
     assert (finding.severity, finding.confidence) == (Severity.CRITICAL, Confidence.HIGH)
     assert finding.subject == "raycluster"
     assert {figure.origin: figure.value for figure in finding.evidence}["series of backlog_mean"] == 20.0
-    assert set(checks_of(finding).values()) == {False}
+    assert set(get_check_results(finding).values()) == {False}
     assert finding.lost_ratio > 0.8
 
 
@@ -119,7 +119,7 @@ def test_slow_api_server_does_not_rule_out_saturation_of_a_single_worker() -> No
     slow = loaded_client(write_api_seconds_mean=0.15, api_seconds=95.0)
     finding = must_find(CODE, case(saturated(), slow))
     assert finding.severity is Severity.CRITICAL
-    assert (Mentions("API server"), False) in list(checks_of(finding).items())
+    assert (Mentions("API server"), False) in list(get_check_results(finding).items())
     shedding = loaded_client(write_api_seconds_mean=0.15, api_seconds=95.0, too_many_requests_ratio=0.2)
     assert examine(CODE, case(saturated(), shedding)) is None
 
@@ -168,7 +168,7 @@ def test_big_key_that_holds_the_only_worker_does_not_rule_out_saturation() -> No
     """A second worker would free the other keys."""
     episode = case(saturated(longest_running_seconds=90.0), loaded_client(), key(share=0.95))
     finding = must_find(CODE, episode)
-    assert (Mentions("one object"), False) in list(checks_of(finding).items())
+    assert (Mentions("one object"), False) in list(get_check_results(finding).items())
 
 
 @pytest.mark.parametrize(("failures", "holds"), [(0.6, True), (0.7, False)])
@@ -230,7 +230,7 @@ def test_classic_queue_with_metrics_alone_leaves_checks_open() -> None:
         queue="classic",
     )
     finding = must_find(CODE, episode)
-    questions = checks_of(finding)
+    questions = get_check_results(finding)
     assert (Mentions("CPU quota"), None) in list(questions.items())
     assert (Mentions("one object"), None) in list(questions.items())
 
@@ -238,7 +238,7 @@ def test_classic_queue_with_metrics_alone_leaves_checks_open() -> None:
 def test_without_any_write_the_api_server_is_not_judged() -> None:
     client_series = classic_client(write_requests_per_second=0.0, post_requests_per_second=0.0)
     finding = must_find(CODE, case(saturated(workers=2.0), client_series))
-    assert (Mentions("API server"), None) in list(checks_of(finding).items())
+    assert (Mentions("API server"), None) in list(get_check_results(finding).items())
 
 
 def test_ambiguous_cause_gives_no_finding() -> None:

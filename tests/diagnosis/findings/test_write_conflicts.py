@@ -7,10 +7,10 @@ from tests.diagnosis.builders import (
     Given,
     adjusted,
     case,
-    checks_of,
     client,
     controller,
     examine,
+    get_check_results,
     key,
     log,
     must_find,
@@ -35,7 +35,7 @@ def test_conflicts_with_another_writer_are_a_warning() -> None:
     assert finding.evidence[0].value == 0.4
     assert finding.evidence[-1].text == "most conflicts: team/busy (15)"
     assert finding.lost_seconds == pytest.approx(20.0 * 4.0 / 200.0)
-    assert set(checks_of(finding).values()) == {False}
+    assert set(get_check_results(finding).values()) == {False}
 
 
 @pytest.mark.parametrize(
@@ -59,7 +59,7 @@ def test_many_reconciles_per_write_indicate_another_writer(writes: float | None,
     assert causes.foreign_writer(episode) == foreign
     finding = must_find(CODE, episode)
     assert finding.confidence is (Confidence.HIGH if foreign else Confidence.MEDIUM)
-    assert next((answer for question, answer in checks_of(finding).items() if "itself" in question), None) is (
+    assert next((answer for question, answer in get_check_results(finding).items() if "itself" in question), None) is (
         False if foreign else None
     )
 

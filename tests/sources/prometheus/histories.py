@@ -44,7 +44,7 @@ def write_history(
     return path
 
 
-def span_of(recording: Path) -> Window:
+def read_recording_window(recording: Path) -> Window:
     """Return the recording's time range, with two seconds added at each end."""
     setup = json.loads((recording / "setup.json").read_text(encoding="utf-8"))
     return Window(setup["start"] - 2, setup["end"] + 2)

@@ -19,7 +19,7 @@ from advisor.sources.prometheus.http.authentication import Access
 from advisor.sources.prometheus.http.limits import Limits
 from advisor.sources.prometheus.http.query_result import Result
 from tests.sources import servers
-from tests.sources.servers import FastClock, lasting
+from tests.sources.servers import FastClock, serve_in_thread
 from tests.support import HANG_SECONDS
 
 JSON: Final = "application/json"
@@ -110,7 +110,7 @@ class Store(ThreadingHTTPServer):
 @contextmanager
 def serving(*behaviours: Behaviour, tls: ssl.SSLContext | None = None) -> Iterator[Store]:
     store = Store(behaviours, tls)
-    with lasting(store, store.released):
+    with serve_in_thread(store, store.released):
         yield store
 
 

@@ -98,7 +98,7 @@ class TestSettings:
         assert "arg-1" not in repr(Access(token_command=("program", "arg-1")))
 
 
-class TestWhatIsSent:
+class TestCredentials:
     def test_no_credentials_are_sent_by_default(self) -> None:
         with serving(OK) as store:
             ask(store)

@@ -18,11 +18,11 @@ from tests.prometheusserver.synthetic import Fleet
 from tests.prometheusserver.tools import find_or_leave_out
 from tests.sources.prometheus.histories import (
     numbers,
+    read_recording_window,
     read_text,
     report_on,
     report_with,
     source_notes,
-    span_of,
     write_history,
 )
 
@@ -35,7 +35,7 @@ def recording(data: Path) -> Path:
 
 @pytest.mark.parametrize("label", ["prometheus_replica", "replica", "scraped_by"])
 def test_ha_pair_gives_the_report_of_its_gapless_replica(label: str, recording: Path, tmp_path: Path) -> None:
-    span = span_of(recording)
+    span = read_recording_window(recording)
     gap = Window(span.start + 20.0, span.start + 30.0)
     lines = [*api_server(span), *read_text(recording)]
     whole = write_history(lines, tmp_path / "a.om", {label: "b"}, late=0.7)
@@ -84,7 +84,7 @@ def test_operators_of_two_tenants_are_separate(recording: Path, tmp_path: Path) 
     """Mimir labels the answers for several tenants with ``__tenant_id__``."""
     first = write_history(recording, tmp_path / "a.om", {"__tenant_id__": "a"})
     second = write_history(recording, tmp_path / "b.om", {"__tenant_id__": "b", "instance": "10.0.0.9:8080"}, late=0.3)
-    span = span_of(recording)
+    span = read_recording_window(recording)
     tool = find_or_leave_out("system")
     with served(tool, first) as address:
         alone = report_on(address, span)

@@ -27,11 +27,11 @@ from tests.prometheusserver.tools import find_or_leave_out
 from tests.sources.prometheus.histories import (
     UNSIMULATED,
     numbers,
+    read_recording_window,
     read_written,
     report_on,
     report_with,
     source_notes,
-    span_of,
     write_history,
 )
 from tests.sources.prometheus.stores import Handler, refuse, send, serving
@@ -75,7 +75,7 @@ def test_thanos_partial_response_warning_is_in_the_report(data: Path) -> None:
         served(find_or_leave_out("system"), recording, target=labelled) as address,
         run_proxy(address, lambda answer: {**answer, "warnings": [warning]}) as url,
     ):
-        report = report_on(url, span_of(recording), OperatorFilter(cluster="eu-1"))
+        report = report_on(url, read_recording_window(recording), OperatorFilter(cluster="eu-1"))
     assert report.findings[0].code == "client-throttled"
     assert warning in source_notes(report)
 
@@ -86,9 +86,12 @@ def test_mimir_needs_path_prefix_and_tenant(data: Path) -> None:
         served(find_or_leave_out("system"), recording) as address,
         run_proxy(address, prefix="/prometheus", tenant="team-a") as url,
     ):
-        assert report_on(url, span_of(recording), access=Access(tenant="team-a")).findings[0].code == "client-throttled"
+        assert (
+            report_on(url, read_recording_window(recording), access=Access(tenant="team-a")).findings[0].code
+            == "client-throttled"
+        )
         with pytest.raises(StoreAccessError, match="401"):
-            report_on(url, span_of(recording))
+            report_on(url, read_recording_window(recording))
 
 
 def test_victoriametrics_partial_flag_is_in_the_report(data: Path) -> None:
@@ -101,7 +104,7 @@ def test_victoriametrics_partial_flag_is_in_the_report(data: Path) -> None:
         served(find_or_leave_out("system"), recording) as address,
         run_proxy(address, partial, prefix="/select/0/prometheus") as url,
     ):
-        report = report_on(url, span_of(recording))
+        report = report_on(url, read_recording_window(recording))
     assert report.findings[0].code == "client-throttled"
     assert "partial" in source_notes(report)
 
@@ -110,7 +113,7 @@ def test_an_operator_outside_the_filter_is_named(
     data: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     recording = data / "recordings" / NAME
-    span, labels = span_of(recording), target({"job": "kuberay", "namespace": "kuberay"}, "keep")
+    span, labels = read_recording_window(recording), target({"job": "kuberay", "namespace": "kuberay"}, "keep")
     with served(find_or_leave_out("system"), recording, target=labels) as address:
         for where in (OperatorFilter(cluster="eu"), OperatorFilter(namespace="ray"), OperatorFilter(job="operator")):
             with pytest.raises(NothingToAnalyseError, match=f"{where.describe()}, .* kuberay/kuberay"):
@@ -123,7 +126,7 @@ def test_an_operator_outside_the_filter_is_named(
 
 def test_raw_samples_are_chunked_below_the_sample_limit(data: Path) -> None:
     recording = data / "recordings" / NAME
-    tool, span = find_or_leave_out("system"), span_of(recording)
+    tool, span = find_or_leave_out("system"), read_recording_window(recording)
     with served(tool, recording) as address:
         alone = report_on(address, span)
     with served(tool, recording, flags=["--query.max-samples=600"]) as address, PrometheusClient(address) as client:
@@ -141,12 +144,14 @@ def test_google_is_queried_without_name_regex(data: Path) -> None:
         )
 
     with served(find_or_leave_out("system"), recording) as address, run_proxy(address, ask=ask) as url:
-        assert numbers(report_on(url, span_of(recording))) == numbers(report_on(address, span_of(recording)))
+        assert numbers(report_on(url, read_recording_window(recording))) == numbers(
+            report_on(address, read_recording_window(recording))
+        )
 
 
 def test_azure_is_queried_by_single_name_in_twelve_hour_windows(data: Path, tmp_path: Path) -> None:
     recording = data / "recordings" / NAME
-    hour, now = 3600.0, span_of(recording)
+    hour, now = 3600.0, read_recording_window(recording)
     old = write_history(recording, tmp_path / "old.om", {"pod": "op-0", "instance": "10.0.0.1:8080"}, late=-13 * hour)
     new = write_history(recording, tmp_path / "new.om", {"pod": "op-1", "instance": "10.0.0.2:8080"})
 
@@ -164,7 +169,7 @@ def test_azure_is_queried_by_single_name_in_twelve_hour_windows(data: Path, tmp_
 
 def test_label_with_dot_survives_recording(data: Path, tmp_path: Path) -> None:
     recording = data / "recordings" / NAME
-    span, name = span_of(recording), "k8s.cluster.name"
+    span, name = read_recording_window(recording), "k8s.cluster.name"
 
     def ask(params: dict[str, list[str]]) -> str:
         for texts in params.values():
@@ -262,7 +267,7 @@ def write_down_sampled(history: Fleet, path: Path, *, apart: bool) -> Path:
 
 def test_native_histograms_give_same_figures_except_quantiles(data: Path, tmp_path: Path) -> None:
     recording = data / "recordings" / NAME
-    tool, span = find_or_leave_out("system"), span_of(recording)
+    tool, span = find_or_leave_out("system"), read_recording_window(recording)
     found = []
     for native in (False, True):
         (tmp_path / str(native)).mkdir()

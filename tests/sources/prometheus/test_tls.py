@@ -159,7 +159,7 @@ class TestUs:
         assert all(text == Mentions(f"{cert} ... client certificate") for text in texts)
 
 
-class TestWords:
+class TestErrorMessages:
     @pytest.mark.parametrize(
         ("reason", "words"),
         [

@@ -9,7 +9,7 @@ from advisor.sources.prometheus.http.limits import Limits
 from scripts.rules.__main__ import main as write_rules
 from tests.prometheusserver.server import served, victoria_metrics
 from tests.prometheusserver.tools import find_or_leave_out
-from tests.sources.prometheus.histories import numbers, read_text, report_on, report_with, span_of
+from tests.sources.prometheus.histories import numbers, read_recording_window, read_text, report_on, report_with
 from tests.support import find_tool
 
 
@@ -17,9 +17,9 @@ from tests.support import find_tool
 def test_report_is_the_same_as_from_prometheus(data, tmp_path, name):
     recording = data / "recordings" / name
     with victoria_metrics(tmp_path, [read_text(recording)]) as address:
-        found = numbers(report_on(address, span_of(recording)))
+        found = numbers(report_on(address, read_recording_window(recording)))
     with served(find_or_leave_out("system"), recording) as address:
-        wanted = numbers(report_on(address, span_of(recording)))
+        wanted = numbers(report_on(address, read_recording_window(recording)))
     for key in ("findings", "advice"):
         assert found.pop(key) == wanted.pop(key)
     # Imported series have no staleness markers, so each store guesses differently when a condition ends.
@@ -29,7 +29,7 @@ def test_report_is_the_same_as_from_prometheus(data, tmp_path, name):
 
 def test_operator_is_found_when_the_series_index_is_cut(data, tmp_path):
     recording = data / "recordings" / "throttled-one-worker"
-    span = span_of(recording)
+    span = read_recording_window(recording)
     others = (
         f'controller_runtime_max_concurrent_reconciles{{cluster="c{number}",controller="kustomization"}} 1 {span.end}\n'
         for number in range(Limits().series + 2000)
