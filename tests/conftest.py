@@ -17,7 +17,17 @@ import pytest
 from advisor.simulator.simulation import Simulation
 from tests.simulation_cache import CALLERS, simulate_once
 from tests.sources.servers import FastClock
-from tests.support import EXTERNAL, MISSING_PROGRAM, PATIENT_SCRAPES, ROOT, SHARED, Golden, golden_from, link_entries
+from tests.support import (
+    EXTERNAL,
+    FAST_GO,
+    MISSING_PROGRAM,
+    PATIENT_SCRAPES,
+    ROOT,
+    SHARED,
+    Golden,
+    golden_from,
+    link_entries,
+)
 from tests.tracing import PROCESS_COVERAGE, untraced, without_tracing
 
 # Variables of the caller's shell that change what commands print or which servers they contact.
@@ -97,12 +107,15 @@ def pytest_collection() -> Generator[None, object, object]:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object]:
-    """Disable costly coverage: in slow tests and, unless marked, in child processes."""
-    with contextlib.ExitStack() as stack:
-        if item.get_closest_marker("slow"):
-            stack.enter_context(without_tracing())
+    """Save CPU time in a test and in the processes that it or its fixtures start."""
+    tracing = without_tracing() if item.get_closest_marker("slow") else contextlib.nullcontext()
+    with tracing, pytest.MonkeyPatch.context() as patch:
         if not item.get_closest_marker("process_coverage"):
-            stack.enter_context(pytest.MonkeyPatch.context()).delenv(PROCESS_COVERAGE, raising=False)
+            patch.delenv(PROCESS_COVERAGE, raising=False)
+        # A real operator or API server must behave as in production.
+        if not item.get_closest_marker("release") and not item.path.is_relative_to(ROOT / "tests" / "lab"):
+            for name, value in FAST_GO.items():
+                patch.setenv(name, value)
         return (yield)
 
 

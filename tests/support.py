@@ -22,6 +22,8 @@ EXTERNAL: Final = Path(os.environ.get("ADVISOR_SHARED") or ROOT.parent / "shared
 MISSING_PROGRAM: Final = "missing program"
 HANG_SECONDS: Final = 240.0
 """Limit of every wait that should succeed. It only ends a hang, so it allows for a very busy machine."""
+FAST_GO: Final = {"GOGC": "800", "GOMAXPROCS": "1"}
+"""Environment in which short-lived Go programs, such as promtool and helm, need a third less CPU time."""
 PATIENT_SCRAPES: Final = {"_LATE_SECONDS": 60.0, "_TIMEOUT_SHARE": 1000.0}
 """Limits of advisor.sources.metrics.scraping under which a busy machine loses no scrape, even at short intervals."""
 PATIENT_MAIN: Final = (

@@ -11,7 +11,7 @@ from typing import Any, Final
 import yaml
 
 from tests.lab.binaries import BuildError, toolbox
-from tests.support import ROOT, leave_out
+from tests.support import FAST_GO, ROOT, leave_out
 
 CHART: Final = ROOT / "helm" / "kuberay-advisor"
 SETS: Final = tuple(sorted(path.name.removesuffix("-values.yaml") for path in (CHART / "ci").glob("*-values.yaml")))
@@ -46,7 +46,7 @@ class Helm:
 
     def run(self, *arguments: str, code: int = 0) -> subprocess.CompletedProcess[str]:
         """Run helm and assert its exit code."""
-        environ = {"PATH": os.environ["PATH"]} | {
+        environ = {"PATH": os.environ["PATH"], **FAST_GO} | {
             f"HELM_{what}_HOME": str(self._folder / what.lower()) for what in ("CACHE", "CONFIG", "DATA")
         }
         done = subprocess.run(
