@@ -1,4 +1,4 @@
-"""Cases from users' clusters, which are kept outside the repository with the tool that judges them."""
+"""What people bring, judged by tests/shared/tools/field.py. A case must stay right once it is listed."""
 
 import contextlib
 import importlib.util
@@ -8,10 +8,13 @@ import pytest
 from click.testing import CliRunner
 
 from advisor.cli import main
-from tests.support import EXTERNAL
+from tests.support import ROOT, SHARED
 
-TOOL = EXTERNAL / "tools" / "field.py"
+FIELD = SHARED / "field"
 RIGHT_CASES = "field-cases.txt"
+LISTED = (ROOT / "tests" / "golden" / RIGHT_CASES).read_text().split()
+
+pytestmark = pytest.mark.slow
 
 
 def call_in_process(_binary, case, folder, words):
@@ -25,20 +28,24 @@ def call_in_process(_binary, case, folder, words):
         return exit_request.value.code, *(stream.getvalue().decode(errors="replace") for stream in streams[:2])
 
 
-@pytest.mark.skipif(not TOOL.is_file(), reason="optional: no field cases outside the repository")
-@pytest.mark.timeout(900)
-@pytest.mark.slow
-def test_right_field_cases_stay_right(golden, capsys):
-    spec = importlib.util.spec_from_file_location("field", TOOL)
+@pytest.fixture(scope="module")
+def judge():
+    """A function that returns the grade of a case, and its faults in words."""
+    spec = importlib.util.spec_from_file_location("field", SHARED / "tools" / "field.py")
     tool = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(tool)
     tool.call = call_in_process
-    field = EXTERNAL / "field"
-    results = {str(path.parent.relative_to(field)): tool.judge(None, path) for path in field.rglob("case.yaml")}
-    right = {name for name, (grade, _) in results.items() if grade == "right"}
-    listed = set((golden.folder / RIGHT_CASES).read_text().split())
-    with capsys.disabled():
-        sys.stdout.write(f"\nfield cases: {len(right)} of {len(results)} right, {len(right - listed)} not yet listed\n")
-    assert {name: results.get(name, "missing") for name in listed - right} == {}
-    if golden.update:
-        golden.check(RIGHT_CASES, "".join(f"{name}\n" for name in sorted(right)))
+    return lambda name: tool.judge(None, FIELD / name / "case.yaml")
+
+
+@pytest.mark.parametrize("name", LISTED)
+def test_listed_case_is_right(judge, name):
+    assert judge(name) == ("right", "")
+
+
+@pytest.mark.release
+@pytest.mark.timeout(900)
+def test_every_right_case_is_listed(judge, golden):
+    names = {str(path.parent.relative_to(FIELD)) for path in FIELD.rglob("case.yaml")}
+    right = [name for name in sorted(names) if name in LISTED or judge(name)[0] == "right"]
+    golden.check(RIGHT_CASES, "".join(f"{name}\n" for name in right))
