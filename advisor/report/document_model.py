@@ -26,14 +26,19 @@ class View(Flag):
 
 
 class Span(Struct, frozen=True):
-    """Styled text within a line. Terminals do not wrap a line with a ``command``; pages do not wrap a ``word``."""
+    """Styled text within a line. Terminals do not wrap a line with a ``command``; pages do not wrap a ``word``.
+
+    Only pages style a ``name``, which may be long, a ``note`` below a cell's text, and ``stale``, a warning.
+    """
 
     text: str
-    style: Literal["", "strong", "code", "command", "badge", "word", "mark"] = ""
+    style: Literal["", "strong", "code", "command", "badge", "word", "mark", "name", "note", "stale"] = ""
     tone: str = ""  # a severity's value, which gives the colour
     anchor: str = ""  # its ID on a page
     link: str = ""  # the anchor that it links to on a page
     views: View = View.ALL
+    href: str = ""  # the address of a page of the service that it links to
+    instant: str = ""  # RFC 3339, if the text is a time; a browser shows it in the reader's zone
 
 
 Line = str | Span | tuple[str | Span, ...]
@@ -58,6 +63,8 @@ class Paragraph(Block, frozen=True):
 
     text: Line
     is_note: bool = False
+    style: str = ""  # its class on a page
+    role: str = ""  # "alert" or "status", for screen readers
 
 
 class Bullets(Block, frozen=True):
@@ -65,6 +72,7 @@ class Bullets(Block, frozen=True):
 
     items: Sequence[Line]
     is_note: bool = False
+    style: str = ""  # its class on a page
 
 
 class Code(Block, frozen=True):
@@ -87,6 +95,12 @@ class Chart(Block, frozen=True):
     draw: Callable[[], str]
 
 
+class Html(Block, frozen=True):
+    """Markup that only a page shows, such as a form; text that is no `Markup` is escaped."""
+
+    markup: str
+
+
 Row = Sequence[Line | Chart]
 
 
@@ -94,12 +108,14 @@ class Table(Block, frozen=True):
     """Rows below column heads; ``label`` names it for screen readers."""
 
     label: str
-    heads: Sequence[str]
+    heads: Sequence[Line]
     rows: Sequence[Row]
     numbers: Sequence[int] = ()  # columns that a page aligns right
     row_styles: Sequence[str | None] = ()
     optional: Sequence[str] = ()  # heads that a narrow terminal drops, in order; a pipe gets whole rows
     is_listed: bool = False  # too wide for columns in a terminal: each row is running text there
+    sorted_by: tuple[int, str] | None = None  # the column, and "ascending" or "descending"
+    style: str = ""  # its class on a page
 
 
 class Group(Block, frozen=True):
@@ -128,6 +144,10 @@ class Fold(Group, frozen=True):
     is_appendix: bool = False  # stays closed in print
 
 
+class Region(Group, frozen=True):
+    """Blocks of a page outside of its sections; only screen readers get the title."""
+
+
 class Section(Group, frozen=True):
     """A top-level part of a document; ``name`` is its anchor. Without a title it only sets its blocks apart."""
 
@@ -142,7 +162,9 @@ class Headline(Struct, frozen=True):
     badge: str = ""
     context: Sequence[Line] = ()
     lead: str = ""
-    blocks: Sequence[Block] = ()  # what a page must show on a phone's first screen; other forms leave them out
+    blocks: Sequence[
+        Block
+    ] = ()  # what a page must show on a phone's first screen; only pages and their exports have them
 
 
 class Document(Struct, frozen=True):
@@ -172,7 +194,7 @@ def select_blocks(blocks: Iterable[Block], view: View) -> Iterator[Block]:
         match block:
             case Paragraph(text="") | Code(text="") | Bullets(items=[]) | Table(rows=[]):
                 continue
-            case Chart() if view is not View.HTML:
+            case Chart() | Html() if view is not View.HTML:
                 continue
             case Table() if view is not View.HTML:
                 shown: Block = _drop_charts(block)
@@ -191,6 +213,7 @@ def select_blocks(blocks: Iterable[Block], view: View) -> Iterator[Block]:
 
 
 def _drop_charts(table: Table) -> Table:
-    kept = [column for column, cell in enumerate(table.rows[0]) if not isinstance(cell, Chart)]
+    columns = enumerate(zip(*table.rows, strict=True))
+    kept = [column for column, cells in columns if not any(isinstance(cell, Chart) for cell in cells)]
     rows = [[row[column] for column in kept] for row in table.rows]
     return replace(table, heads=[table.heads[column] for column in kept], rows=rows)

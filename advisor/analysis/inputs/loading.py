@@ -3,6 +3,7 @@
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
+from functools import partial
 from itertools import pairwise
 from typing import TYPE_CHECKING, Protocol, TypeAlias
 
@@ -92,6 +93,7 @@ class LoadedInput:
     placement: Placement = UNKNOWN_PLACEMENT
     chains: tuple[Chain, ...] = ()
     all_clear: str = ""  # the verdict on logs and pastes that have neither reasons nor figures
+    list_all_chains: Callable[[], tuple[Chain, ...]] = tuple  # of every Ray object; only the service needs them
 
 
 def ignore_progress(_: str) -> None:
@@ -153,7 +155,8 @@ def load_source(source: Source, progress: Progress = ignore_progress, overrides:
     end = max(whole.end, setup.end or 0.0)
     reasons, chains = tracker.list_reasons(whole.start, end), collector.list_chains(tracker, end)
     placement = Placement(setup.namespace, setup.deployment, setup.container, installer=setup.installer)
-    return LoadedInput(name, observed, setup.args, info, observed.timeline(), starts, reasons, placement, chains)
+    loaded = LoadedInput(name, observed, setup.args, info, observed.timeline(), starts, reasons, placement, chains)
+    return replace(loaded, list_all_chains=partial(collector.list_all_chains, tracker, end))
 
 
 def _read_log(

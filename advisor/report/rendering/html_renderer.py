@@ -1,5 +1,6 @@
 """Documents as HTML: a file of their own, or the header and sections of a page of the service."""
 
+import html
 from collections.abc import Iterable, Iterator
 from typing import cast
 
@@ -37,52 +38,76 @@ def render_sections(document: Document) -> list[Section]:
     return [section for section in sections if section.content]
 
 
-def render_block(block: Block) -> Markup:
-    """Render a single block, for a page that is not a document."""
-    return blocks(_blocks(model.select_blocks([block], View.HTML)))
+def render_block(*content: Block) -> Markup:
+    """Render blocks outside of a section."""
+    return blocks(_blocks(model.select_blocks(content, View.HTML)))
 
 
 def render_line(line: Line | model.Chart) -> Markup:
     """Render a line or a table cell."""
-    if isinstance(line, model.Chart):
-        return join([line.draw()])
+    if isinstance(line, str | model.Chart):
+        return join([line if isinstance(line, str) else line.draw()])
     return join(map(_span, model.select_spans(line, View.HTML)))
 
 
 def _blocks(content: Iterable[Block]) -> Iterator[Markup]:
     for block in content:
         match block:
-            case model.Card():
-                title = element("h3", render_line(block.title)), element("p", block.note, class_="about")
-                style = f"finding {block.tone}".strip()
-                yield element("article", blocks([*title, *_blocks(block.blocks)]), class_=style)
-            case model.Entry():
-                label, body = element("strong", render_line(block.title)), blocks(_blocks(block.blocks))
-                yield element("div", label, element("div", body), class_="entry")
-            case model.Fold():
-                parts = element("summary", render_line(block.title)), *_blocks(block.blocks)
-                style = "appendix" if block.is_appendix else ""
-                yield element("details", *parts, class_=style or None)
+            case model.Group():
+                yield _group(block)
             case model.Heading():
                 yield element("h3", block.text)
                 yield element("p", f"{block.note.capitalize()}.", class_="about") if block.note else Markup()
             case model.Paragraph():
-                yield element("p", render_line(block.text), class_="about" if block.is_note else None)
+                style = "about" if block.is_note else block.style
+                yield element("p", render_line(block.text), class_=style or None, role=block.role or None)
             case model.Bullets():
-                yield bullets(map(render_line, block.items), "about" if block.is_note else None)
+                yield bullets(map(render_line, block.items), "about" if block.is_note else block.style or None)
             case model.Code():
                 yield element("pre", element("samp" if block.language == "text" else "code", block.shown_text))
             case model.Table():
-                rows = (list(map(render_line, row)) for row in block.rows)
-                yield wide_table(block.label, block.heads, rows, numbers=block.numbers, styles=block.row_styles)
+                yield _table(block)
+            case model.Html():
+                yield join([block.markup])
             case _:
                 yield render_line(cast("model.Chart", block))
 
 
+def _group(group: model.Group) -> Markup:
+    title, content = render_line(group.title), list(_blocks(group.blocks))
+    match group:
+        case model.Card():
+            parts = element("h3", title), element("p", group.note, class_="about"), *content
+            return element("article", blocks(parts), class_=f"finding {group.tone}".strip())
+        case model.Entry():
+            return element("div", element("strong", title), element("div", blocks(content)), class_="entry")
+        case model.Fold():
+            style = "appendix" if group.is_appendix else None
+            return element("details", element("summary", title), *content, class_=style)
+        case _:
+            return element("div", *content, role="region", aria_label=html.unescape(title))
+
+
+def _table(table: model.Table) -> Markup:
+    heads, *rows = (list(map(render_line, row)) for row in (table.heads, *table.rows))
+    sorts = dict([table.sorted_by] if table.sorted_by else [])
+    markup = wide_table(table.label, heads, rows, numbers=table.numbers, styles=table.row_styles, sorts=sorts)
+    return element("div", markup, class_=table.style) if table.style else markup
+
+
 def _span(span: Span) -> str:
+    href = f"#{span.link}" if span.link else span.href
+    if span.style == "name":
+        return element("a" if href else "span", wrap_name(span.text), href=href or None, class_="long")
+    if href:
+        return element("a", span.text if span.link else _style(span), href=href)
+    return _style(span)
+
+
+def _style(span: Span) -> str:
     anchor = span.anchor or None
-    if span.link:
-        return element("a", span.text, href=f"#{span.link}")
+    if span.instant:
+        return element("time", span.text, datetime=span.instant)
     if span.style in ("code", "command"):
         return element("code", wrap_name(span.text), id=anchor)
     if span.style == "strong":

@@ -15,7 +15,11 @@ from urllib.parse import quote, urlencode
 import msgspec
 from flask import Response, abort, current_app, request, url_for
 
-from advisor.report.rendering.html_document import Section, page, served_page, style_text
+from advisor.report.document_model import Block, Document, Headline, Paragraph, Section, Span
+from advisor.report.rendering import html_document
+from advisor.report.rendering.html_document import page, served_page, style_text
+from advisor.report.rendering.html_renderer import render_block, render_header, render_line, render_sections
+from advisor.report.rendering.markdown_renderer import render_markdown_page
 from advisor.report.rendering.markdown_text import markup_to_markdown
 from advisor.report.rendering.markup import Markup, blocks, element
 from advisor.report.report_wording import format_utc
@@ -63,15 +67,17 @@ def _read(name: str) -> str:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class View:
-    """One page with at least one section.
+    """One page: a document with at least one section, and the blocks `above` its headline.
 
     `data` is the page's data for export, or a function that computes it; None for no export. `operator` selects the
     navigation. While a page shows progress, it is reloaded every `refresh_seconds`.
     """
 
     title: str
-    header: Markup
-    sections: Sequence[Section]
+    headline: Headline = Headline()  # noqa: RUF009 - it is frozen
+    header: Markup | None = None
+    sections: Sequence[Section | html_document.Section]
+    above: Sequence[Block] = ()
     data: object = field(default=None, compare=False)
     operator: str = ""
     skip: str = "Skip to the content"
@@ -80,9 +86,27 @@ class View:
 
 
 def make_time_element(unix_seconds: float) -> Markup:
+    """Render a time."""
+    return render_line(make_time_span(unix_seconds))
+
+
+def _render_parts(view: View) -> tuple[Markup, list[html_document.Section]]:
+    """Render what precedes the sections, and the sections."""
+    header = view.header or render_header(Document(view.headline, ()))
+    sections = [
+        rendered
+        for section in view.sections
+        for rendered in (
+            render_sections(Document(view.headline, [section])) if isinstance(section, Section) else [section]
+        )
+    ]
+    return blocks([render_block(*_alerts(), *view.above), header]), sections
+
+
+def make_time_span(unix_seconds: float, href: str = "") -> Span:
     """Format a time as UTC; scripts convert it to the browser's time zone."""
     stamp = datetime.fromtimestamp(unix_seconds, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
-    return element("time", f"{format_utc(unix_seconds)} UTC", datetime=stamp)
+    return Span(f"{format_utc(unix_seconds)} UTC", href=href, instant=stamp)
 
 
 HTML_TYPE: Final = "text/html; charset=utf-8"
@@ -152,8 +176,7 @@ def _render_page(view: View) -> str:
         head.append(element("meta", name="advisor-refresh", content=content, data_goes_on=goes_on))
     return served_page(
         _title(view),
-        blocks([*_alerts(), view.header]),
-        view.sections,
+        *_render_parts(view),
         skip=view.skip,
         head=head,
         navigation=_navigation(view),
@@ -167,8 +190,8 @@ def _list_warnings() -> list[str]:
     return [f"{issue.text}." for issue in list_issues() if issue.is_grave]
 
 
-def _alerts() -> list[Markup]:
-    return [element("p", warning, class_="stale", role="alert") for warning in _list_warnings()]
+def _alerts() -> list[Block]:
+    return [Paragraph(warning, style="stale", role="alert") for warning in _list_warnings()]
 
 
 def _navigation(view: View) -> Markup:
@@ -218,18 +241,20 @@ def _get_absolute_url() -> str:
 
 def _html(view: View) -> str:
     origin = element("p", "From ", element("a", _get_absolute_url(), href=_get_absolute_url()), class_="source")
-    text = page(
-        _title(view), blocks([origin, *_alerts(), view.header]), view.sections, skip=view.skip, style=read_style_sheet()
-    )
+    header, sections = _render_parts(view)
+    text = page(_title(view), blocks([origin, header]), sections, skip=view.skip, style=read_style_sheet())
     # Forms need the server. Escaped text holds neither "<" nor quotation marks, so only real markup matches.
     return _FORM_ELEMENT.sub("", text).replace(' href="/', f' href="{request.host_url}')
 
 
 def _markdown(view: View) -> str:
-    sections = [blocks([element("h2", section.title), section.content]) for section in view.sections]
-    return markup_to_markdown(
-        blocks([*_alerts(), view.header, *sections]), root=request.host_url.rstrip("/"), origin=_get_absolute_url()
-    )
+    root = request.host_url.rstrip("/")
+    if view.header is None:
+        document = Document(view.headline, [section for section in view.sections if isinstance(section, Section)])
+        return f"{render_markdown_page(document, [*_alerts(), *view.above], root)}\nFrom <{_get_absolute_url()}>\n"
+    header, sections = _render_parts(view)
+    parts = [blocks([element("h2", section.title), section.content]) for section in sections]
+    return markup_to_markdown(blocks([header, *parts]), root=root, origin=_get_absolute_url())
 
 
 def _json(view: View) -> bytes:
@@ -281,6 +306,5 @@ def _problem(status: HTTPStatus, detail: str) -> Response:
         body = {"type": "about:blank", "title": status.phrase, "status": int(status), "detail": detail}
         return Response(msgspec.json.encode(body), status=status, content_type=PROBLEM_TYPE)
     sentence = f"{detail[:1].upper()}{detail[1:]}."
-    header = element("header", element("h1", status.phrase))
-    section = Section("detail", "What is wrong", element("p", sentence))
-    return render_view(View(title=status.phrase, header=header, sections=[section], status=status))
+    section = Section("What is wrong", [Paragraph(sentence)], "detail")
+    return render_view(View(title=status.phrase, headline=Headline(status.phrase), sections=[section], status=status))

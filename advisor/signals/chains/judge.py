@@ -71,10 +71,18 @@ class ChainCollector:
         self._latest[subject] = change
 
     def list_chains(self, tracker: ReasonTracker, now: float) -> tuple[Chain, ...]:
-        """Return the first chains that are not ready. The Pods of submitter Jobs are not observed."""
+        """Return the first chains that are not ready."""
+        return list_unready_chains(self._take_snapshot(tracker, now), MAX_REPORT_CHAINS)
+
+    def list_all_chains(self, tracker: ReasonTracker, now: float) -> tuple[Chain, ...]:
+        """Return the chain of every Ray object, the oldest first."""
+        snapshot = self._take_snapshot(tracker, now)
+        return tuple(make_chain(snapshot, top) for top in snapshot.list_top_objects())
+
+    def _take_snapshot(self, tracker: ReasonTracker, now: float) -> Snapshot:
+        # The Pods of submitter Jobs are not observed.
         unseen = {*RAY_KINDS, WORKLOAD_KIND, "Pod", "Job"} - self._seen_kinds
-        snapshot = Snapshot(self._latest.values(), tracker, now, unseen | self._partial_kinds)
-        return list_unready_chains(snapshot, MAX_REPORT_CHAINS)
+        return Snapshot(self._latest.values(), tracker, now, unseen | self._partial_kinds)
 
 
 def _judge(step: Step, now: float) -> Iterator[Step]:

@@ -5,8 +5,7 @@ from typing import Final
 
 from flask import Blueprint, url_for
 
-from advisor.report.rendering.html_document import Section
-from advisor.report.rendering.markup import Markup, bullets, element
+from advisor.report.document_model import Bullets, Headline, Line, Paragraph, Section, Span
 from advisor.service.state.service_state import Service
 from advisor.service.web.page_layout import View, render_view
 
@@ -27,23 +26,21 @@ def _about(service: Service) -> View:
         "This service finds out why KubeRay operators are slow, and which settings would help. It analyses each "
         "operator every few minutes and keeps the reports. It only reads: it changes nothing in a cluster."
     )
-    header = element("header", element("h1", "About this service"), element("p", text))
+    headline = Headline("About this service", blocks=[Paragraph(text)])
     counts = Counter(service.kind(target.name) for target in service.targets())
     origins = [f"{_SOURCES.get(kind, kind)}: {count}" for kind, count in sorted(counts.items())]
     sections = [
-        Section("start", "Where to start", bullets(_list_pages())),
-        Section("sources", "Where the data come from", bullets(origins or ["No operator is configured yet."])),
+        Section("Where to start", [Bullets(_list_pages())], "start"),
+        Section("Where the data come from", [Bullets(origins or ["No operator is configured yet."])], "sources"),
     ]
-    return View(title="About", header=header, sections=sections, data={"sources": counts})
+    return View(title="About", headline=headline, sections=sections, data={"sources": counts})
 
 
-def _list_pages() -> list[Markup]:
+def _list_pages() -> list[Line]:
     rows = (
         ("fleet", "Operators", "which operator has a problem, since when, and what to do"),
         ("findings", "Findings", "what each finding means, and what would disprove it"),
         ("data", "Data", "each source, when it is read next, and what failed"),
         ("compare", "Compare", "two reports side by side, such as before and after a change"),
     )
-    return [
-        element("span", element("a", title, href=url_for(f"pages.{name}")), f": {text}") for name, title, text in rows
-    ]
+    return [(Span(title, href=url_for(f"pages.{name}")), f": {text}") for name, title, text in rows]

@@ -7,8 +7,7 @@ from flask import Blueprint, abort, url_for
 
 from advisor.diagnosis.findings import RULES
 from advisor.diagnosis.thresholds import Thresholds
-from advisor.report.rendering.html_document import Section, wide_table
-from advisor.report.rendering.markup import blocks, bullets, element
+from advisor.report.document_model import Bullets, Headline, Paragraph, Section, Span, Table
 from advisor.service.state.service_state import Service
 from advisor.service.web.page_layout import View, render_view
 
@@ -20,17 +19,14 @@ def register(routes: Blueprint, service: Service) -> None:  # noqa: ARG001 - all
 
 
 def _show_findings() -> View:
-    header = element(
-        "header", element("h1", "Findings"), element("p", "All findings of the advisor, with their meaning.")
-    )
-    codes = (element("code", rule.code.value) for rule in RULES)
-    rows = (
-        (element("a", code, href=url_for("pages.finding", code=rule.code.value)), rule.title)
-        for code, rule in zip(codes, RULES, strict=True)
-    )
-    table = wide_table("All findings", ("code", "meaning"), rows)
+    headline = Headline("Findings", blocks=[Paragraph("All findings of the advisor, with their meaning.")])
+    rows = [
+        (Span(rule.code.value, "code", href=url_for("pages.finding", code=rule.code.value)), rule.title)
+        for rule in RULES
+    ]
+    section = Section("All findings", [Table("All findings", ("code", "meaning"), rows)], "all")
     data = [{"code": rule.code.value, "title": rule.title} for rule in RULES]
-    return View(title="Findings", header=header, sections=[Section("all", "All findings", table)], data=data)
+    return View(title="Findings", headline=headline, sections=[section], data=data)
 
 
 def _show_finding(code: str) -> View:
@@ -38,16 +34,13 @@ def _show_finding(code: str) -> View:
     if rule is None:
         abort(HTTPStatus.NOT_FOUND, f"unknown finding {code!r}; the page Findings lists all")
     page, defaults = rule.page, Thresholds()
-    header = element("header", element("h1", element("code", code)), element("p", f"{rule.title}. {page.meaning}"))
-    limits = [
-        element("code", f"thresholds.{threshold} = {getattr(defaults, threshold):g}") for threshold in page.thresholds
-    ]
-    condition = blocks([element("p", page.condition), bullets(limits) if limits else None])
+    headline = Headline(Span(code, "code"), blocks=[Paragraph(f"{rule.title}. {page.meaning}")])
+    limits = [Span(f"thresholds.{name} = {getattr(defaults, name):g}", "code") for name in page.thresholds]
     sections = [
-        Section("do", "What to do", element("p", page.what_to_do)),
-        Section("avoid", "What not to do", element("p", page.what_not_to_do)),
-        Section("when", "Condition", condition),
-        Section("refuted", "What would disprove it", element("p", page.refuted_by)),
-        Section("rests", "Evidence", element("p", page.rests_on)),
+        Section("What to do", [Paragraph(page.what_to_do)], "do"),
+        Section("What not to do", [Paragraph(page.what_not_to_do)], "avoid"),
+        Section("Condition", [Paragraph(page.condition), Bullets(limits)], "when"),
+        Section("What would disprove it", [Paragraph(page.refuted_by)], "refuted"),
+        Section("Evidence", [Paragraph(page.rests_on)], "rests"),
     ]
-    return View(title=code, header=header, sections=sections, data=msgspec.to_builtins(page))
+    return View(title=code, headline=headline, sections=sections, data=msgspec.to_builtins(page))
