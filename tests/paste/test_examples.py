@@ -24,6 +24,10 @@ COPIES = {
     "from Windows": lambda text: "\ufeff" + text.replace("\n", "\r\n"),
     "tabs as spaces": str.expandtabs,
     "from a web page": lambda text: html.escape(text).replace("  ", "\u00a0 ").replace("&#x27;", "'"),
+    "from Slack's export": lambda text: html.escape(textwrap.indent(text, "> ", lambda _: True), quote=False),
+    "from GitHub Actions": lambda text: textwrap.indent(text, "2025-03-04T10:40:00.1234567Z ", lambda _: True),
+    "from Jenkins": lambda text: textwrap.indent(text, "[2025-03-04T10:40:00.123Z] ", lambda _: True),
+    "from the journal": lambda text: textwrap.indent(text, "Mar  4 10:40:00 ci run.sh[7]: ", lambda _: True),
     "coloured": lambda text: re.sub(r"ERROR|Warning|Running", "\x1b[31m\\g<0>\x1b[0m", text),
 }
 LOGS = ("console log of 0.4", "JSON log", "structured klog", "error in an info line", "kubectl events")

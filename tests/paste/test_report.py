@@ -146,5 +146,10 @@ def test_eviction_is_over_once_the_pod_is_replaced():
 
 
 def test_output_beyond_the_limit_is_a_note(monkeypatch):
-    monkeypatch.setattr(splitter, "_MAX_BLOCK_LINES", 1)
-    assert "1 lines" in read(EXAMPLES["rows without a header"].text).notes[0].message
+    monkeypatch.setattr(splitter, "FIRST_BYTES", 100)
+    monkeypatch.setattr(splitter, "LAST_BYTES", 100)
+    first, last = "a-head-k2x9q  0/1  ImagePullBackOff  0  9m\n", "b-head-k2x9q  0/1  OOMKilled  0  9m\n"
+    pasted = read(first + "epoch done\n" * 1000 + EXAMPLES["JSON log"].text + "epoch done\n" * 1000 + last)
+    kinds = {reason.kind for reason in pasted.reasons}
+    assert kinds == {"image-pull-failed", "webhook-unreachable", "container-oom-killed"}
+    assert "1,989 lines were not read" in pasted.notes[0].message

@@ -38,6 +38,8 @@ _STACK: Final = re.compile(
 _MEMBER: Final = re.compile(r'"([\w .]+)"\s*:\s*(?:"((?:[^"\\]|\\.)*+)|(\{[^{}]*\})|([\d.e+]+))')
 _THROTTLED: Final = "client-side throttling"
 """Often quoted without the beginning of its line."""
+_LOG_WORD: Final = re.compile(r"\{|level|panic|PANIC|fatal|throttling|:\d\d:|\.\d{3}|e\+09|controller|setup")
+"""Every form has one of these; a quick test for the many lines that are no entries."""
 _KLOG_LEVELS: Final = {"I": "info", "W": "warn", "E": "error", "F": "fatal"}
 _MAX_SEARCHED_CHARACTERS: Final = 2000
 
@@ -52,6 +54,8 @@ class KlogTime(NamedTuple):
 def is_log_start(line: str) -> bool:
     """Whether a line is, or begins, an entry of the log."""
     head = line[:_MAX_SEARCHED_CHARACTERS]
+    if not _LOG_WORD.search(head):
+        return False
     if _THROTTLED in head or any(pattern.search(head) for pattern in (_JSON, _CONSOLE, _KLOG, _LOGFMT)):
         return True
     return any(pattern.match(head.strip()) for pattern in (_ENVELOPE, _CLOUD_CONSOLE, _GO_CRASH))

@@ -1,7 +1,7 @@
 """Known messages in lines of no known form, such as an error that was quoted alone."""
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from itertools import groupby
 from typing import Final
 
@@ -12,30 +12,77 @@ from advisor.model.reason import OPERATOR_KIND, ReasonKind, Statement, Statement
 from advisor.signals.objects.holds import ObjectId
 from advisor.sources.kubernetes.objects.statuses import cut_message
 from advisor.sources.pastes import names
+from advisor.sources.pastes.kubectl.pod_rows import FAILURES
 from advisor.sources.pastes.text import NAME, join_wrapped, parse_kind
 
-_LABEL: Final = re.compile(r'^\W*(?:message|error|reason)"?:\s*["\']?', re.IGNORECASE)
+_LABEL: Final = re.compile(r'^\W*(?:(?i:message|reason)|error)"?:\s*["\']?')
 _NEW_TEXT: Final = re.compile(r"\s*(?:[A-Z\[$]|\w+:(?: |$)|\d+ seconds|\d{4}-)")
 _NAMED: Final = re.compile(rf'\b((?i:ray(?:cluster|job|service)s?)|pods?)(?:\.ray\.io)? "({NAME})"')
-_MAX_LINES: Final = 5000
+_STATUS: Final = re.compile(rf"\b(?:{'|'.join(FAILURES)})\b", re.IGNORECASE)
+_CLAUSE_END: Final = re.compile(r"(?<=[.,;!?])\s|\s(?:but|so|because)\s")
+_DOUBT: Final = re.compile(
+    r"\b(?:not?|never|nor|neither|without|if|whether|unless|when(?:ever)?|[cw]ould|should|can|may|might|maybe|perhaps"
+    r"|probably|avoid\w*|prevent\w*|instead|than|used to|earlier|previously|before|grep|example|e\.g)\b|n't\b"
+    r"|^\W*(?:is|are|was|were|does|did)\b",
+    re.IGNORECASE,
+)
+"""Words with which a clause does not say that a Pod has a status now."""
+_POD_WORD: Final = re.compile(r"\b(?:pod|container|head|worker|submitter|operator)s?\b", re.IGNORECASE)
+_RAY_WORD: Final = re.compile(r"\b(?:head|worker|submitter)s?\b", re.IGNORECASE)
+_ALARMING: Final = re.compile(r"error|fail|exception|denied|refused|unable|cannot|timed? ?out|killed", re.IGNORECASE)
+_NO_DIGITS: Final = str.maketrans("", "", "0123456789")
+_MAX_TEXTS: Final = 3000
+"""Only the last texts that differ in more than their numbers are searched."""
 _MAX_WRAPPED_LINES: Final = 8
 
 
-def list_loose_messages(lines: Sequence[tuple[str, ObjectId]], now: float) -> Iterator[ObjectChange]:
-    """Yield an object for each kind of message; it has no name unless a command gave one."""
+def list_loose_messages(
+    lines: Sequence[tuple[str, ObjectId]], now: float, shown_pods: Collection[str] = ()
+) -> Iterator[ObjectChange]:
+    """Yield an object for each kind of message; it has no name unless a command or the message gave one.
+
+    A status in a sentence counts only without a message, and not for ``shown_pods``, of which the paste has more.
+    """
     best: dict[tuple[ObjectId, ReasonKind], tuple[Match, str]] = {}
-    for text, given in _list_texts(lines[-_MAX_LINES:]):
+    mentioned: dict[ObjectId, str] = {}
+    texts = {(text.translate(_NO_DIGITS), given): (text, given) for text, given in _list_texts(lines)}
+    for text, given in list(texts.values())[-_MAX_TEXTS:]:
         match = find_quoted_message(text)
         if match is None or _is_about_user(match):
+            mentioned.update(_list_mentions(text, shown_pods))
             continue
         is_operator = match.kind in OPERATOR_FAILURES or names.is_operator(given.name)
         subject = ObjectId(OPERATOR_KIND, "", "") if is_operator else _find_subject(text, given)
         if (subject, match.kind) not in best or match.rank < best[subject, match.kind][0].rank:
             best[subject, match.kind] = match, text
     for subject in dict.fromkeys(subject for subject, _ in best):
-        texts = (text for (other, _), (_, text) in best.items() if other == subject)
-        statements = tuple(Statement(source=StatementSource.LOG, message=cut_message(text)) for text in texts)
+        own = (text for (other, _), (_, text) in best.items() if other == subject)
+        statements = tuple(Statement(source=StatementSource.LOG, message=cut_message(text)) for text in own)
         yield ObjectChange(t=now, event="EXISTING", statements=statements, **subject._asdict())
+    for subject, status in () if best else mentioned.items():
+        source = StatementSource.STATUS if status == "Evicted" else StatementSource.CONTAINER
+        statement = Statement(source=source, reason=status, message="named in a sentence")
+        yield ObjectChange(t=now, event="EXISTING", statements=(statement,), **subject._asdict())
+
+
+def describe_unread(lines: Sequence[tuple[str, ObjectId]]) -> tuple[int, str]:
+    """Return the number of lines with words, and the last one that sounds like an error, if there is one."""
+    texts = [line.strip() for line, _ in lines if any(map(str.isalpha, line))]
+    return len(texts), next(filter(_ALARMING.search, reversed(texts)), "")
+
+
+def _list_mentions(text: str, shown_pods: Collection[str]) -> Iterator[tuple[ObjectId, str]]:
+    """Yield the Pod and the status of each clause that plainly states one."""
+    for clause in _CLAUSE_END.split(text) if _STATUS.search(text) else ():
+        words = {word.lower() for word in _STATUS.findall(clause)}
+        name = next(filter(names.is_pod, re.findall(r"[a-z0-9][a-z0-9.-]*[a-z0-9]", clause)), "")
+        is_shown = name in shown_pods if name else bool(shown_pods)
+        is_stated = name or _POD_WORD.search(clause) or _STATUS.fullmatch(text.strip("`'\" .").rpartition(": ")[2])
+        if words and is_stated and not is_shown and not _DOUBT.search(clause):
+            is_operator = names.is_operator(name) if name else "operator" in clause.lower()
+            is_operator &= bool(name) or not _RAY_WORD.search(clause)
+            status = next(status for status in FAILURES if status.lower() in words)
+            yield ObjectId(OPERATOR_KIND if is_operator else "Pod", "", name), status
 
 
 def _list_texts(lines: Sequence[tuple[str, ObjectId]]) -> Iterator[tuple[str, ObjectId]]:

@@ -11,6 +11,9 @@ _MAX_NAME_CHARACTERS: Final = 253
 _HEAD: Final = re.compile(r"(.+)-head(?:-[a-z0-9]{5})?")
 _WORKER: Final = re.compile(r"-worker-(?:[a-z0-9-]+-)?[a-z0-9]{5}$")
 _OPERATOR: Final = re.compile(r"(?:kube)?ray-operator")
+_POD: Final = re.compile(
+    r"[a-z0-9][a-z0-9.-]*-(?:head|worker(?:-[a-z0-9-]+)?)-[a-z0-9]{5}|[a-z0-9-]*ray-operator-[a-z0-9]+-[a-z0-9]{5}"
+)
 _GENERATED: Final = re.compile(r"(.+?)(?:-raycluster)?-[a-z0-9]{5}")
 _WORKLOAD: Final = re.compile(r"(rayjob|raycluster|rayservice)-(.+)-[0-9a-f]{5}")
 
@@ -18,6 +21,11 @@ _WORKLOAD: Final = re.compile(r"(rayjob|raycluster|rayservice)-(.+)-[0-9a-f]{5}"
 def is_operator(name: str) -> bool:
     """Whether it is the name of the operator's Deployment, Pod or container."""
     return _OPERATOR.search(name) is not None and get_node_type(name) is None
+
+
+def is_pod(name: str) -> bool:
+    """Whether it is the generated name of a head, a worker or the operator's Pod."""
+    return _POD.fullmatch(name) is not None
 
 
 def get_node_type(pod: str) -> str | None:

@@ -21,9 +21,10 @@ from advisor.sources.pastes import judgement
 from advisor.sources.pastes.kubectl.blocks import KubectlOutput
 from advisor.sources.pastes.log_errors import ROUTINE, LogErrors
 from advisor.sources.pastes.log_lines import STAMP
-from advisor.sources.pastes.loose_messages import list_loose_messages
+from advisor.sources.pastes.loose_messages import describe_unread, list_loose_messages
 from advisor.sources.pastes.objects import Snapshot, make_snapshot
-from advisor.sources.pastes.splitter import Splitter
+from advisor.sources.pastes.splitter import FIRST_BYTES, LAST_BYTES, Splitter
+from advisor.sources.pastes.text import clean_line
 from advisor.sources.text.log_time import LogClock
 from advisor.sources.text.text_stream import LineReader
 
@@ -55,6 +56,7 @@ class PasteReader:
         self._reasons: list[Reason] = []
         self._notes: list[ReadNote] = []
         self._names: list[str] = []
+        self._unread_names: list[str] = []  # of files with lines of no known form
         self._saved_at = 0.0
         self._log_lines = 0
         self._has_harmless = self._has_errors = False
@@ -76,7 +78,8 @@ class PasteReader:
             kept = list(splitter.split(reader))
             entries = reversed(kept) if is_newest_first(kept) else kept
         tracker = ReasonTracker()
-        errors = LogErrors(tracker, _find_first_time(head) or self._saved_at)
+        cleaned = (clean_line(line).encode() for line in head)  # the log's own times count more than a prefix
+        errors = LogErrors(tracker, _find_first_time(cleaned) or _find_first_time(head) or self._saved_at)
         excerpt = summarise_log(errors.scan(EnvelopeRemover().remove(entries)), errors.add_record)
         others = output.other_lines[other_lines:]
         has_objects = len(output.objects) + len(output.events) > parts
@@ -84,8 +87,10 @@ class PasteReader:
             if any(line.startswith("No resources found") for line, _ in others):
                 hint = "if Pods are missing, give `kubectl describe rayjobs,rayservices,rayclusters`"
                 raise InputFormatError("only says that kubectl found nothing", where=str(path), hint=hint)
+            count = describe_unread(others)[0]
+            unread = f": its {'line was' if count == 1 else f'{count:,} lines were'} not understood" if count else ""
             raise InputFormatError(
-                "is in no form that can be analysed" if any(map(bytes.strip, head)) else "has no text",
+                f"is in no form that can be analysed{unread}" if any(map(bytes.strip, head)) else "has no text",
                 where=str(path),
                 hint="`kuberay-advisor docs analyze` lists the inputs",
             )
@@ -95,6 +100,7 @@ class PasteReader:
         self._has_harmless |= bool(errors.harmless)
         self._has_errors |= bool(errors.last_error)
         self._names += [path.name] if has_objects else []
+        self._unread_names += [path.name] if describe_unread(others)[0] else []
         messages = (reader.problem, *_describe_log(errors, reasons, splitter.lines_left_out))
         self._notes += [ReadNote(where=path.name, message=message) for message in messages if message]
         return excerpt
@@ -104,7 +110,8 @@ class PasteReader:
         snapshot = make_snapshot(self._output.objects, self._output.events, self._saved_at)
         reasons = [*self._reasons, *judgement.judge_objects(snapshot)]
         if all(PAGES[reason.kind].is_vague or reason.kind in judgement.SYMPTOMS for reason in reasons):
-            loose = list(list_loose_messages(self._output.other_lines, snapshot.now))
+            pods = {view.subject.name for view in self._output.objects if view.subject.kind == "Pod"}
+            loose = list(list_loose_messages(self._output.other_lines, snapshot.now, pods))
             reasons += judgement.judge_objects(Snapshot(snapshot.now, changes=loose))
         joined = judgement.join_reasons(reasons)
         where = format_names(self._names, _MAX_NAMED) if self._names else ""
@@ -113,12 +120,18 @@ class PasteReader:
         facts = Facts(
             process=ProcessFacts(memory_limit_bytes=snapshot.operator_memory_limit_bytes if is_killed else None)
         )
-        is_harmless = self._has_harmless and not self._has_errors
-        all_clear = (
-            "The errors in the input are harmless"
-            if is_harmless
-            else "The input states nothing that holds an object up"
-        )
+        unread, alarming = describe_unread(self._output.other_lines)
+        if unread and all(PAGES[reason.kind].is_vague for reason in joined):
+            counted = "1 line was" if unread == 1 else f"{unread:,} lines were"
+            example = alarming and f"{':' if unread == 1 else ', such as'} {_quote(alarming)}"
+            notes.insert(
+                0,
+                ReadNote(
+                    where=format_names(self._unread_names, _MAX_NAMED), message=f"{counted} not understood{example}"
+                ),
+            )
+        is_harmless = self._has_harmless and not self._has_errors and not alarming
+        all_clear = "The errors in the input are harmless" if is_harmless else "No cause was recognised in the input"
         return Pasted(joined, (*self._notes, *notes), facts, self._log_lines, all_clear)
 
 
@@ -146,7 +159,8 @@ def _describe_log(errors: LogErrors, reasons: Sequence[Reason], lines_left_out: 
     if errors.last_error and not reasons:
         yield f"an error that did not last longer than in a healthy start: {_quote(errors.last_error)}"
     if lines_left_out:
-        yield f"{lines_left_out:,} lines of kubectl's output were not read; give fewer objects"
+        sizes = f"the first {FIRST_BYTES / 1e6:g} MB and the last {LAST_BYTES / 1e6:g} MB"
+        yield f"{lines_left_out:,} lines were not read, only {sizes}; give fewer objects, or the end of a log"
 
 
 def _describe_objects(snapshot: Snapshot, reasons: Sequence[Reason]) -> Iterator[str]:

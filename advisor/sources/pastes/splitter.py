@@ -2,25 +2,39 @@
 
 import json
 import re
+from collections import deque
 from collections.abc import Iterable, Iterator
 from typing import Final
 
 from advisor.sources.pastes import names
 from advisor.sources.pastes.kubectl.blocks import KubectlOutput, is_output_start
 from advisor.sources.pastes.kubectl.events import split_rows
+from advisor.sources.pastes.kubectl.pod_rows import split_sentence
 from advisor.sources.pastes.log_lines import is_log_start, is_stack_line, is_unfinished, normalise
-from advisor.sources.pastes.text import Command, clean_line, is_fence, join_wrapped, parse_command
+from advisor.sources.pastes.text import (
+    Command,
+    clean_line,
+    is_fence,
+    join_wrapped,
+    parse_command,
+    split_pod_prefix,
+)
 
 _WHOLE_ENTRY: Final = b'{"level":'
-_RUNTIME_PREFIX: Final = re.compile(rb"\S+ std(?:out|err) [PF] ")
-"""A container runtime's prefix; the runtime splits long lines itself."""
+_UNCHANGED_ENTRY: Final = re.compile(rb'\S+ std(?:out|err) [PF] |[\d:.TZe+-]+\tINFO\t[\w.-]+\t[^\t]+\t\{".*\}$')
+"""A container runtime's line, which the runtime splits itself, or a whole line of the console format."""
+_ENTRY: Final = re.compile(rb'"level\\?":|\t(?:DEBUG|INFO|ERROR)\t|[IWEF]\d{4} \d\d:')
 _PROSE: Final = re.compile(r"[A-Z][a-z]*[ ,]|\W*$|#|\d{4}-\d\d-\d\d ")
 _IN_OUTPUT: Final = re.compile(r" {4,}+(?!\$ )")
 """Deeply indented lines are output, not commands: a container's script may run kubectl, too."""
+_MESSAGE: Final = re.compile(r'\s*"?[mM]essage"?:|.*"(?:apiVersion|metadata)":')
+"""A field of an object, or a whole object, whose escaped line ends belong to it."""
 _MAX_PIECES: Final = 100
 _WRAP_WIDTHS: Final = range(60, 241)
 _USUAL_WIDTHS: Final = frozenset({80, 100, 120, 132, 160, 200})
-_MAX_BLOCK_LINES: Final = 500_000
+FIRST_BYTES: Final = 6_000_000
+LAST_BYTES: Final = 1_000_000
+"""Of text that is not the operator's log, only this much is read; a megabyte takes about a second."""
 _MAX_LINE_CHARACTERS: Final = 20_000
 """Applies to lines outside the log; kubectl's JSON on one line may be longer."""
 
@@ -35,19 +49,37 @@ class Splitter:
         self._block: list[str] = []
         self._pieces: list[str] = []
         self._is_after_entry = False
+        self._text_bytes = 0
 
     def split(self, lines: Iterable[bytes]) -> Iterator[bytes]:
         """Yield the entries of the log."""
+        last_lines, last_bytes = deque[bytes](), 0
         for line in lines:
-            is_whole = line.startswith(_WHOLE_ENTRY) and line.endswith(b"}")
-            if not (is_whole or _RUNTIME_PREFIX.match(line)):
-                for part in split_rows(clean_line(line)):
-                    yield from self._add(part)
-                continue
-            if self._pieces:
-                yield self._end_entry()
-            yield line
+            if (line.startswith(_WHOLE_ENTRY) and line.endswith(b"}")) or _UNCHANGED_ENTRY.match(line):
+                if self._pieces:
+                    yield self._end_entry()
+                yield line
+            elif self._text_bytes < FIRST_BYTES or _ENTRY.search(line):
+                yield from self._add_line(line)
+            else:
+                last_lines.append(line)
+                last_bytes += len(line) + 1
+                while last_bytes > LAST_BYTES:
+                    last_bytes -= len(last_lines.popleft()) + 1
+                    self.lines_left_out += 1
+        if self.lines_left_out:
+            yield from self._end_block()
+        for line in last_lines:
+            yield from self._add_line(line)
         yield from self._end_block()
+
+    def _add_line(self, raw: bytes) -> Iterator[bytes]:
+        logged, line = split_pod_prefix(clean_line(raw))
+        if logged is not None and logged[3:] != self._command[3:]:
+            yield from self._end_block()
+            self._command = logged._replace(namespace=self._command.namespace)
+        for part in _split_line(line):
+            yield from self._add(part)
 
     def _add(self, line: str) -> Iterator[bytes]:
         if line.lstrip().startswith("# ") and is_output_start(line.lstrip()[2:]):  # as Ray's manual prints output
@@ -67,14 +99,13 @@ class Splitter:
             has_output = any(map(is_output_start, self._block))
             yield from self._end_block()
             self._command = Command(namespace=self._command.namespace) if has_output else self._command
-        elif not _IN_OUTPUT.match(line) and not is_output_start(line) and (command := parse_command(line)):
+        elif not _IN_OUTPUT.match(line) and (command := parse_command(line)) and not is_output_start(line):
             yield from self._end_block()
             self._command = command
             self._output.note_topic(line)
-        elif len(self._block) < _MAX_BLOCK_LINES:
-            self._block.append(line if line.startswith(("{", "[")) else line[:_MAX_LINE_CHARACTERS].rstrip())
         else:
-            self.lines_left_out += 1
+            self._block.append(line if line.startswith(("{", "[")) else line[:_MAX_LINE_CHARACTERS].rstrip())
+            self._text_bytes += len(line) + 1
 
     def _is_ray_log(self) -> bool:
         return self._command.verb == "logs" and names.get_node_type(self._command.name) is not None
@@ -104,3 +135,16 @@ class Splitter:
         block, self._block = self._block, []
         for entry in self._output.read_block(block, self._command):
             yield normalise(entry) if isinstance(entry, str) else json.dumps(entry).encode()
+
+
+def _split_line(line: str) -> list[str]:
+    """Return the lines of kubectl's output that a chat or an export has joined with other text, and that text."""
+    if len(line) > _MAX_LINE_CHARACTERS or is_log_start(line):
+        return [line]
+    if "\\n" in line and not _MESSAGE.match(line):
+        parts = [clean_line(part.strip("`").encode()) for part in re.split(r"\\n|```", line.replace('\\"', '"'))]
+        if any(map(is_output_start, parts[1:])):
+            return parts
+    if line.count("`") > 1 and any(map(is_output_start, line.split("`")[1::2])) and not is_output_start(line):
+        return [part for part in line.split("`") if part.strip()]
+    return [part for row in split_rows(line) for part in split_sentence(row) or [row]]

@@ -9,12 +9,30 @@ from advisor.model.reason import WORKLOAD_KIND
 
 _DECORATION: Final = re.compile(r"\x1b\[[\d;?]*[A-Za-z]|[\u200b\ufeff\r\0]|^(?: {0,3}>(?: |$|(?=>)))+|^│ ?| ?│$")
 """Colours, invisible characters, the marks of a quotation, and the frame of k9s."""
+_PLAIN: Final = re.compile(rb"[^\x00\r\x1b\x80-\xff&>|`\]]*")
+"""Lines that need no cleaning."""
+_CLOCK: Final = r"\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z|[+-]\d\d:?\d\d)?"
+_PREFIX: Final = re.compile(
+    rf"(?:[^\t]{{1,80}}\t[^\t]{{1,80}}\t)?\d{{4}}-\d\d-\d\dT{_CLOCK}(?: \d\d[OE]\+?)?(?: |$)"  # CI, kubectl
+    rf"|(?:\[(?:\d{{4}}-\d\d-\d\d[T ])?{_CLOCK}\]|(?:\d{{4}}[-/]\d\d[-/]\d\d )?\d\d:\d\d:\d\d)(?: |$)"
+    rf"|[A-Z][a-z]{{2}} [ \d]\d {_CLOCK}(?: \S+ [\w.-]+(?:\[\d+\])?:)?(?: |$)"  # syslog, ts
+    r"|[\w.-]+-\d+ +\|(?: |$)|E {3,}(?=\S)|(?:ADDED|MODIFIED|DELETED|EVENT) +(?=\S+  )"  # Compose, pytest, watches
+)
+"""What a program writes before each line that it passes on."""
+_OWN_STAMP: Final = re.compile(
+    r"\s*(?:- )?(?:DEBUG|INFO|WARN(?:ING)?|ERROR|CRITICAL|D?PANIC|FATAL|LEVEL|debug|info|warn|error|fatal)[\s(]"
+    r"|[A-Z]{3,4}$"
+)
+"""What follows a time that belongs to its line."""
+_POD_PREFIX: Final = re.compile(r"\[pod/([a-z0-9.-]+)/([a-z0-9-]+)\] ")
+"""Of `kubectl logs --prefix`."""
+_CONTAINER: Final = re.compile(r"(?:^| )(?:-c|--container)[ =]([a-z0-9-]+)")
 _TYPOGRAPHY: Final = str.maketrans("\u00a0\u202f\u201c\u201d\u2018\u2019", "  \"\"''")
 _ENTITY: Final = re.compile(r"&(?:quot|lt|gt|amp|nbsp|#\d{2,4});")
 _LINK: Final = re.compile(r"\[(https?://[^\]\s]{1,500})\]\(https?://[^)\s]{1,500}\)")
 """A URL that a Markdown editor has turned into a link."""
 _FENCE: Final = re.compile(r"\s*(?:```+|~~~+)[\w-]*\s*|\s*(?:</?(?:details|pre|code)>\s*)+|\s*\{(?:code|noformat).*\}")
-_CODE_MARKS: Final = re.compile(r"^ {0,3}`+|`+$")
+_CODE_MARKS: Final = re.compile(r"^ {0,3}`+([^`]*)`*$|^([^`]*)`+$")
 _COMMAND: Final = re.compile(
     r"(?:^|[\s`$#%>])(?:kubectl(?:\.exe)?|k|kc|oc) +(?P<before>(?:-\S+ +(?:[^-\s]\S* +)??)*?)"
     r"(?P<verb>get|describe|logs|events)\b(?P<after>[^|`;>&]*)"
@@ -24,6 +42,7 @@ _USUAL_WIDTHS: Final = (80, 100, 120)
 _MAX_EDITOR_WIDTH: Final = 125
 _ALIAS: Final = re.compile(r"(?<![\w-])k([gdl])(p?) ")
 """The shell aliases of Oh My Zsh and others."""
+_VERB: Final = re.compile(r"get|describe|logs|events|k[gdl]")
 _VERBS: Final = {"g": "get", "d": "describe", "l": "logs"}
 _NAMESPACE: Final = re.compile(r"(?:^| )(?:-n|--namespace)[ =]?([a-z0-9][a-z0-9-]*)")
 _OPTION: Final = re.compile(
@@ -60,16 +79,33 @@ class Command(NamedTuple):
     kind: str = ""
     namespace: str = ""
     name: str = ""
+    container: str = ""
 
 
 def clean_line(line: bytes) -> str:
-    """Return a line without quoting, colours and typographic characters."""
-    text = _DECORATION.sub("", line.decode("utf-8", "replace")).translate(_TYPOGRAPHY)
-    text = _ENTITY.sub(lambda entity: html.unescape(entity[0]).translate(_TYPOGRAPHY), text)
+    """Return a line without prefix, quoting, colours and typographic characters."""
+    text = line.decode("utf-8", "replace")
+    if _PLAIN.fullmatch(line):
+        return _remove_prefix(text)
+    text = _DECORATION.sub("", _ENTITY.sub(lambda entity: html.unescape(entity[0]), text).translate(_TYPOGRAPHY))
+    if (bare := _remove_prefix(text)) != text:
+        text = _DECORATION.sub("", bare)
     if text.lstrip().startswith("| ") and text.rstrip().endswith(" |"):  # a table in Markdown
         text = text.strip("| ").replace(" | ", "  ")
     text = _LINK.sub(r"\1", text)
-    return text if is_fence(text) else _CODE_MARKS.sub("", text)
+    return text if is_fence(text) else _CODE_MARKS.sub(r"\1\2", text)
+
+
+def _remove_prefix(line: str) -> str:
+    """Return a line without the time or the label that a CI system or another program has put before it."""
+    prefix = _PREFIX.match(line)
+    return line if prefix is None or _OWN_STAMP.match(line, prefix.end()) else line[prefix.end() :]
+
+
+def split_pod_prefix(line: str) -> tuple[Command | None, str]:
+    """Return the Pod and container that `kubectl logs --prefix` has put before a line, and the rest."""
+    prefix = _POD_PREFIX.match(line)
+    return (Command("logs", "Pod", "", prefix[1], prefix[2]), line[prefix.end() :]) if prefix else (None, line)
 
 
 def is_fence(line: str) -> bool:
@@ -85,12 +121,13 @@ def parse_kind(word: str) -> str:
 
 def parse_command(line: str) -> Command | None:
     """Return the kubectl command after a prompt or in a sentence; None if there is none."""
-    if len(line) > _MAX_PROMPT_CHARACTERS:
+    if len(line) > _MAX_PROMPT_CHARACTERS or not _VERB.search(line):
         return None
     match = _COMMAND.search(_ALIAS.sub(lambda alias: f"k {_VERBS[alias[1]]} {alias[2] and 'pod'} ", line))
     if match is None:
         return None
     namespace = _NAMESPACE.search(f"{match['before']} {match['after']}")
+    container = _CONTAINER.search(f"{match['before']} {match['after']}")
     words = _OPTION.sub("", match["after"]).split()
     if words and "/" in words[0]:
         words = words[0].split("/")
@@ -103,6 +140,7 @@ def parse_command(line: str) -> Command | None:
         _KINDS.get(kind.partition(".")[0].lower(), ""),
         namespace[1] if namespace else "",
         name if is_name else "",
+        container[1] if container else "",
     )
 
 

@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import Any, Final
 
 from advisor.signals.objects.holds import ObjectId
-from advisor.sources.pastes.kubectl import describe, events, tables
+from advisor.sources.pastes.kubectl import describe, events, pod_rows, tables
 from advisor.sources.pastes.kubectl.documents import find_documents
 from advisor.sources.pastes.kubectl.manifests import read_tree
 from advisor.sources.pastes.kubectl.parts import PastedEvent, PastedObject
@@ -43,11 +43,15 @@ class KubectlOutput:
         self.objects: list[PastedObject] = []
         self.events: list[PastedEvent] = []
         self.other_lines: list[tuple[str, ObjectId]] = []
+        self.containers: dict[ObjectId, str] = {}  # of the Pods whose log was asked for; "" if none was named
+        self._history = pod_rows.PodHistory()
         self._subject = _UNKNOWN  # what the lines so far are about
         self._is_about_operator = False
 
     def note_topic(self, line: str) -> None:
         """Remember whether a line is about the operator's Pod or Ray's, to assign objects without a name."""
+        if not line:
+            return
         if _ABOUT_RAY.search(line):
             self._is_about_operator = False
         elif _ABOUT_OPERATOR.search(line):
@@ -57,20 +61,27 @@ class KubectlOutput:
         """Read a block; yield the entries of a log that were printed as documents."""
         is_about_one = command.kind != "Event" and (command.name or command.verb == "describe")
         self._subject = ObjectId(command.kind if is_about_one else "", command.namespace, command.name)
+        if command.verb == "logs":
+            self.containers[self._subject] = command.container
         header, index, first_event = "", 0, len(self.events)
         pending: list[str] = []
         while index < len(lines):
             line, index = lines[index], index + 1
             is_row = events.is_header(line) or events.read_row(line, _UNKNOWN) is not None
-            row = None if is_row else tables.read_row(line, header, command)
+            row = (
+                None
+                if is_row
+                else tables.read_row(line, header, command) or pod_rows.read_columns(line, header, command)
+            )
             if not (is_row or row or tables.is_header(line)):
                 header = header if line.strip() else ""
                 pending.append(line)
                 continue
-            yield from self._read_structure(pending)
+            if pending:
+                yield from self._read_structure(pending)
             pending = []
             if row is not None:
-                self.objects.append(row)
+                self.objects += filter(None, [self._history.add(row, line) if row.change.kind == "Pod" else row])
             elif not is_row:
                 header = line
             elif (event := events.read_row(line, self._subject)) is not None:

@@ -15,7 +15,9 @@ from advisor.sources.pastes.kubectl.parts import AGE, PastedObject, parse_age
 from advisor.sources.pastes.log_lines import STAMP
 from advisor.sources.pastes.text import NAME, Command, parse_kind
 
-_HEADER: Final = re.compile(r"\s*(?:NAMESPACE\s+)?NAME\s+[A-Z][A-Z()/ \t-]+")
+_HEADER: Final = re.compile(
+    r"\s*(?:(?:NAMESPACE\s+)?(?:NAME|POD)\s+[A-Z][A-Z()/_ \t-]+|(?:[A-Z_-]+\s\s+)+NAME(?:\s+[A-Z_-]+)*)"
+)
 _KIND_BY_COLUMN: Final = (
     ("DEPLOYMENT STATUS", "RayJob"),
     ("DESIRED WORKERS", "RayCluster"),
@@ -74,6 +76,8 @@ def read_row(line: str, header: str, command: Command) -> PastedObject | None:
             has_started=status in ("Running", "Completed") or _EXITED.fullmatch(status) is not None,
         )
     cells = line.split()
+    if not cells or cells[0].endswith(":"):
+        return None
     has_namespace = "NAMESPACE" in header or (not header and len(cells) > 1 and _is_generated(cells[1]))
     namespace = cells.pop(0) if has_namespace and len(cells) > 1 else command.namespace
     named = _NAMED.fullmatch(cells[0]) if cells else None
