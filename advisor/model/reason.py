@@ -54,6 +54,8 @@ class StatementSource(enum.StrEnum):
     FINALIZER = "finalizer"
     EVENT = "event"
     LOG = "log"
+    CONTAINER_LOG = "container-log"
+    RAY = "ray"
 
 
 class Statement(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):

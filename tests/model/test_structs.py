@@ -27,6 +27,7 @@ from advisor.model.inputs.facts import (
     ScalingPoint,
 )
 from advisor.model.inputs.policy import Policy
+from advisor.model.inputs.ray_state import NodeGroup, Scaling
 from advisor.model.inputs.settings import Setting, Settings, SettingSource
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, RayDetails, ReadNote, Series, Setup, Subject
 from advisor.model.reason import Reason, ReasonKind, State, Statement, StatementSource
@@ -250,7 +251,7 @@ EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
     SIGNALS,
     LOG_RECORD,
     CHANGE,
-    RayDetails(cluster="demo", workers=2),
+    RayDetails(cluster="demo", workers=2, scaling=Scaling(groups=(NodeGroup(name="gpu"),))),
     ChainReport(
         namespace="team",
         time=1.0,

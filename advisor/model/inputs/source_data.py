@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 import msgspec
 
 from advisor.model.inputs.placement import Installer
+from advisor.model.inputs.ray_state import Scaling
 from advisor.model.reason import Statement
 from advisor.model.signal import Window
 from advisor.model.start import PodStart
@@ -178,6 +179,7 @@ class RayDetails(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     written_by: str = ""  # the field manager of that last write; "" if several wrote in that second
     reached_at: float | None = None
     cluster_ready_at: float | None = None  # from a RayJob's copy of its RayCluster's status, which outlives that
+    scaling: Scaling | None = None  # of a RayCluster
 
 
 class ObjectChange(msgspec.Struct, frozen=True, kw_only=True):

@@ -40,6 +40,7 @@ from advisor.knowledge.logs import (
 )
 from advisor.knowledge.metrics.series_aliases import find_alias
 from advisor.knowledge.reason_patterns import PATTERNS
+from advisor.model.inputs.ray_state import NodeGroup, Scaling
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, RayDetails, Series, Subject
 from advisor.model.reason import Statement
 from advisor.signals.samples.series_names import SERVICE_ACCOUNT_LEVEL
@@ -76,6 +77,7 @@ _SHORT_NUMBER = re.compile(r"\d{1,5}")
 _CAPITALISED = re.compile(r"[A-Z][A-Za-z]{0,31}")
 """A state or kind, since names in Kubernetes have no capital letters."""
 _OPEN_WORDS = ("", "ready", "suspended", "failed", "unhealthy", "head", "worker", "wait-gcs-ready")
+_OPEN_RESOURCES = ("CPU", "GPU", "TPU", "memory")
 _SUBMISSION_MODES = ("K8sJobMode", "HTTPMode", "InteractiveMode", "SidecarMode")
 _REASON = re.compile(r"[A-Z][A-Za-z_]{0,63}")
 _UNKNOWN = "\N{HORIZONTAL ELLIPSIS}"
@@ -206,7 +208,21 @@ class Pseudonyms:
             written_by=details.written_by and self.get(details.written_by),
             submission_mode=details.submission_mode if details.submission_mode in _SUBMISSION_MODES else "",
             work_state=details.work_state if _REASON.fullmatch(details.work_state) else "",
+            scaling=details.scaling and msgspec.structs.replace(details.scaling, groups=self._groups(details.scaling)),
             work_message=self.text(details.work_message),
+        )
+
+    def _groups(self, scaling: Scaling) -> tuple[NodeGroup, ...]:
+        return tuple(
+            msgspec.structs.replace(
+                group,
+                name=self.get(group.name),
+                resources=tuple(
+                    (name if name in _OPEN_RESOURCES else self.get(name), n) for name, n in group.resources
+                ),
+                to_delete=tuple(map(self.get, group.to_delete)),
+            )
+            for group in scaling.groups
         )
 
     def _owner(self, owner: str) -> str:

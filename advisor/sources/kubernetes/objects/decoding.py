@@ -22,6 +22,7 @@ from advisor.sources.kubernetes.objects.statuses import (
     cut_message,
     to_timestamp,
 )
+from advisor.sources.logs.ray.cluster_spec import ClusterSpec
 
 _DIGEST_BYTES = 8
 _NOTHING: Mapping[str, str] = MappingProxyType({})
@@ -63,26 +64,11 @@ class _Metadata(_OwnedMetadata, rename="camel"):
     finalizers: list[str] | None = None
 
 
-class _WorkerGroup(msgspec.Struct, rename="camel"):
-    replicas: int | None = None
-    min_replicas: int | None = None
-    max_replicas: int | None = None
-    num_of_hosts: int | None = None
-    suspend: bool | None = None
-
-    def count_pods(self) -> int:
-        """Count as KubeRay does (controllers/ray/utils, GetWorkerGroupDesiredReplicas)."""
-        replicas = max(self.replicas or 0, self.min_replicas or 0)
-        replicas = replicas if self.max_replicas is None else min(replicas, self.max_replicas)
-        return 0 if self.suspend else replicas * (1 if self.num_of_hosts is None else self.num_of_hosts)
-
-
-class _RaySpec(msgspec.Struct, rename="camel"):
+class _RaySpec(ClusterSpec, rename="camel"):
     managed_by: str | None = None
     suspend: bool | None = None
     submission_mode: str | None = None
     cluster_selector: dict[str, str] | None = None
-    worker_group_specs: list[_WorkerGroup] | None = None
 
 
 class _RayObject(msgspec.Struct):
@@ -293,7 +279,7 @@ def _read_details(item: _RayObject | _Pod | _Other, writers: tuple[Writer, ...])
     if not isinstance(item, _RayObject):
         return None
     spec = item.spec or _RaySpec()
-    groups = spec.worker_group_specs
+    scaling, has_groups = spec.make_scaling(), spec.worker_group_specs is not None
     written_at = max((writer.time for writer in writers), default=None)
     last_managers = [writer.manager for writer in writers if writer.time == written_at]
     return msgspec.structs.replace(
@@ -303,7 +289,8 @@ def _read_details(item: _RayObject | _Pod | _Other, writers: tuple[Writer, ...])
         queue=(item.metadata.labels or {}).get(QUEUE_LABEL, ""),
         other_manager="" if spec.managed_by == KUBERAY_CONTROLLER else spec.managed_by or "",
         submission_mode=_intern(spec.submission_mode or ""),
-        workers=None if groups is None else sum(group.count_pods() for group in groups),
+        workers=sum(group.pods for group in scaling.groups[1:]) if scaling and has_groups else None,
+        scaling=scaling,
         written_at=written_at,
         written_by=last_managers[0] if len(last_managers) == 1 else "",
     )

@@ -1,0 +1,45 @@
+"""What Ray states about a cluster, and the groups of nodes that its spec offers."""
+
+import enum
+from typing import Final
+
+import msgspec
+
+HEAD_GROUP: Final = "headgroup"
+AUTOSCALER_CONTAINER: Final = "autoscaler"
+
+
+class RayReason(enum.StrEnum):
+    """The ``reason`` of a statement by Ray's autoscaler; its message has Ray's own lines."""
+
+    STATUS = "Status"  # a status with its demands was read, so what it lacks does not exist
+    USAGE = "Usage"
+    DEMAND = "Demand"
+    UNFULFILLED = "Unfulfilled"  # no group fits; version 2 also says so if those that fit are full
+    AT_MAXIMUM = "AtMaximum"
+    REQUEST = "Request"
+    NO_POD = "NoPod"
+    UNJOINED = "Unjoined"
+    PENDING_NODE = "PendingNode"
+    REMOVAL = "Removal"
+    ROUND_FAILED = "RoundFailed"
+    IDLE = "Idle"
+    IDLE_TIME = "IdleTime"
+
+
+class NodeGroup(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """The head or a worker group; ``resources`` are Ray's, of one Pod, as far as the spec states them."""
+
+    name: str
+    resources: tuple[tuple[str, float], ...] = ()
+    pods: int = 1
+    max_pods: int | None = 1  # None without a limit
+    to_delete: tuple[str, ...] = ()  # Pods that the autoscaler has asked the operator to remove
+
+
+class Scaling(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """The groups of a RayCluster, the head first."""
+
+    groups: tuple[NodeGroup, ...] = ()
+    has_autoscaler: bool = False
+    dashboard_port: int = 8265

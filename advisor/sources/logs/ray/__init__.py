@@ -1,0 +1,1 @@
+"""What Ray states in its logs and its status, and the resources that its groups offer."""

@@ -1,0 +1,144 @@
+"""Finds the one to three lines of a log that state its error.
+
+Ray's wording is that of ray-project/ray 2.9 to 2.61: python/ray/scripts/scripts.py, python/ray/exceptions.py,
+python/ray/dashboard/modules/job, src/ray/util/logging.h and src/ray/raylet.
+"""
+
+import re
+from collections.abc import Callable, Sequence
+from typing import Final
+
+from advisor.sources.logs.ray.log_lines import LogLine, mask_secrets, parse_lines, quote_line
+
+MAX_QUOTED_LINES: Final = 3
+_NEAR_LINES: Final = 150
+"""A native stack and a traceback fit between a failed check and the exception that it causes."""
+_RECOVERY: Final = re.compile(
+    r"Ray runtime started\.|GCS is ready\.|The Ray head is ready\.|Job '[^']*' (?:succeeded|submitted successfully)"
+)
+_NATIVE_ERROR: Final = re.compile(
+    r"Check failed: |^what\(\): |Could not establish connection to Redis|Failed to connect to Redis|"
+    r"Redis connection failed|Failed to connect to GCS within|Unable to connect to GCS|The raylet exited immediately|"
+    r"has been marked dead because|mistakenly been marked as dead|GCS is not backed by a DB|"
+    r"Failed to start the grpc server|^<jemalloc>: Unsupported|^Fatal Python error: "
+)
+_CHECK_PREAMBLE: Final = re.compile(r"An unexpected system state has occurred\..{0,250}?(?=Check failed: )")
+_EXCEPTION: Final = re.compile(r"(?:\w+\.){0,12}(?:_?[A-Z]\w*Error|(?:[A-Z]\w*)?Exception)(?:\(\w+\))?(?::|$)")
+_ANY_CLASS: Final = re.compile(r"(?:\w+\.){0,12}(?!\w*Warning\b)[A-Za-z_]\w*(?:: |$)")
+_FRAME: Final = re.compile(r'File "[^"]*", line \d+')
+_STATED_ERROR: Final = re.compile(
+    # click, and Ray's own checks of its options
+    r"Error: (?:No such (?:option|command)|Invalid value|Got unexpected extra|Missing (?:option|argument)|Option '|"
+    r"Token authentication|No authentication token)|`.{1,300}` is not a valid (?:JSON )?string|"
+    r"Token authentication is enabled (?:but|on this)|"
+    # a shell that runs a script, and the kernel
+    r"(?:/[\w/]+/)?(?:ba|da)?sh: (?:-c: )?(?:line )?\d+: (?!ulimit|warning)|/\S+: line \d+: (?!ulimit|warning)|"
+    r"exec /\S+: |\S*python[\d.]*: (?:can't open file|No module named)|"
+    # pip, uv and conda
+    r"ERROR: (?:Could not|No matching|Cannot install|Invalid requirement|Failed (?:building|to build))|"
+    r"\W{1,2} No solution found when resolving|"
+    # the job manager
+    r"(?:Status message: )?(?:Unexpected error occurred: |runtime_env setup failed|Job supervisor actor |"
+    r"Failed to start supervisor actor|Job failed due to an application error: )|"
+    r"The actor died unexpectedly|Task was killed due to the node running low|.{0,40}killed due to memory pressure"
+)
+_EXIT: Final = re.compile(
+    r"Some Ray subprocesses exited unexpectedly|(?:Status message: )?Job entrypoint command failed"
+)
+_DETAIL: Final = re.compile(
+    r"The actor is dead because|The actor died because|Worker exit type: |status = StatusCode|details = |"
+    r"\w+ \[exit code=|Memory on the node|ERROR: "
+)
+_VERSION: Final = re.compile(r"(?:Ray|Python): \d|This process on .{0,80} was started with:")
+_NETWORK_ERROR: Final = re.compile(r"WARNING: Retrying .*? after connection broken by '?(.*)")
+_WEAK_ERROR: Final = re.compile(r"(?i:error|fatal|panic)\b|.{0,200}(?:Permission denied|No such file|not found$)")
+_NO_ERROR: Final = re.compile(
+    r"\W*$|Remaining processes will be killed|----- (?:BEGIN|END)|.{0,40}ulimit: |Error: No available node types|"
+    r"Failed to establish connection to the (?:event\+)?metrics exporter|Error should be written to|Valid values look"
+)
+_IGNORED_TRACEBACK: Final = re.compile(r"Exception ignored |Error in atexit")
+
+
+def find_error(lines: Sequence[LogLine], *, has_failed: bool = False) -> list[LogLine]:
+    """Return the lines that state the last error, masked and cut; none if Ray has recovered from it.
+
+    If the container ``has_failed``, any last line that calls itself an error will do.
+    """
+    recovered = _find_last(lines, lambda index: bool(_RECOVERY.search(lines[index].text)))
+    lines = [line._replace(text=line.text.strip()) for line in lines[0 if recovered is None else recovered + 1 :]]
+    lines = _drop_ignored([line for line in lines if not _NO_ERROR.match(line.text)])
+    native = _find_last(lines, lambda index: lines[index].level == "C" or bool(_NATIVE_ERROR.search(lines[index].text)))
+    stated = _find_last(lines, lambda index: _is_stated_error(lines, index))
+    ended = _find_last(lines, lambda index: bool(_EXIT.match(lines[index].text)))
+    causes = [index for index in (native, stated) if index is not None]
+    found = [index for index in causes if max(causes) - index <= _NEAR_LINES]
+    if ended is not None and (not found or "subprocesses" in lines[ended].text):
+        found.append(ended)
+    if not found and has_failed:
+        weak = _find_last(lines, lambda index: lines[index].level == "E" or bool(_WEAK_ERROR.match(lines[index].text)))
+        found = [] if weak is None else [weak]
+    quoted = {
+        quote_line(_CHECK_PREAMBLE.sub("", line.text)): line
+        for index in sorted(set(found))
+        for line in _complete(lines, index)
+    }
+    return [line._replace(text=text) for text, line in quoted.items()][:MAX_QUOTED_LINES]
+
+
+def shorten_message(message: str) -> str:
+    """Return a status message of Ray without its logs and tracebacks: its first line, and those of the error."""
+    lines = parse_lines(message.splitlines())
+    if len(lines) <= MAX_QUOTED_LINES:
+        return mask_secrets(message)
+    first = quote_line(lines[0].text)
+    errors = find_error(lines[1:], has_failed=True)
+    rest = [line.text for line in errors] or [quote_line(line.text) for line in lines[1:] if line.text.strip()]
+    return "\n".join(dict.fromkeys((first, *(rest if errors else rest[1 - MAX_QUOTED_LINES :]))))
+
+
+def _find_last(lines: Sequence[LogLine], is_wanted: Callable[[int], bool]) -> int | None:
+    return next(filter(is_wanted, reversed(range(len(lines)))), None)
+
+
+def _drop_ignored(lines: Sequence[LogLine]) -> list[LogLine]:
+    """Leave out the tracebacks that Python prints and ignores, mostly while it exits."""
+    kept, is_ignored = [], False
+    for line in lines:
+        is_ignored = bool(_IGNORED_TRACEBACK.match(line.text)) or (is_ignored and not line.level)
+        if not is_ignored:
+            kept.append(line)
+        is_ignored = is_ignored and not _EXCEPTION.match(line.text)
+    return kept
+
+
+def _is_stated_error(lines: Sequence[LogLine], index: int) -> bool:
+    text = lines[index].text
+    if _EXCEPTION.match(text) or _STATED_ERROR.match(text):
+        return True
+    # An exception of any name follows the statement that raised it.
+    raised = re.match(r"raise (?:\w+\.)*(\w+)", lines[index - 1].text) if index else None
+    is_after_frame = index > 1 and _FRAME.match(lines[index - 2].text) is not None
+    name = text.partition(":")[0]
+    is_named = raised is not None and name.endswith(raised[1])
+    return _ANY_CLASS.match(text) is not None and (is_named or (is_after_frame and "." in name and ": " in text))
+
+
+def _complete(lines: Sequence[LogLine], index: int) -> list[LogLine]:
+    """Return a line with those around it that it needs."""
+    line, following = lines[index], lines[index + 1 : index + 16]
+    if "Version mismatch" in line.text:
+        versions = (other.text for other in following[:5] if _VERSION.match(other.text))
+        return [line._replace(text=" ".join((line.text, *versions)))]
+    if line.text.startswith("ERROR: "):  # pip's last line is the same for a wrong name and an unreachable index
+        before = lines[max(0, index - 3) : index]
+        causes = [other._replace(text=match[1]) for other in before if (match := _NETWORK_ERROR.match(other.text))]
+        return [*causes[-1:], line]
+    details = [other for other in following if _DETAIL.match(other.text)][:2]
+    if _EXIT.match(line.text):
+        return [line._replace(text=" ".join(other.text for other in (line, *details)))]
+    is_open = line.text.endswith(":") and not details
+    return [
+        line,
+        *(other for other in following[:is_open] if not other.level and not _FRAME.match(other.text)),
+        *details,
+    ]

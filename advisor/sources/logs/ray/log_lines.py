@@ -1,0 +1,100 @@
+"""The lines of Ray's logs without their prefixes, and how a line is quoted.
+
+The formats are those of ray-project/ray: python/ray/_private/ray_constants.py (LOGGER_FORMAT), src/ray/util/logging.cc
+and python/ray/_private/worker.py (print_worker_logs).
+"""
+
+import re
+from collections.abc import Iterable
+from datetime import UTC, datetime
+from typing import Final, NamedTuple
+
+MAX_QUOTED_CHARACTERS: Final = 360
+_MAX_LINE_CHARACTERS: Final = 4000
+_MASK: Final = "***"
+_CONTROL: Final = re.compile(
+    r"(?:\x1b|\\x1b|\\u001b|\\033|\ufffd|\^\[)\[[\d;?]{0,20}[A-Za-z]|\[\d{1,2}m(?![\]a-z])|[\x00-\x08\x0b-\x1f\x7f-\x9f]"
+)
+"""Colours, also where copying has damaged them, and control characters."""
+_STAMP: Final = r"\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d(?:[,.]\d{1,9})?"
+_KUBELET: Final = re.compile(rf"({_STAMP}(?:Z|[+-]\d\d:\d\d))(?: std(?:out|err) [PF])?(?: |$)")
+_CONTAINER: Final = re.compile(r"(?:[a-z0-9.-]{1,253} )?(?:autoscaler|ray-head|ray-worker|ray-job-submitter)(?: |$)")
+"""The prefix of k9s and stern."""
+_RELAY: Final = re.compile(
+    r"\s*\((?:(?:autoscaler|scheduler) \+[\dhms]+|raylet[^()]{0,40}|[^()]{0,99}pid=[^()]{0,60})\) "
+)
+"""The prefix of what a driver prints for another process."""
+_LEVEL: Final = "DEBUG|VINFO|INFO|SUCC|WARNING|WARN|ERROR|ERR|PANIC|CRITICAL"
+_PYTHON: Final = re.compile(rf"\s*({_STAMP})\s+(?:- )?({_LEVEL})\s+(?:\S+:\d+ --|-)(?: |$)")
+_NATIVE: Final = re.compile(rf"\s*\[({_STAMP}) ([DIWECF]) \d+ \d+\] (?:\(\w+\) )?\S+:\d+: *")
+_LEVELS: Final = {"ERROR": "E", "ERR": "E", "PANIC": "E", "CRITICAL": "E", "F": "C", "SUCC": "I", "VINFO": "I"}
+_SENSITIVE_NAME: Final = (
+    r"(?:token|secret|credentials?|signature|\bsig|(?:api|access|secret|private|account)[_-]?key(?:_id)?)"
+)
+_VALUE: Final = r"""(?:\\?"[^"]*"|'[^']*'|[^\s,;&'"]+)"""
+_SECRETS: Final = re.compile(
+    "|".join(
+        (
+            r"(://)[^/\s]+(?=@)",
+            rf"""((?:password|passwd|passphrase|requirepass|_pwd|_pass)\\?["']?\s?[=:]\s?){_VALUE}""",
+            rf"""(--[\w-]{{0,30}}(?:password|token|secret|key)(?:["'],)? ){_VALUE}""",
+            rf"""({_SENSITIVE_NAME}(?:\s?=\s?|\\?["']\s?:\s?|: (?=["']|[^\s]{{0,40}}\d|\S{{16}}))){_VALUE}""",
+            r"(\b(?:bearer|basic|token) )(?=[\w.~+/=-]{0,40}[\d=])[\w.~+/=-]{8,}",
+            r"(authorization\W{1,4}(?:bearer|basic|token) )[\w.~+/=-]+",
+            r"()\b(?-i:eyJ[\w-]{8,}\.[\w.-]+|(?:hf_|gh[pousr]_|github_pat_|glpat-|sk-|xox[abp]-|A[KS]IA|AIza)[\w-]{16,})",
+        )
+    ),
+    re.IGNORECASE,
+)
+"""Each alternative has one group: what stays before the secret."""
+
+
+class LogLine(NamedTuple):
+    """One line; ``level`` is D, I, W, E, or C for a fatal error in C++, and "" without Ray's prefix.
+
+    ``time`` is in Unix seconds. Only the kubelet's is exact: Ray writes local time, and its images use Pacific time.
+    """
+
+    text: str
+    level: str = ""
+    time: float | None = None
+    is_relayed: bool = False
+
+
+def parse_lines(lines: Iterable[str]) -> list[LogLine]:
+    """Parse lines; one without a time has that of the line before."""
+    parsed: list[LogLine] = []
+    time, has_kubelet_times = None, False
+    for line in lines:
+        text, level = _CONTROL.sub("", line[:_MAX_LINE_CHARACTERS]).rstrip(), ""
+        if container := _CONTAINER.match(text):
+            text = text[container.end() :]
+        if kubelet := _KUBELET.match(text):
+            text, time, has_kubelet_times = text[kubelet.end() :], _parse_time(kubelet[1]) or time, True
+        if relay := _RELAY.match(text):
+            text = text[relay.end() :]
+        if prefix := _PYTHON.match(text) or _NATIVE.match(text):
+            text, level = text[prefix.end() :], _LEVELS.get(prefix[2], prefix[2][0])
+            time = time if has_kubelet_times else _parse_time(prefix[1]) or time
+        is_untimed = relay is not None and prefix is None and not has_kubelet_times  # it may be much later
+        parsed.append(LogLine(text, level, None if is_untimed else time, relay is not None))
+    return parsed
+
+
+def _parse_time(stamp: str) -> float | None:
+    try:
+        moment = datetime.fromisoformat(stamp)
+    except ValueError:
+        return None
+    return moment.replace(tzinfo=moment.tzinfo or UTC).timestamp() if 2000 < moment.year < 2200 else None
+
+
+def mask_secrets(text: str) -> str:
+    """Replace tokens, passwords, and the credentials and signatures of URLs."""
+    return _SECRETS.sub(lambda secret: secret[secret.lastindex or 0] + _MASK, text)
+
+
+def quote_line(text: str) -> str:
+    """Return a line as it may be kept: masked, and cut to a few lines of a terminal."""
+    text = mask_secrets(" ".join(text.split()))
+    return text if len(text) <= MAX_QUOTED_CHARACTERS else f"{text[: MAX_QUOTED_CHARACTERS - 4]} ..."
