@@ -15,6 +15,11 @@ _HYPHEN_RANGE: Final = re.compile(r"(\S+) +- +(\S+)")
 _LATE_PATCH: Final = 99
 
 
+def has_feature_gates(version: KubeRayVersion) -> bool:
+    """Whether the chart passes feature gates; by default, older ones pass no argument at all."""
+    return version.first_release >= (1, 2, 0)
+
+
 def has_feature_gates_first(version: KubeRayVersion) -> bool:
     """Whether the chart passes the feature gates first; without gates, that empty argument hides all flags."""
     return (1, 2, 0) <= version.first_release < (1, 6, 0)

@@ -118,3 +118,38 @@ def test_scrape_of_another_process_is_left_out(tmp_path: Path) -> None:
 def test_duplicate_scrape_counts_once(tmp_path: Path) -> None:
     evidence = read_evidence(save(tmp_path / "both.txt", paste(BUSY) * 2, BUSY))
     assert "one scrape" in join_notes(evidence)
+
+
+def read_lines(tmp_path: Path, *lines: str) -> ScrapeEvidence:
+    text = "".join(f"{line}\n" for line in lines).replace("@", "controller_runtime_").replace("{", '{controller="a",')
+    return read_evidence(save(tmp_path / "cut.txt", text.replace(",}", "}"), BUSY))
+
+
+@pytest.mark.parametrize(
+    ("lines", "ratio"),
+    [
+        (['@reconcile_total{result="error"} 5', '@reconcile_total{result="requeue"} 0'], None),
+        (["@reconcile_errors_total{} 5", '@reconcile_total{result="success"} 5'], None),
+        (['@reconcile_total{result="error"} 5', '@reconcile_total{result="success"} 15'], 0.25),
+    ],
+)
+def test_share_of_errors_needs_all_results(tmp_path: Path, lines: list[str], ratio: float | None) -> None:
+    assert read_lines(tmp_path, *lines).average.controllers["a"].error_ratio == ratio
+
+
+def test_cut_histogram_and_cut_codes_give_no_figure(tmp_path: Path) -> None:
+    facts = read_lines(
+        tmp_path,
+        "@max_concurrent_reconciles{} 1",
+        '@reconcile_time_seconds_bucket{le="0.005"} 3',
+        'rest_client_requests_total{code="409",method="PUT"} 7',
+    ).average
+    assert (facts.controllers["a"].reconcile_seconds_p99, facts.client.conflict_ratio) == (None, None)
+
+
+@pytest.mark.parametrize(("active", "depth", "is_used"), [(1, 2, False), (1, 500, False), (7, 500, True), (1, 1, True)])
+def test_depth_beside_free_workers_is_no_backlog(tmp_path: Path, active: int, depth: int, is_used: bool) -> None:
+    lines = (f"@active_workers{{}} {active}", "@max_concurrent_reconciles{} 8", f"workqueue_depth{{}} {depth}")
+    evidence = read_lines(tmp_path, *lines)
+    assert evidence.average.controllers["a"].depth_mean == (depth if is_used else None)
+    assert ("is not used" in join_notes(evidence)) != is_used

@@ -1,7 +1,6 @@
 """Helpers that apply advice with given values to file texts."""
 
 import difflib
-import posixpath
 from typing import Any
 
 import pytest
@@ -47,7 +46,8 @@ def split_settings(text: str) -> tuple[dict[str, str], object, list[Any]]:
 
 def open_files(files: dict[str, str], path: str) -> Checkout:
     def list_folder(folder):
-        return [posixpath.basename(name) for name in files if (posixpath.dirname(name) or ".") == folder]
+        prefix = "" if folder == "." else f"{folder}/"
+        return {name.removeprefix(prefix).partition("/")[0] for name in files if name.startswith(prefix)}
 
     return Checkout(path, files.get, list_folder)
 

@@ -1,10 +1,14 @@
 """The pinned chart version decides which values are written."""
 
 import json
+import shlex
+from pathlib import Path
 
 import pytest
 import yaml
 
+from advisor.cli.analyzing.write_patch import open_checkout
+from advisor.errors import SettingsError
 from tests.file_patch.patching import advise, open_files, patch_files, refuse_files
 from tests.inject.manifests import deployment
 
@@ -14,6 +18,12 @@ GIT_SOURCE = "{repoURL: 'https://example.com/kuberay.git', path: helm-chart/kube
 UMBRELLA = "apiVersion: v2\nname: all\ndependencies:\n- {name: kuberay-operator, version: '@'}\n"
 COPY = "apiVersion: v2\nname: kuberay-operator\nversion: '@'\n"
 TERRAFORM = 'resource "helm_release" "ray" {\n  chart = "kuberay-operator"\n  version = "@"\n  values = [FILE]\n}\n'
+SET = """kind: ApplicationSet
+spec:
+  generators: [GENERATOR]
+  template: {spec: {source: {chart: kuberay-operator, targetRevision: '{{ KEY }}'}}}
+"""
+GENERATED = SET.replace("KEY", ".v").replace("GENERATOR", "{matrix: {generators: [{list: {elements: [{v: '@'}]}}]}}")
 PINS = {
     "Application": {"app.yaml": ARGO},
     "Application from Git": {"app.yaml": f"kind: Application\nspec:\n  sources:\n  - {GIT_SOURCE}\n"},
@@ -58,6 +68,36 @@ PINS = {
     "values of a kustomization": {
         "ray.yaml": VALUES,
         "kustomization.yaml": "helmCharts:\n- {name: kuberay-operator, repo: r, version: @, valuesFile: ray.yaml}\n",
+    },
+    "values of an Application in another folder": {
+        "values/ray/prod.yaml": VALUES,
+        "argo/apps/ray.yaml": ARGO.replace("chart:", "helm: {valueFiles: [$own/values/ray/prod.yaml]}, chart:"),
+        "argo/apps/new.yaml": "kind: Application\nspec: {source: {chart: kuberay-operator, targetRevision: 1.8.0,\n"
+        "  helm: {valueFiles: [$own/values/ray/prod.yaml]}}}\n",
+        "argo/apps/other.yaml": ARGO.replace("@", "1.0.0").replace("chart:", "helm: {valueFiles: [prod.yaml]}, chart:"),
+        ".git": "",
+    },
+    "values of an ApplicationSet": {
+        "envs/prod/ray.yaml": VALUES,
+        "sets/ray.yaml": GENERATED.replace("chart:", "helm: {valueFiles: ['$own/envs/{{name}}/ray.yaml']}, chart:"),
+    },
+    "values in a ConfigMap for Flux": {
+        "ray/values.yaml": VALUES,
+        "ray/kustomization.yaml": "resources: [r.yaml]\nconfigMapGenerator: [{name: v, files: [v.yaml=values.yaml]}]\n",
+        "ray/r.yaml": "kind: HelmRelease\nspec: {chart: {spec: {chart: kuberay-operator, version: @}}}\n",
+    },
+    "values of a script": {
+        "helm/ray.yaml": VALUES,
+        "bin/up.sh": "V=@\nhelm install a a --version 1.0.0 -f ray.yaml\nhelm upgrade ray ray/kuberay-operator \\\n"
+        '  --version "$V" -f "$ROOT/helm/ray.yaml"\n',
+    },
+    "list generator": {"set.yaml": GENERATED},
+    "values of a generator": {
+        "set.yaml": SET.replace("KEY", "values.ray").replace("GENERATOR", "{clusters: {values: {ray: '@'}}}")
+    },
+    "Git generator": {
+        "set.yaml": SET.replace("KEY", ".ray.chart").replace("GENERATOR", "{git: {files: [{path: 'c/*/c.json'}]}}"),
+        "c/prod/c.json": '{"ray": {"chart": "@"}}',
     },
 }
 
@@ -222,3 +262,55 @@ def test_folder_of_a_chart_stands_for_its_values():
     checkout = open_files({"all/Chart.yaml": UMBRELLA.replace("@", "1.7.0")}, "all/")
     checkout.apply(advise(concurrency=4), None, ())
     assert checkout.changed_texts == {"all/values.yaml": "kuberay-operator:\n  reconcileConcurrency: 4\n"}
+
+
+@pytest.mark.parametrize(
+    ("files", "path"),
+    [
+        (pin("Application", "1.1.0"), "args"),
+        (pin("Application", "1.2.2"), "args/0"),
+        ({"values.yaml": "image: {tag: v1.1.0}\nbatchScheduler: {enabled: true}\n"}, "args/0"),
+    ],
+)
+def test_kubectl_hint_creates_arguments_only_where_the_chart_gives_none(files, path):
+    *checks, addition = json.loads(shlex.split(refuse_files(files).hint.splitlines()[-1])[0])
+    assert addition["path"].endswith(f"containers/0/{path}")
+    assert ({"op": "test", "path": addition["path"], "value": None} in checks) == (path == "args")
+
+
+INSTALLERS = {
+    "tasks.yml": "- kubernetes.core.helm:\n    chart_ref: kuberay/kuberay-operator\n    chart_version: @\n",
+    "play.yml": "- helm:\n    chart_version: \"{{ v | default('@') }}\"\n    chart_ref: r/kuberay-operator\n",
+    "skaffold.yaml": "apiVersion: skaffold/v4\nkind: Config\nreleases:\n- {name: a, version: 0.1.0}\n"
+    "- name: ray\n  remoteChart: kuberay-operator\n  version: @\n",
+    "crossplane.yaml": "kind: Release\nspec:\n  chart:\n    name: kuberay-operator\n    version: @\n",
+    "ci.yaml": "env:\n  V: @\njobs:\n- run: helm install ray kuberay/kuberay-operator --version ${V}\n",
+    "Makefile": "V ?= @\nup:\n\t$(HELM) upgrade -i ray kuberay/kuberay-operator --version=$(V)\n",
+    "up.sh": "helm install ray kuberay-operator-@.tgz\n",
+    "main.py": 'def up():\n    Release(\n        chart="kuberay-operator",\n        version="@",\n    )\n',
+    "main.go": '&Args{\n\tChart: pulumi.String("kuberay-operator"),\n\tVersion: pulumi.String("@"),\n}\n',
+    "stack.ts": "c.addHelmChart('Ray', {\n  chart: 'kuberay-operator',\n  version: '@',\n});\n",
+}
+
+
+@pytest.mark.parametrize("name", INSTALLERS)
+def test_file_of_another_tool_gets_the_value_to_add_if_its_chart_reads_it(name):
+    error = refuse_files({name: INSTALLERS[name].replace("@", "1.6.0")})
+    assert "not edited" in error.message
+    assert error.hint.startswith("add there:")
+    assert error.hint.endswith(("reconcileConcurrency: 4", "--set reconcileConcurrency=4"))
+    assert "chart 1.3.2 does not read" in refuse_files({name: INSTALLERS[name].replace("@", "1.3.2")}).message
+
+
+def test_rendered_object_of_the_chart_is_no_installer():
+    text = "kind: Service\nmetadata:\n  name: kuberay-operator\n  labels:\n    helm.sh/chart: kuberay-operator-1.6.0\n"
+    assert "no settings" in refuse_files({"service.yaml": text}).message
+
+
+def test_installer_is_found_from_the_folder_of_the_values(tmp_path, monkeypatch):
+    for name, text in pin("values of an Application in another folder", "1.3.2").items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(text)
+    monkeypatch.chdir(tmp_path / "values/ray")
+    with pytest.raises(SettingsError, match=r"chart 1\.3\.2"):
+        open_checkout(Path("prod.yaml")).apply(advise(concurrency=4), None, ())

@@ -108,6 +108,25 @@ def test_patch_fits_the_arguments_of_the_remote_base(revision, args, tmp_path):
     assert render(tmp_path, yaml.safe_load(changed["kustomization.yaml"])["patches"], write_operator(args)) == FOUR
 
 
+@pytest.mark.parametrize("revision", ["?ref=69ecfceef5c966193ab87f22a9f49250b17e35fb", "?ref=dev", "?ref=v0.2.0", ""])
+@pytest.mark.parametrize("values", [{"concurrency": 4}, {"cpu_cores": 1}])
+def test_remote_base_that_is_no_release_is_patched_only_if_it_was_observed(revision, values):
+    files = {"kustomization.yaml": f"resources: ['example.com/kuberay/config{revision}']\n"}
+    assert "not known" in refuse_files(files, "1.7.0", **values).message
+    assert patch_files(files, "1.7.0", ("--qps=5",), **values)[0]
+
+
+def test_arguments_follow_the_remote_base_and_not_its_image(tmp_path):
+    text = "resources: ['example.com/kuberay/config?ref=v1.2.2']\nimages: [{name: kuberay/operator, newTag: v1.5.1}]\n"
+    changed, _ = patch_files({"kustomization.yaml": text})
+    assert render(tmp_path, yaml.safe_load(changed["kustomization.yaml"])["patches"], write_operator(None)) == FOUR
+
+
+def test_remote_base_of_the_crds_has_no_operator():
+    files = {"kustomization.yaml": "resources: ['example.com/kuberay/ray-operator/config/crd?ref=v1.5.1']\n"}
+    assert "no KubeRay operator" in refuse_files(files).message
+
+
 def test_kustomization_points_to_its_helm_release():
     assert "name ray.yaml" in refuse_files({"kustomization.yaml": "resources: [ray.yaml]\n", "ray.yaml": FLUX}).hint
 

@@ -525,6 +525,11 @@ def test_quantile_inflated_by_buckets_is_healthy_and_misread() -> None:
 
 
 NUMBERS: Final = st.sampled_from((0.0, 1e-9, 0.01, 0.5, 1.0, 2.0, 10.0, 90.0, 1e4, 1e15))
+_CONTROLLER_FIGURES: Final = (
+    *("active_workers_mean", "utilisation", "depth_mean", "adds_per_second", "reconciles_per_second"),
+    *("queue_wait_seconds_mean", "reconcile_seconds_mean", "api_calls_per_reconcile"),
+)
+"""Those that the laws multiply and divide."""
 _OF: Final = {
     int: st.sampled_from((0, 1, 3, 500, 10**15)),
     bool: st.booleans(),
@@ -596,6 +601,13 @@ def test_any_facts_give_a_report(given_facts: dict[str, object]) -> None:
     assert report.findings
     assert all(knob.reason for _, knob in report.advice.knobs())
     assert b"null" not in msgspec.json.encode([figure.value for figure in report.figures.values()])
+
+
+@pytest.mark.parametrize("zero", _CONTROLLER_FIGURES)
+def test_figure_rounded_to_zero_gives_a_report(zero: str) -> None:
+    for other in _CONTROLLER_FIGURES:
+        facts = Facts(controllers={"raycluster": ControllerFacts(**{other: 0.01, zero: 0.0})})
+        assert make_report(load_facts(facts), Options()).findings
 
 
 @pytest.mark.parametrize(

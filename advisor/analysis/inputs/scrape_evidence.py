@@ -21,6 +21,7 @@ from advisor.signals.objects.object_timeline import ObjectTimeline
 from advisor.signals.observations import Observations
 from advisor.signals.operator_signals import OperatorSignals
 from advisor.sources.metrics.api_server_metrics import SERVER_ALONE, SERVER_ALONE_HINT, is_api_server
+from advisor.sources.metrics.cut_families import drop_cut_families
 from advisor.sources.metrics.pasted_metrics import LAST_GC, PastedScrape, SavedScrapes
 
 _START: Final = "process_start_time_seconds"
@@ -107,7 +108,13 @@ def derive_scrape_evidence(
     observed = Observations(store, LogDigest(), ObjectTimeline(), setup, TraceBuilder(), chosen=chosen)
     reject_other_program(observed.seen, where)
     span = Span(since_start=since_start, is_timed=is_timed)
-    facts = facts_of_signals(observed.signals(Window(0.0, seconds)), span)
+    signals = observed.signals(Window(0.0, seconds))
+    facts = facts_of_signals(signals, span)
+    notes += (
+        ReadNote(where=where, message=_describe_free_workers(controller))
+        for controller in signals.controllers
+        if _has_free_workers(controller)
+    )
     notes.append(ReadNote(where=where, message=_describe_span(span, seconds)))
     exact, average = (_settings(facts), facts) if since_start else (facts, Facts())
     return ScrapeEvidence(where, exact, average, observed.choice, tuple(notes), api_server)
@@ -170,7 +177,7 @@ def _store(scrapes: Sequence[_Scrape], seconds: float, origin: str) -> SeriesSto
         begin.times.append(0.0)
         begin.values.append(0.0)
     for time, scrape in zip(times, scrapes, strict=True):
-        for name, labels, value in scrape.samples.samples:
+        for name, labels, value in drop_cut_families(scrape.samples.samples):
             series = by_key.setdefault((name, labels), Series(name, dict(labels)))
             series.times.append(time)
             series.values.append(0.0 if name == _START else value)
@@ -224,7 +231,9 @@ def facts_of_signals(signals: OperatorSignals, span: Span) -> Facts:
     than on average, average waits are omitted and rates are scaled to the present number of busy workers. Rates are
     omitted too if workers were hardly ever busy, since most of the totals is then not their work.
     """
-    is_busier = span.since_start and any(map(_is_busier_now, signals.controllers))
+    is_busier = span.since_start and any(
+        _is_busier_now(controller) and not _has_free_workers(controller) for controller in signals.controllers
+    )
     factor = _get_busy_ratio(signals) if is_busier else 1.0
     rates = factor if span.is_timed and factor <= _MAX_BUSIER else None
     qps, burst = signals.settings.qps.value, signals.settings.burst.value
@@ -251,6 +260,27 @@ def _is_busier_now(controller: ControllerSignals) -> bool:
     """Whether keys wait and many more workers are busy now than on average."""
     busy, now = controller.busy_workers_mean.or_else(0.0), controller.active_workers_peak.or_else(0.0)
     return controller.backlog_mean.at_least(1.0) and controller.busy_workers_mean.known and now > _BUSIER * busy
+
+
+def _has_free_workers(controller: ControllerSignals) -> bool:
+    """Whether keys are queued while workers that would take them immediately are free.
+
+    Such a depth is that of an instant, or a wrong gauge. One free worker beside a long queue is between two keys.
+    """
+    workers, active = controller.max_concurrent_reconciles.value, controller.active_workers_peak.value
+    backlog = controller.backlog_peak.or_else(0.0)
+    if workers is None or active is None or backlog < 1.0 or not (active or controller.reconciles.value):
+        return False
+    free = workers - active
+    return backlog <= free or (free >= 2.0 and free > active > 0.0)
+
+
+def _describe_free_workers(controller: ControllerSignals) -> str:
+    free = controller.max_concurrent_reconciles.or_else(0.0) - controller.active_workers_peak.or_else(0.0)
+    return (
+        f"the queue depth of {controller.controller} ({controller.depth_peak.or_else(0.0):.0f}) is not used: with "
+        f"{free:.0f} of its workers free, it is no backlog"
+    )
 
 
 def _get_busy_ratio(signals: OperatorSignals) -> float:
@@ -300,6 +330,10 @@ def _controller(controller: ControllerSignals, span: Span, rates: float | None, 
         },
         rates,
     )
+    if _has_free_workers(controller):
+        facts = msgspec.structs.replace(facts, depth_mean=None, depth_max=None, depth_by_priority={})
+    if controller.adds_per_second.value == 0.0:  # a rate of zero needs no duration
+        facts = msgspec.structs.replace(facts, adds_per_second=0.0)
     return msgspec.structs.replace(facts, reconciles_per_second=0.0) if count == 0.0 else facts
 
 

@@ -20,7 +20,7 @@ from advisor.sources.specs import KubernetesSpec, PrometheusSpec, SourceSpec
 
 def open_checkout(path: Path) -> Checkout:
     """Read the file to change."""
-    return Checkout(path.as_posix(), _read_text, _list_folder)
+    return Checkout(path.as_posix(), _read_text, _list_folder, Path.cwd().as_posix())
 
 
 def _read_text(name: str) -> str | None:

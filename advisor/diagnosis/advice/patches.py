@@ -8,7 +8,7 @@ merge, which works with and without present limits. A JSON patch first tests tha
 import json
 import re
 import shlex
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from advisor.knowledge.charts import FIRST_CHART_WITH_VALUES, has_feature_gates_first
@@ -272,11 +272,19 @@ def _quote_for_yaml(name: str) -> str:
 
 
 def list_argument_operations(
-    flags: list[tuple[str, str]], args: tuple[str, ...], container: str
-) -> Iterator[dict[str, str]]:
-    """Yield the JSON patch that gives KubeRay's flags these values; ``args`` are the present arguments."""
-    places = {f"--{name}": (index, joined) for index, name, joined in effective_flags(args)}
-    return _argument_operations(_Deployment(UNKNOWN_PLACEMENT, CONTAINER_NAME, container, args, places), flags)
+    flags: list[tuple[str, str]], args: tuple[str, ...] | None, container: str
+) -> Sequence[Mapping[str, object]]:
+    """Return the JSON patch that sets KubeRay's flags; ``args`` is None if the container has no such list."""
+    places = {f"--{name}": (index, joined) for index, name, joined in effective_flags(args or ())}
+    deployment = _Deployment(UNKNOWN_PLACEMENT, CONTAINER_NAME, container, args or (), places)
+    if args is not None:
+        return list(_argument_operations(deployment, flags))
+    # A test for null passes only if the list is missing, so no argument is lost (evanphx/json-patch, patch.go).
+    return [
+        *_argument_operations(deployment, []),
+        {"op": "test", "path": _ARGS, "value": None},
+        {"op": "add", "path": _ARGS, "value": [f"{flag}={value}" for flag, value in flags]},
+    ]
 
 
 def _argument_operations(deployment: _Deployment, flags: list[tuple[str, str]]) -> Iterator[dict[str, str]]:

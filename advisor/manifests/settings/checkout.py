@@ -2,23 +2,24 @@
 
 import math
 import posixpath
-from collections.abc import Callable, Iterable, Iterator
-from contextlib import suppress
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Final
 
 from advisor.diagnosis.advice.patches import format_advised_values, without_program
-from advisor.errors import AdvisorError, InputFormatError, InputNotFoundError, NothingToAnalyseError, SettingsError
+from advisor.errors import InputFormatError, InputNotFoundError, NothingToAnalyseError, SettingsError
 from advisor.manifests.inject.options import parse_cores
 from advisor.manifests.settings.files import Files
 from advisor.manifests.settings.helm.gitops import YAML_SUFFIXES, list_releases
-from advisor.manifests.settings.helm.release import Release, YamlLayer
+from advisor.manifests.settings.helm.mention import find_mention, make_unedited_release
+from advisor.manifests.settings.helm.release import Release
 from advisor.manifests.settings.helm.terraform import list_terraform_releases
 from advisor.manifests.settings.helm.terraform_variables import TERRAFORM_SUFFIXES, resolve_template_pin
-from advisor.manifests.settings.helm.values import find_values_release, is_template, make_template_release
+from advisor.manifests.settings.helm.values import find_values_release, is_template
+from advisor.manifests.settings.installers import add_installer
 from advisor.manifests.settings.kustomization import find_kustomization_slot, find_release_slot
-from advisor.manifests.settings.kustomize_build import KUSTOMIZATION_NAMES, BuiltOperator, is_kustomization
+from advisor.manifests.settings.kustomize_build import KUSTOMIZATION_NAMES, is_kustomization
 from advisor.manifests.settings.manifests import (
     find_configuration_slot,
     find_configurations,
@@ -28,15 +29,12 @@ from advisor.manifests.settings.manifests import (
 )
 from advisor.manifests.settings.request import PatchRequest
 from advisor.manifests.settings.slots import Slot
-from advisor.manifests.settings.yaml_file import YamlFile
 from advisor.model.advice import Advice, Direction, KnobAdvice
 from advisor.model.inputs.placement import UNKNOWN_PLACEMENT, Placement
 
 _FindSlot = Callable[[str], Slot]
 """Returns the slot of a setting in the files as they are now."""
 _FOLDER_ENTRIES: Final = (*KUSTOMIZATION_NAMES, "Chart.yaml", "helmfile.yaml", "helmfile.yaml.gotmpl")
-_INSTALLER_DEPTH: Final = 2
-"""The file that uses a values file is searched beside it and one folder up."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,7 +51,7 @@ class SettingEdit:
 class Checkout:
     """The file that installs an operator, and those that it refers to.
 
-    ``read_text`` returns the text of a path, None if it is not a file. ``list_folder`` returns the names in a folder.
+    The other arguments are those of `Files`.
 
     Raises:
         AdvisorError: the file is missing or malformed, or does not have exactly one operator.
@@ -64,10 +62,11 @@ class Checkout:
         path: str,
         read_text: Callable[[str], str | None],
         list_folder: Callable[[str], Iterable[str]] = lambda _: (),
+        working_folder: str = "",
     ) -> None:
-        self._files = Files(read_text, list_folder)
+        self._files = Files(read_text, list_folder, working_folder)
         request = PatchRequest({}, None, (), UNKNOWN_PLACEMENT)
-        self._name = _choose_file(self._files, posixpath.normpath(path), request)
+        self._name = _choose_file(self._files, self._files.normalise(path), request)
         _recognise(self._files, self._name, request)
 
     @property
@@ -118,6 +117,8 @@ def _choose_file(files: Files, path: str, request: PatchRequest) -> str:
 def _recognise(files: Files, name: str, request: PatchRequest) -> _FindSlot:
     """Return the function that finds slots in this kind of file."""
     operators = _list_operators(files, name, request)
+    if not operators and (mention := find_mention(name, files.read(name) or "", is_strict=False)):
+        operators = [_find_in_release(files, name, request, make_unedited_release(name, mention, request))]
     if not operators:
         raise NothingToAnalyseError(
             "has no settings of a KubeRay operator",
@@ -130,19 +131,24 @@ def _recognise(files: Files, name: str, request: PatchRequest) -> _FindSlot:
     return operators[0]
 
 
-def _list_operators(files: Files, name: str, request: PatchRequest) -> list[_FindSlot]:
-    def in_release(release: Release) -> _FindSlot:
-        chart = replace(release.chart, pin=resolve_template_pin(files, name, release.chart.pin))
-        return partial(find_release_slot, replace(release, chart=chart), files, request=request)
+def _find_in_release(files: Files, name: str, request: PatchRequest, release: Release) -> _FindSlot:
+    chart = replace(release.chart, pin=resolve_template_pin(files, name, release.chart.pin))
+    return partial(find_release_slot, replace(release, chart=chart), files, request=request)
 
+
+def _list_operators(files: Files, name: str, request: PatchRequest) -> list[_FindSlot]:
+    in_release = partial(_find_in_release, files, name, request)
     if name.endswith(TERRAFORM_SUFFIXES):
         return list(map(in_release, list_terraform_releases(files, name, request)))
+    text = files.read(name) or ""
     try:
         file = files.open_or_create_yaml(name)
     except InputFormatError:
-        if not is_template(name, text := files.read(name) or ""):
+        # Broken YAML keeps its error, unless it is a template.
+        mention = find_mention(name, text, is_strict=False)
+        if not is_template(name, text) and (mention is None or name.endswith(YAML_SUFFIXES)):
             raise
-        return [in_release(make_template_release(name, text, request))]
+        return [in_release(make_unedited_release(name, mention, request))]
     if is_kustomization(file):
         return [partial(find_kustomization_slot, file, files, request=request)]
     objects = list_objects(file)
@@ -153,37 +159,8 @@ def _list_operators(files: Files, name: str, request: PatchRequest) -> list[_Fin
         elif releases := list_releases(files, item):
             operators += map(in_release, releases)
         elif release := find_values_release(files, item):
-            operators.append(in_release(_with_installer(files, file, release, request)))
+            operators.append(in_release(add_installer(files, file, release, request)))
     return operators or [partial(find_configuration_slot, place) for place in find_configurations(objects)]
-
-
-def _with_installer(files: Files, file: YamlFile, release: Release, request: PatchRequest) -> Release:
-    """Complete a values file's release with the chart of a nearby file that uses these values."""
-    if release.chart.pin or release.chart.templates:
-        return release
-    users: list[Release] = []
-    for folder in files.list_folders_above(file.name, _INSTALLER_DEPTH):
-        for name in files.search(folder, (*YAML_SUFFIXES, *TERRAFORM_SUFFIXES), "ray", posixpath.basename(file.name)):
-            with suppress(AdvisorError):
-                users += _list_users(files, name, file, request)
-    if len({user.chart.pin and user.chart.pin.text for user in users}) != 1:
-        return release
-    return replace(release, chart=users[0].chart, name=users[0].name, installer=users[0].installer)
-
-
-def _list_users(files: Files, name: str, values: YamlFile, request: PatchRequest) -> Iterator[Release]:
-    """Yield the releases in a file that use a values file."""
-    if name.endswith(TERRAFORM_SUFFIXES):
-        releases = list_terraform_releases(files, name, request)
-    elif is_kustomization(file := files.open_or_create_yaml(name)):
-        operator = BuiltOperator(files)
-        operator.read(file)
-        releases = [] if operator.release is None else [replace(operator.release, installer=name)]
-    else:
-        releases = [release for item in list_objects(file) for release in list_releases(files, item)]
-    for release in releases:
-        if any(isinstance(layer, YamlLayer) and layer.place.file is values for layer in release.layers):
-            yield replace(release, installer=name) if release.post_renderer else release
 
 
 def _is_reached(slot: Slot, text: str, knob: KnobAdvice) -> bool:

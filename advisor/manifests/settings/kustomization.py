@@ -10,10 +10,9 @@ from advisor.errors import NothingToAnalyseError, SettingsError
 from advisor.knowledge.charts import has_kustomize_arguments
 from advisor.knowledge.command_line import flag_values
 from advisor.knowledge.defaults import CONTAINER_NAME, FLAGS
-from advisor.knowledge.versions import lookup_or_oldest
 from advisor.manifests.settings.files import Files
 from advisor.manifests.settings.helm.chart import VALUE_NAMES, Chart, identify_chart
-from advisor.manifests.settings.helm.refusal import make_unread_value_error
+from advisor.manifests.settings.helm.refusal import make_unread_value_error, make_unseen_base_error
 from advisor.manifests.settings.helm.release import Release
 from advisor.manifests.settings.kustomize_build import BuiltOperator
 from advisor.manifests.settings.manifests import make_ignored_flags_error
@@ -31,7 +30,7 @@ def find_kustomization_slot(file: YamlFile, files: Files, setting: str, request:
     """Return a setting's slot; the running operator's arguments and names are assumed for a remote base."""
     operator, target_name = _build_operator(file, files, request.placement)
     patches = file.list_documents()[0].at("patches")
-    if not (operator.deployment or operator.release or operator.has_remote_base):
+    if not (operator.deployment or operator.release or operator.remote_base):
         hint = f"name {operator.release_file or 'the file that installs it'}"
         raise NothingToAnalyseError("the kustomization has no KubeRay operator", where=file.name, hint=hint)
     chart = None if operator.release is None else identify_chart(operator.release, request)
@@ -43,6 +42,8 @@ def find_kustomization_slot(file: YamlFile, files: Files, setting: str, request:
         raise make_ignored_flags_error(patches)
 
     def add_patch(text: str) -> None:
+        if not (operator.deployment or operator.release or operator.base_version or _is_observed(request)):
+            raise make_unseen_base_error(str(operator.remote_base), request)
         if setting in LIMITS:
             patch = _set_limit(operator, setting, text)
         else:
@@ -172,8 +173,13 @@ def _lacks_arguments(operator: BuiltOperator, request: PatchRequest) -> bool:
         return not operator.args
     if operator.args or operator.release:
         return False
-    version = (operator.pin and operator.pin.version) or lookup_or_oldest(request.running_version)
-    return not request.running_args and version is not None and not has_kustomize_arguments(version)
+    version = operator.base_version
+    return not request.running_args and not (version is not None and has_kustomize_arguments(version))
+
+
+def _is_observed(request: PatchRequest) -> bool:
+    """Whether the running operator shows what a remote base contains."""
+    return bool(request.running_args or request.placement.container)
 
 
 def _set_limit(operator: BuiltOperator, setting: str, text: str) -> Value:

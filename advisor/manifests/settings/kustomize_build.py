@@ -9,6 +9,7 @@ from typing import Final
 from advisor.errors import InputFormatError, InputNotFoundError, SettingsError
 from advisor.knowledge.charts import CHART
 from advisor.knowledge.defaults import CONTAINER_NAME, OPERATOR_IMAGE
+from advisor.knowledge.versions import KubeRayVersion, latest
 from advisor.manifests.settings.files import Files, resolve_path
 from advisor.manifests.settings.helm.chart_folder import read_chart_folder
 from advisor.manifests.settings.helm.gitops import list_releases
@@ -29,7 +30,10 @@ _SELECTORS: Final = ("label", "annotation")
 _REQUIREMENT: Final = re.compile(r"(!?)\s*([\w./-]+)\s*(?:(!=|==?|notin\b|in\b)\s*(\([^)]*\)|[\w.-]*))?")
 _USUAL_LABELS: Final = dict.fromkeys(("app.kubernetes.io/name", "app.kubernetes.io/component"), CONTAINER_NAME)
 """Labels of the Deployment from KubeRay's chart or remote base; patches may select it by them."""
-_REVISION: Final = re.compile(r"[?&](?:ref|version)=([^&]+)")
+_REVISION: Final = re.compile(r"(?:[?&](?:ref|version)=(?:refs/tags/|ray-operator/)?|/kuberay/(?=v\d))([^&/]+)")
+_WITHOUT_OPERATOR: Final = re.compile(r"/(?:config/(?:crd|rbac|samples|prometheus|grafana)|cluster-scope-resources)\b")
+_BEFORE_CONTAINER_NAME: Final = re.compile(r"(?:release-)?v?0\.[0-2]\b")
+"""Releases whose container is ray-manager (ray-operator/config/manager/manager.yaml)."""
 _MAX_DEPTH: Final = 30
 
 
@@ -51,7 +55,8 @@ class BuiltOperator:
 
     files: Files
     deployment: Place | None = None  # None if it comes from a chart or a remote base
-    has_remote_base: bool = False
+    remote_base: Place | None = None
+    base_version: KubeRayVersion | None = None  # None if the remote base is no known release of KubeRay
     names: list[str] = field(default_factory=lambda: [CONTAINER_NAME])  # of the Deployment, the original one first
     metadata: dict[str, dict[str, str]] = field(
         default_factory=lambda: {"labels": dict(_USUAL_LABELS), "annotations": {}}
@@ -80,7 +85,7 @@ class BuiltOperator:
         was_found = bool(self.deployment or self.release)
         for entry in (item for key in ("resources", "bases", "components") for item in root.list_items(key)):
             self._read_resource(entry, depth)
-        if not (self.deployment or self.release or self.has_remote_base or root.get("helmCharts")):
+        if not (self.deployment or self.release or self.remote_base or root.get("helmCharts")):
             return
         if was_found and root.get("kind") != "Component":
             return  # a base beside the operator's: its patches do not reach the operator
@@ -116,9 +121,11 @@ class BuiltOperator:
     def _read_resource(self, entry: Place, depth: int) -> None:
         file = open_file_or_kustomization(resolve_path(entry.file.name, entry.value), self.files)
         if file is None:
-            if "kuberay" in str(entry.value).lower():
-                revision = _REVISION.search(str(entry.value))
-                self.has_remote_base, self.pin = True, make_pin(revision[1], entry) if revision else self.pin
+            address = str(entry.value)
+            if "kuberay" in address.lower() and not _WITHOUT_OPERATOR.search(address):
+                revision = _REVISION.search(address)
+                self.remote_base, self.pin = entry, make_pin(revision[1], entry) if revision else self.pin
+                self.base_version = _find_base_version(address, revision[1] if revision else "master")
         elif is_kustomization(file):
             self.read(file, depth + 1)
         else:
@@ -240,6 +247,13 @@ class BuiltOperator:
         for setting, key in LIMITS.items():
             if limit := find("resources", "limits", key):
                 self.limits[setting] = None if limit.value is None else limit
+
+
+def _find_base_version(address: str, revision: str) -> KubeRayVersion | None:
+    """Return the release of a remote base; None for a commit, a fork's branch, or a container of another name."""
+    if revision in ("master", "HEAD"):
+        return latest() if "ray-project/kuberay" in address else None
+    return None if _BEFORE_CONTAINER_NAME.match(revision) else Pin(revision, "").version
 
 
 def _is_merged(patch: object, keys: tuple[str, ...]) -> bool:

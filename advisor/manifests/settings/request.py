@@ -1,6 +1,7 @@
 """The values to write, and the KubeRay release that the files install."""
 
-from collections.abc import Mapping
+import math
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from advisor.errors import SettingsError
@@ -38,6 +39,11 @@ class Pin:
 def make_pin(value: object, where: object) -> Pin | None:
     """Return the pin of a field's value; None if the field is missing."""
     return None if value in (None, "") else Pin(str(value).strip(), str(where))
+
+
+def choose_oldest(pins: Sequence[Pin | None]) -> Pin | None:
+    """Return the pin of the oldest release, which reads the fewest values; the first one if none is a release."""
+    return min(pins, key=lambda pin: pin.version.first_release if pin and pin.version else (math.inf,), default=None)
 
 
 def make_image_pin(image: object, where: object) -> Pin | None:

@@ -56,9 +56,14 @@ def test_unknown_wait_is_insufficient_data() -> None:
     assert codes(diagnosed(blind))[0] == "insufficient-data"
 
 
+def test_no_reconcile_without_a_figure_of_the_queue_is_not_healthy() -> None:
+    assert examine(CODE, case(unknown_controller(reconciles=0.0))) is None
+    assert examine(CODE, case(unknown_controller(reconciles=0.0, depth_mean=0.0))) is not None
+
+
 @pytest.mark.parametrize(
     "given",
-    [{"waiting_key_seconds": 0.0}, {"queue_wait_seconds_mean": 0.01}, {"adds_per_second": 0.0}, {"reconciles": 0.0}],
+    [{"waiting_key_seconds": 0.0}, {"queue_wait_seconds_mean": 0.01}, {"adds_per_second": 0.0}],
 )
 def test_one_sign_that_no_key_waits_is_enough_for_healthy(given: Given) -> None:
     assert examine(CODE, case(unknown_controller(**given))) is not None

@@ -7,14 +7,12 @@ from typing import Final
 
 from advisor.errors import SettingsError
 from advisor.knowledge.charts import CHART
-from advisor.manifests.settings.files import Files
+from advisor.manifests.settings.files import REPOSITORY_DEPTH, Files
 from advisor.manifests.settings.helm.release import ChartSource, YamlLayer
 from advisor.manifests.settings.request import make_pin
 from advisor.manifests.settings.yaml_file import Place
 
 _OPERATOR_TEMPLATE: Final = re.compile(r"(?s)(?=.*kuberay).*(?:- /manager\b|\.Values\.operatorComm?and\b)")
-REPOSITORY_DEPTH: Final = 6
-"""Folders between a file and the root of its repository, to which Argo CD's and Flux's paths are relative."""
 
 
 def read_chart_folder(files: Files, folder: str) -> ChartSource | None:

@@ -1,6 +1,7 @@
 """Releases in the YAML of Argo CD, Flux, k3s and helmfile."""
 
 import posixpath
+import re
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
@@ -9,8 +10,8 @@ from typing import Final
 
 from advisor.errors import InputError, InputFormatError
 from advisor.knowledge.charts import CHART
-from advisor.manifests.settings.files import Files, resolve_path
-from advisor.manifests.settings.helm.chart_folder import REPOSITORY_DEPTH, find_chart_in_repository, read_chart_folder
+from advisor.manifests.settings.files import REPOSITORY_DEPTH, Files, resolve_path
+from advisor.manifests.settings.helm.chart_folder import find_chart_in_repository, read_chart_folder
 from advisor.manifests.settings.helm.release import (
     ChartSource,
     Layer,
@@ -23,13 +24,14 @@ from advisor.manifests.settings.helm.release import (
     make_named_layer,
 )
 from advisor.manifests.settings.manifests import list_objects
-from advisor.manifests.settings.request import Pin, make_pin
+from advisor.manifests.settings.request import Pin, choose_oldest, make_pin
 from advisor.manifests.settings.slots import Slot, make_field_slot
 from advisor.manifests.settings.yaml_file import Place
 from advisor.manifests.text_editor import block_lines
 from advisor.manifests.yaml_tree import Value
 
 YAML_SUFFIXES: Final = (".yaml", ".yml")
+_PARAMETER: Final = re.compile(r"v?\{\{-?\s*\.?([\w.-]+?)\s*(?:\|\s*\w+\s*)?-?\}\}")
 
 
 def list_releases(files: Files, document: Place) -> list[Release]:
@@ -62,8 +64,38 @@ def _read_argo(files: Files, document: Place) -> Iterator[Release]:
         else:  # any other folder named like the chart may hold something else
             chart = find_chart_in_repository(files, source.file.name, source.get("path"))
         if chart is not None:
+            chart = replace(chart, pin=_resolve_generated_pin(files, document, chart.pin))
             name = source.get("helm", "releaseName") or document.get("metadata", "name")
-            yield replace(_make_argo_release(files, source, chart), name=str(name))
+            patterns = tuple(
+                text for item in source.list_items("helm", "valueFiles") if "{{" in (text := str(item.value))
+            )
+            yield replace(_make_argo_release(files, source, chart), name=str(name), file_patterns=patterns)
+
+
+def _resolve_generated_pin(files: Files, document: Place, pin: Pin | None) -> Pin | None:
+    """Return the oldest version that an ApplicationSet's generators give a parameter such as ``{{.version}}``."""
+    parameter = None if pin is None else _PARAMETER.fullmatch(pin.text)
+    if parameter is None:
+        return pin
+    places, pins = [document.at("spec", "generators")], []
+    for place in places:
+        places += place.list_items()
+        if isinstance(place.value, dict):
+            places += (place.at(key) for key in place.value if isinstance(key, str))
+            pins.append(_pin(place.at(*parameter[1].split("."))))
+        if place.path[-1:] == ("git",):
+            for item in place.list_items("files"):
+                places += _list_generator_files(files, document.file.name, str(item.get("path")))
+    return choose_oldest([pin, *pins])
+
+
+def _list_generator_files(files: Files, name: str, pattern: str) -> Iterator[Place]:
+    """Yield the documents of the files that a Git generator reads."""
+    root = files.find_root(name)
+    for path in files.search_below(root, (posixpath.splitext(pattern)[1],)):
+        if files.matches(path, posixpath.join(root, pattern)):
+            with suppress(InputError):
+                yield from files.open_or_create_yaml(path).list_documents()
 
 
 def _make_argo_release(files: Files, source: Place, chart: ChartSource) -> Release:

@@ -45,7 +45,7 @@ def _list_ways(release: Release, chart: Chart, request: PatchRequest) -> Iterato
     values = format_helm_values(list_advised_values(request, release.chart.key))
     yield f"{_describe_upgrade(chart)} Then run this command again, or set:{_format_block(values)}"
     if flags:
-        command = _format_block(_format_kubectl_patch(release, flags, request))
+        command = _format_block(_format_kubectl_patch(release, chart, flags, request))
         yield (
             f"Patch the Deployment. The next helm upgrade or sync undoes that, unless a post-renderer or a "
             f"kustomization has the same patch:{command}{rest}"
@@ -61,19 +61,34 @@ def _describe_upgrade(chart: Chart) -> str:
     return f"{text}, where QPS is {target.default_qps:g} and can be set; {now}."
 
 
-def _format_kubectl_patch(release: Release, flags: list[tuple[str, str]], request: PatchRequest) -> str:
+def _format_kubectl_patch(release: Release, chart: Chart, flags: list[tuple[str, str]], request: PatchRequest) -> str:
     placement = request.placement
-    operations = list(list_argument_operations(flags, request.running_args, placement.container or release.chart.name))
+    args = request.running_args or (() if chart.has_arguments else None)
+    operations = list_argument_operations(flags, args, placement.container or release.chart.name)
     name = placement.deployment or release.deployment_name
     words = ("--namespace", placement.namespace or "NAMESPACE", "patch", "deployment", name, "--type=json", "--patch")
     return f"{placement.kubectl} {shlex.join(words)} \\\n  {shlex.quote(json.dumps(operations))}"
 
 
-def make_template_error(where: str, text: str) -> SettingsError:
-    """Return the error for a file that only its own tool can evaluate, with the text to add."""
-    return SettingsError(
-        "cannot be changed here, so nothing was written", where=where, hint=f"add there:{_format_block(text)}"
+def make_unseen_base_error(where: str, request: PatchRequest) -> SettingsError:
+    """Return the error for a remote base of which no patch can be shown to apply."""
+    lines = (
+        f"{FLAGS[name]}={text}" if name in FLAGS else f"{VALUE_NAMES[name]}: {text}"
+        for name, text in request.values.items()
     )
+    block = _format_block("\n".join(lines))
+    return SettingsError(
+        "the container's name and arguments in this base are not known, so nothing was written",
+        where=where,
+        hint="analyse the running operator with --kubernetes, or pin a release of KubeRay 0.3 or later. Or patch the "
+        f"container that kustomize build shows with:{block}",
+    )
+
+
+def make_template_error(where: str, text: str, condition: str = "") -> SettingsError:
+    """Return the error for a file that only its own tool can evaluate, with the text to add."""
+    hint = f"add there{condition}:{_format_block(text)}"
+    return SettingsError("this form is not edited, so nothing was written", where=where, hint=hint)
 
 
 def _format_block(text: str) -> str:

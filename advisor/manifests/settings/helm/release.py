@@ -92,6 +92,7 @@ class Release:
     name: str = CHART
     post_renderer: PostRenderer | None = None
     installer: str = ""  # the file that uses this values file, if it can patch the rendered chart
+    file_patterns: tuple[str, ...] = ()  # of further values files, with the variables of a template
 
     def get(self, *path: str) -> Any:
         """Return the effective value; None if none is set."""
