@@ -77,9 +77,9 @@ test: system-deps ## run all checks and tests that a change must pass
 	@cat $(SKIP_SUMMARY)
 
 .PHONY: test-all
-test-all: system-deps api-server ## as `test`, plus what a release needs: image, compiled wheel, lab and exhaustive tests
-	$(MAKE) --jobs=2 SELECTION='--hypothesis-profile thorough' unit types lint layers smoke $(if $(filter Linux,$(shell uname)),compiled-test) lab-proxy
-	$(MAKE) lab-smoke
+test-all: system-deps lab-build ## as `test`, plus what a release needs: image, compiled wheel, lab, Ray and exhaustive tests
+	PATH="$$PATH:$(CURDIR)/.venv-tools/bin" $(MAKE) --jobs=2 SELECTION='--hypothesis-profile thorough' unit types lint layers smoke $(if $(filter Linux,$(shell uname)),compiled-test) lab-proxy
+	$(MAKE) ray-test lab-smoke
 	@echo "test-all: passed"
 	@cat $(SKIP_SUMMARY)
 
@@ -175,10 +175,6 @@ chart: .venv-test/.stamp ## update the chart's rules, dashboards, schema and REA
 chart-tools: .venv-test/.stamp ## get helm, which the chart's tests need
 	@$(LAB) build helm || echo "chart-tools: no helm, so tests of the chart are left out"
 
-.PHONY: api-server
-api-server: .venv-test/.stamp ## get etcd and kube-apiserver, which tests of a release need
-	@$(LAB) build --ready-made controlplane || echo "api-server: not installed, so tests against a real one are left out"
-
 CONDA_CREATE = rm -rf $(@D); micromamba create --yes --quiet --no-deps --prefix "$(CURDIR)/$(@D)" --override-channels --channel conda-forge --file $<
 
 .venv-python/.stamp: requirements/python.conda
@@ -187,7 +183,7 @@ CONDA_CREATE = rm -rf $(@D); micromamba create --yes --quiet --no-deps --prefix 
 
 # The pins are for Linux on x86-64; elsewhere, programs on PATH are used. Tests that lack one are skipped; in CI they fail.
 .PHONY: tools
-tools: .venv-tools/.stamp ## install actionlint, cosign, crane, helm, kustomize and shellcheck (needs micromamba)
+tools: .venv-tools/.stamp ## install actionlint, cosign, crane, helm, kubectl, kustomize and shellcheck (needs micromamba)
 .venv-tools/.stamp: requirements/tools.conda
 	@$(CONDA_CREATE) && touch $@ || echo "tools: not installed, so those on PATH are used"
 
@@ -280,6 +276,16 @@ compiled-test: compiled-wheel wheel ## test queues and simulator of the compiled
 	PYTHONSAFEPATH=1 PYTHONPATH="$(CURDIR)/build/compiled" $(TEST)/python -m pytest -p no:cacheprovider tests/queueing tests/simulator \
 	  tests/runtime tests/legacy tests/compiled/same_results.py
 
+# Ray is large, so it is not in the test environment; its folder comes first on sys.path.
+.PHONY: ray-test
+ray-test: .venv-ray/.stamp wheel ## test the engine ray on a real Ray
+	PYTHONSAFEPATH=1 PYTHONPATH="$(CURDIR)/.venv-ray" RAY_USAGE_STATS_ENABLED=0 $(TEST)/python -m pytest tests/engines/real_ray.py
+
+.venv-ray/.stamp: requirements/ray.txt .venv-test/.stamp
+	rm -rf $(@D)
+	$(TEST)/python -m pip install --quiet --disable-pip-version-check --no-deps --require-hashes --requirement $< --target $(@D)
+	touch $@
+
 # Licences are read from the test environment, which has the same versions as an installation.
 .PHONY: sbom
 sbom: .venv-sbom/.stamp .venv-test/.stamp build ## bills of materials (CycloneDX) of an install and of the image, in dist/; and docs/licences.md
@@ -317,6 +323,7 @@ lock: .venv-lock/.stamp ## pin the dependencies again (UPGRADE=--upgrade for the
 	compile --no-deps requirements/dashboards.in --output-file requirements/dashboards.txt; \
 	compile pyproject.toml requirements/dev.in --constraint requirements/runtime.txt --output-file requirements/dev.txt; \
 	compile pyproject.toml --extra kubernetes --extra mcp --constraint requirements/dev.txt --output-file requirements/image.txt; \
+	compile requirements/ray.in --constraint requirements/dev.txt --output-file requirements/ray.txt; \
 	compile requirements/compile.in --constraint requirements/dev.txt --constraint requirements/build.txt --output-file requirements/compile.txt
 	$(LOCK)/uv pip compile --quiet --python-version 3.13 --python-platform linux --no-annotate --custom-compile-command "make lock" \
 	  $(UPGRADE) tests/lab/node/images/ray/requirements.in --output-file tests/lab/node/images/ray/requirements.txt
@@ -328,7 +335,7 @@ system-deps: ## as root or in CI, install the Debian packages that tests need; o
 
 .PHONY: clean
 clean: ## remove environments, builds and caches
-	rm -rf .venv .venv-{test,build,compile,lock,sbom,dashboards,python,tools} $(BROWSER)/node_modules build dist htmlcov lab-recordings \
+	rm -rf .venv .venv-{test,build,compile,lock,sbom,dashboards,python,ray,tools} $(BROWSER)/node_modules build dist htmlcov lab-recordings \
 	  .coverage .coverage.* .hypothesis \
 	  .import_linter_cache .mypy_cache .pytest_cache .ruff_cache
 	find . -name __pycache__ -type d -prune -exec rm -rf {} +

@@ -14,6 +14,7 @@ import click
 
 from advisor import __version__
 from advisor.errors import AdvisorError, OutputError
+from advisor.sources.net.interruption import wake_on_signal
 
 FOUND = 1
 """The condition of ``--fail-on`` holds."""
@@ -30,7 +31,7 @@ _OUTPUT_ERRNOS = frozenset((errno.EBADF, errno.EDQUOT, errno.EFBIG, errno.EIO, e
 
 def main(args: list[str] | None = None) -> None:
     """Run the command line and exit."""
-    with _exit_on_signal() as requested:
+    with wake_on_signal(), _exit_on_signal() as requested:
         code = _flush(_run(args))
     sys.exit(TERMINATED if requested and code == INTERRUPTED else code)
 

@@ -1,6 +1,5 @@
-"""The Ray engine: without Ray, with a fake, and with the real one if installed."""
+"""The Ray engine: without Ray, and with a fake; real_ray.py has the real one."""
 
-import importlib.util
 import sys
 from collections.abc import Callable, Generator, Sequence
 from typing import NamedTuple
@@ -12,8 +11,6 @@ from advisor.analysis.engines.base import ENGINES, EngineUnavailableError, TaskT
 from advisor.analysis.engines.local import LocalEngine
 from advisor.errors import UnknownNameError
 from tests.engines.material import HANGS, RAISES, SUM, tasks
-
-needs_ray = pytest.mark.skipif(importlib.util.find_spec("ray") is None, reason="Ray is not installed")
 
 
 class Ref(NamedTuple):
@@ -130,21 +127,3 @@ def test_unknown_engine_error_lists_known_names() -> None:
     assert isinstance(get_engine("local"), LocalEngine)
     with pytest.raises(UnknownNameError, match="local, ray"):
         get_engine("fortran")
-
-
-@needs_ray
-@pytest.mark.filterwarnings("default")
-def test_real_ray_reports_failures_like_local_engine() -> None:
-    batch, seconds = [SUM, RAISES, HANGS, SUM], [60.0, 60.0, 1.0, 60.0]
-    for engine in (get_engine("ray", workers=2), LocalEngine(2)):
-        found = dict(engine.attempt(eval, batch, seconds))
-        assert [found[place].value for place in (0, 3)] == [45, 45]
-        assert isinstance(found[1].error, ValueError)
-        assert isinstance(found[2].error, TaskTimeoutError)
-
-
-@needs_ray
-@pytest.mark.filterwarnings("default")
-def test_real_ray_matches_local_results() -> None:
-    batch = tasks(4)
-    assert dict(get_engine("ray", workers=2).run(run_forecast, batch)) == dict(LocalEngine(1).run(run_forecast, batch))

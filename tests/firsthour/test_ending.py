@@ -75,6 +75,27 @@ def test_signal_exits_with_its_code_and_leaves_no_files(
     assert [path.name for path in tmp_path.rglob("*")] == ["tmp"]
 
 
+def test_signal_that_reaches_another_thread_ends_a_wait_of_the_main_thread() -> None:
+    program = """
+import queue, signal, sys, threading, time
+from advisor.cli.commands import cli
+from advisor.cli import main
+
+def signal_when_waiting():
+    while sys._current_frames()[threading.main_thread().ident].f_code.co_name != "wait_forever":
+        time.sleep(0.01)
+    signal.raise_signal(signal.SIGTERM)
+
+def wait_forever(**_):
+    threading.Thread(target=signal_when_waiting, daemon=True).start()
+    queue.SimpleQueue().get()
+
+cli.main = wait_forever
+main([])
+"""
+    assert subprocess.run([sys.executable, "-c", program], timeout=HANG_SECONDS, check=False).returncode == 143
+
+
 def test_interrupt_before_first_scrape_exits_3_and_leaves_no_folder(
     silent: tuple[str, socket.socket], tmp_path: Path
 ) -> None:

@@ -95,6 +95,8 @@ def user(tmp_path_factory: pytest.TempPathFactory) -> Iterator[User]:
         logs.logs["kuberay-operator"] = operator.log
         lab.cluster.post(f"{_RBAC}/clusterroles", yaml.safe_load(read_example("analyze", "with-only-kubectl")))
         container = make_container(*operator.args[1:], image=f"quay.io/kuberay/operator:v{_RELEASE}")
+        # The process runs without a quota; with the chart's limit, its use of CPU would look like reaching it.
+        container["resources"] = {}
         own = {"namespace": OPERATOR_NAMESPACE, "labels": _LABELS}
         template = {"metadata": {"labels": _LABELS}, "spec": {"containers": [container]}}
         deployment = {"replicas": 1, "selector": {"matchLabels": _LABELS}, "template": template}
