@@ -136,11 +136,14 @@ class Observations:
         limiter_off = self.settings(whole).limiter_off
         return make_timeline(self.controllers, self._client, self.scrapes, limiter_off=limiter_off)
 
+    def list_starts(self) -> list[ClusterStart]:
+        """Return the starts of RayClusters in the whole observation."""
+        whole = self.whole()
+        return [] if whole is None else [start for start in self._demand.starts(whole) if start.phases]
+
     def slowest_starts(self) -> tuple[ClusterStart, ...]:
         """Return the slowest starts of RayClusters in the whole observation, the slowest first."""
-        whole = self.whole()
-        starts = [] if whole is None else [start for start in self._demand.starts(whole) if start.phases]
-        return tuple(sorted(starts, key=lambda start: -start.seconds)[:_MAX_STARTS])
+        return tuple(sorted(self.list_starts(), key=lambda start: -start.seconds)[:_MAX_STARTS])
 
     def trace(self, window: Window) -> DemandTrace | None:
         """Return the load of one window, from the object changes; None without any."""

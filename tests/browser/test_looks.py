@@ -11,6 +11,7 @@ from playwright.sync_api import Browser, Page
 
 from advisor.model.finding import FindingCode, Severity
 from tests.browser.chromium import MODULES, Watch, open_page, require_tool, save_screenshot, serve_app
+from tests.web.ray_objects import make_chain, make_list
 from tests.web.running_service import NOW, World, failure, target
 from tests.web.sidecar_history import key, keys_view, queue_view, store_views
 
@@ -30,6 +31,10 @@ PAGES: Final = {
     "compare": "/compare",
     "compare-two": "/compare?from=team-a&to=team-d",
     "report": "/reports/1",
+    "objects": "/objects",
+    "objects-none-found": "/objects?q=nothing",
+    "objects-on-the-overview": "/?q=job-1",
+    "object": "/objects/team-1/rayjob/job-1",
     "findings": "/findings",
     "finding": "/findings/hot-key",
     "data": "/data",
@@ -98,6 +103,7 @@ def make_world() -> World:
     world.store.add_failure("team-c", NOW - 5.0, failure())
     world.analysed("team-d", severity=Severity.INFO, finding=FindingCode.HEALTHY, lost_seconds=0.0)
     world.store.add_change("team-a", NOW - 1800.0, "concurrency", 1.0, 4.0)
+    world.objects.keep("team-a", make_list(*map(make_chain, range(60))))
     return world
 
 

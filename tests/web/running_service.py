@@ -12,6 +12,8 @@ from advisor.model.report import Report
 from advisor.model.results.fleet import FleetFailure
 from advisor.report.rendering.json_report import render_json
 from advisor.service.server import create_app
+from advisor.service.state.object_index import ObjectIndex
+from advisor.service.state.paste_runner import PasteRunner
 from advisor.service.state.service_state import HealthIssue, RunState, ScrapeState, Service
 from advisor.service.store.store import Store
 from advisor.service.web.security import Access
@@ -58,6 +60,8 @@ class World:
     problem: str = ""
     """Why samples are currently not stored."""
     scrapes: Sequence[ScrapeState] = ()
+    objects: ObjectIndex = field(default_factory=ObjectIndex)
+    pastes: PasteRunner = field(default_factory=PasteRunner)
 
     def analysed(self, operator: str, time: float = NOW - 60.0, **changed: object) -> int:
         """Store a report and return its id; keywords override verdict fields."""
@@ -77,6 +81,8 @@ class World:
             lambda _: self.problem,
             health_issues=lambda: self.troubles,
             scrapes=lambda: self.scrapes,
+            objects=self.objects,
+            pastes=self.pastes,
         )
         return create_app(service, self.access)
 

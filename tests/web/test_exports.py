@@ -12,7 +12,7 @@ from tests.web.test_pages import HOSTILE
 
 PAGES = [
     *("/", "/operators/one", "/keys/one", "/priorities/one", "/changes/one", "/compare"),
-    *("/findings", "/findings/hot-key", "/data", "/data/one", "/about"),
+    *("/findings", "/findings/hot-key", "/data", "/data/one", "/about", "/objects"),
 ]
 
 

@@ -29,9 +29,11 @@ from advisor.service.configuration.settings import ScheduleSettings
 from advisor.service.scheduling.background_scraper import BackgroundScraper, ScrapeSelection
 from advisor.service.scheduling.scheduler import Target
 from advisor.service.state.history import SampleHistory
+from advisor.service.state.object_index import ObjectIndex, ObjectList
 from advisor.service.state.service_state import find_outages
 from advisor.service.store.errors import StoreWriteError
 from advisor.service.store.store import Store
+from advisor.signals.observations import Observations
 from advisor.signals.samples.series_names import SIDECAR_SELECTION
 from advisor.sources.fleet_file import make_scrape_access, scrape_plan
 from advisor.sources.metrics.scraping import Clock
@@ -65,6 +67,7 @@ class AnalysisResult(NamedTuple):
     report: Report
     snapshot: bytes | None
     missing: str = ""
+    objects: ObjectList | None = None
 
 
 RunAnalysis = Callable[[AnalysisTask, float, threading.Event], AnalysisResult]
@@ -80,12 +83,14 @@ def _analyse(loaded: LoadedInput, task: AnalysisTask, *, with_snapshot: bool = T
     spec, loaded = task.spec, start_at_last_rollout(loaded, task.settings, task.options.thresholds.fewest_scrapes)
     # The configured name is unique; the name in the source often is not.
     report = make_report(replace(loaded, operator=spec.name), task.options)
+    starts = loaded.observed.list_starts() if isinstance(loaded.observed, Observations) else ()
+    objects = ObjectList.from_report(report)._replace(chains=loaded.list_all_chains(), starts=starts, is_complete=True)
     if not with_snapshot:
-        return AnalysisResult(report, None)
+        return AnalysisResult(report, None, objects=objects)
     try:
-        return AnalysisResult(report, encode_snapshot(take_snapshot(spec.name, loaded)))
+        return AnalysisResult(report, encode_snapshot(take_snapshot(spec.name, loaded)), objects=objects)
     except NothingToAnalyseError as error:
-        return AnalysisResult(report, None, error.message)
+        return AnalysisResult(report, None, error.message, objects)
 
 
 def run_in_process(task: AnalysisTask, seconds: float, stop: threading.Event) -> AnalysisResult:
@@ -130,6 +135,7 @@ class AnalysisContext:
     clock: Clock = Clock()  # noqa: RUF009 - it has no state
     snapshots: Store | None = None
     get_settings: Callable[[str], SettingsHistory] = lambda _operator: NO_HISTORY
+    objects: ObjectIndex | None = None
 
 
 class SourceHistory(Protocol):
@@ -191,6 +197,8 @@ class OperatorTarget:
                 context.snapshots.set_whatif_snapshot(self.name, now, result.snapshot, result.missing)
             except StoreWriteError as error:
                 _LOG.debug("%s: the what-if snapshot was not stored: %s", self.name, error)
+        if context.objects is not None and result.objects is not None:
+            context.objects.keep(self.name, result.objects)
         return result.report
 
 
@@ -252,6 +260,7 @@ def make_watch_plan(
     run: RunAnalysis = run_in_process,
     clock: Clock | None = None,
     snapshots: Store | None = None,
+    objects: ObjectIndex | None = None,
 ) -> WatchPlan:
     """Create targets and scrapers for the configured operators.
 
@@ -260,6 +269,7 @@ def make_watch_plan(
     """
     clock = clock or Clock()
     context = AnalysisContext(options, schedule.timeout_seconds, schedule.last_seconds, run, clock, snapshots)
+    context = replace(context, objects=objects)
     if history is not None:
         context = replace(context, get_settings=history.get_settings)
     targets: list[Target] = []

@@ -11,6 +11,8 @@ from advisor.analysis.whatif.runner import WhatIfRunner
 from advisor.model.report import Report
 from advisor.model.results.fleet import FleetFailure
 from advisor.service.state.load_history import LoadHistory
+from advisor.service.state.object_index import ObjectIndex
+from advisor.service.state.paste_runner import PasteRunner
 from advisor.service.store.errors import StoreReadError
 from advisor.service.store.records import ReportRow
 from advisor.service.store.store import Store
@@ -101,6 +103,8 @@ class Service:
     whatif_runner: WhatIfRunner | None = None
     change_rules: Callable[[], ChangeRules] = ChangeRules
     scrapes: Callable[[], Sequence[ScrapeState]] = tuple
+    objects: ObjectIndex = field(default_factory=ObjectIndex)
+    pastes: PasteRunner = field(default_factory=PasteRunner)
     loads: LoadHistory = field(init=False, repr=False, compare=False)
     """Histories of keys and priorities."""
 

@@ -8,13 +8,14 @@ from importlib.resources import files
 from typing import Final
 
 import msgspec
-from flask import Blueprint, Response, abort, request, url_for
+from flask import Blueprint, Response, abort, g, request, url_for
 
 from advisor.analysis.comparing.comparison import compare_reports
 from advisor.analysis.whatif.candidate_settings import InvalidCandidateError
 from advisor.analysis.whatif.runner import BusyError
 from advisor.diagnosis.findings import RULES
-from advisor.errors import NothingToAnalyseError
+from advisor.errors import AdvisorError, NothingToAnalyseError
+from advisor.report.rendering.json_report import render_json
 from advisor.service.state.change_log import list_changes
 from advisor.service.state.service_state import Service
 from advisor.service.web.json_values import (
@@ -25,6 +26,8 @@ from advisor.service.web.json_values import (
     make_status_list,
     make_status_values,
 )
+from advisor.service.web.objects.queries import KnownObjects, ObjectQuery, allow_paste, get_refusal_status
+from advisor.service.web.page_layout import make_error_response
 from advisor.service.web.request_args import (
     MAX_DIGITS,
     abort_unknown_report,
@@ -65,6 +68,9 @@ def create_api(service: Service) -> Blueprint:
     )
     api.add_url_rule("/reports/<int:number>", "report", lambda number: _report(service, number))
     api.add_url_rule("/compare", "compare", lambda: _compare(service))
+    api.add_url_rule("/objects", "objects", lambda: _objects(service))
+    api.add_url_rule("/objects/<path:key>", "object", lambda key: _object(service, key))
+    api.add_url_rule("/analyze", "analyze", lambda: _analyse_paste(service), methods=["POST"])
     api.add_url_rule("/findings", "findings", _findings)
     return api
 
@@ -163,6 +169,32 @@ def _whatif(service: Service, run_id: str) -> Response:
         service.whatif_runner.cancel(run_id)
         return Response(status=HTTPStatus.NO_CONTENT)
     return _encode(make_run_values(run))
+
+
+def _objects(service: Service) -> Response:
+    query, known = ObjectQuery.parse(request.args), KnownObjects.read(service)
+    limit, offset = _get_limit(), _get_number("offset") or 0
+    rows, end = known.objects.search(query.text, query.filters), offset + limit
+    next_url = query.get_address("api.objects", limit=limit, offset=end) if end < len(rows) else None
+    return _encode(
+        {"objects": known.make_values(rows[offset:end]), "count": len(rows), "next": next_url} | known.list_gaps()
+    )
+
+
+def _object(service: Service, key: str) -> Response:
+    known = KnownObjects.read(service)
+    return _encode({"objects": known.make_values(known.find_or_404(key))})
+
+
+def _analyse_paste(service: Service) -> Response:
+    allow_paste()
+    try:
+        report = service.pastes.analyse(g.reader, request.get_data().decode(errors="replace"))
+    except BusyError as error:
+        return make_refusal(error)
+    except AdvisorError as error:
+        return make_error_response(get_refusal_status(error), f"{error}")
+    return Response(render_json(report), content_type=_JSON, headers={"Cache-Control": "no-store"})
 
 
 def _findings() -> Response:

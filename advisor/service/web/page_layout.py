@@ -125,6 +125,7 @@ _FORM_ELEMENT: Final = re.compile(r"<form\b.*?</form>", re.DOTALL)
 
 _PLACES: Final = (
     ("pages.fleet", "Operators"),
+    ("pages.objects", "Objects"),
     ("pages.compare", "Compare"),
     ("pages.findings", "Findings"),
     ("pages.data", "Data"),

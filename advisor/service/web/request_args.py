@@ -1,5 +1,6 @@
 """Request arguments of pages and API; invalid ones abort the request."""
 
+from dataclasses import dataclass
 from http import HTTPStatus
 from typing import Final, NoReturn
 
@@ -63,3 +64,29 @@ def find_report_before(store: Store, newest: ReportRow, seconds: float) -> Repor
     since = until - _LATE_RATIO * seconds
     rows = store.reports(newest.operator, since=since, until=until, before_id=newest.id, limit=1)
     return rows[0] if rows else None
+
+
+@dataclass(frozen=True, slots=True)
+class Page:
+    """One page of a list: its number, and its first and last row, counted from 1."""
+
+    number: int
+    count: int
+    first: int
+    last: int
+
+
+def get_page(count: int, number: int, size: int) -> Page:
+    """Return the page of this number, or the last one."""
+    pages = max(1, -(-count // size))
+    number = min(max(1, number), pages)
+    first = (number - 1) * size
+    return Page(number, pages, first + 1, min(count, first + size))
+
+
+def get_page_number() -> int:
+    """Return the requested page of a list."""
+    page = request.args.get("page", "1")
+    if not page.isascii() or not page.isdigit() or len(page) > len(str(10**6)):
+        abort(HTTPStatus.BAD_REQUEST, f"page must be a whole number, not {page!r}")
+    return int(page)

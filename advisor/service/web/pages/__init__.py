@@ -9,12 +9,14 @@ from typing import Final
 from flask import Blueprint, Response, abort
 
 from advisor.service.state.service_state import Service
+from advisor.service.web.objects import listing
 from advisor.service.web.page_layout import find_asset
 from advisor.service.web.pages import about, changes, compare, data, findings, fleet, keys, operator, priorities, whatif
 
 _PAGES: Final[tuple[Callable[[Blueprint, Service], None], ...]] = (
     fleet.register,
     operator.register,
+    listing.register,
     keys.register,
     priorities.register,
     whatif.register,

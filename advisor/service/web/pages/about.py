@@ -39,6 +39,7 @@ def _about(service: Service) -> View:
 def _list_pages() -> list[Line]:
     rows = (
         ("fleet", "Operators", "which operator has a problem, since when, and what to do"),
+        ("objects", "Objects", "what a RayJob, RayService or RayCluster waits for; it also takes a paste"),
         ("findings", "Findings", "what each finding means, and what would disprove it"),
         ("data", "Data", "each source, when it is read next, and what failed"),
         ("compare", "Compare", "two reports side by side, such as before and after a change"),

@@ -8,9 +8,16 @@ from typing import Final, NamedTuple
 from flask import Blueprint, abort, request, url_for
 
 from advisor.analysis.comparing.comparison import compare_reports
+from advisor.report.document_model import (
+    Block,
+    Headline,
+    Html,
+    Paragraph,
+    Region,
+    Section,
+    Span,
+)
 from advisor.report.documents.comparison import make_comparison_document
-from advisor.report.rendering.html_document import Section
-from advisor.report.rendering.html_renderer import render_header, render_sections
 from advisor.report.rendering.markup import Markup, blocks, element
 from advisor.report.report_wording import format_utc
 from advisor.service.state.service_state import Service
@@ -19,7 +26,7 @@ from advisor.service.store.records import ReportRow
 from advisor.service.store.retention import DAY, HOUR
 from advisor.service.web.json_values import make_report_values
 from advisor.service.web.page_layout import View, render_view
-from advisor.service.web.pages.components import link_report
+from advisor.service.web.pages.components import make_report_link
 from advisor.service.web.request_args import find_report_before, get_report_or_abort, load_reports
 
 _SPANS: Final = ((HOUR, "an hour ago"), (DAY, "a day ago"), (7 * DAY, "a week ago"))
@@ -33,13 +40,11 @@ def register(routes: Blueprint, service: Service) -> None:
     routes.add_url_rule("/compare", "compare", lambda: render_view(_compare(service)))
 
 
-def earlier_links(service: Service, newest: ReportRow) -> list[Markup]:
+def earlier_links(service: Service, newest: ReportRow) -> list[Span]:
     """Link comparisons with the reports an hour, a day and a week ago."""
     earlier = [(find_report_before(service.store, newest, span), text) for span, text in _SPANS]
     return [
-        element("a", text, href=url_for("pages.compare", a=row.id, b=newest.id))
-        for row, text in earlier
-        if row is not None
+        Span(text, href=url_for("pages.compare", a=row.id, b=newest.id)) for row, text in earlier if row is not None
     ]
 
 
@@ -52,13 +57,13 @@ class _Side(NamedTuple):
 
 def _compare(service: Service) -> View:
     names = [status.operator for status in service.store.statuses() if status.report is not None]
-    about = element("header", element("h1", "Compare"), element("p", _ABOUT))
+    about = Headline("Compare", blocks=[Paragraph(_ABOUT)])
     if not names:
         text = "No operator has been analysed yet. The first reports take about a minute."
-        sections = [Section("choose", "Choose", element("p", text, class_="empty"))]
-        return View(title="Compare", header=about, sections=sections, data={"reports": [], "comparison": None})
+        sections = [Section("Choose", [Paragraph(text, style="empty")], "choose")]
+        return View(title="Compare", headline=about, sections=sections, data={"reports": [], "comparison": None})
     sides = _sides(service, names)
-    form = _form(service, names, sides)
+    form = Html(_form(service, names, sides))
     first, second = (side.row for side in sides)
     data: dict[str, object] = {
         "reports": [make_report_values(report) for report in (first, second) if report is not None],
@@ -72,29 +77,29 @@ def _compare(service: Service) -> View:
         except StoreReadError as error:
             text = f"A report cannot be read: {error}. Choose another one."
     if first is None or second is None or reports is None:
-        sections = [Section("none", "Nothing to compare", element("p", text, class_="empty"))]
-        return View(title="Compare", header=blocks([about, form]), sections=sections, data=data)
+        sections = [Section("Nothing to compare", [Paragraph(text, style="empty")], "none")]
+        return View(title="Compare", headline=about, above=[form], sections=sections, data=data)
     comparison = compare_reports(*reports, service.change_rules().comparison)
-    titles = element("div", *_titles(first, second), role="region", aria_label="Compared reports")
+    titles = Region("Compared reports", list(_titles(first, second)))
     document = make_comparison_document(comparison)
-    header = blocks([form, titles, render_header(document)])
     return View(
         title=f"{first.operator} at {format_utc(first.time)} and {second.operator} at {format_utc(second.time)}",
-        header=header,
-        sections=render_sections(document),
+        headline=document.headline,
+        above=[form, titles],
+        sections=document.sections,
         skip="Skip to the reasons",
         data=data | {"comparison": comparison},
         operator=first.operator if first.operator == second.operator else "",
     )
 
 
-def _titles(first: ReportRow, second: ReportRow) -> Iterator[Markup]:
+def _titles(first: ReportRow, second: ReportRow) -> Iterator[Block]:
     for name, row in (("Before: ", first), ("After: ", second)):
-        operator = element("a", row.operator, href=url_for("pages.operator", name=row.operator))
-        report = link_report(row)
-        yield element("p", name, operator, ", report of ", report, class_="source")
+        operator = Span(row.operator, href=url_for("pages.operator", name=row.operator))
+        report = make_report_link(row)
+        yield Paragraph((name, operator, ", report of ", report), style="source")
     swapped = url_for("pages.compare", a=second.id, b=first.id)
-    yield element("p", element("a", "Swap before and after", href=swapped), class_="source")
+    yield Paragraph(Span("Swap before and after", href=swapped), style="source")
 
 
 def _sides(service: Service, names: Sequence[str]) -> tuple[_Side, _Side]:

@@ -11,13 +11,15 @@ from advisor.model.formatting import UNKNOWN, format_age, format_setting_change,
 from advisor.model.load_history import KeyHistory, PriorityHistory
 from advisor.model.results.fleet import FleetVerdict
 from advisor.model.signal import Unit
+from advisor.report import document_model as model
 from advisor.report.charts import Chart, Line, draw_figure
-from advisor.report.rendering.markup import Markup, blocks, element, wrap_name
+from advisor.report.document_model import Block, Headline, Html, Paragraph, Span
+from advisor.report.rendering.markup import Markup, blocks, element
 from advisor.service.state.freshness import Health
 from advisor.service.state.load_history import SPANS
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import FailureRow, ReportRow
-from advisor.service.web.page_layout import make_time_element
+from advisor.service.web.page_layout import make_time_element, make_time_span
 from advisor.service.web.request_args import abort_unknown_operator, get_time_range
 
 
@@ -36,9 +38,22 @@ def link_report(row: ReportRow) -> Markup:
     return element("a", make_time_element(row.time), href=url_for("pages.report", number=row.id))
 
 
-def link_finding(code: FindingCode) -> Markup:
+def make_report_link(row: ReportRow) -> Span:
+    """Link a report by its time."""
+    return make_time_span(row.time, url_for("pages.report", number=row.id))
+
+
+def make_finding_link(code: FindingCode) -> Span:
     """Link the page of a finding."""
-    return element("a", code.value, href=url_for("pages.finding", code=code.value))
+    return Span(code.value, href=url_for("pages.finding", code=code.value))
+
+
+def explain_failure(row: FailureRow) -> Iterator[Block]:
+    """Explain why the last analysis failed, and what to do."""
+    failure = row.failure
+    what = f": {failure.error}{f' ({failure.where})' if failure.where else ''}"
+    yield Paragraph(("The last analysis failed at ", make_time_span(row.time), what), style="stale")
+    yield Paragraph(failure.hint, is_note=True)
 
 
 def describe_failure(row: FailureRow) -> Markup:
@@ -57,7 +72,7 @@ _STALE_SCRAPES: Final = 4.0
 """Missed scrapes after which the data are out of date."""
 
 
-class Span(NamedTuple):
+class TimeRange(NamedTuple):
     """Time range of a page."""
 
     name: str
@@ -69,10 +84,10 @@ class Span(NamedTuple):
         return f"last {_WORDS[self.name]}"
 
 
-def get_span() -> Span:
+def get_span() -> TimeRange:
     """Return the requested time range."""
     name = get_time_range()
-    return Span(name, SPANS[name])
+    return TimeRange(name, SPANS[name])
 
 
 def abort_if_unknown(service: Service, operator: str) -> None:
@@ -81,16 +96,16 @@ def abort_if_unknown(service: Service, operator: str) -> None:
         abort_unknown_operator(operator)
 
 
-def make_history_header(
-    heading: Markup,
+def make_history_headline(
+    heading: str,
     service: Service,
     operator: str,
-    span: Span,
+    span: TimeRange,
     history: KeyHistory | PriorityHistory | None,
-    doubts: Iterable[Markup] = (),
+    doubts: Iterable[Block] = (),
     **selected: Any,
-) -> Markup:
-    """Render the header of a history, with links to other time ranges of the same selection."""
+) -> Headline:
+    """Build the headline of a history, with links to other time ranges of the same selection."""
     links = [
         element(
             "a",
@@ -100,36 +115,27 @@ def make_history_header(
         )
         for name, words in _WORDS.items()
     ]
-    return element(
-        "header",
-        blocks(
-            [
-                heading,
-                element("p", element("strong", wrap_name(operator)), f", {span.words}"),
-                *_describe_freshness(service, operator, history),
-                *doubts,
-                element("nav", blocks(links), class_="places tabs", aria_label="Time range"),
-            ]
-        ),
-    )
+    ranges = Html(element("nav", blocks(links), class_="places tabs", aria_label="Time range"))
+    about = Paragraph((Span(operator, "strong"), f", {span.words}"))
+    return Headline(heading, blocks=[about, *_describe_freshness(service, operator, history), *doubts, ranges])
 
 
 def _describe_freshness(
     service: Service, operator: str, history: KeyHistory | PriorityHistory | None
-) -> Iterator[Markup]:
+) -> Iterator[Block]:
     """Describe the age of the last scrape, and current storage errors."""
     pause = 0.0 if history is None else history.window.seconds / (history.scrapes - 1)
     until = service.store.sampled_until(operator) if history is None else history.window.end
     if until is not None:
         age = service.clock() - until
         is_stale = age > max(_MIN_STALE_SECONDS, _STALE_SCRAPES * pause)
-        parts = ("The last scrape was at ", make_time_element(until), f", {format_age(age)} ago.")
-        yield element("p", *parts, class_="stale" if is_stale else "about")
+        parts = ("The last scrape was at ", make_time_span(until), f", {format_age(age)} ago.")
+        yield Paragraph(parts, style="stale" if is_stale else "about")
     if problem := service.keeping(operator):
-        yield element("p", f"New samples are not stored: {problem}", class_="stale")
+        yield Paragraph(f"New samples are not stored: {problem}", style="stale")
 
 
-def explain_silent_sidecar(service: Service, operator: str, span: Span, missing: str, idle: str) -> str:
+def explain_silent_sidecar(service: Service, operator: str, span: TimeRange, missing: str, idle: str) -> str:
     """Explain why a sidecar gave no history; `missing` names the data, `idle` a harmless cause."""
     if service.store.sampled_until(operator) is None:
         return "No data from the sidecar yet: the first two scrapes take about 30 s."
@@ -139,10 +145,15 @@ def explain_silent_sidecar(service: Service, operator: str, span: Span, missing:
     )
 
 
-def layout_charts(rendered: Iterable[Chart], prefix: str) -> Markup:
+def layout_charts(charts: Iterable[Chart], prefix: str) -> model.Chart:
     """Arrange charts side by side; `prefix` starts their element IDs."""
-    figures = [draw_figure(chart, f"{prefix}-{number}", fewest_named=1) for number, chart in enumerate(rendered)]
-    return element("div", blocks(figures), class_="charts") if figures else Markup("")
+    numbered = list(enumerate(charts))
+
+    def draw() -> str:
+        figures = [draw_figure(chart, f"{prefix}-{number}", fewest_named=1) for number, chart in numbered]
+        return element("div", blocks(figures), class_="charts") if figures else ""
+
+    return model.Chart(draw)
 
 
 def has_values(values: Sequence[float | None]) -> bool:

@@ -7,13 +7,24 @@ from flask import Blueprint, url_for
 
 from advisor.model.formatting import UNKNOWN, format_age
 from advisor.model.report import Report
-from advisor.report.rendering.html_document import Section, wide_table
-from advisor.report.rendering.markup import Child, Markup, blocks, bullets, element, wrap_name
+from advisor.report.document_model import (
+    Block,
+    Bullets,
+    Fold,
+    Heading,
+    Headline,
+    Line,
+    Paragraph,
+    Row,
+    Section,
+    Span,
+    Table,
+)
 from advisor.report.report_wording import group_missing_figures
 from advisor.service.state.service_state import RunState, Service
 from advisor.service.store.records import OperatorStatus
-from advisor.service.web.page_layout import View, make_time_element, render_view
-from advisor.service.web.pages.components import describe_failure, format_seconds
+from advisor.service.web.page_layout import View, make_time_span, render_view
+from advisor.service.web.pages.components import explain_failure, format_seconds
 from advisor.service.web.request_args import abort_unknown_operator
 
 _SOURCE_HEADS: Final = ("operator", "source", "next analysis", "duration", "consecutive failures", "last error")
@@ -27,26 +38,26 @@ def register(routes: Blueprint, service: Service) -> None:
 
 def _data(service: Service) -> View:
     now = service.clock()
-    header = element("header", element("h1", "Data"), element("p", "Data sources and the state of their analyses."))
+    headline = Headline("Data", blocks=[Paragraph("Data sources and the state of their analyses.")])
     problem = service.store.problem
     issues = service.health_issues()
     problems = [f"{issue.operator}: {issue.text}" if issue.operator else issue.text for issue in issues]
-    notes = [bullets(problems, "stale")] if problems else []
+    notes = [Bullets(problems, style="stale")] if problems else []
     targets = service.targets()
     rows = [_source_row(service, target, now) for target in targets]
     table = (
-        wide_table("Sources", _SOURCE_HEADS, rows, numbers=(3, 4))
+        Table("Sources", _SOURCE_HEADS, rows, numbers=(3, 4))
         if rows
-        else element("p", "No operator is configured. Add one to the service's configuration.", class_="empty")
+        else Paragraph("No operator is configured. Add one to the service's configuration.", style="empty")
     )
     size_bytes = service.store.size_bytes()
-    size = element("p", f"The history database has {size_bytes / 1e6:.1f} MB.")
-    sections = [Section("sources", "Sources", blocks([*notes, table])), Section("history", "History", size)]
+    size = Paragraph(f"The history database has {size_bytes / 1e6:.1f} MB.")
+    sections = [Section("Sources", [*notes, table], "sources"), Section("History", [size], "history")]
     data = {"problem": problem, "size_bytes": size_bytes, "troubles": issues, "sources": targets}
-    return View(title="Data", header=header, sections=sections, data=data)
+    return View(title="Data", headline=headline, sections=sections, data=data)
 
 
-def _source_row(service: Service, state: RunState, now: float) -> list[Child]:
+def _source_row(service: Service, state: RunState, now: float) -> list[Line]:
     """Return the state of one operator's analyses as a table row."""
     if state.hangs:
         next_analysis = "over the time limit"
@@ -55,9 +66,9 @@ def _source_row(service: Service, state: RunState, now: float) -> list[Child]:
     else:
         next_analysis = f"in {max(0.0, state.next_due - now):.0f} s"
     failure = state.last_failure
-    error = None if failure is None else element("span", failure.error, class_="stale")
+    error = "" if failure is None else Span(failure.error, "stale")
     return [
-        element("a", wrap_name(state.name), href=url_for("pages.operator_data", name=state.name), class_="long"),
+        Span(state.name, "name", href=url_for("pages.operator_data", name=state.name)),
         service.kind(state.name) or UNKNOWN,
         next_analysis,
         format_seconds(state.last_duration_seconds),
@@ -75,18 +86,18 @@ def _operator_data(service: Service, name: str) -> View:
     report = service.readable_report(row)
     sections = []
     if target is not None:
-        table = wide_table("Schedule", _SOURCE_HEADS, [_source_row(service, target, service.clock())], numbers=(3, 4))
-        sections.append(Section("schedule", "Schedule", table))
+        table = Table("Schedule", _SOURCE_HEADS, [_source_row(service, target, service.clock())], numbers=(3, 4))
+        sections.append(Section("Schedule", [table], "schedule"))
     if status is not None:
-        sections.append(Section("freshness", "Age of the data", _freshness(service, status)))
+        sections.append(Section("Age of the data", _freshness(service, status), "freshness"))
     if report is not None:
         sections += [
-            Section("read", "Input", _read(report)),
-            Section("queries", "Queries and their figures", _queries(report)),
+            Section("Input", _read(report), "read"),
+            Section("Queries and their figures", [_queries(report)], "queries"),
         ]
         if report.missing:
-            sections.append(Section("missing", "Missing figures", _render_missing(report)))
-    header = element("header", element("h1", wrap_name(name)), element("p", "Data source of its reports."))
+            sections.append(Section("Missing figures", [_render_missing(report)], "missing"))
+    headline = Headline(name, blocks=[Paragraph("Data source of its reports.")])
     data = {
         "schedule": target,
         "report": None if row is None else row.id,
@@ -94,45 +105,43 @@ def _operator_data(service: Service, name: str) -> View:
         "queries": {} if report is None else _group_by_origin(report),
         "missing": () if report is None else report.missing,
     }
-    return View(title=f"Data of {name}", header=header, sections=sections, data=data, operator=name)
+    return View(title=f"Data of {name}", headline=headline, sections=sections, data=data, operator=name)
 
 
-def _freshness(service: Service, status: OperatorStatus) -> Markup:
+def _freshness(service: Service, status: OperatorStatus) -> list[Block]:
     now = service.clock()
-    parts: list[Child] = []
+    parts: list[Block] = []
     if status.report is None:
-        parts.append(element("p", "There is no report yet; see the last error under Schedule.", class_="empty"))
+        parts.append(Paragraph("There is no report yet; see the last error under Schedule.", style="empty"))
     else:
         made = status.report.time
-        parts.append(
-            element("p", "The last report is from ", make_time_element(made), f", {format_age(now - made)} ago.")
-        )
+        parts.append(Paragraph(("The last report is from ", make_time_span(made), f", {format_age(now - made)} ago.")))
         until = status.report.verdict.data_until
         if until is not None:
             age = now - until
-            parts.append(element("p", "Its data end at ", make_time_element(until), f", {format_age(age)} ago."))
+            parts.append(Paragraph(("Its data end at ", make_time_span(until), f", {format_age(age)} ago.")))
             if age > service.stale_after():
                 parts.append(
-                    element("p", "The data are out of date: check the last error and the data source.", class_="stale")
+                    Paragraph("The data are out of date: check the last error and the data source.", style="stale")
                 )
     if status.failure is not None:
-        parts.append(describe_failure(status.failure))
-    return blocks(parts)
+        parts += explain_failure(status.failure)
+    return parts
 
 
-def _read(report: Report) -> Markup:
+def _read(report: Report) -> list[Block]:
     source, window = report.source, report.source.window
-    notes = [element("li", element("code", note.where), f": {note.message}") for note in source.notes]
-    rows: list[tuple[Child, Child]] = [
+    notes: list[Line] = [(Span(note.where, "code"), f": {note.message}") for note in source.notes]
+    rows: list[Row] = [
         ("source", source.kind),
-        ("from", make_time_element(window.start)),
-        ("to", make_time_element(window.end)),
+        ("from", make_time_span(window.start)),
+        ("to", make_time_span(window.end)),
         ("samples", f"{source.samples:,}"),
         ("log lines", f"{source.log_lines:,}"),
         ("object changes", f"{source.object_changes:,}"),
     ]
-    skipped = [element("h3", "Notes on the input"), element("ul", blocks(notes))] if notes else []
-    return blocks([wide_table("Input", ("input", "value"), rows), *skipped])
+    skipped = [Heading("Notes on the input"), Bullets(notes)] if notes else []
+    return [Table("Input", ("input", "value"), rows), *skipped]
 
 
 def _group_by_origin(report: Report) -> dict[str, list[str]]:
@@ -143,19 +152,19 @@ def _group_by_origin(report: Report) -> dict[str, list[str]]:
     return dict(groups)
 
 
-def _queries(report: Report) -> Markup:
-    rows = [(element("code", origin), _names(names)) for origin, names in _group_by_origin(report).items()]
+def _queries(report: Report) -> Block:
+    rows = [(Span(origin, "code"), _names(names)) for origin, names in _group_by_origin(report).items()]
     if not rows:
-        return element("p", "The input gave no figures.", class_="empty")
-    table = wide_table("Queries and their figures", ("query or place in the input", "figures"), rows)
-    return element("details", element("summary", f"{len(rows)} queries or places in the input"), table)
+        return Paragraph("The input gave no figures.", style="empty")
+    table = Table("Queries and their figures", ("query or place in the input", "figures"), rows)
+    return Fold(f"{len(rows)} queries or places in the input", [table])
 
 
-def _render_missing(report: Report) -> Markup:
+def _render_missing(report: Report) -> Block:
     rows = [(reason, _names(names)) for reason, names in group_missing_figures(report).items()]
-    table = wide_table("Missing figures", ("reason", "figures"), rows)
-    return element("details", element("summary", f"{len(report.missing)} figures, by reason"), table)
+    table = Table("Missing figures", ("reason", "figures"), rows)
+    return Fold(f"{len(report.missing)} figures, by reason", [table])
 
 
-def _names(names: list[str]) -> Markup:
-    return element("code", ", ".join(names))
+def _names(names: list[str]) -> Span:
+    return Span(", ".join(names), "code")

@@ -11,13 +11,16 @@ from flask import Blueprint, abort, request, url_for
 
 from advisor.model.finding import Severity
 from advisor.report.rendering.html_document import Section, wide_table
+from advisor.report.rendering.html_renderer import render_block
 from advisor.report.rendering.markup import Child, Markup, blocks, element
 from advisor.service.state.freshness import Health, explain_outdated, get_data_age_seconds, get_health
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import OperatorStatus
 from advisor.service.web.json_values import make_status_list
+from advisor.service.web.objects.listing import list_matches
 from advisor.service.web.page_layout import View, render_view
 from advisor.service.web.pages.parts.fleet_rows import FleetRows, Trend
+from advisor.service.web.request_args import Page, get_page, get_page_number
 
 _MIN_WAITS: Final = 2
 
@@ -123,24 +126,6 @@ def sort_statuses(
     return [row for _, row in known] + [row for key, row in keyed if key is None]
 
 
-@dataclass(frozen=True, slots=True)
-class Page:
-    """One page of a list: its number, and its first and last row, counted from 1."""
-
-    number: int
-    count: int
-    first: int
-    last: int
-
-
-def get_page(count: int, number: int, size: int) -> Page:
-    """Return the page of this number, or the last one."""
-    pages = max(1, -(-count // size))
-    number = min(max(1, number), pages)
-    first = (number - 1) * size
-    return Page(number, pages, first + 1, min(count, first + size))
-
-
 _ROWS: Final = 100
 _FILTERS: Final = {state: Severity.INFO.value if state is Health.OK else state.value for state in Health}
 """Values of the URL parameter ``severity``."""
@@ -157,14 +142,11 @@ class _FleetQuery:
         self.text = request.args.get("q", "").strip()
         self.severity = request.args.get("severity", "")
         self.sort = request.args.get("sort", "")
-        page = request.args.get("page", "1")
         try:
             self.order = Order.parse(self.sort)
         except ValueError as error:
             abort(HTTPStatus.BAD_REQUEST, f"{error}")
-        if not page.isascii() or not page.isdigit() or len(page) > len(str(10**6)):
-            abort(HTTPStatus.BAD_REQUEST, f"page must be a whole number, not {page!r}")
-        self.page = int(page)
+        self.page = get_page_number()
 
     def address(self, **changed: str) -> str:
         """Return the URL with some parameters changed."""
@@ -206,6 +188,8 @@ def _fleet(service: Service, rows: FleetRows) -> View:
     parts = [_search(query), counted, content, _pages(query, page) if shown else None]
     title = "Worst first" if query.order == Order() else f"By {query.order.column.head}"
     sections = [Section("operators", title, blocks(parts))]
+    if query.text and (objects := render_block(*list_matches(service, query.text))):
+        sections.insert(len(shown), Section("objects", "Ray objects", objects))
 
     def data() -> Mapping[str, object]:
         totals = {"count": len(statuses), "fitting": len(matching), "page": page.number, "pages": page.count}
@@ -256,7 +240,9 @@ def _search(query: _FleetQuery) -> Markup:
     ]
     return element(
         "form",
-        element("label", "name or finding", element("input", type="search", name="q", value=query.text)),
+        element(
+            "label", "operator, finding or Ray object", element("input", type="search", name="q", value=query.text)
+        ),
         element("label", "state", element("select", blocks(options), name="severity")),
         element("input", type="hidden", name="sort", value=query.sort) if query.sort else None,
         element("button", "Filter"),

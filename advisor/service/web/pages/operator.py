@@ -12,7 +12,7 @@ from advisor.model.formatting import format_age
 from advisor.model.signal import Window
 from advisor.report.documents.report import make_report_document
 from advisor.report.rendering.html_document import Section, wide_table
-from advisor.report.rendering.html_renderer import render_header, render_sections
+from advisor.report.rendering.html_renderer import render_header, render_line, render_sections
 from advisor.report.rendering.markup import Markup, blocks, element, wrap_name
 from advisor.report.report_wording import format_utc
 from advisor.service.state.change_log import list_changes
@@ -165,7 +165,7 @@ def _earlier_reports(service: Service, row: ReportRow | None) -> Iterator[Sectio
     )
     table = wide_table("Earlier reports", ("time", "state", "finding", "advice", "queue wait"), rows, numbers=(4,))
     links = earlier_links(service, row)
-    compare = element("p", "Compare with ", Markup(", ".join(links))) if links else None
+    compare = element("p", "Compare with ", Markup(", ".join(map(render_line, links)))) if links else None
     fold = element("details", element("summary", f"The last {len(reports)} reports"), table, class_="appendix")
     yield Section("history", "Earlier reports", blocks([compare, fold]))
 

@@ -13,14 +13,19 @@ from advisor.model.load_history import ControllerPriorities, PriorityHistory, Pr
 from advisor.model.report import Report
 from advisor.model.signal import Quality, Unit
 from advisor.report.charts import Chart, Line
-from advisor.report.rendering.html_document import Section, wide_table
-from advisor.report.rendering.markup import Child, Markup, blocks, bullets, element
+from advisor.report.document_model import (
+    Block,
+    Bullets,
+    Paragraph,
+    Section,
+    Table,
+)
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import ReportRow
 from advisor.service.web.json_values import make_priority_values
-from advisor.service.web.page_layout import View, make_time_element, render_view
+from advisor.service.web.page_layout import View, make_time_span, render_view
 from advisor.service.web.pages.components import (
-    Span,
+    TimeRange,
     abort_if_unknown,
     explain_silent_sidecar,
     format_count,
@@ -29,9 +34,9 @@ from advisor.service.web.pages.components import (
     get_span,
     has_values,
     layout_charts,
-    link_finding,
-    link_report,
-    make_history_header,
+    make_finding_link,
+    make_history_headline,
+    make_report_link,
     select_lines,
 )
 from advisor.service.web.pages.keys import finding_rows
@@ -42,26 +47,26 @@ _MIN_REPORTS: Final = 3
 _CLASSIC: Final = "none"
 
 
-def starvation_finding(row: ReportRow, report: Report) -> Iterator[Markup]:
+def starvation_finding(row: ReportRow, report: Report) -> Iterator[Block]:
     """Yield the report's finding about starvation, if any."""
     starvation = next((finding for finding in report.findings if finding.code is FindingCode.PRIORITY_STARVATION), None)
     if starvation is not None:
-        link = link_finding(starvation.code)
-        yield element("p", "The report from ", link_report(row), " finds ", link, f": {starvation.summary}")
+        link = make_finding_link(starvation.code)
+        yield Paragraph(("The report from ", make_report_link(row), " finds ", link, f": {starvation.summary}"))
 
 
-def report_priorities(service: Service, name: str, span: Span) -> Iterator[Section]:
+def report_priorities(service: Service, name: str, span: TimeRange) -> Iterator[Section]:
     """Yield the last report's queue depths, and the queue wait of all reports."""
     last = service.latest_report(name)
     if last is not None:
         row, report = last
         cells = _cells(report)
         heads = ("controller", "priority", "mean depth", "largest depth", "mean wait, all priorities")
-        about = element("p", "Time range of the report from ", make_time_element(row.time), ".", class_="about")
-        table = wide_table("Depths of the last report", heads, cells, numbers=(2, 3, 4)) if cells else None
+        about = Paragraph(("Time range of the report from ", make_time_span(row.time), "."), is_note=True)
+        table = Table("Depths of the last report", heads, cells, numbers=(2, 3, 4))
         finding = list(starvation_finding(row, report))
-        if table or finding:
-            yield Section("report", "In the last report", blocks([about, table, *finding]))
+        if cells or finding:
+            yield Section("In the last report", [about, table, *finding], "report")
     rows, starved_rows = finding_rows(service, name, span, FindingCode.PRIORITY_STARVATION)
     waits = [(row.time, row.verdict.queue_wait_seconds) for row in reversed(rows)]
     # A clock that was set back makes times that do not ascend.
@@ -69,10 +74,10 @@ def report_priorities(service: Service, name: str, span: Span) -> Iterator[Secti
     if len(waits) >= _MIN_REPORTS and has_values([value for _, value in waits[1:]]):
         line = Line("mean queue wait", "first", [value for _, value in waits[1:]])
         chart = Chart("Mean queue wait by report", Unit.SECONDS, [time for time, _ in waits], [line], ())
-        note = element(
-            "p", f"Starvation was the main finding in {len(starved_rows)} of {len(rows)} reports of the {span.words}."
+        note = Paragraph(
+            f"Starvation was the main finding in {len(starved_rows)} of {len(rows)} reports of the {span.words}."
         )
-        yield Section("reports", "In reports over time", blocks([note, layout_charts([chart], "reports")]))
+        yield Section("In reports over time", [note, layout_charts([chart], "reports")], "reports")
 
 
 def _cells(report: Report) -> list[tuple[str, ...]]:
@@ -144,20 +149,20 @@ def _priorities(service: Service, name: str) -> View:
     abort_if_unknown(service, name)
     span = get_span()
     history = service.loads.priorities(name, span.seconds)
-    header = make_history_header(element("h1", "Priorities"), service, name, span, history)
+    headline = make_history_headline("Priorities", service, name, span, history)
     if history is None:
         sections = [_empty(service, name, span), *report_priorities(service, name, span)]
     else:
         sections = [
-            Section("starvation", "Does a priority starve?", _verdict(service, name, history)),
+            Section("Does a priority starve?", _verdict(service, name, history), "starvation"),
             *(_controller(history, controller, number) for number, controller in enumerate(history.controllers)),
-            Section("quality", "Accuracy of these figures", _quality(history)),
+            Section("Accuracy of these figures", _quality(history), "quality"),
         ]
     data = make_priority_values(service, name, span.name)
-    return View(title=f"Priorities of {name}", header=header, sections=sections, data=data, operator=name)
+    return View(title=f"Priorities of {name}", headline=headline, sections=sections, data=data, operator=name)
 
 
-def _empty(service: Service, name: str, span: Span) -> Section:
+def _empty(service: Service, name: str, span: TimeRange) -> Section:
     kind = service.kind(name)
     if kind == "sidecar":
         text = explain_silent_sidecar(service, name, span, "queue", "no key has been processed")
@@ -168,15 +173,15 @@ def _empty(service: Service, name: str, span: Span) -> Section:
             "There is no history by priority: for operators in Prometheus the service stores reports, not samples. "
             "Figures from reports are below. Configure a scrape of the operator for depths, or a sidecar for waits too."
         )
-    return Section("priorities", "By priority", element("p", text, class_="empty"))
+    return Section("By priority", [Paragraph(text, style="empty")], "priorities")
 
 
-def _verdict(service: Service, name: str, history: PriorityHistory) -> Markup:
+def _verdict(service: Service, name: str, history: PriorityHistory) -> list[Block]:
     lines = [line for controller in history.controllers for line in _describe_starvation(controller)]
     unknown = [controller.controller for controller in history.controllers if not _is_queue_known(controller)]
     if unknown:
         which = "" if len(unknown) == len(history.controllers) else f" for {', '.join(unknown)}"
-        lines.append(element("p", f"Not known{which}: {_NO_QUEUE}", class_="stale"))
+        lines.append(Paragraph(f"Not known{which}: {_NO_QUEUE}", style="stale"))
     if not lines:
         several = any(len(controller.priorities) > 1 for controller in history.controllers)
         text = (
@@ -184,9 +189,9 @@ def _verdict(service: Service, name: str, history: PriorityHistory) -> Markup:
             if several
             else "No: there is only one priority, and its keys are processed in order."
         )
-        lines = [element("p", text)]
+        lines = [Paragraph(text)]
     last = service.latest_report(name)
-    return blocks([*lines, *(() if last is None else starvation_finding(*last))])
+    return [*lines, *(() if last is None else starvation_finding(*last))]
 
 
 _NO_QUEUE: Final = (
@@ -200,7 +205,7 @@ def _is_queue_known(past: ControllerPriorities) -> bool:
     return past.origin != "sidecar" or any(has_values(priority.depths) for priority in past.priorities)
 
 
-def _describe_starvation(past: ControllerPriorities) -> Iterator[Markup]:
+def _describe_starvation(past: ControllerPriorities) -> Iterator[Block]:
     """Describe the priorities that starve, now or in the time range."""
     for priority in past.priorities:
         if not priority.starved_seconds and not priority.is_starving:
@@ -217,45 +222,45 @@ def _describe_starvation(past: ControllerPriorities) -> Iterator[Markup]:
             else ""
         )
         text = f"{note}, while keys of higher priorities were processed.{doubt}"
-        yield element("p", text, class_="stale" if priority.is_starving else None)
+        yield Paragraph(text, style="stale" if priority.is_starving else "")
 
 
 def _controller(history: PriorityHistory, past: ControllerPriorities, number: int) -> Section:
     is_known = _is_queue_known(past)
     rows = [_row(priority, is_known=is_known) for priority in past.priorities]
-    table = wide_table(f"Priorities of {past.controller}", _HEADS, rows, numbers=range(1, len(_HEADS)))
+    table = Table(f"Priorities of {past.controller}", _HEADS, rows, numbers=range(1, len(_HEADS)))
     mean_text = (
         f"Mean wait of all priorities: {format_seconds(past.wait_seconds_mean)} ({format_count(past.served)} keys "
         "processed)."
     )
     parts = [
         table,
-        element("p", mean_text, class_="about"),
+        Paragraph(mean_text, is_note=True),
         *_notes(past),
         layout_charts(_render_charts(history, past), f"queue-{number}"),
     ]
-    return Section(f"controller-{number}", past.controller, blocks(parts))
+    return Section(past.controller, parts, f"controller-{number}")
 
 
-def _notes(past: ControllerPriorities) -> Iterator[Markup]:
+def _notes(past: ControllerPriorities) -> Iterator[Block]:
     if not _is_queue_known(past):
-        yield element("p", f"Queue and priorities are not known: {_NO_QUEUE}", class_="about")
+        yield Paragraph(f"Queue and priorities are not known: {_NO_QUEUE}", is_note=True)
     elif [priority.priority for priority in past.priorities] == [""]:
         text = "This is the classic queue of KubeRay up to 1.6: first in, first out, without priorities."
-        yield element("p", text, class_="about")
+        yield Paragraph(text, is_note=True)
     elif past.origin == "operator" and len(past.priorities) > 1:
         text = "The operator's metrics have depths by priority, but waits only for all priorities. A sidecar has both."
-        yield element("p", text, class_="about")
+        yield Paragraph(text, is_note=True)
     errors = [abs(priority.depth_error) for priority in past.priorities if priority.depth_error is not None]
     if errors:
         off = (
             f"differed from the operator's by {format_count(max(errors))}" if max(errors) else "matched the operator's"
         )
         text = f"At the last scrape the depth of the reconstructed queue {off}."
-        yield element("p", text, class_="about")
+        yield Paragraph(text, is_note=True)
 
 
-def _row(past: PriorityPast, *, is_known: bool) -> list[Child]:
+def _row(past: PriorityPast, *, is_known: bool) -> list[str]:
     starved = format_seconds(past.starved_seconds) if past.starved_seconds else "no"
     return [
         _name(past) if is_known or past.priority else "all priorities",
@@ -290,8 +295,8 @@ def _render_charts(history: PriorityHistory, past: ControllerPriorities) -> Iter
             yield Chart(f"{title}: {past.controller}", unit, history.bounds, lines, ())
 
 
-def _quality(history: PriorityHistory) -> Markup:
+def _quality(history: PriorityHistory) -> list[Block]:
     shown = {priority.quality for controller in history.controllers for priority in controller.priorities}
     texts = [_QUALITIES[quality] for quality in Quality if quality in shown]
     texts += _EXPLANATIONS
-    return blocks([bullets(texts), element("p", "The finding: ", link_finding(FindingCode.PRIORITY_STARVATION))])
+    return [Bullets(texts), Paragraph(("The finding: ", make_finding_link(FindingCode.PRIORITY_STARVATION)))]

@@ -18,11 +18,20 @@ from advisor.analysis.whatif.runner import BusyError, WhatIfRun
 from advisor.errors import NothingToAnalyseError
 from advisor.model.formatting import format_age
 from advisor.model.report import Report
-from advisor.report.rendering.html_document import Section
-from advisor.report.rendering.markup import Markup, blocks, element
+from advisor.report.document_model import (
+    Block,
+    Bullets,
+    Headline,
+    Html,
+    Line,
+    Paragraph,
+    Section,
+    Span,
+)
+from advisor.report.rendering.markup import Markup, element
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import OperatorStatus
-from advisor.service.web.page_layout import View, make_time_element, render_view
+from advisor.service.web.page_layout import View, make_time_span, render_view
 from advisor.service.web.pages.parts.whatif_result import name_cell, result_sections, summarise_result
 from advisor.service.web.request_args import get_status_or_404
 from advisor.service.web.whatif_requests import (
@@ -100,18 +109,16 @@ def _view(service: Service, status: OperatorStatus, given: Mapping[str, str], pr
     texts |= {field: given[field] for field in FIELDS if field in given and run is None}
     gone = "This result is not stored any more. Press Predict to compute it again."
     is_gone = given.get("run") and run is None and not problems
-    form = blocks(
-        [
-            element("p", gone, class_="stale") if is_gone else None,
-            _form(name, texts, problems, is_new=run is None and not given and not problems),
-            _hints(name, now, report),
-        ]
-    )
-    sections = [Section("settings", "Settings to try", form), *_result(run, report, given.get("cell", ""))]
-    header = _header(name, run, [*_render_warnings(status, stored, now, run)], stored.time, service.clock())
+    form = [
+        Paragraph(gone if is_gone else "", style="stale"),
+        Html(_form(name, texts, problems, is_new=run is None and not given and not problems)),
+        _hints(name, now, report),
+    ]
+    sections = [Section("Settings to try", form, "settings"), *_result(run, report, given.get("cell", ""))]
+    headline = _header(name, run, [*_render_warnings(status, stored, now, run)], stored.time, service.clock())
     return View(
         title=f"What-if of {name}",
-        header=header,
+        headline=headline,
         sections=sections,
         data={
             "operator": name,
@@ -128,32 +135,30 @@ def _view(service: Service, status: OperatorStatus, given: Mapping[str, str], pr
 
 
 def _explain_unavailable(name: str, stored: WhatIfInput, *, is_off: bool) -> View:
-    header = element("header", element("h1", f"What if {name} had other settings?"))
+    headline = Headline(f"What if {name} had other settings?")
     if is_off:
-        parts = [element("p", "What-if runs are disabled: ", element("code", "whatif.at_a_time"), " is 0.")]
+        parts: list[Block] = [Paragraph(("What-if runs are disabled: ", Span("whatif.at_a_time", "code"), " is 0."))]
     else:
         parts = [
-            element("p", f"No load to simulate is known: {stored.missing}.", class_="stale"),
-            element("p", "A prediction needs an observed load and the operator's settings at that time:"),
-            element(
-                "ul",
-                element(
-                    "li", "create clusters while the service watches the operator; the next analysis finds the load;"
-                ),
-                element(
-                    "li",
-                    "if no metric shows the settings, give them with ",
-                    element("code", "version"),
-                    " and ",
-                    element("code", "args"),
-                    " of the operator in the service's configuration;",
-                ),
-                element("li", "a sidecar also records single objects, which gives the best predictions."),
+            Paragraph(f"No load to simulate is known: {stored.missing}.", style="stale"),
+            Paragraph("A prediction needs an observed load and the operator's settings at that time:"),
+            Bullets(
+                [
+                    "create clusters while the service watches the operator; the next analysis finds the load;",
+                    (
+                        "if no metric shows the settings, give them with ",
+                        Span("version", "code"),
+                        " and ",
+                        Span("args", "code"),
+                        " of the operator in the service's configuration;",
+                    ),
+                    "a sidecar also records single objects, which gives the best predictions.",
+                ]
             ),
         ]
-    section = Section("missing", "No prediction here yet", blocks(parts))
+    section = Section("No prediction here yet", parts, "missing")
     data = {"operator": name, "missing": "what-if runs are disabled" if is_off else stored.missing, "what_if": None}
-    return View(title=f"What-if of {name}", header=header, sections=[section], data=data, operator=name)
+    return View(title=f"What-if of {name}", headline=headline, sections=[section], data=data, operator=name)
 
 
 def _run(service: Service, stored: WhatIfInput, name: str, given: Mapping[str, str]) -> WhatIfRun | None:
@@ -184,12 +189,10 @@ def _get_advised(report: Report | None, now: CandidateSettings) -> dict[str, str
 
 def _render_warnings(
     status: OperatorStatus, stored: WhatIfInput, now: CandidateSettings, run: WhatIfRun | None
-) -> Iterator[Markup]:
+) -> Iterator[Block]:
     """Yield warnings about changes since the load was observed."""
     if stored.missing:
-        yield element(
-            "p", f"The last analysis found no load, so an earlier one is used: {stored.missing}.", class_="stale"
-        )
+        yield Paragraph(f"The last analysis found no load, so an earlier one is used: {stored.missing}.", style="stale")
     if status.report is None:
         return
     verdict = status.report.verdict
@@ -199,17 +202,16 @@ def _render_warnings(
     for title, knob, then in knobs:
         if knob.current is not None and max(knob.current, -1.0) != max(then, -1.0):
             note = f"{title} was {then:g} when the load was observed and is {knob.current:g} now."
-            yield element("p", note, class_="stale")
+            yield Paragraph(note, style="stale")
 
 
-def _header(name: str, run: WhatIfRun | None, warnings: Sequence[Markup], time: float, now: float) -> Markup:
-    title = element("h1", f"What if {name} had other settings?")
+def _header(name: str, run: WhatIfRun | None, warnings: Sequence[Block], time: float, now: float) -> Headline:
     time = time if run is None else run.basis_time
-    since = element("p", "Load observed until ", make_time_element(time), f", {format_age(now - time)} ago.")
+    since = Paragraph(("Load observed until ", make_time_span(time), f", {format_age(now - time)} ago."))
     notes = list(warnings)
     if run is not None and run.answer is not None:
-        notes.append(element("p", element("strong", summarise_result(run.answer))))
-    return element("header", blocks([title, *notes, since]))
+        notes.append(Paragraph(Span(summarise_result(run.answer), "strong")))
+    return Headline(f"What if {name} had other settings?", blocks=[*notes, since])
 
 
 def _form(name: str, texts: Mapping[str, str], problems: Mapping[str, str], *, is_new: bool) -> Markup:
@@ -250,25 +252,25 @@ def _field(field: str, text: str, problem: str | None) -> Markup:
     )
 
 
-def _hints(name: str, now: CandidateSettings, report: Report | None) -> Markup:
+def _hints(name: str, now: CandidateSettings, report: Report | None) -> Bullets:
     """Return links that fill in the current and the recommended settings."""
     links = {"current": now.texts()}
     if advised := _get_advised(report, now):
         links["recommended"] = now.texts() | advised
-    items = []
+    items: list[Line] = []
     for title, texts in links.items():
         values: dict[str, Any] = dict(texts)
         settings = ", ".join(f"{_LABELS[field][0]} {texts[field] or '-'}" for field in FIELDS)
-        link = element("a", title, href=url_for("pages.whatif", name=name, **values))
-        items.append(element("li", link, f": {settings}"))
-    return element("ul", *items, class_="about")
+        link = Span(title, href=url_for("pages.whatif", name=name, **values))
+        items.append((link, f": {settings}"))
+    return Bullets(items, is_note=True)
 
 
 def _result(run: WhatIfRun | None, report: Report | None, selected: str) -> Iterator[Section]:
     if run is None:
         return
     if run.phase is not Phase.DONE:
-        yield Section("progress", "Progress", blocks(_progress(run)))
+        yield Section("Progress", list(_progress(run)), "progress")
     if run.answer is not None:
         address = get_page_address(run.operator, run.candidate, run.id)
         yield from result_sections(
@@ -276,22 +278,24 @@ def _result(run: WhatIfRun | None, report: Report | None, selected: str) -> Iter
         )
 
 
-def _progress(run: WhatIfRun) -> Iterator[Markup]:
+def _progress(run: WhatIfRun) -> Iterator[Block]:
     if run.phase is Phase.WAITING:
         before = "next in the queue" if not run.ahead else f"{run.ahead} runs ahead of it"
-        yield element("p", f"Waiting: {before}.", role="status")
+        yield Paragraph(f"Waiting: {before}.", role="status")
     elif run.phase is Phase.RUNNING:
-        yield element("p", f"Simulating: {run.step or 'starting'}.", role="status")
+        yield Paragraph(f"Simulating: {run.step or 'starting'}.", role="status")
     else:
         why = f" {run.error[:1].upper()}{run.error[1:]}." if run.error else ""
-        yield element("p", f"{_OVER[run.phase]}{why}", class_="stale", role="status")
+        yield Paragraph(f"{_OVER[run.phase]}{why}", style="stale", role="status")
     if run.phase.is_active:
-        yield element("p", "This page updates itself. Closing it stops the simulation.", class_="about")
-        yield element(
-            "form",
-            element("input", type="hidden", name="run", value=run.id),
-            element("button", "Cancel", name="do", value="cancel"),
-            class_="stop",
-            method="post",
-            action=url_for("pages.whatif", name=run.operator),
+        yield Paragraph("This page updates itself. Closing it stops the simulation.", is_note=True)
+        yield Html(
+            element(
+                "form",
+                element("input", type="hidden", name="run", value=run.id),
+                element("button", "Cancel", name="do", value="cancel"),
+                class_="stop",
+                method="post",
+                action=url_for("pages.whatif", name=run.operator),
+            )
         )

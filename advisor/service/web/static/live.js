@@ -344,6 +344,17 @@
     }
   };
 
+  // Enter sends a box with one line, as a search field would; Shift+Enter, or Enter within a paste, adds a line.
+  document.addEventListener("keydown", (event) => {
+    const box = event.target;
+    if (event.key === "Enter" && !event.shiftKey && !event.isComposing && box.matches(".box textarea")) {
+      if (event.ctrlKey || event.metaKey || !box.value.includes("\n")) {
+        event.preventDefault();
+        box.form.requestSubmit();
+      }
+    }
+  });
+
   known = texts(parts(document));
   enhance(document.body);
   sendPrepared().catch(() => {}); // the form is still there

@@ -25,8 +25,17 @@ from advisor.model.report import Report
 from advisor.model.results.whatif import Interval, SettingsCell, WhatIf
 from advisor.model.signal import Unit
 from advisor.report.charts import draw_swatch
-from advisor.report.rendering.html_document import Section, wide_table
-from advisor.report.rendering.markup import Child, Markup, blocks, bullets, element
+from advisor.report.document_model import (
+    Block,
+    Bullets,
+    Html,
+    Line,
+    Paragraph,
+    Section,
+    Span,
+    Table,
+)
+from advisor.report.rendering.markup import Markup, blocks, element
 
 _QUANTITIES: Final = (
     "queue_wait_seconds_mean",
@@ -76,12 +85,12 @@ def result_sections(
 
     `link` returns the URL that selects a cell of the map, `selected` is the name of the selected one.
     """
-    yield Section("prediction", "Current and new settings", blocks(_prediction(answer)))
+    yield Section("Current and new settings", list(_prediction(answer)), "prediction")
     if limitations := list(_list_limitations(answer, around, report)):
-        yield Section("guards", "Limitations", bullets(limitations))
+        yield Section("Limitations", [Bullets(limitations)], "guards")
     if around is not None:
         yield from _render_alternatives(answer, around, link, selected)
-    yield Section("basis", "Basis of the model", blocks(_basis(answer)))
+    yield Section("Basis of the model", list(_basis(answer)), "basis")
 
 
 def name_cell(cell: SettingsCell) -> str:
@@ -89,7 +98,7 @@ def name_cell(cell: SettingsCell) -> str:
     return f"{cell.concurrency}-{format_qps(cell.qps)}".replace(" ", "")
 
 
-def _prediction(answer: WhatIf, then: SettingsCell | None = None) -> Iterator[Markup]:
+def _prediction(answer: WhatIf, then: SettingsCell | None = None) -> Iterator[Block]:
     """Compare the current settings with the candidate, or with another cell."""
     then, now = then or get_candidate_cell(answer), answer.now
     if then is None or now is None:
@@ -100,16 +109,16 @@ def _prediction(answer: WhatIf, then: SettingsCell | None = None) -> Iterator[Ma
         before, after = now.estimate(quantity), then.estimate(quantity)
         if before is None and after is None:
             continue
-        cells: list[Child] = [
+        cells: list[Line] = [
             describe_quantity(quantity),
             measured.get(quantity, UNKNOWN),
             *(_text(value) for value in (before, after)),
         ]
         rows.append([*cells, _change(before, after)])
     heads = ("", "measured", "model, current settings", "model, new settings", "change")
-    yield element("p", "Current: ", describe_settings(now), ". New: ", element("strong", describe_settings(then)), ".")
-    yield wide_table("Current and new settings", heads, rows, numbers=range(1, 5))
-    yield element("p", INTERVAL_NOTE, class_="about")
+    yield Paragraph(("Current: ", describe_settings(now), ". New: ", Span(describe_settings(then), "strong"), "."))
+    yield Table("Current and new settings", heads, rows, numbers=range(1, 5))
+    yield Paragraph(INTERVAL_NOTE, is_note=True)
 
 
 def _text(interval: Interval | None) -> str:
@@ -187,19 +196,19 @@ def _render_alternatives(answer: WhatIf, around: WhatIf, link: CellLink, selecte
     limit = None if then is None else then.cpu_limit_cores
     shown = _with_limit(around, limit)
     unfinished = describe_unfinished(around).replace("Interrupted", "Stopped at the time limit")
-    notes = [] if around.is_complete else [element("p", unfinished, class_="short")]
+    notes = [] if around.is_complete else [Paragraph(unfinished, style="short")]
     about = "Burst is twice the QPS" + ("." if limit is None else f", the CPU limit {limit:g} cores.")
     maps = blocks(draw_heat_maps(shown, None if then is None or then.is_now else (then.concurrency, then.qps), link))
     if maps:
         about += " Select a cell to see all its figures."
-        content = blocks([*notes, element("div", maps, class_="charts"), element("p", about, class_="about")])
-        yield Section("map", "Queue wait by concurrency and QPS", content)
+        content = [*notes, Html(element("div", maps, class_="charts")), Paragraph(about, is_note=True)]
+        yield Section("Queue wait by concurrency and QPS", content, "map")
     cell = next((cell for cell in shown.cells if name_cell(cell) == selected), None)
     if cell is not None:
-        yield Section("cell", "The selected settings", blocks(_prediction(answer, cell)))
+        yield Section("The selected settings", list(_prediction(answer, cell)), "cell")
     curves = blocks(_curves(shown, answer))
     if curves:
-        yield Section("curves", "By concurrency", blocks([*notes, element("div", curves, class_="charts")]))
+        yield Section("By concurrency", [*notes, Html(element("div", curves, class_="charts"))], "curves")
 
 
 def _with_limit(around: WhatIf, limit: float | None) -> WhatIf:
@@ -247,10 +256,10 @@ def _values(around: WhatIf, workers: Sequence[int], qps: float, quantity: str) -
     return [None if count not in at else at[count].estimate(quantity) for count in workers]
 
 
-def _basis(answer: WhatIf) -> Iterator[Markup]:
+def _basis(answer: WhatIf) -> Iterator[Block]:
     lines = [describe_load(answer), describe_calibration(answer), *answer.notes]
-    yield bullets(lines)
+    yield Bullets(lines)
     heads = ("parameter", "value", "low", "high", "origin")
-    yield wide_table("Parameters of the model", heads, make_parameter_rows(answer), numbers=(1, 2, 3))
+    yield Table("Parameters of the model", heads, list(make_parameter_rows(answer)), numbers=(1, 2, 3))
     note = f"{answer.draws} simulations for each interval, seed {answer.seed}."
-    yield element("p", note, class_="about")
+    yield Paragraph(note, is_note=True)

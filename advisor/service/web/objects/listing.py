@@ -1,0 +1,200 @@
+"""The page ``/objects``: a box for a name or a paste, filters, and the objects that match."""
+
+from collections.abc import Iterator, Sequence
+from datetime import datetime
+from http import HTTPStatus
+from typing import Final
+
+from flask import Blueprint, Response, g, request, url_for
+
+from advisor.analysis.whatif.runner import BusyError
+from advisor.errors import AdvisorError
+from advisor.model.chain import ChainState
+from advisor.model.formatting import UNKNOWN, format_age, format_names
+from advisor.model.reason import RAY_KINDS
+from advisor.report.document_model import Block, Headline, Html, Paragraph, Row, Section, Span, Table
+from advisor.report.documents.chain import describe_outcome
+from advisor.report.documents.report import make_report_document
+from advisor.report.rendering.markup import Markup, blocks, element
+from advisor.service.state.object_index import FILTERS, NO_REASON, AllObjects, ListedObject
+from advisor.service.state.paste_runner import MAX_PASTE_BYTES
+from advisor.service.state.service_state import Service
+from advisor.service.web.objects.object_page import make_object_view, make_state_badge
+from advisor.service.web.objects.queries import (
+    MAX_SEARCH_LENGTH,
+    KnownObjects,
+    ObjectQuery,
+    allow_paste,
+    get_object_address,
+    get_refusal_status,
+)
+from advisor.service.web.page_layout import View, render_view
+from advisor.service.web.request_args import get_page, get_page_number
+from advisor.service.web.whatif_requests import make_refusal
+
+_ROWS: Final = 50
+_FEW_ROWS: Final = 5
+_MAX_OPTIONS: Final = 100
+"""Values that a filter offers, those with most objects; the search finds the others."""
+_LABELS: Final = {"kind": {kind.lower(): kind for kind in RAY_KINDS}, "reason": {NO_REASON: "none is stated"}}
+_GAPS: Final = {
+    "without_objects": "Objects are not known for {}: a source with metrics alone has none. A sidecar provides them.",
+    "incomplete": "Until the next analysis, only the oldest objects that are not ready are known for {}.",
+    "outdated": "The data of {} are out of date; the page Data says why.",
+}
+
+
+def register(routes: Blueprint, service: Service) -> None:
+    """``/objects`` and ``/objects/NAMESPACE/KIND/NAME``."""
+
+    def answer() -> Response:
+        return _handle_post(service) if request.method == "POST" else render_view(_make_list_view(service))
+
+    routes.add_url_rule("/objects", "objects", answer, methods=["GET", "POST"])
+    routes.add_url_rule("/objects/<path:key>", "object", lambda key: render_view(make_object_view(service, key)))
+
+
+def list_matches(service: Service, text: str, operator: str = "") -> Iterator[Block]:
+    """Yield the first objects that match a search on another page, with a link to all."""
+    known = KnownObjects.read(service)
+    query = ObjectQuery(text[:MAX_SEARCH_LENGTH], {"operator": operator} if operator else {})
+    rows = known.objects.search(query.text, query.filters)
+    yield _make_table(known, rows[:_FEW_ROWS])
+    if len(rows) > _FEW_ROWS:
+        yield Paragraph(Span(f"All {len(rows):,} objects", href=query.get_address()))
+
+
+def _make_list_view(service: Service) -> View:
+    query, known = ObjectQuery.parse(request.args), KnownObjects.read(service)
+    rows = known.objects.search(query.text, query.filters)
+    page = get_page(len(rows), get_page_number(), _ROWS)
+    shown = rows[page.first - 1 : page.last]
+    is_filtered = bool(query.text or query.filters)
+    content: list[Block] = [_make_table(known, shown)]
+    if not rows:
+        content = [Paragraph("No object matches." if is_filtered else "None is known.", style="empty")]
+    elif page.count > 1:
+        others = (("previous", page.number - 1), ("next", page.number + 1))
+        links = [
+            Span(word, href=query.get_address(page=number)) for word, number in others if 1 <= number <= page.count
+        ]
+        text = f"{page.first:,} to {page.last:,} of {len(rows):,}"
+        content.append(Paragraph((text, *(part for link in links for part in (" \N{MIDDLE DOT} ", link)))))
+    title = f"{len(rows):,} matching" if is_filtered else "Not ready"
+    sections = [_make_box(known.objects, query), Section(title, content, "objects")]
+
+    def data() -> dict[str, object]:
+        totals = {"count": len(rows), "page": page.number, "pages": page.count}
+        return {**totals, "objects": known.make_values(shown), **known.list_gaps()}
+
+    headline = Headline("Objects", blocks=list(_summarise(known)))
+    return View(title="Objects", headline=headline, sections=sections, data=data)
+
+
+def _summarise(known: KnownObjects) -> Iterator[Block]:
+    """Yield how many objects are not ready, and of which operators that is not known."""
+    objects = known.objects
+    if not objects.lists:
+        yield Paragraph("No operator has been analysed yet. The first reports take about a minute.")
+    elif any(listed.has_source for listed in objects.lists.values()):
+        counts = objects.counts["state"]
+        states = ", ".join(f"{counts[state]:,} {state}" for state in ChainState if counts[state])
+        is_complete = all(listed.is_complete for listed in objects.lists.values())
+        count = (
+            f"{len(objects.pending):,} of {len(objects.rows):,}"
+            if is_complete
+            else f"at least {len(objects.pending):,}"
+        )
+        yield Paragraph(f"Ray objects that are not ready: {count}{f' ({states})' if states else ''}.")
+    for gap, operators in known.list_gaps().items():
+        if operators:
+            yield Paragraph(
+                _GAPS[gap].format(format_names(operators, _FEW_ROWS)),
+                style="about" if gap == "without_objects" else "stale",
+            )
+
+
+def _make_table(known: KnownObjects, rows: Sequence[ListedObject]) -> Table:
+    has_operators = len(known.objects.counts["operator"].keys() | {row.operator for row in rows}) > 1
+    heads = ("object", "state", "why", "age", "operator")[: None if has_operators else -1]
+    cells = [_make_row(row, is_outdated=row.operator in known.outdated)[: len(heads)] for row in rows]
+    return Table("Objects", heads, cells, numbers=(3,), style="objects")
+
+
+def _make_row(row: ListedObject, *, is_outdated: bool) -> Row:
+    chain = row.chain
+    name = Span(f"{chain.namespace}/{chain.name}", "name", href=get_object_address(row))
+    reason = "" if row.reason == NO_REASON else row.reason
+    return (
+        (name, " ", Span(chain.kind, "note")),
+        make_state_badge(chain, is_outdated=is_outdated),
+        (describe_outcome(chain), " ", Span(reason, "note")),
+        format_age(row.time - datetime.fromisoformat(chain.created).timestamp()) if chain.created else UNKNOWN,
+        Span(row.operator, "name"),
+    )
+
+
+def _make_box(objects: AllObjects | None, query: ObjectQuery) -> Section:
+    """Return the form. It is posted, so that a paste is in no URL and no proxy's log."""
+    # A browser drops the first line break of a text area.
+    box = element("textarea", f"\n{query.text}", name="q", rows=2, spellcheck="false", autocapitalize="off")
+    label = element("label", "A name, or a paste of kubectl's output or of log lines", box, class_="box")
+    filters = [] if objects is None else [_make_filter(objects, name, query.filters.get(name, "")) for name in FILTERS]
+    form = element(
+        "form",
+        label,
+        *filters,
+        element("button", "Search or analyse", class_="primary"),
+        element("p", f"A paste is not stored, and may have {MAX_PASTE_BYTES // 1000} kB.", class_="about"),
+        class_="search",
+        role="search",
+        method="post",
+        enctype="multipart/form-data",
+        action=url_for("pages.objects"),
+    )
+    return Section("Find", [Html(form)], "find")
+
+
+def _make_filter(objects: AllObjects, name: str, chosen: str) -> Markup | None:
+    """Return the choice of one filter, with the number of objects that are not ready; None if there is no choice."""
+    counts, labels = objects.counts[name], _LABELS.get(name, {})
+    values = {value for value, _ in counts.most_common(_MAX_OPTIONS)} | {chosen} - {""}
+    if not values or (name in ("state", "operator") and len(values) == 1 and not chosen):
+        return None
+    options = (
+        element(
+            "option",
+            f"{labels.get(value, value)} ({counts[value]:,})",
+            value=value,
+            selected="" if value == chosen else None,
+        )
+        for value in sorted(values)
+    )
+    return element("label", name, element("select", blocks([element("option", "any", value=""), *options]), name=name))
+
+
+def _handle_post(service: Service) -> Response:
+    """Redirect to a search if the box has a word, or one short line that objects match; else analyse it as a paste."""
+    allow_paste()
+    text = request.form.get("q", "").replace("\r\n", "\n")
+    line = text.strip()
+    if len(line) <= MAX_SEARCH_LENGTH and "\n" not in line:
+        query = ObjectQuery.parse(request.form)
+        if len(line.split()) <= 1 or KnownObjects.read(service).objects.search(line, {}):
+            return Response(status=HTTPStatus.SEE_OTHER, headers={"Location": query.get_address()})
+    response = _answer_paste(service, text)
+    response.headers["Cache-Control"] = "no-store"
+    return response
+
+
+def _answer_paste(service: Service, text: str) -> Response:
+    box = _make_box(None, ObjectQuery(text, {}))
+    try:
+        document = make_report_document(service.pastes.analyse(g.reader, text))
+    except BusyError as error:
+        return make_refusal(error)
+    except AdvisorError as error:
+        headline = Headline("No answer for this text", blocks=[Paragraph(f"{error}.", role="alert")])
+        return render_view(View(title="Paste", headline=headline, sections=[box], status=get_refusal_status(error)))
+    first, *others = document.sections
+    return render_view(View(title="Paste", headline=document.headline, sections=[first, box, *others]))
