@@ -133,6 +133,7 @@ def summarise_report(report: Report) -> FleetVerdict:
         recent_queue_wait_seconds=get_recent_wait_seconds(report),
         periods=list_periods(report),
         upgrade=None if advice.upgrade is None else advice.upgrade.release,
+        change=report.change,
     )
 
 

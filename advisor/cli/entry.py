@@ -173,5 +173,7 @@ def log_to_stderr() -> None:
     for library in ("httpx", "httpx2", "httpcore", "mcp"):
         # These log each request at level info.
         logging.getLogger(library).setLevel(logging.WARNING)
+    # It warns of each request that waits for a thread, however briefly.
+    logging.getLogger("waitress.queue").setLevel(logging.ERROR)
     # A full disk or a closed pipe behind standard error must not raise.
     logging.raiseExceptions = False

@@ -283,6 +283,17 @@ def common_version(compatible: Sequence[KubeRayVersion]) -> str | None:
     return f"{compatible[0].series}+" if len(traits) == 1 and compatible[-1] is latest() else None
 
 
+def is_other_release(first: str, second: str) -> bool:
+    """Whether two version texts cannot mean the same release; "1.6" may be 1.6.1, and "1.7+" may be 1.8.0."""
+    releases = [_parse_release(text.removesuffix("+")) for text in (first, second)]
+    if releases[0] is None or releases[1] is None:
+        return releases == [None, None] and first != second
+    (older, text), (newer, _) = sorted(zip((releases[0], releases[1]), (first, second), strict=True))
+    if older[:2] == newer[:2]:
+        return newer[2] not in (older[2], _ANY_PATCH)
+    return not text.endswith("+")
+
+
 def _tag(text: str) -> str:
     """Return the tag of an image reference; any other text unchanged."""
     return text.strip().rpartition("/")[2].partition("@")[0].rpartition(":")[2]

@@ -7,6 +7,7 @@ import msgspec
 from advisor.model.advice import Advice, Prediction
 from advisor.model.chain import Chain
 from advisor.model.finding import Finding, PossibleCause, Question
+from advisor.model.inputs.change import CausingChange
 from advisor.model.inputs.settings import Settings
 from advisor.model.inputs.source_data import ReadNote
 from advisor.model.reason import Reason, ReasonKind, State
@@ -117,6 +118,8 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
     reasons: tuple[Reason, ...] = ()  # ongoing ones first, and of those the one that holds up most objects
     chains: tuple[Chain, ...] = ()  # of the oldest Ray objects that are not ready at the end
     state: State | None = None  # None for facts, which have no time, and in reports of older versions
+    change: CausingChange | None = None  # the change that the first finding began with; the advice then undoes it
+    calibration: dict[str, float] = {}  # by quantity, the factor by which measured changes corrected `predictions`
 
     @property
     def is_certain(self) -> bool:

@@ -125,6 +125,7 @@ class Advisor:
             history=self._history,
             snapshots=self.store,
             objects=self._objects,
+            installations=self.sink.changes.installations,
             clock=self._clock,
         )
         self._access = _make_access(config, self._host)

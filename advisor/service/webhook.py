@@ -60,6 +60,8 @@ def _slack_text(notice: Notice) -> str:
         f"{state} {_escape(notice.operator)}: {_escape(summary)}",
         notice.affected and f"Affected: {_escape(notice.affected)}",
         *(f"Do: {_escape(step)}" for step in notice.next_step.splitlines()),
+        # Neither shortened nor joined, since a patch must stay valid.
+        *(_escape_markup(printable(line)) for line in notice.patch.splitlines()),
         _escape(notice.link),
     ]
     return "\n".join(filter(None, lines))
@@ -70,7 +72,11 @@ def _escape(text: str) -> str:
     plain = " ".join(printable(text).split())
     if len(plain) > _MAX_SLACK_TEXT_LENGTH:
         plain = f"{plain[: _MAX_SLACK_TEXT_LENGTH - 3]}..."
-    return plain.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
+    return _escape_markup(plain)
+
+
+def _escape_markup(text: str) -> str:
+    return text.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -91,6 +91,7 @@ def make_example(
     made_up = {
         "figures": {name: Figure(value=value, unit="", quality="exact", origin="") for name, value in values.items()},
         "missing": (),
+        "source": msgspec.structs.replace(base.source, window=episode.episode.window),
         "findings": (first,),
         "episodes": (episode,),
         "settings": settings,

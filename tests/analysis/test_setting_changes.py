@@ -41,7 +41,7 @@ class TestBasis:
 
     def test_baseline_notes_a_report_without_predictions(self) -> None:
         basis = make_change_baseline(make_example(), 7, 4000.0, after_ten().settings)
-        assert basis.reason == Mentions("predicted nothing")
+        assert basis.reason == Mentions("no forecast")
 
     def test_baseline_round_trips_through_json(self) -> None:
         basis = make_change_baseline(example(), 7, 4000.0, after_ten().settings)
@@ -57,6 +57,9 @@ class TestMeasure:
     def test_startup_episode_does_not_measure_a_change(self) -> None:
         start = make_example(kind=EpisodeKind.STARTUP)
         assert measure_change(example(), shift_report(start, SEEN + 100.0), SEEN, RULES) is None
+        late = measure_change(example(), shift_report(start, SEEN + RULES.patience_seconds), SEEN, RULES)
+        assert late is not None
+        assert late.outcome is Outcome.NOT_COMPARABLE
 
     def test_report_without_episodes_uses_its_whole_window(self) -> None:
         after = shift_report(msgspec.structs.replace(make_example(), episodes=()), SEEN + 60.0)

@@ -42,11 +42,12 @@ def list_files(folder: Path) -> list[str]:
 @pytest.mark.process_coverage
 def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) -> None:
     with run_demo(tmp_path, "--listen-port", "0") as (process, log):
-        until(lambda: "are live" in log.read_text())
+        until(lambda: read_port(log))
         port = read_port(log)
         assert port is not None
         for path in ("/", "/operators/kuberay", "/operators/kuberay-staging", "/data"):
             assert get(port, path)[0] == 200
+        assert "check the source" not in get(port, "/")[1]
         assert "API server" in get(port, "/operators/kuberay")[1]
         metrics = get(port, "/metrics")[1]
         assert 'kuberay_advisor_current{operator="kuberay",setting="concurrency"}' in metrics
@@ -56,12 +57,13 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
         assert "error-retries" in found
         assert 'state{operator="kuberay-staging",state="critical"} 0.0' in metrics
         changes = json.loads(get(port, "/api/v1/operators/kuberay/changes")[1])["changes"]
-        advised = [change for change in changes if change["predicted"]["predictions"]]
-        assert [[move["setting"] for move in step["settings"]] for step in advised] == [
-            ["qps", "burst"],
-            ["concurrency"],
+        assert [([move["setting"] for move in step["settings"]], step["outcome"]) for step in changes] == [
+            (["qps", "burst"], "better"),
+            (["qps", "burst"], "worse"),
+            (["concurrency"], "better"),
         ]
-        assert [step["measured"]["comparison"]["outcome"] for step in advised] == ["better", "better"]
+        assert changes[-1]["predicted"]["predictions"]
+        assert any(report["verdict"]["change"] for report in kept)
         assert "Predicted and measured" in get(port, "/changes/kuberay")[1]
         keys = get(port, "/keys/kuberay")[1]
         assert "team-a/standing-0" in keys
@@ -81,7 +83,7 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
 @pytest.mark.process_coverage
 def test_sigterm_during_startup_exits_cleanly(tmp_path: Path) -> None:
     with run_demo(tmp_path, "--listen-port", "0") as (process, log):
-        until(lambda: read_port(log))
+        until(lambda: "simulating" in log.read_text())
         process.send_signal(signal.SIGTERM)
         assert process.wait(HANG_SECONDS) == 0
         assert "are live" not in log.read_text()

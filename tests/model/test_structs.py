@@ -15,6 +15,7 @@ import advisor.model
 from advisor.model.advice import Advice, Contribution, Direction, Knob, KnobAdvice, Patch, Prediction, Risk, Upgrade
 from advisor.model.chain import Cause, Chain, ChainReport, ChainState, Link, LinkKind, LinkState
 from advisor.model.finding import Check, Confidence, Evidence, Finding, FindingCode, PossibleCause, Question, Severity
+from advisor.model.inputs.change import CausingChange, ChangedSetting
 from advisor.model.inputs.facts import (
     ClientFacts,
     ConcurrencyChange,
@@ -135,6 +136,7 @@ REPORT: Final = Report(
     profile=ProfileUsed(name="kuberay", title="KubeRay", why="w"),
     candidates=(PossibleCause(code=FindingCode.HOT_KEY, reason="r"),),
     ask=(Question(figure="client.qps", tells_apart=(FindingCode.HOT_KEY,), how="h"),),
+    change=CausingChange(time=1.0, settings=(ChangedSetting("qps", 9.0, 5.0),), severity_before=Severity.INFO),
 )
 SIGNALS: Final = observations(
     [

@@ -123,8 +123,8 @@ def test_change_has_its_contributions_limit_risk_and_one_patch():
         ),
     )
     entries = read_entries(replace(example(), advice=advice))
-    assert "--qps" in entries["Each"]
-    assert "17 s" in entries["Each"]
+    assert "--qps" in entries["Needed"]
+    assert "17 s" in entries["Needed"]
     assert "API server" in entries["Limit"]
     assert "--reconcile-concurrency 1" in entries["Risk"]
     assert entries["Patch"] == "kubectl patch x"

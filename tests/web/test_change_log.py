@@ -43,7 +43,7 @@ class TestFollowing:
         assert change.predicted.reason == ""
         assert change.predicted.predictions == example().predictions
 
-        watched.sees(LATER, advised(SEEN + 100.0))
+        watched.sees(SEEN + 300.0, advised(SEEN + 100.0))
         assert watched.changes()[0].state is ChangeState.SETTLING
         watched.sees(LATER + 300.0, advised(LATER))
         watched.sees(LATER + 600.0, advised(LATER + 300.0, wait_seconds=7.0))
@@ -169,7 +169,7 @@ class TestPage:
         assert "concurrency 1 -> 4" in seen.text
         wait = next(found for found in change.predicted.predictions if found.quantity == "queue_wait_seconds_mean")
         assert f"{format_value(wait.low, 'seconds')} to {format_value(wait.high, 'seconds')}" in seen.text
-        assert "inside" in seen.text
+        assert "as predicted" in seen.text
         assert "Pods created" in seen.text
         assert [found["class"] for tag, found in seen.elements if tag == "svg"]
         assert change.predicted is not None
@@ -181,6 +181,16 @@ class TestPage:
         assert "Not measured yet" in text
         assert "80 % interval" in text
 
+    def test_range_from_formulas_is_not_called_an_interval(self) -> None:
+        watched, report = Watched(), before()
+        calculated = tuple(msgspec.structs.replace(prediction, simulated=False) for prediction in report.predictions)
+        watched.sees(BEGIN, msgspec.structs.replace(report, predictions=calculated))
+        for time in (SEEN, LATER):
+            watched.sees(time, advised(time - 30.0))
+            text = page(watched.world(), "/changes/one").text
+            assert "range" in text
+            assert "80 %" not in text
+
     def test_unadvised_change_is_shown_as_not_predicted(self) -> None:
         watched = Watched()
         watched.sees(BEGIN, before())
@@ -190,7 +200,7 @@ class TestPage:
         watched.sees(LATER, shift_report(after_ten(), LATER))
         text = page(watched.world(), "/changes/one").text
         assert reason in text
-        assert "It got better" in text
+        assert "better" in text
 
     def test_page_explains_every_change_state(self) -> None:
         watched = apply_advice()
@@ -213,7 +223,7 @@ class TestPage:
     def test_operator_page_links_to_its_changes(self) -> None:
         seen = page(apply_advice().world(), "/operators/one")
         assert seen.hrefs().count("/changes/one") == 2
-        assert "settling" in seen.text
+        assert "measuring" in seen.text
 
 
 class TestApi:

@@ -1,11 +1,11 @@
 """Compares two reports: whether a change of settings helped, and its costs."""
 
-import math
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from advisor.analysis.comparing.quantities import Scaling, compare_quantities
 from advisor.analysis.comparing.report_pair import LoadComparison, ReportFigures, ReportPair, compare_load, divide
+from advisor.analysis.comparing.rollback import rank_value
 from advisor.analysis.options import ComparisonRules
 from advisor.diagnosis.engine import rule_for
 from advisor.diagnosis.rule import Role
@@ -381,14 +381,9 @@ def _describe_deviation(knob: KnobAdvice, setting: Setting, *, is_exact: bool) -
     if setting.value is None:
         return f"was to become {knob.value:g} and is not known after" if moved else ""
     bounds = sorted(
-        _rank_limit(value) for value in (knob.value, None if is_exact else knob.current) if value is not None
+        rank_value(value) for value in (knob.value, None if is_exact else knob.current) if value is not None
     )
-    if bounds[0] <= _rank_limit(setting.value) <= bounds[-1]:
+    if bounds[0] <= rank_value(setting.value) <= bounds[-1]:
         return ""
     wanted = f"was to become {knob.value:g}" if moved else f"was to stay {knob.value:g}"
     return f"{wanted} and is {setting.value:g}"
-
-
-def _rank_limit(value: float) -> float:
-    """Return a sortable value: below zero the limiter is off, which is more than any limit."""
-    return value if value >= 0 else math.inf

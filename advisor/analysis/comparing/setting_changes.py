@@ -4,18 +4,28 @@ No input or output here; times are Unix seconds.
 """
 
 from collections.abc import Iterator
+from typing import Final
 
 import msgspec
+from msgspec.structs import replace
 
 from advisor.analysis.comparing.comparison import compare_reports, list_deviations
+from advisor.analysis.comparing.report_pair import ReportFigures, divide
+from advisor.analysis.comparing.rollback import get_own_severity
 from advisor.analysis.options import ComparisonRules
+from advisor.diagnosis.engine import is_cause, rule_for
+from advisor.knowledge.versions import is_other_release
+from advisor.model.finding import Severity
+from advisor.model.inputs.change import RELEASE, ChangedSetting
 from advisor.model.inputs.settings import Settings
 from advisor.model.report import Report
-from advisor.model.results.comparison import ChangeBasis, ChangeState, Comparison, Outcome
+from advisor.model.results.comparison import ChangeBasis, ChangeState, Comparison, Outcome, PredictionResult
 from advisor.model.results.fleet import FleetVerdict
 from advisor.model.signals import EpisodeKind
+from advisor.report.summary.headline import describe_cause, has_own_figures
 
-_NOTHING_PREDICTED = "the report before predicted nothing, as it advised nothing else than what was set"
+_SAME_RATE: Final = 0.8
+"""Arrivals of the same load differ by that much between short periods."""
 
 
 class ChangeRules(msgspec.Struct, frozen=True, kw_only=True):
@@ -24,9 +34,18 @@ class ChangeRules(msgspec.Struct, frozen=True, kw_only=True):
     settle_seconds: float = 120.0
     """An operator restarts to read its arguments: it lists all objects, and waits for the lease, which another may hold
     for 15 s by default. After two minutes most of the queue from that time is done."""
+    onset_seconds: float = 900.0
+    """A problem that begins within this time began with the change."""
     watch_seconds: float = 7 * 86_400.0
     """How long to wait for a comparable load, which comes back by the day and by the week."""
+    memory_seconds: float = 30 * 86_400.0
+    """How long a measured change corrects advice and forecasts; clusters and their loads change."""
     comparison: ComparisonRules = ComparisonRules()
+
+    @property
+    def patience_seconds(self) -> float:
+        """How long after a change its first verdict is due, even if that is "not comparable"."""
+        return 5.0 * self.settle_seconds
 
 
 def find_changes(before: FleetVerdict, after: FleetVerdict) -> Iterator[tuple[str, float, float]]:
@@ -38,33 +57,86 @@ def find_changes(before: FleetVerdict, after: FleetVerdict) -> Iterator[tuple[st
             yield setting, old, knob.current
 
 
+def list_changed(before: FleetVerdict, after: FleetVerdict) -> tuple[ChangedSetting, ...]:
+    """Return the release, if it changed, and the settings that did."""
+    settings = tuple(ChangedSetting(*changed) for changed in find_changes(before, after))
+    if before.version and after.version and is_other_release(before.version, after.version):
+        return (ChangedSetting(RELEASE, before.version, after.version), *settings)
+    return settings
+
+
 def make_change_baseline(before: Report, report: int, time: float, settings: Settings) -> ChangeBasis:
     """Return the state before a change, to compare later reports with; `report` is the ID of `before`."""
     is_exact = any(prediction.simulated for prediction in before.predictions)
     deviations = list_deviations(before.advice, settings, is_exact=is_exact)
-    reason = "; ".join(deviations) if before.predictions else _NOTHING_PREDICTED
-    lean = msgspec.structs.replace(before, timeline=None, keys=(), namespaces=())
-    return ChangeBasis(report=report, time=time, predictions=before.predictions, reason=reason, before=lean)
+    unpredicted = "the advice had no forecast" if before.advice.changes_settings else "no change was advised"
+    return ChangeBasis(
+        report=report,
+        time=time,
+        predictions=before.predictions,
+        reason="; ".join(deviations) if before.predictions else unpredicted,
+        goal=before.advice.goal,
+        calibration=before.calibration,
+        before=replace(before, timeline=None, keys=(), namespaces=()),
+    )
 
 
 def measure_change(before: Report, after: Report, seen: float, rules: ChangeRules) -> Comparison | None:
-    """Compare the report before a change with a later one; None if its episode began too early."""
+    """Compare the report before a change with a later one; None while it is too early to say anything."""
+    end, change = after.source.window.end, after.change
+    if change is not None and end >= change.time + rules.settle_seconds:
+        was = "OK" if change.severity_before is Severity.INFO else f"at {change.severity_before.value}"
+        reason = f"the operator was {was} before, and now {describe_cause(after.findings[0])}"
+        return _overrule(compare_reports(before, after, rules.comparison), Outcome.WORSE, "It got worse", reason)
     begin, kind = _measured_from(after)
-    settled = seen + rules.settle_seconds
-    is_early = begin < settled and not (_follows_rollout(after, begin) and after.source.window.end >= settled)
-    if is_early or kind is EpisodeKind.STARTUP:
+    settled, is_due = seen + rules.settle_seconds, end >= seen + rules.patience_seconds
+    is_early = begin < settled and not (_follows_rollout(after, begin, is_long=is_due) and end >= settled)
+    if not is_early and kind is not EpisodeKind.STARTUP:
+        comparison = compare_reports(before, after, rules.comparison)
+        if comparison.outcome is Outcome.NOT_COMPARABLE and _is_relieved(before, after):
+            reason = "the operator fell behind before, and keeps up now with at least as much load"
+            return _overrule(comparison, Outcome.BETTER, "It got better", reason)
+        return comparison
+    if not is_due:
         return None
-    return compare_reports(before, after, rules.comparison)
+    reason = "the largest load since then overlapped the operator's restart"
+    comparison = compare_reports(before, after, rules.comparison)
+    return _overrule(comparison, Outcome.NOT_COMPARABLE, "The two cannot be compared", reason)
 
 
-def _follows_rollout(report: Report, begin: float) -> bool:
+def _is_relieved(before: Report, after: Report) -> bool:
+    """Whether an operator that lacked capacity has no problem now, although work arrives at least as fast."""
+    first = before.findings[0]
+    was_overloaded = is_cause(first) and rule_for(first.code).is_bottleneck and has_own_figures(before)
+    if not was_overloaded or get_own_severity(after) is None or any(map(is_cause, after.findings)):
+        return False
+    views = ReportFigures(before), ReportFigures(after)
+    # An overloaded operator's reconciles show its capacity, so only more of them prove as much load.
+    for amounts, ratio in (([view.clusters for view in views], _SAME_RATE), ([view.reconciles for view in views], 1.0)):
+        old, new = (divide(amount, view.seconds) for amount, view in zip(amounts, views, strict=True))
+        if old and new is not None:
+            return new >= ratio * old
+    return False
+
+
+def _overrule(comparison: Comparison, outcome: Outcome, lead: str, reason: str) -> Comparison:
+    """Give a comparison an outcome that its figures do not decide."""
+    checks = comparison.predictions
+    if outcome is Outcome.NOT_COMPARABLE:
+        checks = tuple(replace(check, result=PredictionResult.NOT_CHECKED, reason=reason) for check in checks)
+    reasons = (reason, *(comparison.reasons if comparison.outcome is outcome else ()))
+    return replace(comparison, outcome=outcome, summary=f"{lead}: {reason}.", reasons=reasons, predictions=checks)
+
+
+def _follows_rollout(report: Report, begin: float, *, is_long: bool) -> bool:
     """Whether the episode from `begin` on ran with the new settings only, and is not mostly the initial list."""
     rollouts = [part.episode.window for part in report.episodes if part.episode.is_rollout]
     if not rollouts:
         return False
     # With priorities, a long initial list would be an episode of its own.
     has_priorities = any(".depth_by_priority.-100." in name for name in report.figures)
-    return rollouts[-1].end <= begin or (has_priorities and rollouts[-1].start == begin == report.source.window.start)
+    is_first = rollouts[-1].start == begin == report.source.window.start
+    return rollouts[-1].end <= begin or (is_first and (has_priorities or is_long))
 
 
 def _measured_from(report: Report) -> tuple[float, EpisodeKind]:

@@ -10,6 +10,7 @@ from typing import Final, NamedTuple
 import msgspec
 
 from advisor.analysis.inputs.loading import LoadedInput
+from advisor.knowledge.versions import is_other_release
 from advisor.signals.observations import Observations
 from advisor.signals.settings import get_known_values
 
@@ -22,6 +23,7 @@ class SettingsHistory(NamedTuple):
 
     values: Mapping[str, float]
     changed_at: float | None = None
+    version: str | None = None
 
 
 NO_HISTORY: Final = SettingsHistory({})
@@ -31,8 +33,10 @@ def start_at_last_rollout(loaded: LoadedInput, history: SettingsHistory, min_scr
     """Return the input without the time before its last rollout, once `min_scrapes` scrapes have followed it."""
     observed, whole = loaded.observed, loaded.info.window
     assert isinstance(observed, Observations)
-    now = get_known_values(observed.settings(whole))
+    settings = observed.settings(whole)
+    now = get_known_values(settings)
     has_changed = any(now.get(name, value) != value for name, value in history.values.items())
+    has_changed |= bool(history.version and settings.version and is_other_release(history.version, settings.version))
     seen = whole.end if has_changed else history.changed_at
     rollouts = list(observed.rollouts)
     if seen is not None:

@@ -101,7 +101,7 @@ def _run(port: int | None, *, opens: bool, seconds: float | None) -> int:
     with first_signal(stop.set):
         live = LiveDemo(_free_port() if port is None else port, story, WatchIntervals())
         try:
-            click.echo(f"serving {live.address}; Ctrl-C ends it", err=True)
+            click.echo("simulating the last minutes; the address follows", err=True)
             live.begin(stop)
             if not stop.is_set():
                 _introduce(live, opens=opens)
@@ -126,6 +126,7 @@ def _introduce(live: "LiveDemo", *, opens: bool) -> None:
     from advisor.cli.serving.live_demo import MAIN
 
     click.echo(
+        f"serving {live.address}; Ctrl-C ends it\n"
         f"the last {live.seconds / 60:.0f} minutes are there; from now on two simulated operators are live\n"
         f"  {live.address}  both of them, worst first\n"
         f"  {live.address}operators/{MAIN}  what holds one of them back, what to set, and what became of it",

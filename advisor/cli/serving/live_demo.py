@@ -111,6 +111,7 @@ class PastService:
             clock=_FixedClock(time),
             snapshots=snapshots,
             get_settings=self._history.get_settings,
+            installations=self._sink.changes.installations,
         )
         if operator.sidecar is not None:
             self._history.keep(operator.name, time, operator.sidecar.scrape())
@@ -181,8 +182,7 @@ class LiveDemo:
         return self._main.seconds
 
     def begin(self, stop: threading.Event) -> None:
-        """Start the service, replay the past, then follow the clock."""
-        self._advisor.start()
+        """Replay the past, then follow the clock and start the service, so that its first page has data."""
         for operator in self._operators:
             operator.serve()
         recently = time.time() - self._intervals.analysis_seconds
@@ -202,6 +202,7 @@ class LiveDemo:
             operator.play(time.time() - start)
             operator.go_live()
         self.tick()
+        self._advisor.start()
 
     def _is_due(self, operator: DemoOperator) -> bool:
         """Whether to analyse at this time of the past; with all analyses the start would take twice as long."""

@@ -52,7 +52,9 @@ def _examine(case: Case) -> Finding | None:
                 evidence("reconcile workers busy", controller.utilisation),
             ),
             checks=(check("Is the queue of real changes empty?", evidence("objects in it, mean", high.mean)),),
-            next_steps=("give the changes enough reconcile workers; look for who causes them",),
+            next_steps=(
+                "find who changes objects so often; low-priority objects get their turn once the changes slow down",
+            ),
             subject=controller.controller,
             lost_seconds=low.mean.or_else(0.0) * case.signals.window.seconds,
         )
@@ -64,5 +66,5 @@ RULE = Rule(
     _examine,
     past_title="objects at low priority were not reconciled",
     fixed_by="concurrency",
-    keep_workers="changes keep the reconcile workers busy; low-priority objects need free ones",
+    keep_workers="no metric has the wait of low-priority objects, so no number follows from it",
 )

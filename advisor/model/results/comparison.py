@@ -5,7 +5,7 @@ from typing import Literal
 
 import msgspec
 
-from advisor.model.advice import Prediction
+from advisor.model.advice import Patch, Prediction
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.report import Report
 from advisor.model.signals import EpisodeKind
@@ -152,7 +152,8 @@ class ChangePrediction(msgspec.Struct, frozen=True, kw_only=True):
     """Predictions of the last report before a change.
 
     ``report`` and ``time`` (Unix seconds) are that report's. ``reason`` is why its predictions do not apply to the new
-    settings; "" if they do.
+    settings; "" if they do. ``goal`` and ``calibration`` are as in that report. ``rollout`` is the Unix time of the
+    operator's restart, None if none was seen.
     """
 
     schema: Literal["kuberay-advisor/change-prediction/v1"] = "kuberay-advisor/change-prediction/v1"
@@ -160,6 +161,9 @@ class ChangePrediction(msgspec.Struct, frozen=True, kw_only=True):
     time: float
     predictions: tuple[Prediction, ...]
     reason: str
+    goal: str = ""
+    calibration: dict[str, float] = {}
+    rollout: float | None = None
 
 
 class ChangeBasis(ChangePrediction, frozen=True, kw_only=True):
@@ -175,6 +179,7 @@ class ChangeMeasurement(msgspec.Struct, frozen=True, kw_only=True):
     report: int
     time: float
     comparison: Comparison
+    patches_back: tuple[Patch, ...] = ()  # only if it got worse
 
 
 class BacktestRow(msgspec.Struct, frozen=True, kw_only=True):

@@ -6,6 +6,7 @@ import msgspec
 
 from advisor.model.advice import KNOBS, Knob
 from advisor.model.finding import Confidence, FindingCode, Severity
+from advisor.model.inputs.change import CausingChange
 from advisor.model.reason import State
 
 SCHEMA: Final = "kuberay-advisor/fleet-result/v1"
@@ -72,6 +73,7 @@ class FleetVerdict(msgspec.Struct, frozen=True, kw_only=True):
     recent_queue_wait_seconds: float | None = None  # the mean at the end of the data; null if nothing was reconciled
     periods: tuple[FleetPeriod, ...] = ()  # the last problems in order of time, and then the one that lasts
     upgrade: str | None = None  # the release that is advised because this one lacks a setting
+    change: CausingChange | None = None  # the change that the first finding began with
 
     @property
     def is_over(self) -> bool:

@@ -179,7 +179,7 @@ def _make_missing(report: Report) -> Iterator[Block]:
     yield Table("What is missing", heads, rows, detail=title, views=View.HTML)
     lines: dict[str, model.Line] = {reason: (f"{reason}: ", list_names([reason])) for reason in missing}
     yield Bullets([line for reason, line in lines.items() if reason not in absent], detail=title, views=~View.HTML)
-    yield Bullets([lines[reason] for reason in absent], detail=f"Figures of what did not happen ({absent_count})")
+    yield Bullets([lines[reason] for reason in absent], detail=f"Figures that do not apply ({absent_count})")
 
 
 def _make_figures(report: Report) -> Table:

@@ -142,7 +142,7 @@ def _make_change(report: Report) -> Iterator[Block]:
         for part in advice.contributions
     )
     yield Entry("Expect", [Paragraph(_describe_gain(report))])
-    yield Entry("Each", [Paragraph(parts and f"Without the change of {parts}.")], rank=_EXTRA)
+    yield Entry("Needed", [Paragraph(parts and f"Without the change of {parts}.")], rank=_EXTRA)
     yield Entry("Limit", [Paragraph(advice.next_limit and steps.make_sentence(advice.next_limit))], rank=_EXTRA)
     if risk := advice.risk:
         back = steps.describe_values(report, risk.rollback)

@@ -4,7 +4,7 @@ from datetime import datetime
 from typing import Final
 
 from advisor.diagnosis.engine import is_cause, rule_for
-from advisor.model.finding import Finding, FindingCode
+from advisor.model.finding import Finding, FindingCode, Severity
 from advisor.model.formatting import format_age, format_clock, format_instant, format_kind, format_value
 from advisor.model.reason import Reason
 from advisor.model.report import EpisodeReport, Report
@@ -21,7 +21,16 @@ _WAIT: Final = ".queue_wait_seconds_mean"
 
 
 def make_headline(report: Report) -> str:
-    """Say since when or when it happened, who waited, and why; in the past tense if it is over."""
+    """Say what changed, since when or when it happened, who waited, and why; in the past tense if it is over."""
+    if (change := report.change) is None:
+        return _describe_problem(report)
+    what = capitalise(" and ".join(setting.describe() for setting in change.settings))
+    clock = format_clock(format_instant(change.time), report.source.window.end)
+    was = "was OK" if change.severity_before is Severity.INFO else f"had only a {change.severity_before.value}"
+    return f"{what} around {clock}; before that the operator {was}. {_describe_problem(report)}"
+
+
+def _describe_problem(report: Report) -> str:
     first, state, end = report.findings[0], report.state, report.source.window.end
     if state is None and report.timeline is not None and report.verdict:
         return report.verdict  # a report of an earlier version, which did not record what is over

@@ -8,6 +8,7 @@ from advisor.knowledge.defaults import FLAGS
 from advisor.model.advice import Direction, KnobAdvice
 from advisor.model.finding import Question, Severity
 from advisor.model.formatting import format_setting
+from advisor.model.inputs.change import ChangedSetting
 from advisor.model.report import Report
 from advisor.report.summary.headline import capitalise, get_leading_reason, get_measured_period
 
@@ -34,6 +35,8 @@ class NextStep(NamedTuple):
 def make_next_step(report: Report) -> NextStep:
     """Choose the next step; advised settings count only if they address the first finding."""
     first = report.findings[0]
+    if report.change is not None:
+        return NextStep(describe_going_back(report, report.change.settings), changes_settings=True)
     if (changes := describe_changes(report)) and _is_advice_for_first_finding(report):
         lead = "nothing is urgent; you may " if first.severity is Severity.INFO else ""
         lead = lead if first.until is None else "for the next such load, "
@@ -97,6 +100,19 @@ def describe_changes(report: Report) -> str:
             directions.append(f"{knob.direction.value} {name_setting(report, name)} ({knob.reason})")
     changes = _join([f"set {_join(values)}", *directions] if values else directions)
     return changes if upgrade is None else ", and ".join(filter(None, (upgrade.summary, changes)))
+
+
+def describe_going_back(report: Report, settings: Iterable[ChangedSetting]) -> str:
+    """Say how to undo a change."""
+    releases, values = [], []
+    for changed in settings:
+        if isinstance(changed.before, str):
+            releases.append(f"install release {changed.before} again")
+        else:
+            values.append(
+                f"{name_setting(report, changed.setting)} to {format_setting(changed.setting, changed.before)}"
+            )
+    return f"Go back: {_join([*releases, f'set {_join(values)}'] if values else releases)}."
 
 
 def describe_values(report: Report, values: Mapping[str, float]) -> str:

@@ -283,6 +283,8 @@ class _StoryWorkload:
         wanted, advice = chapter.settings, self._advised() if chapter.advised else None
         if wanted is not None and advice is not None:
             wanted = replace(wanted, **{name: getattr(advice, name) for name in chapter.advised})
+        if wanted is not None:
+            wanted = replace(wanted, **{name: getattr(now, name) for name in chapter.kept})
         if wanted is None or (wanted.concurrency, wanted.qps, wanted.burst) == (now.concurrency, now.qps, now.burst):
             return None
         return wanted

@@ -31,8 +31,8 @@ class Chapter:
     """A part of the story with one fault or none.
 
     Load and fault begin after `pause_seconds`. With `settings` the operator restarts at the beginning; those
-    named in `advised` are taken from the last report. `slow_factor` lengthens requests to the API
-    server. `writes_per_second` are those of a client that changes an annotation of one RayCluster. With
+    named in `advised` are taken from the last report, and those in `kept` stay. `slow_factor` lengthens requests to
+    the API server. `writes_per_second` are those of a client that changes an annotation of one RayCluster. With
     `is_over_quota` the new clusters get no Pods, and are deleted at the end of the chapter.
     """
 
@@ -44,6 +44,7 @@ class Chapter:
     pause_seconds: float = _PAUSE_SECONDS
     settings: OperatorSettings | None = None
     advised: tuple[str, ...] = ()
+    kept: tuple[str, ...] = ()
     slow_factor: float = 1.0
     writes_per_second: float = 0.0
     is_over_quota: bool = False
@@ -82,20 +83,22 @@ CHAPTERS: Final = (
         seconds=_MEASURED_SECONDS,
     ),
     Chapter(
-        name="throttled",
-        title="To protect the API server, the client's limits are reduced: QPS 100 -> 5, Burst 200 -> 10.",
+        name="bad change",
+        title="To protect the API server, someone reduces the client's limits: QPS 100 -> 5, Burst 200 -> 10.",
         seconds=45.0,
         expected=FindingCode.CLIENT_THROTTLED,
         clusters_per_second=1.6,
         settings=OperatorSettings(concurrency=2, qps=5.0, burst=10),
+        kept=("concurrency",),
     ),
     Chapter(
-        name="limiter opened",
-        title="The operator gets the QPS and burst that the last report advises.",
+        name="going back",
+        title="The operator gets its earlier QPS and burst again, as the last report advises.",
         expected=FindingCode.HEALTHY,
         clusters_per_second=1.6,
         settings=OperatorSettings(concurrency=2, qps=100.0, burst=200),
         advised=("qps", "burst"),
+        kept=("concurrency",),
         seconds=_MEASURED_SECONDS,
     ),
     Chapter(

@@ -8,11 +8,12 @@ import logging
 import threading
 from collections.abc import Callable, Sequence
 from contextlib import closing
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from queue import Empty, SimpleQueue
 from typing import Final, NamedTuple, Protocol
 
 from advisor.analysis import LoadedInput, Options, load_source, make_report
+from advisor.analysis.comparing.rollback import Installation
 from advisor.analysis.engines.base import TaskOutcome
 from advisor.analysis.engines.local import LocalEngine
 from advisor.analysis.inputs.fleet_sources import find_entries, get_observation_seconds
@@ -68,6 +69,7 @@ class AnalysisResult(NamedTuple):
     snapshot: bytes | None
     missing: str = ""
     objects: ObjectList | None = None
+    installation: Installation = Installation()
 
 
 RunAnalysis = Callable[[AnalysisTask, float, threading.Event], AnalysisResult]
@@ -85,12 +87,15 @@ def _analyse(loaded: LoadedInput, task: AnalysisTask, *, with_snapshot: bool = T
     report = make_report(replace(loaded, operator=spec.name), task.options)
     starts = loaded.observed.list_starts() if isinstance(loaded.observed, Observations) else ()
     objects = ObjectList.from_report(report)._replace(chains=loaded.list_all_chains(), starts=starts, is_complete=True)
+    rollout = max(loaded.observed.rollouts, default=None) if isinstance(loaded.observed, Observations) else None
+    installation = Installation(loaded.args, loaded.placement, loaded.observed.choice.profile, rollout)
+    result = AnalysisResult(report, None, objects=objects, installation=installation)
     if not with_snapshot:
-        return AnalysisResult(report, None, objects=objects)
+        return result
     try:
-        return AnalysisResult(report, encode_snapshot(take_snapshot(spec.name, loaded)), objects=objects)
+        return result._replace(snapshot=encode_snapshot(take_snapshot(spec.name, loaded)))
     except NothingToAnalyseError as error:
-        return AnalysisResult(report, None, error.message, objects)
+        return result._replace(missing=error.message)
 
 
 def run_in_process(task: AnalysisTask, seconds: float, stop: threading.Event) -> AnalysisResult:
@@ -136,6 +141,8 @@ class AnalysisContext:
     snapshots: Store | None = None
     get_settings: Callable[[str], SettingsHistory] = lambda _operator: NO_HISTORY
     objects: ObjectIndex | None = None
+    installations: dict[str, Installation] = field(default_factory=dict)
+    """Receives how each operator runs."""
 
 
 class SourceHistory(Protocol):
@@ -192,6 +199,7 @@ class OperatorTarget:
             source = self.history.source(self.name, Window(now - context.last_seconds, now))
             loaded = load_source(source, overrides=self.spec.to_source().overrides)
             result = _analyse(loaded, task, with_snapshot=context.snapshots is not None)
+        context.installations[self.name] = result.installation
         if context.snapshots is not None:
             try:
                 context.snapshots.set_whatif_snapshot(self.name, now, result.snapshot, result.missing)
@@ -261,6 +269,7 @@ def make_watch_plan(
     clock: Clock | None = None,
     snapshots: Store | None = None,
     objects: ObjectIndex | None = None,
+    installations: dict[str, Installation] | None = None,
 ) -> WatchPlan:
     """Create targets and scrapers for the configured operators.
 
@@ -272,6 +281,8 @@ def make_watch_plan(
     context = replace(context, objects=objects)
     if history is not None:
         context = replace(context, get_settings=history.get_settings)
+    if installations is not None:
+        context = replace(context, installations=installations)
     targets: list[Target] = []
     scrapes: list[BackgroundScraper] = []
     for spec in operators:

@@ -10,17 +10,28 @@ from itertools import groupby
 from typing import Final, TypeVar
 
 import msgspec
+from msgspec.structs import replace
 
+from advisor.analysis.comparing.learning import MeasuredChange, apply_measured_changes
+from advisor.analysis.comparing.rollback import (
+    Installation,
+    advise_going_back,
+    find_caused,
+    get_own_severity,
+    lead_with_change,
+)
 from advisor.analysis.comparing.setting_changes import (
     ChangeRules,
-    find_changes,
     get_change_state,
     is_settled,
+    list_changed,
     make_change_baseline,
     measure_change,
 )
+from advisor.analysis.fleet import summarise_report
+from advisor.model.inputs.change import CausingChange, ChangedSetting, format_changed
 from advisor.model.report import Report
-from advisor.model.results.comparison import ChangeBasis, ChangeMeasurement, ChangePrediction, ChangeState
+from advisor.model.results.comparison import ChangeBasis, ChangeMeasurement, ChangePrediction, ChangeState, Outcome
 from advisor.model.results.fleet import FleetVerdict
 from advisor.service.state.service_state import decode_report
 from advisor.service.store.errors import StoreReadError
@@ -28,8 +39,11 @@ from advisor.service.store.records import ChangeRow, ReportRow
 from advisor.service.store.store import Store
 
 _LOG: Final = logging.getLogger("advisor.web.changes")
-_MAX_SETTINGS: Final = 5
-"""Maximum number of rows of one change: one for each setting."""
+_MAX_SETTINGS: Final = 6
+"""Maximum number of rows of one change: one for each setting, and the release."""
+_MAX_REMEMBERED: Final = 20
+_TEXT_PREFIX: Final = "v"
+"""Precedes a stored release: SQLite would read "1.10" as a number."""
 _Decoded = TypeVar("_Decoded")
 _PREDICTION: Final = msgspec.json.Decoder(ChangePrediction)
 _BASIS: Final = msgspec.json.Decoder(ChangeBasis)
@@ -51,55 +65,134 @@ class Change:
     state: ChangeState
     following: float | None
 
+    @property
+    def changed(self) -> tuple[ChangedSetting, ...]:
+        """Its settings and release with their values."""
+        return read_changed(self.settings)
+
+    @property
+    def outcome(self) -> Outcome | None:
+        """Its verdict; None while the first one is still to come."""
+        if self.measured is not None:
+            return self.measured.comparison.outcome
+        return None if self.state is ChangeState.SETTLING and self.predicted is not None else Outcome.NOT_COMPARABLE
+
+
+def read_changed(rows: Sequence[ChangeRow]) -> tuple[ChangedSetting, ...]:
+    """Return the settings of one change's rows."""
+
+    def read(value: float | str) -> float | str:
+        return value.removeprefix(_TEXT_PREFIX) if isinstance(value, str) else value
+
+    known = ((row.setting, row.before, row.after) for row in rows)
+    return tuple(
+        ChangedSetting(name, read(old), read(new)) for name, old, new in known if old is not None and new is not None
+    )
+
+
+def _to_stored(value: float | str) -> float | str:
+    return f"{_TEXT_PREFIX}{value}" if isinstance(value, str) else value
+
 
 class ChangeLog:
-    """Records changes of settings and measures their effect; `rules` may be replaced."""
+    """Records changes of settings and measures their effect; `rules` may be replaced.
+
+    Its methods raise the store's errors.
+    """
 
     def __init__(self, store: Store, rules: ChangeRules) -> None:
         self._store = store
         self.rules = rules
+        self.installations: dict[str, Installation] = {}
+        """How each operator runs, by its last analysis."""
 
-    def follow(
-        self, operator: str, time: float, number: int, report: Report, before: tuple[ReportRow, FleetVerdict]
-    ) -> None:
-        """Record a change that a new report shows, or measure the last one.
+    def record(self, operator: str, time: float, report: Report, last: ReportRow) -> list[Change]:
+        """Record the change since the last report, if any; return the changes whose verdict that decides."""
+        changed = list_changed(last.verdict, summarise_report(report))
+        newest = list_changes(self._store, operator, time, self.rules, limit=1) if changed else []
+        # The report that showed it first may not have been stored.
+        if not changed or any(change.time > last.time and change.changed == changed for change in newest):
+            return []
+        rows = [(row.setting, _to_stored(row.before), _to_stored(row.after)) for row in changed]
+        self._store.add_changes(operator, time, rows, self._make_baseline(last, time, report))
+        _LOG.info("%s: changed: %s", operator, format_changed(changed))
+        undecided = {change.id for change in newest if change.outcome is None}
+        return [
+            change
+            for change in list_changes(self._store, operator, time, self.rules, limit=2)[::-1]
+            if change.id in undecided or (change.following is None and change.outcome is not None)
+        ]
 
-        `before` is the previous report's row and the new report's verdict. A change that cannot be stored raises
-        StoreWriteError.
-        """
-        last, verdict = before
-        changed = list(find_changes(last.verdict, verdict))
-        if changed:
-            self._store.add_changes(operator, time, changed, self._predict(last, report))
-        else:
-            self._measure(operator, time, number, report)
-
-    def _predict(self, last: ReportRow, report: Report) -> bytes | None:
-        """Return the previous report's prediction for the new settings, None if unreadable."""
+    def _make_baseline(self, last: ReportRow, time: float, report: Report) -> bytes | None:
+        """Return the last report before the rollout, with its prediction for the new settings; None if unreadable."""
+        start = self.installations.get(last.operator, Installation()).rolled_out_at
+        rollout = start if start is not None and abs(time - start) <= self.rules.onset_seconds else None
         try:
-            document = self._store.document(last.id)
+            # QPS and burst are stated by hand, so the last reports may already show their effect.
+            earlier = [] if rollout is None else self._store.reports(last.operator, until=rollout, limit=1)
+            row = next((row for row in earlier if not list_changed(row.verdict, last.verdict)), last)
+            document = self._store.document(row.id)
             before = None if document is None else decode_report(document)
         except (StoreReadError, msgspec.DecodeError) as error:
             _LOG.warning("%s: the prediction for a change of settings cannot be read: %s", last.operator, error)
             return None
         if before is None:
             return None
-        return msgspec.json.encode(make_change_baseline(before, last.id, last.time, report.settings))
+        baseline = make_change_baseline(before, row.id, row.time, report.settings)
+        return msgspec.json.encode(replace(baseline, rollout=rollout))
 
-    def _measure(self, operator: str, time: float, number: int, report: Report) -> None:
-        """Compare a report with the one before the last change, until settled."""
-        since = time - self.rules.watch_seconds
-        rows = next(_group_by_time(self._store.changes(operator, since=since, limit=_MAX_SETTINGS)), [])
-        if not rows:
-            return
-        change = rows[0]
-        stored, baseline = _decode(_MEASUREMENT, change.measured), _decode(_BASIS, change.predicted)
-        if baseline is None or (stored is not None and is_settled(stored.comparison)):
-            return
+    def revise(self, operator: str, time: float, report: Report, last: ReportRow) -> Report:
+        """Return a report that leads with the change its problem began with, or else is corrected by earlier ones."""
+        installation = self.installations.get(operator, Installation())
+        changes = list_changes(self._store, operator, time, self.rules, limit=_MAX_REMEMBERED)
+        for change in changes[:1]:
+            suspect = self._get_suspect(change, time, last.verdict)
+            is_late = time - change.time > self.rules.patience_seconds and last.verdict.change is None
+            has_held = is_late or change.outcome in (Outcome.BETTER, Outcome.NO_CLEAR_CHANGE)
+            if suspect is not None and (finding := find_caused(report, suspect, has_held=has_held)) is not None:
+                return lead_with_change(report, finding, suspect, installation)
+        measured = [
+            MeasuredChange(change.time, change.changed, change.predicted, change.measured.comparison)
+            for change in changes
+            if change.measured is not None and time - change.time <= self.rules.memory_seconds
+        ]
+        return apply_measured_changes(report, measured, installation) if measured else report
+
+    def mixes_settings(self, operator: str, report: Report) -> bool:
+        """Whether a report's figures are from both sides of a rollout, because too few scrapes have followed it."""
+        rollout = self.installations.get(operator, Installation()).rolled_out_at
+        is_by_figures = report.change is None and not report.findings[0].is_stated
+        return is_by_figures and rollout is not None and rollout > report.source.window.start
+
+    def _get_suspect(self, change: Change, time: float, last: FleetVerdict) -> CausingChange | None:
+        """Return a change that is recent, or that the last report's problem began with."""
+        if time - change.time > self.rules.onset_seconds and last.change is None:
+            return None
+        baseline = _decode(_BASIS, change.settings[0].predicted)
+        if baseline is None or (severity := get_own_severity(baseline.before)) is None:
+            return None
+        return CausingChange(time=baseline.rollout or change.time, settings=change.changed, severity_before=severity)
+
+    def measure(self, operator: str, time: float, number: int, report: Report) -> list[Change]:
+        """Compare a stored report with the one before the last change; return that change if its verdict is new."""
+        change = next(iter(list_changes(self._store, operator, time, self.rules, limit=1)), None)
+        if change is None or time - change.time > self.rules.watch_seconds:
+            return []
+        stored = None if change.measured is None else change.measured.comparison
+        is_final = is_settled(stored) and (report.change is None or change.outcome is Outcome.WORSE)
+        if is_final or (baseline := _decode(_BASIS, change.settings[0].predicted)) is None:
+            return []
         comparison = measure_change(baseline.before, report, change.time, self.rules)
-        if comparison is not None and (stored is None or is_settled(comparison)):
-            measured = ChangeMeasurement(report=number, time=time, comparison=comparison)
-            self._store.set_outcome(change.id, None, msgspec.json.encode(measured))
+        if comparison is None or comparison.outcome is change.outcome:
+            return []
+        if not is_settled(comparison) and (stored is not None or time < change.time + self.rules.patience_seconds):
+            return []
+        measured = ChangeMeasurement(report=number, time=time, comparison=comparison)
+        if comparison.outcome is Outcome.WORSE:
+            back = advise_going_back(report, change.changed, self.installations.get(operator, Installation()))
+            measured = replace(measured, patches_back=back.patches)
+        self._store.set_outcome(change.id, None, msgspec.json.encode(measured))
+        return list_changes(self._store, operator, time, self.rules, limit=1)
 
 
 def _decode(decoder: "msgspec.json.Decoder[_Decoded]", document: bytes | None) -> _Decoded | None:

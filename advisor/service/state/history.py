@@ -2,7 +2,8 @@
 
 import logging
 import threading
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from typing import Final
 
 import msgspec
@@ -21,11 +22,13 @@ from advisor.model.inputs.source_data import (
     Setup,
 )
 from advisor.model.report import Report
-from advisor.model.results.fleet import FleetFailure
+from advisor.model.results.fleet import FleetFailure, FleetVerdict
 from advisor.model.signal import Window
 from advisor.report.rendering.json_report import render_json
-from advisor.service.state.change_log import ChangeLog
-from advisor.service.state.freshness import Outdated
+from advisor.report.rendering.markup import printable
+from advisor.service.state.change_log import Change, ChangeLog
+from advisor.service.state.freshness import Health, Outdated
+from advisor.service.state.notice_wording import describe_verdict
 from advisor.service.state.notices import Notice, Notifier, SentNotice
 from advisor.service.store.errors import StoreReadError, StoreWriteError
 from advisor.service.store.store import Store
@@ -97,7 +100,9 @@ class SampleHistory:
             return NO_HISTORY
         knobs = () if last is None else last.verdict.knobs()
         values = {name: knob.current for name, knob in knobs if knob.current is not None}
-        return SettingsHistory(values, changes[0].time if changes else None)
+        return SettingsHistory(
+            values, changes[0].time if changes else None, None if last is None else last.verdict.version
+        )
 
 
 class StoreSink:
@@ -110,17 +115,31 @@ class StoreSink:
         self._lock = threading.Lock()
         self._notices = {name: msgspec.json.encode(sent) for name, sent in notifier.known.items()}
         self.changes = ChangeLog(store, ChangeRules())
+        self._lost: set[str] = set()
         self.write_failures = 0
         self.not_kept: dict[str, str] = {}
         """Last storage error by operator, until a result is stored again."""
 
     def report(self, operator: str, time: float, report: Report) -> None:
         """Store a report and send its notices."""
-        self._keep(operator, time, report)
-        self._notify(operator, lambda: self._notifier.report(operator, time, report))
+        report, decided = self._keep(operator, time, report)
+        notifier = self._notifier
+        for change in decided:
+            _LOG.info("%s: %s", operator, describe_verdict(report, change).summary)
+        verdicts = [notice for change in decided for notice in notifier.announce(operator, time, report, change)]
+        if self.changes.mixes_settings(operator, report):
+            self._notify(operator, lambda: verdicts)
+        else:
+            self._notify(operator, lambda: (*notifier.report(operator, time, report), *verdicts))
 
     def contact(self, operator: str, time: float, outdated: Outdated | None) -> None:
         """Send a notice that an operator is lost, or that it is back if `outdated` is None."""
+        if outdated is not None and operator not in self._lost:
+            _LOG.warning("%s: state is unknown: %s", operator, printable(outdated.reason))
+            self._lost.add(operator)
+        elif outdated is None and operator in self._lost:
+            _LOG.info("%s: its data arrive again", operator)
+            self._lost.discard(operator)
         self._notify(operator, lambda: self._notifier.follow_contact(operator, time, outdated))
 
     def _notify(self, operator: str, decide: Callable[[], Sequence[Notice]]) -> None:
@@ -132,20 +151,31 @@ class StoreSink:
             # Stored after sending: a crash in between repeats a notice instead of losing it.
             self._store_notices(operator, None if sent is None else msgspec.json.encode(sent))
 
-    def _keep(self, operator: str, time: float, report: Report) -> None:
-        """Store a report and track changes of settings."""
+    def _keep(self, operator: str, time: float, report: Report) -> tuple[Report, list[Change]]:
+        """Store a report as earlier changes correct it; return that, and the changes that got a verdict."""
+        last, decided = None, []
+        with self._tracking(operator):
+            if (last := self._store.latest(operator)) is not None:
+                decided += self.changes.record(operator, time, report, last)
+                report = self.changes.revise(operator, time, report, last)
         verdict = summarise_report(report)
         try:
-            before = self._store.latest(operator)
             number = self._store.add_report(operator, time, verdict, render_json(report).encode())
         except (StoreReadError, StoreWriteError) as error:
             self._record_error(operator, error)
-            return
+            return report, decided
         self.not_kept.pop(operator, None)
-        if before is None:
-            return
+        if last is None or _get_state(last.verdict) != _get_state(verdict):
+            _LOG.info("%s: state is %s: %s", operator, _get_state(verdict), printable(verdict.verdict))
+        with self._tracking(operator):
+            decided += self.changes.measure(operator, time, number, report)
+        return report, decided
+
+    @contextmanager
+    def _tracking(self, operator: str) -> Iterator[None]:
+        """Keep an error in tracking changes from losing the report."""
         try:
-            self.changes.follow(operator, time, number, report, (before, verdict))
+            yield
         except StoreWriteError as error:
             self._record_error(operator, error)
         except StoreReadError as error:
@@ -186,6 +216,12 @@ class StoreSink:
         # Logs only at powers of two, so that a full disk does not fill the log.
         if self.write_failures & (self.write_failures - 1) == 0:
             _LOG.warning("%s: result not stored (%d storage errors so far): %s", operator, self.write_failures, error)
+
+
+def _get_state(verdict: FleetVerdict) -> str:
+    """Return the present state, with the finding of a problem."""
+    health = Health.from_severity(verdict.severity_now)
+    return health.label if health is Health.OK else f"{health.label} ({verdict.finding.value})"
 
 
 _SENT: "msgspec.json.Decoder[dict[FindingCode, SentNotice]]" = msgspec.json.Decoder(dict[FindingCode, SentNotice])

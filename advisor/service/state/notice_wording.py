@@ -3,12 +3,15 @@
 from typing import NamedTuple
 
 from advisor.model.finding import Finding
+from advisor.model.inputs.change import format_changed
 from advisor.model.reason import Reason
 from advisor.model.report import Report
 from advisor.report.reason_wording import name_objects
 from advisor.report.summary import make_summary
 from advisor.report.summary.headline import capitalise, describe_cause
-from advisor.report.summary.next_step import list_steps
+from advisor.report.summary.next_step import describe_going_back, list_steps
+from advisor.service.state.change_log import Change
+from advisor.service.state.change_wording import VERDICTS, explain_verdict, format_patches
 
 
 class NoticeText(NamedTuple):
@@ -17,6 +20,7 @@ class NoticeText(NamedTuple):
     summary: str
     affected: str = ""
     next_step: str = ""
+    patch: str = ""  # goes back, after a change that did harm
 
 
 def describe_finding(report: Report, finding: Finding) -> NoticeText:
@@ -28,7 +32,20 @@ def describe_finding(report: Report, finding: Finding) -> NoticeText:
         affected = "" if reason is None else name_objects(reason)
         return NoticeText(_join(text, message), affected, _join(*list_steps(finding.next_steps)[:2]))
     summary = make_summary(report)
-    return NoticeText(_join(summary.headline, message), summary.affected, _join(summary.next_step, summary.command))
+    step, patch = (
+        _join(summary.next_step, summary.command),
+        format_patches(report.advice.patches if report.change else ()),
+    )
+    return NoticeText(_join(summary.headline, message), summary.affected, step, patch)
+
+
+def describe_verdict(report: Report, change: Change) -> NoticeText:
+    """Describe the verdict on a change of settings, and how to go back if it got worse."""
+    summary = f"{format_changed(change.changed)}: {VERDICTS[change.outcome]}. {explain_verdict(change)}"
+    if change.measured is None or not change.measured.patches_back:
+        return NoticeText(summary)
+    step = describe_going_back(report, change.changed)
+    return NoticeText(summary, next_step=step, patch=format_patches(change.measured.patches_back))
 
 
 def describe_end(report: Report) -> NoticeText:

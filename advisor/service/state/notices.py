@@ -15,9 +15,18 @@ from msgspec.structs import replace
 
 from advisor.diagnosis.engine import rule_for
 from advisor.model.finding import Finding, FindingCode, Severity
+from advisor.model.inputs.change import format_changed
 from advisor.model.report import Report
+from advisor.model.results.comparison import Outcome
+from advisor.service.state.change_log import Change
 from advisor.service.state.freshness import Outdated
-from advisor.service.state.notice_wording import NoticeText, count_affected, describe_end, describe_finding
+from advisor.service.state.notice_wording import (
+    NoticeText,
+    count_affected,
+    describe_end,
+    describe_finding,
+    describe_verdict,
+)
 
 _LOST: Final = FindingCode.INSUFFICIENT_DATA
 """The code of notices about a lost operator; the finding with this code never gets a notice."""
@@ -35,6 +44,7 @@ class NoticeKind(enum.StrEnum):
     RESOLVED = "resolved"
     PAST = "past"  # it began and ended between two analyses
     LOST = "lost"
+    CHANGE = "change"  # the verdict on a change of settings
 
 
 class Notice(msgspec.Struct, frozen=True, kw_only=True):
@@ -51,6 +61,8 @@ class Notice(msgspec.Struct, frozen=True, kw_only=True):
     affected: str = ""
     next_step: str = ""
     link: str = ""
+    patch: str = ""  # goes back, after a change that did harm
+    outcome: Outcome | None = None  # only of a change
 
 
 class SentNotice(msgspec.Struct, frozen=True, kw_only=True):
@@ -89,6 +101,10 @@ def decide_notices(
 ) -> tuple[dict[FindingCode, SentNotice], tuple[Notice, ...]]:
     """Return the state of notices after a report, and what to send. Too little data resolves nothing."""
     findings = _by_code(report.findings)
+    if report.findings[0].code is not FindingCode.RESYNC_LOAD and any(
+        part.episode.is_rollout for part in report.episodes
+    ):
+        findings.pop(FindingCode.RESYNC_LOAD, None)  # whoever rolled it out knows, and the first finding is the news
     lacks_data = any(finding.refuses or finding.code is FindingCode.INSUFFICIENT_DATA for finding in report.findings)
     after: dict[FindingCode, SentNotice] = {}
     notices: list[Notice] = []
@@ -160,6 +176,7 @@ def _make_notice(
         time=time,
         affected=text.affected,
         next_step=text.next_step,
+        patch=text.patch,
     )
 
 
@@ -186,6 +203,20 @@ class Notifier:
         after, notices = decide_notices(self.known.get(operator, {}), operator, time, report, self.rules)
         self._remember(operator, after)
         return tuple(map(self._add_link, notices))
+
+    def announce(self, operator: str, time: float, report: Report, change: Change) -> tuple[Notice, ...]:
+        """Return the notice of a change's verdict, which `report` decided; it does not depend on a severity."""
+        if not self.rules.severities:
+            return ()
+        first, severity = report.findings[0], Severity.INFO
+        if change.outcome is Outcome.WORSE:
+            severity = first.severity if report.change else Severity.WARNING
+        sent = SentNotice(
+            sent_at=time, is_open=False, severity=severity, title=f"Changed: {format_changed(change.changed)}"
+        )
+        text = describe_verdict(report, change)
+        notice = _make_notice(operator, NoticeKind.CHANGE, first.code, sent, text, time, report.verdict)
+        return (self._add_link(replace(notice, outcome=change.outcome), "changes"),)
 
     def follow_contact(self, operator: str, time: float, outdated: Outdated | None) -> tuple[Notice, ...]:
         """Return the notices about a lost operator; `outdated` is None if it has current data."""
@@ -216,6 +247,6 @@ class Notifier:
         else:
             self.known.pop(operator, None)
 
-    def _add_link(self, notice: Notice) -> Notice:
+    def _add_link(self, notice: Notice, page: str = "operators") -> Notice:
         root = self.service_url.rstrip("/")
-        return replace(notice, link=f"{root}/operators/{quote(notice.operator)}") if root else notice
+        return replace(notice, link=f"{root}/{page}/{quote(notice.operator)}") if root else notice

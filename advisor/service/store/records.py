@@ -67,7 +67,7 @@ class ChangeRow:
     operator: str
     time: float
     setting: str
-    before: float | None
-    after: float | None
+    before: float | str | None
+    after: float | str | None
     predicted: bytes | None
     measured: bytes | None

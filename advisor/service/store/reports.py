@@ -207,7 +207,7 @@ def add_changes(
     connection: sqlite3.Connection,
     operator_id: int,
     time: float,
-    settings: Sequence[tuple[str, float | None, float | None]],
+    settings: Sequence[tuple[str, float | str | None, float | str | None]],
     predicted: bytes | None,
 ) -> int:
     """Add simultaneous changes, the first with the packed prediction; return its id."""

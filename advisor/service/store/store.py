@@ -190,7 +190,7 @@ class Store:
         self,
         operator: str,
         time: float,
-        settings: Iterable[tuple[str, float | None, float | None]],
+        settings: Iterable[tuple[str, float | str | None, float | str | None]],
         predicted: bytes | None = None,
     ) -> int:
         """Add simultaneous changes (setting, before, after) and a document on their effect; return the first id."""

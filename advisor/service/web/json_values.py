@@ -6,7 +6,9 @@ from typing import Any, Final
 import msgspec
 from flask import url_for
 
+from advisor.model.inputs.change import RELEASE
 from advisor.service.state.change_log import Change
+from advisor.service.state.change_wording import explain_verdict
 from advisor.service.state.freshness import Outdated, explain_outdated, get_health
 from advisor.service.state.load_history import SPANS
 from advisor.service.state.service_state import Service
@@ -75,9 +77,15 @@ def make_change_values(change: Change) -> Mapping[str, Any]:
         "id": change.id,
         "time": change.time,
         "settings": [
-            {"setting": setting.setting, "before": setting.before, "after": setting.after}
-            for setting in change.settings
+            {"setting": row.setting, "before": row.before, "after": row.after}
+            for row in change.settings
+            if row.setting != RELEASE
         ],
+        "release": next(
+            ({"before": row.before, "after": row.after} for row in change.changed if row.setting == RELEASE), None
+        ),
+        "outcome": change.outcome,
+        "explanation": explain_verdict(change),
         "state": change.state.value,
         "predicted": None if change.predicted is None else msgspec.to_builtins(change.predicted),
         "measured": None if change.measured is None else msgspec.to_builtins(change.measured),

@@ -22,6 +22,7 @@ from advisor.service.mcp.operators import (
     ToolCallError,
 )
 from advisor.service.state.change_log import list_changes
+from advisor.service.state.change_wording import explain_verdict
 from advisor.service.state.freshness import Outdated, explain_outdated
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import OperatorStatus
@@ -106,9 +107,7 @@ class StoredOperators:
         change = changes[0] if changed_at is None else min(changes, key=lambda change: abs(change.time - changed_at))
         text = f"Change seen at {format_utc(change.time)} UTC: {describe_change(change)}."
         if change.measured is None:
-            return LastChange(
-                f"{text} Its effect is unknown ({change.state}): no report covers only the time after it."
-            )
+            return LastChange(f"{text} Its effect is unknown. {explain_verdict(change)}")
         return LastChange(text, change.measured.comparison, (self.get_report(name).report,))
 
     def _get_status(self, name: str) -> OperatorStatus:

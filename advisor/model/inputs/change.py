@@ -1,0 +1,46 @@
+"""A change of an operator's settings, limits or release."""
+
+from collections.abc import Iterable
+from typing import Final
+
+import msgspec
+
+from advisor.model.finding import Severity
+from advisor.model.formatting import format_setting, format_setting_change, get_setting_name
+
+RELEASE: Final = "version"
+"""The name under which a change of the release is listed among the settings."""
+
+
+class ChangedSetting(msgspec.Struct, frozen=True):
+    """One setting before and after a change; only the values of `RELEASE` are text."""
+
+    setting: str
+    before: float | str
+    after: float | str
+
+    def __str__(self) -> str:
+        if isinstance(self.before, str) or isinstance(self.after, str):
+            return f"release {self.before} -> {self.after}"
+        return format_setting_change(self.setting, self.before, self.after)
+
+    def describe(self) -> str:
+        """Describe it for a sentence, as in ``concurrency changed from 8 to 1``."""
+        if isinstance(self.before, str) or isinstance(self.after, str):
+            return f"the release changed from {self.before} to {self.after}"
+        before, after = (format_setting(self.setting, value) for value in (self.before, self.after))
+        names = {"qps": "QPS", "cpu_cores": "the CPU limit", "memory_bytes": "the memory limit"}
+        return f"{names.get(self.setting) or get_setting_name(self.setting)} changed from {before} to {after}"
+
+
+def format_changed(settings: Iterable[ChangedSetting]) -> str:
+    """List changed settings, as in ``qps 5 -> 100, burst 10 -> 200``."""
+    return ", ".join(map(str, settings))
+
+
+class CausingChange(msgspec.Struct, frozen=True, kw_only=True):
+    """The change that a report's first finding began with; ``time`` is the Unix time of its rollout."""
+
+    time: float
+    settings: tuple[ChangedSetting, ...]
+    severity_before: Severity  # of the operator's own problems; info if it had none
