@@ -99,7 +99,7 @@ class _Writer:
                 code = span.text and markdown.code(span.text) + (" " if span.style == "mark" else "")
                 shown = markdown.bars(code) if is_cell else code
             elif span.style in ("strong", "badge"):
-                shown = _bold(markdown.escape_inline(span.text))
+                shown = markdown.keep_spaces(span.text, _bold(markdown.escape_inline(span.text)))
             else:
                 shown = markdown.keep_spaces(span.text, markdown.escape_inline(span.text))
             text += f"[{shown}]({self.root}{quote(span.href, _URL_MARKS)})" if span.href and self.root else shown

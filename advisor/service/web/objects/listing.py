@@ -138,14 +138,13 @@ def _make_box(objects: AllObjects | None, query: ObjectQuery) -> Section:
     """Return the form. It is posted, so that a paste is in no URL and no proxy's log."""
     # A browser drops the first line break of a text area.
     box = element("textarea", f"\n{query.text}", name="q", rows=2, spellcheck="false", autocapitalize="off")
-    label = element("label", "A name, or a paste of kubectl's output or of log lines", box, class_="box")
+    about = f"A name, or a paste of kubectl's output or log lines (up to {MAX_PASTE_BYTES // 1000} kB, not stored)"
     filters = [] if objects is None else [_make_filter(objects, name, query.filters.get(name, "")) for name in FILTERS]
     form = element(
         "form",
-        label,
+        element("label", about, box, class_="box"),
         *filters,
         element("button", "Search or analyse", class_="primary"),
-        element("p", f"A paste is not stored, and may have {MAX_PASTE_BYTES // 1000} kB.", class_="about"),
         class_="search",
         role="search",
         method="post",

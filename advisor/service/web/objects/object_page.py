@@ -11,7 +11,7 @@ from advisor.model.chain import Chain, ChainState
 from advisor.model.formatting import format_age
 from advisor.report.document_model import Block, Bullets, Code, Headline, Line, Paragraph, Section, Span, Table
 from advisor.report.documents.chain import describe_chain, describe_outcome, list_chain_sections
-from advisor.report.report_wording import START_HEADS, phase_cells
+from advisor.report.report_wording import phase_cells
 from advisor.service.state.object_index import NO_REASON, ListedObject
 from advisor.service.state.service_state import Service
 from advisor.service.web.objects.queries import KnownObjects, get_object_address
@@ -98,4 +98,4 @@ def _list_start_blocks(row: ListedObject) -> Iterator[Block]:
     took = format_age(start.seconds)
     outcome = f"was ready after {took}" if start.is_ready else f"is not ready after {took}"
     yield Paragraph(f"RayCluster {start.name} {outcome}.")
-    yield Table("Phases of the start", START_HEADS, phase_cells(start.phases), numbers=(1, 2))
+    yield Table("Phases of the start", ("phase", "time", "share"), phase_cells(start.phases), numbers=(1, 2))
