@@ -1,4 +1,4 @@
-"""Fifty readers of a service with the history of two hundred operators: time of each page, and growth of memory.
+"""Fifty readers of a service with two hundred operators and 10,000 blocked objects: time of each page, and memory.
 
 ``python -m benchmarks.serviceload [SECONDS]``. The service runs in its own process, as users start it, and scrapes and
 analyses two operators meanwhile. Each reader has its own connection and requests a random page every two seconds. Times
@@ -21,13 +21,19 @@ from urllib.parse import quote
 
 import msgspec
 
+from advisor.model.chain import Cause, Chain, ChainState, Link, LinkKind, LinkState
 from advisor.model.finding import FindingCode, Severity
+from advisor.model.formatting import format_instant
+from advisor.model.reason import ReasonKind
+from advisor.service.state.service_state import decode_report
 from advisor.service.store.store import Store
 from benchmarks.store import analyses
 
 OPERATORS = 200
 REPORTS = 24
 READERS = 50
+OBJECTS = 10_000
+NAMESPACES = 300
 PAUSE_SECONDS = 2.0
 SECONDS = 60.0
 BAR_SECONDS = 0.06
@@ -62,6 +68,28 @@ def names() -> list[str]:
     return [f"team-{number % 7}/operator-{number:03d}" for number in range(OPERATORS)]
 
 
+def make_chain(number: int) -> Chain:
+    """Return a blocked RayJob with names and a message of usual length."""
+    name = f"training-run-{number}"
+    message = f'Failed to pull image "registry.example.com/team/ray:{number}": ' + "manifest unknown; " * 10
+    reason = list(ReasonKind)[number % 12]
+    links = (
+        Link(kind=LinkKind.CLUSTER, state=LinkState.DONE, object=f"RayCluster/{name}-k2x9q", detail="created"),
+        Link(kind=LinkKind.HEAD, state=LinkState.BLOCKED, object=f"Pod/{name}-k2x9q-head-7hd2w", detail="pending"),
+        Link(kind=LinkKind.SUBMITTER, state=LinkState.NOT_REACHED),
+        Link(kind=LinkKind.JOB, state=LinkState.NOT_REACHED),
+    )
+    return Chain(
+        kind="RayJob",
+        namespace=f"team-{number % NAMESPACES}",
+        name=name,
+        state=ChainState.BLOCKED,
+        links=links,
+        cause=Cause(link=LinkKind.HEAD, summary="an image cannot be pulled", reason=reason, message=message),
+        created=format_instant(1_700_000_000.0 + number),
+    )
+
+
 def fill(path: Path) -> None:
     """Write the history of all operators; the newest report is a minute old."""
     made, lot, now = analyses(), random.Random(1), clock.time()
@@ -73,11 +101,16 @@ def fill(path: Path) -> None:
                     verdict, severity=lot.choice(list(Severity)), finding=lot.choice(list(FindingCode))
                 )
                 store.add_report(name, now - 60.0 - 300.0 * (REPORTS - number), verdict, document)
+        # No sidecar runs here, so the service takes the objects from this report, as it does after a restart.
+        verdict, document = made[0]
+        crowded = msgspec.structs.replace(decode_report(document), chains=tuple(map(make_chain, range(OBJECTS))))
+        store.add_report("crowded", now - 60.0, verdict, msgspec.json.encode(crowded))
 
 
 def pages(lot: random.Random) -> tuple[str, str]:
     """Draw the next page of a reader; return its name in the result and its path."""
-    name = quote(lot.choice(names()))
+    name, number = quote(lot.choice(names())), lot.randrange(OBJECTS)
+    namespace = f"team-{number % NAMESPACES}"
     return lot.choice(
         [
             ("/", "/"),
@@ -85,6 +118,11 @@ def pages(lot: random.Random) -> tuple[str, str]:
             ("/", "/?q=team-3"),
             ("/operators/NAME", f"/operators/{name}"),
             ("/operators/NAME", f"/operators/{name}"),
+            ("/objects", f"/objects?page={1 + number // 50}"),
+            ("/objects", f"/objects?q=run-{number}"),
+            ("/objects", f"/objects?namespace={namespace}&kind=rayjob"),
+            ("/objects/KEY", f"/objects/{namespace}/rayjob/training-run-{number}"),
+            ("/api/v1/objects", "/api/v1/objects?q=manifest"),
             ("/metrics", "/metrics"),
             ("/data", "/data"),
             ("/findings", "/findings"),
