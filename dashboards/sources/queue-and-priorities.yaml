@@ -197,7 +197,7 @@
             - timeseries:
                 title: Blocked keys
                 description: >-
-                  Ready keys that are blocked by their own reconcile, by priority. The dashed line is all ready keys.
+                  Ready keys that are blocked by their own reconcile, by priority, beside all ready keys.
                   More workers do not help blocked keys.
                 worry: Most ready keys are blocked for minutes.
                 finding: hot-key

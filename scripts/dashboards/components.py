@@ -11,7 +11,7 @@ from grafana_dashboards.components.targets import Targets
 from grafana_dashboards.components.templates import TemplatesItemBase
 
 Json = dict[str, Any]
-_WARN, _CRITICAL, _PLAIN = "orange", "red", "green"
+_WARN, _CRITICAL, _PLAIN, _NEUTRAL = "orange", "red", "green", "text"
 _LEGEND = {"displayMode": "table", "placement": "bottom", "showLegend": True, "calcs": ["lastNotNull", "max"]}
 
 
@@ -37,7 +37,7 @@ class QueryPanel(PanelsItemBase):  # type: ignore[misc]  # the builder has no ty
         defaults: Json = {
             "unit": data["unit"],
             "noValue": data["no_data"].strip(),
-            "color": {"mode": self.colours()},
+            "color": self.colours(),
             "thresholds": {"mode": "absolute", "steps": _steps(data)},
             "custom": self.custom(data),
         }
@@ -48,9 +48,9 @@ class QueryPanel(PanelsItemBase):  # type: ignore[misc]  # the builder has no ty
             panel["transformations"] = data["transformations"]
         return panel
 
-    def colours(self) -> str:
-        """Return the colour mode."""
-        return "thresholds"
+    def colours(self) -> Json:
+        """Return the colour scheme."""
+        return {"mode": "thresholds"}
 
     def custom(self, data: Json) -> Json:
         """Return the field settings of this type of panel."""
@@ -88,9 +88,9 @@ class Timeseries(QueryPanel):
 
     kind = "timeseries"
 
-    def colours(self) -> str:
+    def colours(self) -> Json:
         """Return one colour per curve."""
-        return "palette-classic"
+        return {"mode": "palette-classic"}
 
     def custom(self, data: Json) -> Json:
         """Return lines without points, with thresholds as dashed lines."""
@@ -130,26 +130,35 @@ class HeatMap(QueryPanel):
         return {
             "calculate": False,
             "cellGap": 1,
+            "cellValues": {"unit": "short"},  # the panel's unit is that of the buckets
             "color": {"mode": "scheme", "scheme": "Oranges", "scale": "exponential", "exponent": 0.5, "steps": 64},
             "filterValues": {"le": 1e-9},
             "legend": {"show": True},
-            "rowsFrame": {"layout": "auto", "value": "keys"},
+            "rowsFrame": {"layout": "auto", "value": "count"},
             "tooltip": {"mode": "single", "yHistogram": False},
             "yAxis": {"axisPlacement": "left", "unit": data["unit"]},
         }
 
 
 class StatPanel(QueryPanel):
-    """Single values."""
+    """Present values."""
 
     kind = "stat"
     _default_span = 3
 
+    def gen_json_from_data(self, data: Json, context: object) -> Json:
+        """Return the panel with instant queries: a range would keep showing the last value of a series that is gone."""
+        # Grafana gives the text for missing data the colour of the lowest threshold, usually green.
+        no_data = {"type": "special", "options": {"match": "null", "result": {"color": _NEUTRAL}}}
+        panel: Json = super().gen_json_from_data({**data, "mappings": [*data.get("mappings", ()), no_data]}, context)
+        panel["targets"] = [{**target, "instant": True} for target in panel["targets"]]
+        return panel
+
     def options(self, data: Json) -> Json:
-        """Return options for the last value of each series, coloured by thresholds."""
+        """Return options for the value of each series, coloured by thresholds."""
         return {
             "colorMode": "value",
-            "graphMode": "area",
+            "graphMode": "none",
             "justifyMode": "auto",
             "orientation": "auto",
             "reduceOptions": {"calcs": ["lastNotNull"], "fields": "", "values": False},
@@ -180,9 +189,17 @@ class TablePanel(QueryPanel):
         return {"align": "auto", "cellOptions": {"type": "auto"}, "filterable": True}
 
     def overrides(self, data: Json) -> list[Json]:
-        """Return a short text for empty cells; the reasons for missing data are for an empty table."""
-        dash = [{"id": "noValue", "value": "-"}]
-        return [{"matcher": {"id": "byType", "options": "number"}, "properties": dash}, *super().overrides(data)]
+        """Return settings for empty cells, for names that look like numbers, and for the colours of mappings."""
+        dash = {"id": "noValue", "value": "-"}  # the reasons for missing data are for an empty table
+        by_type = {"number": [dash], "string": [dash, {"id": "unit", "value": "string"}]}
+        coloured = {"custom.cellOptions": {"type": "color-text"}}
+        columns = {
+            name: own | (coloured if "mappings" in own else {}) for name, own in data.get("overrides", {}).items()
+        }
+        return [
+            *({"matcher": {"id": "byType", "options": kind}, "properties": own} for kind, own in by_type.items()),
+            *super().overrides({"overrides": columns}),
+        ]
 
     def options(self, data: Json) -> Json:
         """Return options that sort by one column, largest first."""
@@ -202,6 +219,10 @@ class StateTimeline(QueryPanel):
         }
         panel: Json = super().gen_json_from_data({**data, "mappings": [{"type": "value", "options": states}]}, context)
         return panel
+
+    def colours(self) -> Json:
+        """Return one colour for values without a state; with thresholds, Grafana would ignore the mappings."""
+        return {"mode": "fixed", "fixedColor": "gray"}
 
     def custom(self, data: Json) -> Json:
         """Return filled bars."""

@@ -59,7 +59,8 @@ links to its finding, at the address in "Advisor at".
 
 ## Testing
 
-**The dashboards have not been opened in Grafana.** Tests apply the rules of grafana/dashboard-linter, and run every
+**The dashboards have not been opened in Grafana.** Tests apply the rules of grafana/dashboard-linter, check the panels'
+options against Grafana 11.6's schemas and its known pitfalls, and run every
 query in a real Prometheus over recordings of real operators ([results](validation/dashboards-data.md)). The pictures
 below are drawn from such recordings by this project's own code."""
 

@@ -102,6 +102,7 @@ def _cell(panel: Json, results: QueryResults) -> Cell:
         states={
             float(value): (option["text"], _COLOURS[option["color"]])
             for mapping in defaults.get("mappings", ())
+            if mapping["type"] == "value"
             for value, option in mapping["options"].items()
         },
     )
