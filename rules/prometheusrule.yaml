@@ -540,7 +540,7 @@ spec:
             summary: Ray objects or the operator are held up for a reason that Kubernetes states.
             description: '{{ if eq $labels.kind "Operator" }}The operator is held up{{ else }}{{ $labels.kind }}s held up: {{ $value }}{{ end }}; reason: {{ $labels.reason }}. `kubectl kuberay-advisor analyze` and the operator''s page in the service show the objects, the message and the command to run next.'
             next_step: |-
-              {{ if eq $labels.reason "rbac-denied" }}The operator's service account lacks an RBAC rule. Add the rule that the message names to the operator's role, or install the chart of the operator's own version, which has it.
+              {{ if eq $labels.reason "rbac-denied" }}The operator's service account lacks an RBAC rule. Add the rule that the message names to the operator's role. If its chart is older than its image, upgrade the chart first.
               {{- else if eq $labels.reason "crd-missing" }}A CustomResourceDefinition is missing or too old. Apply the CRDs of the operator's version; `helm upgrade` does not update them.
               {{- else if eq $labels.reason "operator-panic" }}The operator's code panics. Look for the panic in KubeRay's issues, and upgrade to a release with the fix; until then change or delete the object that causes it.
               {{- else if eq $labels.reason "operator-oom-killed" }}It is killed for exceeding its memory limit. Raise the operator's memory limit.
@@ -556,17 +556,17 @@ spec:
               {{- else if eq $labels.reason "serve-deploy-failed" }}A Serve application fails to deploy. Correct the application's code, import path or runtime environment as the message says.
               {{- else if eq $labels.reason "unschedulable" }}No node fits a Pod. Add nodes that fit, or change the requests, node selector or tolerations in the Pod template.
               {{- else if eq $labels.reason "finalizer-stays" }}A finalizer delays the deletion. Find out why the finalizer's controller does not finish; remove the finalizer by hand only if its clean-up is not needed.
-              {{- else if eq $labels.reason "cluster-not-ready" }}Not ready, and nothing says why. Look at the Pods of its RayCluster and at their Events.
-              {{- else if eq $labels.reason "image-pull-failed" }}An image cannot be pulled. Correct the image; if it is right, add an imagePullSecret or let the node reach the registry. KubeRay does not replace a Pod when its template changes: delete the Pod, or submit the RayJob again.
+              {{- else if eq $labels.reason "cluster-not-ready" }}Not ready, and what was read does not say why. Look at the Pods of its RayCluster and at their Events.
+              {{- else if eq $labels.reason "image-pull-failed" }}An image cannot be pulled. Correct the image; if it is right, add an imagePullSecret or let the node reach the registry.
               {{- else if eq $labels.reason "container-config" }}A container cannot be started as it is configured. Create the Secret, ConfigMap or service account that the message names, or correct the Pod template.
               {{- else if eq $labels.reason "volume-failed" }}A volume is missing or cannot be mounted. Create the claim, Secret or ConfigMap that the message names, or check the volume's storage driver.
               {{- else if eq $labels.reason "sandbox-failed" }}The node cannot set up a Pod's network or sandbox. Check the node's network plugin, its free addresses and its container runtime.
-              {{- else if eq $labels.reason "container-crashes" }}A container exits. Read the end of the container's log, and correct the rayStartParams, the command or the image.
-              {{- else if eq $labels.reason "container-oom-killed" }}A container is killed for exceeding its memory limit. Raise the container's memory limit. KubeRay does not replace a Pod when its template changes: delete the Pod, or submit the RayJob again.
-              {{- else if eq $labels.reason "probe-fails" }}A container runs, but its probe fails. Read the container's log; if Ray is up, correct the probe, or add what it needs to the image.
+              {{- else if eq $labels.reason "container-crashes" }}A container exits. Read the end of the container's log: it says why.
+              {{- else if eq $labels.reason "container-oom-killed" }}A container is killed for exceeding its memory limit. Raise the container's memory limit.
+              {{- else if eq $labels.reason "probe-fails" }}A container runs, but its probe fails. Read the container's log: it shows whether the program is still starting, or hangs.
               {{- else if eq $labels.reason "waits-for-head" }}Worker Pods cannot reach the head. Check DNS, and that network policies let the workers reach the head's port 6379.
-              {{- else if eq $labels.reason "evicted" }}A Pod was evicted from its node. Request as much of the resource that the message names as the Pod uses, or give it a higher priority.
-              {{- else if eq $labels.reason "other" }}An error is reported. Remove the cause that the message names.
+              {{- else if eq $labels.reason "evicted" }}A Pod was evicted from its node. Find out from the Pod's and the node's Events who evicted it, and why.
+              {{- else if eq $labels.reason "other" }}An error of no known kind is reported. The message was not understood, so no fix is known; the command shows what else is stated.
               {{- end }}
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRaySpecNotHandled

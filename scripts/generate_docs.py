@@ -21,8 +21,8 @@ from advisor.cli.commands import cli
 from advisor.diagnosis.findings import RULES
 from advisor.knowledge.metrics.catalogue import METRICS, render_markdown
 from advisor.knowledge.profiles import PROFILES
-from advisor.knowledge.reason_kinds import PAGES
-from advisor.knowledge.reason_patterns import PATTERNS
+from advisor.reasons.kinds import PAGES
+from advisor.reasons.matching import list_patterns
 from advisor.report.documents.reference_text import profile_row, render_finding_page
 from advisor.report.rendering.json_report import comparison_schema, fleet_schema, report_schema, why_schema
 from advisor.sidecar.export.metric_families import EXPOSED, Exposed, Section
@@ -100,10 +100,12 @@ def update_decision_table() -> str:
 def _reasons() -> str:
     rows = []
     for kind, page in PAGES.items():
-        usual = sorted({row.usual_seconds for row in PATTERNS if row.kind is kind and row.usual_seconds < math.inf})
+        usual = sorted(
+            {row.usual_seconds for row in list_patterns() if row.kind is kind and row.usual_seconds < math.inf}
+        )
         after = " to ".join(dict.fromkeys(f"{seconds:g}" for seconds in (*usual[:1], *usual[-1:]))) or "0"
-        rows.append(f"| `{kind}` | {page.meaning} | {after} s | {page.fix} |")
-    head = ("| kind | meaning | counts after | fix |", "| --- | --- | --- | --- |")
+        rows.append(f"| `{kind}` | {page.meaning} | {after} s | {page.owner} | {page.fix} |")
+    head = ("| kind | meaning | counts after | owner | fix |", "| --- | --- | --- | --- | --- |")
     return "\n".join((_REASONS_HEAD, "", *head, *rows)) + "\n"
 
 

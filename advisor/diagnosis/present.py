@@ -16,11 +16,11 @@ from advisor.diagnosis.engine import (
     verdict_index,
 )
 from advisor.diagnosis.rule import Role
-from advisor.knowledge.reason_kinds import PAGES
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
 from advisor.model.formatting import format_instant
 from advisor.model.reason import Reason, ReasonKind, State
 from advisor.model.start import MIN_USUAL_START_SECONDS
+from advisor.reasons.kinds import PAGES
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,7 +65,7 @@ def judge_present(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis, reasons:
     lasting = _find_lasting(verdict, last, tail)
     ongoing = [reason for reason in reasons if reason.is_ongoing]
     if any(is_cause(finding) for finding in lasting):
-        ongoing = [reason for reason in ongoing if not PAGES[reason.kind].is_vague]
+        ongoing = [reason for reason in ongoing if not reason.is_vague]
     findings = _join(verdict, lasting)
     if ongoing:
         return _add_reasons(verdict, last, findings, ongoing)
@@ -107,7 +107,7 @@ def _make_all_clear(title: str) -> Finding:
 def _judge_without_times(verdict: Diagnosis, reasons: Sequence[Reason]) -> Present:
     """Let pasted reasons lead; vague ones and those that are over only if the figures show no cause."""
     has_cause = any(is_cause(finding) for finding in verdict.findings) or verdict.case.shows_delay
-    ongoing = [reason for reason in reasons if reason.is_ongoing and not (has_cause and PAGES[reason.kind].is_vague)]
+    ongoing = [reason for reason in reasons if reason.is_ongoing and not (has_cause and reason.is_vague)]
     if ongoing:
         # Both follow from the same lines, and one loss does not show that the operator keeps losing the lease.
         is_lost = any(reason.kind is ReasonKind.LEASE_LOST for reason in ongoing)
@@ -192,7 +192,7 @@ def _make_finding(code: FindingCode, reason: Reason, computed: Finding | None) -
     return Finding(
         code=code,
         severity=Severity.CRITICAL if is_critical else Severity.WARNING,
-        confidence=Confidence.MEDIUM if PAGES[reason.kind].is_vague else Confidence.HIGH,
+        confidence=Confidence.MEDIUM if reason.is_vague else Confidence.HIGH,
         title=rule_for(code).title,
         summary=f"{reason.summary}.",
         evidence=computed.evidence if computed is not None and computed.until is None else (),

@@ -6,7 +6,6 @@ Nothing here reads a file, a clock or the network.
 - ``metrics``: every series that the advisor reads.
 - ``reconcile_programs``: requests of a reconcile and the load that timers cause.
 - ``logs``: texts of the operator's log.
-- ``reason_patterns``, ``reason_kinds``: messages of failures, their meaning and their fix.
 - ``defaults``: constants of the operator, its chart, controller-runtime and client-go.
 - ``profiles``: settings and controllers of each kind of operator.
 """

@@ -8,7 +8,7 @@ from typing import Final, Literal
 import msgspec
 
 from advisor.model.inputs.source_data import ReadNote
-from advisor.model.reason import ReasonKind
+from advisor.model.reason import Owner, ReasonKind
 from advisor.model.start import START_PHASES
 
 
@@ -83,6 +83,7 @@ class Cause(msgspec.Struct, frozen=True, kw_only=True):
     since: str | None = None
     fix: str = ""
     next_step: str = ""
+    owner: Owner | None = None  # who can fix it; None if that is not known
 
 
 class Chain(msgspec.Struct, frozen=True, kw_only=True):

@@ -1,7 +1,7 @@
 """Reasons: what Kubernetes, KubeRay or the operator states about a failure."""
 
 import enum
-from typing import Final
+from typing import Final, NamedTuple
 
 import msgspec
 
@@ -9,6 +9,21 @@ OPERATOR_KIND: Final = "Operator"
 """Kind under which the operator's own Pods are recorded, so that they are not counted as Ray's."""
 WORKLOAD_KIND: Final = "Workload"
 RAY_KINDS: Final = frozenset({"RayCluster", "RayJob", "RayService"})
+
+
+class ObjectId(NamedTuple):
+    """Kind, namespace and name of an object."""
+
+    kind: str
+    namespace: str
+    name: str
+
+
+class Owner(enum.StrEnum):
+    """Who can fix a reason: those who run the cluster and the operator, or the team that owns the Ray object."""
+
+    PLATFORM = "platform"
+    WORKLOAD = "workload"
 
 
 class ReasonKind(enum.StrEnum):
@@ -43,6 +58,11 @@ class ReasonKind(enum.StrEnum):
     EVICTED = "evicted"
     OTHER = "other"
 
+    @property
+    def is_vague(self) -> bool:
+        """Whether the kind by itself names no cause."""
+        return self in (ReasonKind.CLUSTER_NOT_READY, ReasonKind.OTHER)
+
 
 class StatementSource(enum.StrEnum):
     """Where a statement stands."""
@@ -56,6 +76,7 @@ class StatementSource(enum.StrEnum):
     LOG = "log"
     CONTAINER_LOG = "container-log"
     RAY = "ray"
+    SPEC = "spec"
 
 
 class Statement(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
@@ -74,6 +95,9 @@ class Statement(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     count: int = 0
     exit_reason: str = ""
     exit_code: int | None = None
+    reporter: str = ""  # the component that wrote an Event
+    is_normal: bool = False  # an Event that is no Warning
+    subject: str = ""  # Kind/name of the submitter or the deleted Pod that an Event is about
 
     @property
     def text(self) -> str:
@@ -107,6 +131,15 @@ class Reason(msgspec.Struct, frozen=True, kw_only=True):
     is_ongoing: bool
     is_operator: bool = False  # whether the operator itself is held up, and with it every object
     when: str = ""  # its time in words, if it was pasted: then the two times may be estimates
+    is_recognised: bool = False  # whether its message has a meaning of its own, although its kind is vague
+    has_failed: bool = False  # whether the objects have failed for good; it is then not ongoing, but not over either
+    owner: Owner | None = None  # None in reports of older versions
+    namespaces: dict[str, int] = {}  # objects by namespace, for those with most
+
+    @property
+    def is_vague(self) -> bool:
+        """Whether it says only that something is wrong; then it does not outrank a cause that the figures prove."""
+        return self.kind.is_vague and not self.is_recognised
 
 
 class State(msgspec.Struct, frozen=True, kw_only=True):

@@ -128,5 +128,5 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
             return False
         reason = self.reasons[0]
         depths = (figure.value for name, figure in self.figures.items() if name.endswith(".backlog_peak"))
-        is_failure = reason.kind not in (ReasonKind.QUEUED, ReasonKind.CLUSTER_NOT_READY, ReasonKind.OTHER)
+        is_failure = reason.kind is not ReasonKind.QUEUED and not reason.is_vague
         return reason.is_operator or (is_failure and max(depths, default=0.0) <= reason.object_count)

@@ -24,6 +24,8 @@ def describe_time(reason: Reason, report: Report) -> str:
         return reason.when
     if reason.is_ongoing:
         return format_since(reason.first_seen, end)
+    if reason.has_failed:
+        return f"at {format_clock(reason.last_seen, end)}"
     return f"over, last seen at {format_clock(reason.last_seen, end)}"
 
 

@@ -3,10 +3,10 @@
 from typing import Final
 
 from advisor.diagnosis.findings import RULES
-from advisor.knowledge.reason_kinds import PAGES
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.reason import OPERATOR_KIND, ReasonKind
 from advisor.model.start import OPERATOR_PHASES
+from advisor.reasons.kinds import PAGES
 from scripts.rules import operator_alerts, process_alerts
 from scripts.rules.model import Alert, Group
 from scripts.rules.recording import LIMITS

@@ -280,7 +280,10 @@ def _matches(body: dict[str, Any], request: ReceivedRequest, namespace: str) -> 
 
 def _has_all(values: dict[str, Any], selector: str) -> bool:
     terms = [term.partition("=") for term in selector.split(",") if term]
-    return all(values.get(name) == value if is_equal else name in values for name, is_equal, value in terms)
+    return all(
+        (values.get(name.removesuffix("!")) == value) != name.endswith("!") if is_equal else name in values
+        for name, is_equal, value in terms
+    )
 
 
 def _format_log(lines: list[tuple[str, str]], request: ReceivedRequest) -> bytes:

@@ -66,10 +66,11 @@ def test_harmless_errors_are_called_harmless_and_raise_no_warning(analyse):
     assert sum("harmless" in note["message"] for note in report["source"]["notes"]) == 2
 
 
-def test_failed_submission_leads_as_over(analyse):
+def test_failed_submission_leads_as_a_failure_that_is_not_over(analyse):
     report = analyse("jobDeploymentStatus: Failed\nreason: SubmissionFailed\nendTime: 2025-03-04T10:00:00Z\n")
     assert report["state"] == {"is_ongoing": False, "since": "2025-03-04T10:00:00Z", "until": "2025-03-04T10:00:00Z"}
-    assert "over" in report["verdict"]
+    assert "has failed" in report["verdict"]
+    assert "over" not in report["verdict"]
 
 
 def test_scrape_and_events_in_one_paste_are_both_read(analyse):

@@ -5,7 +5,7 @@ from itertools import count
 
 from advisor.model.formatting import format_instant
 from advisor.model.inputs.source_data import LogRecord, Subject
-from advisor.signals.objects.reasons import ReasonTracker
+from advisor.reasons.judge import Judge
 from advisor.simulator.queueing.informer import Change, ChangeType
 from advisor.sources.kubernetes.kinds import KINDS, OPERATOR_PODS, WARNING_EVENTS, WORKLOADS, as_object_change
 from advisor.sources.kubernetes.objects.decoding import ObjectDecoder
@@ -114,7 +114,7 @@ class Cluster:
         return self
 
     def track(self):
-        tracker = ReasonTracker(self.operator_container)
+        tracker = Judge(self.operator_container)
         for record in self.records:
             tracker.add_record(record)
         for change in self.changes:

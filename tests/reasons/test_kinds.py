@@ -8,10 +8,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor.knowledge.logs import CONFLICT_TEXT
-from advisor.knowledge.reason_kinds import PAGES, format_command
-from advisor.knowledge.reason_patterns import match_statement
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import ReasonKind, Statement, StatementSource
+from advisor.reasons.explanation import format_command
+from advisor.reasons.kinds import PAGES
+from advisor.reasons.matching import match_statement
 from advisor.sources.logs.operator_log import LogParser
 from advisor.sources.recordings.pseudonyms import CONTROL_FLOW_TEXTS, Pseudonyms
 from tests.reasons.cluster import (
@@ -95,7 +96,7 @@ def test_next_step_names_what_the_statement_names(name, command):
 @given(st.text(min_size=1))
 def test_value_in_a_command_stays_one_argument(quota):
     values = {"quota": quota, "namespace": "team-a", "kind": "rayjob", "name": "demo"}
-    words = shlex.split(format_command(ReasonKind.QUOTA_EXCEEDED, values))
+    words = shlex.split(format_command(PAGES[ReasonKind.QUOTA_EXCEEDED].commands, values))
     about = ["rayjob", "demo"] if quota.startswith("-") else ["resourcequota", quota]
     assert words == ["kubectl", "describe", *about, "--namespace", "team-a"]
 

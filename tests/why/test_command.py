@@ -10,11 +10,11 @@ import pytest
 
 from advisor.analysis import Options, analyse
 from advisor.analysis.fleet import summarise_report
+from advisor.reasons.chains.marking import ChainCollector
 from advisor.report.rendering.json_report import render_json, why_schema
 from advisor.service.mcp.answer_text import join_answer
 from advisor.service.mcp.chain_answers import describe_reported_chains
 from advisor.service.mcp.operators import LatestReport
-from advisor.signals.chains.judge import ChainCollector
 from advisor.sources.kubernetes.chain_reader import ChainQuery
 from advisor.sources.recordings.pseudonyms import Pseudonyms
 from advisor.sources.recordings.recording import RecordingSource

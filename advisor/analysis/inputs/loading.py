@@ -29,8 +29,8 @@ from advisor.signals.samples.series_names import SELECTION
 from advisor.sources.files.profiles import select_profile
 
 if TYPE_CHECKING:
+    from advisor.reasons.judge import Judge
     from advisor.signals.objects.log_signals import LogDigest
-    from advisor.signals.objects.reasons import ReasonTracker
     from advisor.signals.observations import Observations
 
 Progress = Callable[[str], None]
@@ -109,7 +109,7 @@ def load_source(source: Source, progress: Progress = ignore_progress, overrides:
         NothingToAnalyseError: it has fewer than two scrapes of any operator series.
     """
     # Imported here: facts need none of it, and load faster without.
-    from advisor.signals.chains.judge import ChainCollector
+    from advisor.reasons.chains.marking import ChainCollector
     from advisor.signals.demand import TraceBuilder
     from advisor.signals.objects.object_timeline import ObjectTimeline
     from advisor.signals.observations import Observations
@@ -159,19 +159,17 @@ def load_source(source: Source, progress: Progress = ignore_progress, overrides:
     return replace(loaded, list_all_chains=partial(collector.list_all_chains, tracker, end))
 
 
-def _read_log(
-    source: Source, setup: Setup, store: SeriesStore
-) -> "tuple[LogDigest, ReasonTracker, tuple[ReadNote, ...]]":
+def _read_log(source: Source, setup: Setup, store: SeriesStore) -> "tuple[LogDigest, Judge, tuple[ReadNote, ...]]":
     """Read the log; drop it with a note if it does not overlap the samples in time."""
+    from advisor.reasons.judge import Judge
     from advisor.signals.objects.log_signals import LogDigest
-    from advisor.signals.objects.reasons import ReasonTracker
 
-    digest, tracker = LogDigest(), ReasonTracker(setup.container)
+    digest, tracker = LogDigest(), Judge(setup.container)
     for record in source.log():
         digest.add(record)
         tracker.add_record(record)
     notes = () if setup.has_live_log else tuple(_list_other_time(store, digest))
-    return (LogDigest(), ReasonTracker(setup.container), notes) if notes else (digest, tracker, ())
+    return (LogDigest(), Judge(setup.container), notes) if notes else (digest, tracker, ())
 
 
 def reject_other_program(seen: SeenOperator, where: str) -> None:

@@ -8,7 +8,7 @@ from advisor.diagnosis.engine import get_role
 from advisor.diagnosis.rule import Role
 from advisor.model.finding import Severity
 from advisor.model.report import Report
-from advisor.report.summary.headline import describe_affected, make_headline
+from advisor.report.summary.headline import describe_affected, get_leading_reason, make_headline
 from advisor.report.summary.next_step import make_next_step
 
 SummaryState = Literal["ok", "ongoing", "over", "undated", "unknown"]
@@ -30,7 +30,8 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
 def make_summary(report: Report) -> Summary:
     """Summarise a report, for its first lines, lists, notifications and agents."""
     severity, state, step = report.findings[0].severity, _get_state(report), make_next_step(report)
-    labels = {"ok": "OK", "over": f"WAS {severity.upper()}"}
+    reason = get_leading_reason(report)
+    labels = {"ok": "OK"} if reason and reason.has_failed else {"ok": "OK", "over": f"WAS {severity.upper()}"}
     return Summary(
         state=state,
         severity=severity,

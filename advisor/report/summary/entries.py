@@ -77,7 +77,9 @@ def _get_unexplained_error(report: Report) -> Reason | None:
     """Return the message behind failing reconciles, where it is of no known kind and so does not lead."""
     first = report.findings[0]
     is_failing = first.code is FindingCode.ERROR_RETRIES and first.until is None and not first.is_stated
-    errors = (reason for reason in report.reasons if reason.is_ongoing and reason.kind is ReasonKind.OTHER)
+    errors = (
+        reason for reason in report.reasons if reason.is_ongoing and reason.kind is ReasonKind.OTHER and reason.is_vague
+    )
     return next(errors, None) if is_failing else None
 
 

@@ -5,10 +5,10 @@ from typing import Final
 
 from advisor.model.chain import Chain, ChainReport
 from advisor.model.formatting import format_age
+from advisor.reasons.chains.marking import MAX_REPORT_CHAINS
 from advisor.report.documents.chain import describe_count, list_examples, list_start_rows
 from advisor.service.mcp.answer_text import MESSAGE_BYTES, Paragraph, format_command, make_list, quote
 from advisor.service.mcp.operators import LatestReport
-from advisor.signals.chains.judge import MAX_REPORT_CHAINS
 from advisor.sources.kubernetes.chain_reader import ChainQuery
 
 _MAX_LISTED: Final = 10

@@ -6,7 +6,7 @@ from typing import Final
 
 from advisor.model.inputs.source_data import LogRecord, ObjectChange
 from advisor.model.reason import ReasonKind
-from advisor.signals.objects.reasons import ReasonTracker
+from advisor.reasons.judge import Judge
 
 _FORGET_SECONDS: Final = 60.0
 """Interval at which ended reasons are dropped; only current ones are counted."""
@@ -16,10 +16,10 @@ _LONGEST_REUSE_SECONDS: Final = 30.0
 
 
 class BlockedObjects:
-    """A thread-safe `ReasonTracker` with bounded memory."""
+    """A thread-safe `Judge` with bounded memory."""
 
     def __init__(self) -> None:
-        self._tracker = ReasonTracker()
+        self._tracker = Judge()
         self._lock = threading.Lock()
         self._forgotten_at = self._counted_at = 0.0
         self._counts: dict[tuple[str, ReasonKind], int] = {}

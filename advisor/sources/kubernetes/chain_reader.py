@@ -14,12 +14,11 @@ import msgspec
 from advisor.errors import InputNotFoundError, SettingsError, nearest
 from advisor.model.chain import Chain, ChainReport
 from advisor.model.inputs.source_data import ObjectChange, ReadNote
-from advisor.model.reason import RAY_KINDS
-from advisor.signals.chains.judge import list_unready_chains, make_chain
-from advisor.signals.chains.snapshot import Snapshot
-from advisor.signals.chains.step import ANALYZE_COMMAND
-from advisor.signals.objects.holds import ObjectId
-from advisor.signals.objects.reasons import ReasonTracker
+from advisor.model.reason import RAY_KINDS, ObjectId
+from advisor.reasons.chains.marking import list_unready_chains, make_chain
+from advisor.reasons.chains.snapshot import Snapshot
+from advisor.reasons.chains.step import ANALYZE_COMMAND
+from advisor.reasons.judge import Judge
 from advisor.simulator.queueing.informer import Change, ChangeType
 from advisor.sources.kubernetes.api.client import ClientSettings, KubeClient, connect
 from advisor.sources.kubernetes.api.permissions import describe_failure, format_rule, is_forbidden
@@ -268,7 +267,7 @@ def _make_snapshot(
     now: float,
     unread: set[str],
 ) -> Snapshot:
-    warnings, pulls, tracker = WarningEvents(), ImagePulls(), ReasonTracker()
+    warnings, pulls, tracker = WarningEvents(), ImagePulls(), Judge()
     warnings.listed(now, warning_events)
     pulls.listed(now, pull_events)
     # Owners come first, as the tracker expects.

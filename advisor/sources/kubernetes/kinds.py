@@ -93,7 +93,15 @@ KINDS: Final[Mapping[str, Kind]] = MappingProxyType(
 """All watched kinds by name."""
 
 PULL_EVENTS: Final = Kind(name="Event", group="", plural="events", field_selector="reason=Pulling")
-WARNING_EVENTS: Final = Kind(name="Event", group="", plural="events", field_selector="type=Warning")
+_ROUTINE_EVENTS: Final = (
+    *("Scheduled", "Pulling", "Pulled", "Created", "Started", "AddedInterface", "SuccessfulCreate", "SuccessfulDelete"),
+    *("CreatedHeadPod", "CreatedWorkerPod", "CreatedService", "Completed", "SawCompletedJob", "ScalingReplicaSet"),
+)
+"""Reasons of most Events in a cluster; the objects themselves show these steps."""
+WARNING_EVENTS: Final = Kind(
+    name="Event", group="", plural="events", field_selector=",".join(f"reason!={name}" for name in _ROUTINE_EVENTS)
+)
+"""Warnings, and the Normal Events that may state a cause, such as a node autoscaler's."""
 WORKLOADS: Final = tuple(
     Kind(name=WORKLOAD_KIND, group="kueue.x-k8s.io", version=version, plural="workloads", needs_ray_owner=True)
     for version in ("v1beta2", "v1beta1")

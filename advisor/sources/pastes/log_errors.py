@@ -1,4 +1,4 @@
-"""Passes the errors and waits in an operator's log to a `ReasonTracker`."""
+"""Passes the errors and waits in an operator's log to a `Judge`."""
 
 import re
 from collections.abc import Iterable, Iterator
@@ -7,11 +7,10 @@ from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
 from advisor.knowledge.logs import ERROR_MESSAGE, RECONCILE_ID_FIELD
-from advisor.knowledge.reason_kinds import OPERATOR_FAILURES
-from advisor.knowledge.reason_patterns import Match, explain_harmless, match_statement
 from advisor.model.inputs.source_data import LogRecord, Subject
 from advisor.model.reason import ReasonKind, Statement, StatementSource
-from advisor.signals.objects.reasons import ReasonTracker
+from advisor.reasons.judge import Judge
+from advisor.reasons.matching import Match, explain_harmless, match_statement
 from advisor.sources.kubernetes.objects.statuses import cut_message
 from advisor.sources.pastes.log_lines import KlogTime, read_fields
 from advisor.sources.text.log_time import LogClock
@@ -25,17 +24,6 @@ _EMPTY_MESSAGES: Final = (ERROR_MESSAGE, "Reconciliation error", "Error reconcil
 _ERROR_LEVELS: Final = frozenset({"error", "dpanic", "panic", "fatal"})
 _RECONCILE_START: Final = re.compile(r"reconciling (?:RayCluster|RayJob|RayService|the cluster component)", re.I)
 """The first line of a reconcile before KubeRay 1.1, which had no reconcile IDs."""
-_STATED_BY_MESSAGE: Final = frozenset(
-    {
-        ReasonKind.CLUSTER_NOT_READY,
-        ReasonKind.FINALIZER_STAYS,
-        ReasonKind.LEASE_LOST,
-        ReasonKind.OPERATOR_PANIC,
-        ReasonKind.SERVE_DEPLOY_FAILED,
-        ReasonKind.OTHER,
-    }
-)
-"""Kinds that a line below error level can state without a field ``error``."""
 _WAITING_STATES: Final = ("", "New", "Initializing")
 _FROM_PARSER: Final = frozenset({Subject.ERROR, Subject.FAILURE, Subject.LEADER_LOST})
 _SAME_RECONCILE_SECONDS: Final = 0.1
@@ -63,7 +51,7 @@ class LogErrors:
         reference: Unix time near the log's, for lines without a year or a time.
     """
 
-    def __init__(self, tracker: ReasonTracker, reference: float) -> None:
+    def __init__(self, tracker: Judge, reference: float) -> None:
         self.entries = 0
         self.has_dates = False
         self.last_error = ""
@@ -138,7 +126,7 @@ class LogErrors:
             self._count_harmless(ROUTINE, record.detail)
         elif match.kind is not ReasonKind.CLUSTER_NOT_READY:
             self.last_error = record.detail
-        if match.kind in OPERATOR_FAILURES and not key.name:
+        if match.stops_operator and not key.name:
             self._tracker.add_record(self._make_record(Subject.FAILURE, _Key(), "", record.detail))
         else:
             self._tracker.add_error(record)
@@ -183,16 +171,15 @@ class LogErrors:
 
 def _is_failure(match: Match, level: str, *, has_error: bool) -> bool:
     """Whether a line below error level states a failure."""
-    by_message = match.kind in _STATED_BY_MESSAGE and not match.is_routine
-    return match.is_known and (has_error or level == "warn" or by_message)
+    return match.is_known and (has_error or level == "warn" or match.is_logged_as_info)
 
 
 def _shows_progress(fields: dict[str, Any], kind: ReasonKind) -> bool:
     """Whether a line shows that a RayJob has passed the step at which it failed or waited."""
-    state = _get_text(fields, "newJobDeploymentStatus", "JobDeploymentStatus")
+    state = _get_text(fields, "new JobDeploymentStatus", "newJobDeploymentStatus", "JobDeploymentStatus")
     if kind is ReasonKind.CLUSTER_NOT_READY:
         return state not in _WAITING_STATES
-    return state == "Complete" or _get_text(fields, "newJobStatus") in ("RUNNING", "SUCCEEDED")
+    return state == "Complete" or _get_text(fields, "new JobStatus", "newJobStatus") in ("RUNNING", "SUCCEEDED")
 
 
 def _get_text(fields: dict[str, Any], *names: str) -> str:

@@ -5,11 +5,9 @@ from collections.abc import Collection, Iterator, Sequence
 from itertools import groupby
 from typing import Final
 
-from advisor.knowledge.reason_kinds import OPERATOR_FAILURES
-from advisor.knowledge.reason_patterns import Match, find_quoted_message
 from advisor.model.inputs.source_data import ObjectChange
-from advisor.model.reason import OPERATOR_KIND, ReasonKind, Statement, StatementSource
-from advisor.signals.objects.holds import ObjectId
+from advisor.model.reason import OPERATOR_KIND, ObjectId, ReasonKind, Statement, StatementSource
+from advisor.reasons.matching import Match, find_quoted_message
 from advisor.sources.kubernetes.objects.statuses import cut_message
 from advisor.sources.pastes import names
 from advisor.sources.pastes.kubectl.pod_rows import FAILURES
@@ -51,7 +49,7 @@ def list_loose_messages(
         if match is None or _is_about_user(match):
             mentioned.update(_list_mentions(text, shown_pods))
             continue
-        is_operator = match.kind in OPERATOR_FAILURES or names.is_operator(given.name)
+        is_operator = match.stops_operator or names.is_operator(given.name)
         subject = ObjectId(OPERATOR_KIND, "", "") if is_operator else _find_subject(text, given)
         if (subject, match.kind) not in best or match.rank < best[subject, match.kind][0].rank:
             best[subject, match.kind] = match, text

@@ -7,8 +7,8 @@ from typing import Final
 import msgspec
 
 from advisor.model.inputs.source_data import ObjectChange
-from advisor.model.reason import OPERATOR_KIND, Statement, StatementSource
-from advisor.signals.objects.holds import ObjectId
+from advisor.model.reason import OPERATOR_KIND, ObjectId, Statement, StatementSource
+from advisor.reasons.holds import drop_superseded
 from advisor.sources.pastes import names
 from advisor.sources.pastes.kubectl.event_statements import list_event_statements
 from advisor.sources.pastes.kubectl.parts import PastedEvent, PastedObject
@@ -116,6 +116,9 @@ def _merge(views: Sequence[PastedObject], events: Sequence[PastedEvent], now: fl
         change = ObjectChange(t=0.0, event="EXISTING", **subject._asdict())
         pasted = merged.get(subject) or PastedObject(change=change, is_listed=own[0].is_listed, has_status=False)
         statements = (*list_event_statements(own, pasted, now), *pasted.change.statements)
+        statements = drop_superseded(
+            msgspec.structs.replace(pasted.change, t=now, pod_start=None, statements=statements)
+        )
         merged[subject] = replace(pasted, change=msgspec.structs.replace(pasted.change, statements=statements))
     return merged
 

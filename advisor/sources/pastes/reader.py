@@ -8,21 +8,21 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from advisor.errors import InputFormatError
-from advisor.knowledge.reason_kinds import PAGES
-from advisor.knowledge.reason_patterns import explain_harmless, match_statement
 from advisor.model.formatting import format_names
 from advisor.model.inputs.facts import Facts, ProcessFacts
 from advisor.model.inputs.source_data import ReadNote
 from advisor.model.reason import Reason, ReasonKind
-from advisor.signals.objects.reasons import ReasonTracker
+from advisor.reasons import pasted
+from advisor.reasons.judge import Judge
+from advisor.reasons.matching import explain_harmless, match_statement
 from advisor.sources.logs.log_envelope import LOG_LIMIT, EnvelopeRemover, is_newest_first, oldest_first
 from advisor.sources.logs.log_excerpt import LogExcerpt, summarise_log
-from advisor.sources.pastes import judgement
 from advisor.sources.pastes.kubectl.blocks import KubectlOutput
 from advisor.sources.pastes.log_errors import ROUTINE, LogErrors
 from advisor.sources.pastes.log_lines import STAMP
 from advisor.sources.pastes.loose_messages import describe_unread, list_loose_messages
 from advisor.sources.pastes.objects import Snapshot, make_snapshot
+from advisor.sources.pastes.reason_times import add_logged_times, add_stated_times
 from advisor.sources.pastes.splitter import FIRST_BYTES, LAST_BYTES, Splitter
 from advisor.sources.pastes.text import clean_line
 from advisor.sources.text.log_time import LogClock
@@ -77,7 +77,7 @@ class PasteReader:
         else:
             kept = list(splitter.split(reader))
             entries = reversed(kept) if is_newest_first(kept) else kept
-        tracker = ReasonTracker()
+        tracker = Judge()
         cleaned = (clean_line(line).encode() for line in head)  # the log's own times count more than a prefix
         errors = LogErrors(tracker, _find_first_time(cleaned) or _find_first_time(head) or self._saved_at)
         excerpt = summarise_log(errors.scan(EnvelopeRemover().remove(entries)), errors.add_record)
@@ -94,8 +94,8 @@ class PasteReader:
                 where=str(path),
                 hint="`kuberay-advisor docs analyze` lists the inputs",
             )
-        reasons = judgement.judge_log(tracker, errors, is_excerpt=errors.entries <= _MAX_EXCERPT_ENTRIES)
-        self._reasons += reasons
+        reasons = pasted.judge_log(tracker, errors.end, is_excerpt=errors.entries <= _MAX_EXCERPT_ENTRIES)
+        self._reasons += add_logged_times(reasons, is_dated=errors.has_dates)
         self._log_lines += errors.entries
         self._has_harmless |= bool(errors.harmless)
         self._has_errors |= bool(errors.last_error)
@@ -108,12 +108,12 @@ class PasteReader:
     def finish(self) -> Pasted:
         """Return what the files state."""
         snapshot = make_snapshot(self._output.objects, self._output.events, self._saved_at)
-        reasons = [*self._reasons, *judgement.judge_objects(snapshot)]
-        if all(PAGES[reason.kind].is_vague or reason.kind in judgement.SYMPTOMS for reason in reasons):
+        reasons = [*self._reasons, *_judge(snapshot)]
+        if pasted.lacks_cause(reasons):
             pods = {view.subject.name for view in self._output.objects if view.subject.kind == "Pod"}
             loose = list(list_loose_messages(self._output.other_lines, snapshot.now, pods))
-            reasons += judgement.judge_objects(Snapshot(snapshot.now, changes=loose))
-        joined = judgement.join_reasons(reasons)
+            reasons += _judge(Snapshot(snapshot.now, changes=loose))
+        joined = pasted.join_reasons(reasons)
         where = format_names(self._names, _MAX_NAMED) if self._names else ""
         notes = [ReadNote(where=where, message=message) for message in _describe_objects(snapshot, joined)]
         is_killed = any(reason.kind is ReasonKind.OPERATOR_OOM_KILLED for reason in joined)
@@ -121,7 +121,7 @@ class PasteReader:
             process=ProcessFacts(memory_limit_bytes=snapshot.operator_memory_limit_bytes if is_killed else None)
         )
         unread, alarming = describe_unread(self._output.other_lines)
-        if unread and all(PAGES[reason.kind].is_vague for reason in joined):
+        if unread and all(reason.is_vague for reason in joined):
             counted = "1 line was" if unread == 1 else f"{unread:,} lines were"
             example = alarming and f"{':' if unread == 1 else ', such as'} {_quote(alarming)}"
             notes.insert(
@@ -133,6 +133,10 @@ class PasteReader:
         is_harmless = self._has_harmless and not self._has_errors and not alarming
         all_clear = "The errors in the input are harmless" if is_harmless else "No cause was recognised in the input"
         return Pasted(joined, (*self._notes, *notes), facts, self._log_lines, all_clear)
+
+
+def _judge(snapshot: Snapshot) -> Iterator[Reason]:
+    return add_stated_times(pasted.judge_objects(snapshot.changes, snapshot.now, snapshot.dates), snapshot)
 
 
 def _find_first_time(lines: Iterable[bytes]) -> float | None:

@@ -7,10 +7,10 @@ from typing import Final
 
 import msgspec
 
-from advisor.knowledge.reason_patterns import match_statement
 from advisor.model.inputs.source_data import ObjectChange
-from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, Statement, StatementSource
-from advisor.signals.objects.holds import ObjectId
+from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, ObjectId, Statement, StatementSource
+from advisor.reasons.holds import REPLACED_PHASE
+from advisor.reasons.matching import match_statement
 from advisor.sources.pastes import names
 from advisor.sources.pastes.kubectl.parts import PastedObject
 from advisor.sources.pastes.text import parse_kind
@@ -79,7 +79,7 @@ class Relations:
         phase = pod.phase
         if phase == "Failed" and any(statement.source is StatementSource.STATUS for statement in pod.statements):
             # An evicted Pod stays for days; its failure is over once another has replaced it.
-            phase = phase if (pod.namespace, parent) in self._ready_groups else None
+            phase = REPLACED_PHASE if (pod.namespace, parent) in self._ready_groups else None
         statements = (*self._copy_head_condition(pod), *pod.statements)
         if node_type == "worker":
             statements = tuple(map(_name_last_init_container, statements))

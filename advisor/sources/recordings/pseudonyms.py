@@ -39,10 +39,10 @@ from advisor.knowledge.logs import (
     control_flow_error,
 )
 from advisor.knowledge.metrics.series_aliases import find_alias
-from advisor.knowledge.reason_patterns import PATTERNS
 from advisor.model.inputs.ray_state import NodeGroup, Scaling
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, RayDetails, Series, Subject
 from advisor.model.reason import Statement
+from advisor.reasons.matching import list_patterns, name_reporter
 from advisor.signals.samples.series_names import SERVICE_ACCOUNT_LEVEL
 from advisor.sources.logs.operator_log import BACKOFF
 from advisor.sources.metrics.exposition_parser import Exposition, Sample
@@ -131,7 +131,7 @@ _KNOWN_WORDS = frozenset(
     version volume volumes waiting was watch webhook while with within without worker workers write
     rayclusters.ray.io rayjobs.ray.io rayservices.ray.io ray.io
     """.lower().split()
-) | {word.lower() for pattern in PATTERNS for word in _WORD.findall(_NO_WORDS.sub(" ", pattern.expression))}
+) | {word.lower() for pattern in list_patterns() for word in _WORD.findall(_NO_WORDS.sub(" ", pattern.text))}
 """Words that may remain in error texts; with those of the patterns, a reason keeps its kind."""
 
 
@@ -236,6 +236,8 @@ class Pseudonyms:
             message=self.text(statement.message),
             about=self._word(statement.about),
             exit_reason=self._word(statement.exit_reason),
+            reporter=name_reporter(statement.reporter),
+            subject=statement.subject and self._owner(statement.subject),
         )
 
     def _word(self, text: str) -> str:

@@ -104,16 +104,27 @@ class _Series(msgspec.Struct, rename="camel"):
     last_observed_time: datetime | None = None
 
 
+class _Involved(_Owner, rename="camel"):
+    field_path: str = ""
+
+
+class _Reporter(msgspec.Struct):
+    component: str = ""
+
+
 class _KubeEvent(_Other, rename="camel"):
     """Decoded with its object as the owner, and its first occurrence as the creation."""
 
-    involved_object: _Owner
+    involved_object: _Involved
     first_timestamp: datetime | None = None
     last_timestamp: datetime | None = None
     series: _Series | None = None  # instead of count and lastTimestamp, if it was written through events.k8s.io
     count: int | None = None
     reason: str = ""
     message: str = ""
+    type: str = ""
+    source: _Reporter | None = None
+    reporting_component: str = ""
 
     def __post_init__(self) -> None:
         self.metadata.owner_references = [self.involved_object]
@@ -128,6 +139,9 @@ class _KubeEvent(_Other, rename="camel"):
             since=to_timestamp(first),
             at=to_timestamp(series.last_observed_time or self.last_timestamp or first),
             count=series.count or self.count or 1,
+            about=_intern(self.involved_object.field_path.partition("{")[2].removesuffix("}")),  # spec.containers{NAME}
+            reporter=_intern(self.reporting_component or (self.source or _Reporter()).component),
+            is_normal=self.type == "Normal",
         )
 
 

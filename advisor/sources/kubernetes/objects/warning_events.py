@@ -1,23 +1,30 @@
-"""Warning Events, kept as statements about the objects that they name."""
+"""Warning Events and the Normal ones that state a cause, kept as statements about the objects that they name."""
 
+import re
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Final
 
+from msgspec import structs
+
 from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, Statement
+from advisor.reasons.component import Stage
+from advisor.reasons.matching import is_notable, match_statement
 from advisor.sources.kubernetes.kinds import ObservedObject
 from advisor.sources.kubernetes.objects.event_receiver import EventReceiver
 
 _MAX_OBJECTS: Final = 10_000
 _MAX_STATEMENTS: Final = 4
-"""For one object."""
+"""Of each type, Warning and Normal, for one object."""
+_HEAD: Final = re.compile(r"(.+)-head-[a-z0-9]{5}")
 
 
 class WarningEvents(EventReceiver):
     """The latest Warning Events of the latest objects; a thread-safe `Receiver` of Events.
 
     Events of all Pods arrive, but only those of an observed object are returned. Submitter Pods have no Ray label, so
-    their Events and those of their Job are assigned to the RayJob that has the Job's name.
+    their Events and those of their Job are assigned to the RayJob that has the Job's name. Those about a head's
+    removal are also assigned to its RayCluster, since they outlive the Pod.
 
     Args:
         on_event: called with the Unix time, and the kind and key of an object that may have a new statement.
@@ -40,14 +47,16 @@ class WarningEvents(EventReceiver):
 
     def _add(self, time: float, event: ObservedObject) -> None:
         (involved,), (statement,) = event.owners, event.statements
-        subjects = [(involved.kind, involved.name)] if involved.kind in RAY_KINDS or involved.kind == "Pod" else []
-        if involved.kind == "Job":
-            subjects.append(("RayJob", involved.name))
-        elif involved.kind == "Pod":
-            subjects.append(("RayJob", involved.name.rpartition("-")[0]))
-        for kind, name in subjects:
+        if not is_notable(statement):
+            return
+        is_observed = involved.kind in RAY_KINDS or involved.kind == "Pod"
+        subjects = [(involved.kind, involved.name, statement)] if is_observed else []
+        if involved.kind in ("Job", "Pod"):
+            assigned = structs.replace(statement, subject=f"{involved.kind}/{involved.name}")
+            subjects += [(kind, name, assigned) for kind, name in _list_owners(involved.kind, involved.name, statement)]
+        for kind, name, kept in subjects:
             key = f"{event.namespace}/{name}"
-            if self._keep((kind, key), statement):
+            if self._keep((kind, key), kept):
                 self._on_event(time, kind, key)
                 if kind == "Pod":
                     self._on_event(time, OPERATOR_KIND, key)
@@ -56,8 +65,25 @@ class WarningEvents(EventReceiver):
         """Replace an earlier occurrence of the same Event; return whether anything changed."""
         with self._lock:
             known = self._statements.pop(subject, ())
-            others = [other for other in known if other.message != statement.message]
-            self._statements[subject] = (*others, statement)[-_MAX_STATEMENTS:]
+            others = [other for other in known if not _is_same(other, statement)]
+            alike = [other for other in others if other.is_normal == statement.is_normal]
+            if len(alike) >= _MAX_STATEMENTS:
+                others.remove(alike[0])
+            self._statements[subject] = (*others, statement)
             if len(self._statements) > 2 * _MAX_OBJECTS:  # a Pod's Event has two subjects
                 del self._statements[next(iter(self._statements))]
         return statement not in known
+
+
+def _is_same(one: Statement, other: Statement) -> bool:
+    """Whether two Events are one; the same removal of another Pod is a further loss."""
+    is_other_head = one.subject != other.subject and _HEAD.fullmatch(one.subject) is not None
+    return one.message == other.message and not is_other_head
+
+
+def _list_owners(kind: str, name: str, statement: Statement) -> Iterator[tuple[str, str]]:
+    """Yield kind and name of the Ray objects that a Job's or a Pod's Event may be about."""
+    yield "RayJob", name if kind == "Job" else name.rpartition("-")[0]
+    head, match = _HEAD.fullmatch(name), match_statement(statement)
+    if head and match and match.stage is Stage.REMOVAL:
+        yield "RayCluster", head[1]

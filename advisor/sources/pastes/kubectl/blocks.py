@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
-from advisor.signals.objects.holds import ObjectId
+from advisor.model.reason import ObjectId
 from advisor.sources.pastes.kubectl import describe, events, pod_rows, tables
 from advisor.sources.pastes.kubectl.documents import find_documents
 from advisor.sources.pastes.kubectl.manifests import read_tree

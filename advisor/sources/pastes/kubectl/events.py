@@ -8,7 +8,7 @@ import re
 from dataclasses import replace
 from typing import Final
 
-from advisor.signals.objects.holds import ObjectId
+from advisor.model.reason import ObjectId
 from advisor.sources.pastes.kubectl.parts import AGE, PastedEvent, parse_age
 from advisor.sources.pastes.log_lines import STAMP
 from advisor.sources.pastes.text import NAME, parse_kind
@@ -83,6 +83,7 @@ def read_row(line: str, subject: ObjectId) -> PastedEvent | None:
         first=parse_age(seen["first"]),
         last=parse_age(seen["last"]),
         count=int(seen["count"] or 1),
+        reporter=seen.get("source") or "",
         is_listed=is_listed,
     )
 

@@ -9,8 +9,7 @@ from typing import Any, Final
 import msgspec
 
 from advisor.model.inputs.source_data import ObjectChange
-from advisor.model.reason import RAY_KINDS, WORKLOAD_KIND, Statement, StatementSource
-from advisor.signals.objects.holds import ObjectId
+from advisor.model.reason import RAY_KINDS, WORKLOAD_KIND, ObjectId, Statement, StatementSource
 from advisor.simulator.queueing.informer import Change, ChangeType
 from advisor.sources.kubernetes.kinds import KINDS, Kind, ObservedObject, as_object_change
 from advisor.sources.kubernetes.objects.decoding import ObjectDecoder
@@ -231,6 +230,7 @@ def _read_event(manifest: dict[str, Any], *, is_listed: bool) -> Iterator[Pasted
             first=statement.since,
             last=statement.at,
             count=statement.count,
+            reporter=statement.reporter,
             has_ages=False,
             is_listed=is_listed,
         )

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from advisor.model.inputs.source_data import ObjectChange
-from advisor.signals.objects.holds import ObjectId
+from advisor.model.reason import ObjectId
 
 AGE: Final = r"(?:(?:\d{1,5}[ydhms]){1,3}|<unknown>|<invalid>)"
 """As in kubernetes/apimachinery, pkg/util/duration."""
@@ -43,6 +43,7 @@ class PastedEvent:
     first: float | None = None
     last: float | None = None
     count: int = 1
+    reporter: str = ""
     has_ages: bool = True
     is_listed: bool = False
 

@@ -11,10 +11,12 @@ from typing import Final
 
 from advisor.model.chain import LinkKind, LinkState
 from advisor.model.inputs.source_data import ObjectChange
+from advisor.model.reason import ObjectId
 from advisor.model.start import PodStart, describe_phase
-from advisor.signals.chains.snapshot import Snapshot, get_details, get_id
-from advisor.signals.chains.step import START_USUAL_SECONDS, Step, format_kubectl, make_operator_step
-from advisor.signals.objects.holds import Hold, ObjectId
+from advisor.reasons.chains.snapshot import Snapshot, get_details, get_id
+from advisor.reasons.chains.step import START_USUAL_SECONDS, Step, format_kubectl, make_operator_step
+from advisor.reasons.holds import Hold
+from advisor.reasons.ranking import find_best_hold
 from advisor.signals.objects.pod_history import follow_start, is_deleting
 from advisor.signals.objects.start_phases import ClusterTimes, find_present_wait
 
@@ -155,11 +157,6 @@ def _make_pods_step(snapshot: Snapshot, kind: LinkKind, pods: Sequence[ObjectCha
         fix=_POD_FIX,
         command=format_kubectl("describe", get_id(pod)),
     )
-
-
-def find_best_hold(holds: Sequence[Hold], now: float) -> Hold | None:
-    """Return the hold that explains most: unusually long ones come first, then causes before symptoms."""
-    return min(holds, key=lambda hold: (not hold.is_unusual(now), hold.match.is_symptom, hold.match.rank), default=None)
 
 
 def _describe_pod(pod: ObjectChange, now: float) -> str:

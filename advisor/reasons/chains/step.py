@@ -8,9 +8,9 @@ from typing import Final
 
 from advisor.model.chain import LinkKind, LinkState
 from advisor.model.inputs.source_data import ObjectChange
-from advisor.model.reason import WORKLOAD_KIND, ReasonKind, StatementSource
-from advisor.signals.chains.snapshot import Snapshot, get_details, get_id
-from advisor.signals.objects.holds import Hold, ObjectId
+from advisor.model.reason import WORKLOAD_KIND, ObjectId, ReasonKind, StatementSource
+from advisor.reasons.chains.snapshot import Snapshot, get_details, get_id
+from advisor.reasons.holds import Hold
 
 ANALYZE_COMMAND: Final = "kuberay-advisor analyze --kubernetes"
 OPERATOR_USUAL_SECONDS: Final = 30.0
@@ -37,7 +37,6 @@ class Step:
     message: str = ""
     fix: str = ""
     command: str = ""
-    own_advice: Sequence[ReasonKind] = ()  # reasons for which fix and command say more than the usual ones
 
 
 def format_kubectl(verb: str, subject: ObjectId, options: str = "") -> str:

@@ -5,8 +5,8 @@ from typing import Final
 
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.start import StartPhase
-from advisor.signals.chains.cluster_steps import list_ray_pods
-from advisor.signals.chains.snapshot import Snapshot, get_details, get_id
+from advisor.reasons.chains.cluster_steps import list_ray_pods
+from advisor.reasons.chains.snapshot import Snapshot, get_details, get_id
 from advisor.signals.objects.start_phases import ClusterTimes, attribute_start
 
 _SKEW_SECONDS: Final = 2.0

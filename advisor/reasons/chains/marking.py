@@ -6,19 +6,18 @@ from dataclasses import replace
 from itertools import islice
 from typing import Final
 
-from advisor.knowledge.reason_kinds import OPERATOR_FAILURES, PAGES
 from advisor.model.chain import Cause, Chain, ChainState, Link, LinkKind, LinkState
 from advisor.model.formatting import format_age, format_instant
 from advisor.model.inputs.source_data import ObjectChange
-from advisor.model.reason import RAY_KINDS, WORKLOAD_KIND
-from advisor.signals.chains.cluster_steps import find_best_hold
-from advisor.signals.chains.owner_steps import list_steps
-from advisor.signals.chains.snapshot import Snapshot, get_id
-from advisor.signals.chains.start_times import split_start
-from advisor.signals.chains.step import ANALYZE_COMMAND, Step
-from advisor.signals.objects.holds import FINISHED_STATES, ObjectId
-from advisor.signals.objects.reason_groups import Blocked, group_reasons
-from advisor.signals.objects.reasons import ReasonTracker
+from advisor.model.reason import RAY_KINDS, WORKLOAD_KIND, ObjectId
+from advisor.reasons.chains.owner_steps import list_steps
+from advisor.reasons.chains.snapshot import Snapshot, get_id
+from advisor.reasons.chains.start_times import split_start
+from advisor.reasons.chains.step import ANALYZE_COMMAND, Step
+from advisor.reasons.explanation import explain
+from advisor.reasons.holds import FINISHED_STATES
+from advisor.reasons.judge import Judge
+from advisor.reasons.ranking import find_best_hold
 
 MAX_REPORT_CHAINS: Final = 20
 _LAST_LINKS: Final = {"RayJob": (LinkKind.SUBMITTER, LinkKind.JOB), "RayService": (LinkKind.SERVE,)}
@@ -70,16 +69,16 @@ class ChainCollector:
             self._partial_kinds |= {"Pod", change.kind}
         self._latest[subject] = change
 
-    def list_chains(self, tracker: ReasonTracker, now: float) -> tuple[Chain, ...]:
+    def list_chains(self, tracker: Judge, now: float) -> tuple[Chain, ...]:
         """Return the first chains that are not ready."""
         return list_unready_chains(self._take_snapshot(tracker, now), MAX_REPORT_CHAINS)
 
-    def list_all_chains(self, tracker: ReasonTracker, now: float) -> tuple[Chain, ...]:
+    def list_all_chains(self, tracker: Judge, now: float) -> tuple[Chain, ...]:
         """Return the chain of every Ray object, the oldest first."""
         snapshot = self._take_snapshot(tracker, now)
         return tuple(make_chain(snapshot, top) for top in snapshot.list_top_objects())
 
-    def _take_snapshot(self, tracker: ReasonTracker, now: float) -> Snapshot:
+    def _take_snapshot(self, tracker: Judge, now: float) -> Snapshot:
         # The Pods of submitter Jobs are not observed.
         unseen = {*RAY_KINDS, WORKLOAD_KIND, "Pod", "Job"} - self._seen_kinds
         return Snapshot(self._latest.values(), tracker, now, unseen | self._partial_kinds)
@@ -91,7 +90,7 @@ def _judge(step: Step, now: float) -> Iterator[Step]:
         yield step
         return
     hold = find_best_hold(step.holds, now)
-    if hold is not None and hold.match.kind in OPERATOR_FAILURES and step.kind is not LinkKind.OPERATOR:
+    if hold is not None and hold.match.stops_operator and step.kind is not LinkKind.OPERATOR:
         state = LinkState.BLOCKED if hold.is_unusual(now) else LinkState.WAITING
         yield Step(LinkKind.OPERATOR, state, "its reconciles fail", holds=[hold], command=ANALYZE_COMMAND)
         yield replace(step, holds=(), since=None)
@@ -153,17 +152,17 @@ def _make_cause(step: Step, top: ObjectId, now: float) -> Cause:
             fix=_add_usual_time(step.fix, step.usual_seconds) if is_usual else step.fix,
             next_step=step.command,
         )
-    kind = hold.match.kind
-    (reason,) = group_reasons([Blocked.from_holds(top, [hold], now, is_ongoing=True)])
-    fix, command = (step.fix, step.command) if kind in step.own_advice else (reason.fix, reason.next_step)
+    meaning, fix, command, owner = explain(hold, top)
+    is_own = hold.match.is_vague or (not hold.match.pattern.meaning and (is_usual or step.kind is LinkKind.QUEUE))
     return Cause(
         link=step.kind,
-        summary=step.detail if is_usual or PAGES[kind].is_vague or step.kind is LinkKind.QUEUE else PAGES[kind].meaning,
-        reason=kind,
-        message=reason.message,
-        since=reason.first_seen,
-        fix=_add_usual_time(fix, hold.match.usual_seconds) if is_usual else fix,
+        summary=step.detail if is_own else meaning,
+        reason=hold.match.kind,
+        message=hold.statement.text,
+        since=format_instant(min(hold.first, hold.get_last(now))),
+        fix=_add_usual_time(fix, hold.usual_seconds) if is_usual else fix,
         next_step=ANALYZE_COMMAND if step.kind is LinkKind.OPERATOR else command,
+        owner=owner,
     )
 
 

@@ -9,10 +9,10 @@ from typing import Final
 
 from advisor.model.chain import LinkKind, LinkState
 from advisor.model.inputs.source_data import ObjectChange
-from advisor.model.reason import ReasonKind, StatementSource
-from advisor.signals.chains.cluster_steps import list_cluster_steps, list_ray_pods
-from advisor.signals.chains.snapshot import Snapshot, get_details, get_id
-from advisor.signals.chains.step import (
+from advisor.model.reason import ObjectId, ReasonKind, StatementSource
+from advisor.reasons.chains.cluster_steps import list_cluster_steps, list_ray_pods
+from advisor.reasons.chains.snapshot import Snapshot, get_details, get_id
+from advisor.reasons.chains.step import (
     ANALYZE_COMMAND,
     START_USUAL_SECONDS,
     Step,
@@ -23,7 +23,7 @@ from advisor.signals.chains.step import (
     is_suspended,
     make_operator_step,
 )
-from advisor.signals.objects.holds import FINISHED_STATES, ObjectId
+from advisor.reasons.holds import FINISHED_STATES
 
 _OPERATOR_TURNS: Final = {
     "Suspended": "it has not resumed the RayJob",
@@ -164,7 +164,6 @@ def _make_submitter_step(snapshot: Snapshot, job: ObjectChange) -> Step:
         usual_seconds=_SUBMIT_USUAL_SECONDS,
         fix=_SUBMITTER_FIX,
         command=_format_submitter_log(snapshot, job),
-        own_advice=(ReasonKind.CONTAINER_CRASHES,),
     )
     return _follow_submitter_pod(snapshot, step, snapshot.get_pods(get_id(job)))
 
@@ -176,9 +175,9 @@ def _follow_submitter_pod(snapshot: Snapshot, step: Step, pods: Sequence[ObjectC
         fix = "The Job's conditions and Events say why; Kueue suspends Jobs that it manages."
         return replace(step, detail="its Job has no Pod", fix=fix, command=format_kubectl("describe", step.subject))
     # The RayJob has the Events of all its submitters, also about steps that have succeeded since.
-    of_pods = {statement for pod in pods for statement in pod.statements}
+    of_pods = {f"Pod/{pod.name}" for pod in pods}
     pod = pods[-1]
-    holds = [*snapshot.list_holds(pod), *(hold for hold in step.holds if hold.statement not in of_pods)]
+    holds = [*snapshot.list_holds(pod), *(hold for hold in step.holds if hold.statement.subject not in of_pods)]
     started = pod.pod_start.started if pod.pod_start else None
     step = replace(step, subject=get_id(pod), holds=holds, since=started or pod.created_at)
     if pod.phase == "Succeeded" and not holds:

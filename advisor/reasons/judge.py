@@ -1,4 +1,4 @@
-"""Follows what holds objects up, from object changes and the operator's log."""
+"""The judge: follows what holds objects up, from object changes and the operator's log."""
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
@@ -8,12 +8,23 @@ from typing import Final
 from msgspec import structs
 
 from advisor.knowledge.logs import LEADER_LOST_TEXT, LOGGERS, SAME_LEASE_LOSS_SECONDS
-from advisor.knowledge.reason_kinds import OPERATOR_FAILURES
-from advisor.knowledge.reason_patterns import match_statement
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, Subject
-from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, Reason, ReasonKind, Statement, StatementSource
-from advisor.signals.objects.holds import FINISHED_STATES, Hold, ObjectId, list_holds
-from advisor.signals.objects.reason_groups import Blocked, group_reasons
+from advisor.model.reason import (
+    OPERATOR_KIND,
+    RAY_KINDS,
+    WORKLOAD_KIND,
+    ObjectId,
+    Reason,
+    ReasonKind,
+    Statement,
+    StatementSource,
+)
+from advisor.reasons.component import Stage
+from advisor.reasons.grouping import Blocked, group_reasons
+from advisor.reasons.holds import FINISHED_STATES, Hold, list_holds
+from advisor.reasons.matching import match_statement
+from advisor.reasons.ranking import rank_hold
+from advisor.reasons.replacements import Replacements
 
 _OPERATOR: Final = ObjectId(OPERATOR_KIND, "", "")
 """The operator as a whole, which its log is about."""
@@ -40,7 +51,7 @@ _UsualSeconds = Callable[[Hold], float]
 
 
 def _get_usual_seconds(hold: Hold) -> float:
-    return hold.match.usual_seconds
+    return hold.usual_seconds
 
 
 @dataclass(slots=True)
@@ -52,6 +63,7 @@ class _RayObject:
     generation: int | None = None
     progress: float = 0.0  # when its state or spec last changed, or something was created for it
     is_head_ready: bool | None = None  # None if no head Pod is known
+    is_serving: bool = False  # a RayService whose applications all run, or a RayJob whose job runs
 
 
 @dataclass(slots=True)
@@ -64,7 +76,7 @@ class _Failure:
     next_seen: float = 0.0
 
 
-class ReasonTracker:
+class Judge:
     """Takes changes and log records, each in order of time, and says what holds objects up.
 
     Args:
@@ -77,6 +89,7 @@ class ReasonTracker:
         self._holds: dict[ObjectId, tuple[ObjectId, tuple[Hold, ...]]] = {}  # with the object that they hold up
         self._failures: dict[tuple[str, str, str], _Failure] = {}
         self._logged: dict[ReasonKind, Hold] = {}
+        self._replacements = Replacements()
         self._past: dict[tuple[ObjectId, ReasonKind], Blocked] = {}
 
     def add_change(self, change: ObjectChange, fallback: ObjectId | None = None) -> None:
@@ -87,6 +100,7 @@ class ReasonTracker:
             return
         _, before = self._holds.pop(subject, (held, ()))
         holds = () if change.event == "DELETED" else tuple(list_holds(change, self._container))
+        self._replacements.add(change, holds)
         if before:
             began = {hold.match.kind: hold.first for hold in before if hold.expires > change.t}
             holds = tuple(
@@ -112,6 +126,7 @@ class ReasonTracker:
                 # An error is written to the status a moment after its Event.
                 is_failure = change.state in ("failed", "ValidationFailed") or change.state is None
                 known.progress = known.progress if is_failure and known.generation == change.generation else change.t
+            known.is_serving = bool(change.ready and change.details and change.details.work_state == "RUNNING")
             known.owner, known.state, known.generation = owner, change.state, change.generation
             self._note_creation(owner, change)
             return subject
@@ -159,7 +174,7 @@ class ReasonTracker:
 
     def _add_operator_failure(self, record: LogRecord) -> None:
         hold = _make_log_hold(_OPERATOR, record, None)
-        if hold is None or hold.match.kind not in OPERATOR_FAILURES:
+        if hold is None or not hold.match.stops_operator:
             return
         before = self._logged.get(hold.match.kind)
         pause_seconds = _RESTART_SECONDS if hold.match.kind is ReasonKind.LEASE_LOST else 0.0
@@ -181,7 +196,7 @@ class ReasonTracker:
         """Return the entry of a hold that has ended; None for a symptom or a short hold."""
         last = hold.get_last(time)
         is_indirect = hold.match.is_symptom or hold.statement.about == _HEAD_CONDITION
-        if is_indirect or max(0.0, last - hold.first) < _PAST_FACTOR * hold.match.usual_seconds:
+        if is_indirect or max(0.0, last - hold.first) < _PAST_FACTOR * hold.usual_seconds:
             return None
         return Blocked.from_holds(self._get_top(held), [hold], time, is_ongoing=False)
 
@@ -202,9 +217,12 @@ class ReasonTracker:
                 if hold.match.kind is ReasonKind.OPERATOR_CRASHES and (cause := self._find_crash_cause(hold)):
                     explained.add(cause)
                     hold = _explain(hold, cause)  # noqa: PLW2901 - the same crash, with its cause
-                if not _is_outdated(hold, known):
+                if not _is_outdated(hold, known) and not _awaits_replica(hold, self._get_top(held), owner):
                     is_finished = owner.state in FINISHED_STATES and hold.subject.kind != "RayJob"
                     yield held, hold, now < hold.expires and not is_finished
+        for hold in self._replacements.list_holds():
+            owner = self._objects.get(self._get_top(hold.subject), _RayObject())
+            yield hold.subject, hold, now < hold.expires and owner.state not in FINISHED_STATES
         for failure in self._failures.values():
             has_succeeded = bool(failure.next_id) and now - failure.next_seen > _RECONCILE_SECONDS
             is_retried = now - failure.hold.get_last(now) <= _RETRY_SECONDS
@@ -229,7 +247,7 @@ class ReasonTracker:
         for top, by_kind in current.items():
             candidates = [Blocked.from_holds(top, holds, now, is_ongoing=True) for holds in by_kind.values()]
             causes = [blocked for blocked in candidates if not blocked.hold.match.is_symptom]
-            yield from causes or [min(candidates, key=_rank_symptom)]
+            yield from causes or [min(candidates, key=lambda blocked: rank_hold(blocked.hold, now))]
         yield from filter(None, expired)
 
     def list_current_holds(self, now: float) -> Iterator[Hold]:
@@ -257,6 +275,7 @@ class ReasonTracker:
     def forget_before(self, time: float) -> None:
         """Drop what has been over since before a time, so that memory stays bounded."""
         self._past = {key: blocked for key, blocked in self._past.items() if blocked.last >= time}
+        self._replacements.forget_before(time)
         oldest = time - _RETRY_SECONDS
         self._failures = {
             key: failure for key, failure in self._failures.items() if failure.hold.get_last(time) >= oldest
@@ -286,7 +305,7 @@ def _choose_for_pod(holds: tuple[Hold, ...], now: float, get_usual: _UsualSecond
     current = [hold for hold in holds if now < hold.expires and hold.has_lasted(get_usual(hold), now)]
     if holds[0].subject.kind != "Pod" or not current:
         return holds
-    return (min(current, key=lambda hold: hold.match.rank),)
+    return (min(current, key=lambda hold: rank_hold(hold, now)),)
 
 
 def _explain(crash: Hold, cause: Hold) -> Hold:
@@ -294,7 +313,7 @@ def _explain(crash: Hold, cause: Hold) -> Hold:
     statement = structs.replace(
         crash.statement, source=StatementSource.CONTAINER, reason="", message=cause.statement.message, since=None
     )
-    match = cause.match._replace(usual_seconds=0.0)
+    match = cause.match._replace(pattern=replace(cause.match.pattern, usual_seconds=0.0))
     return replace(crash, statement=statement, match=match, first=min(crash.first, cause.first))
 
 
@@ -309,5 +328,8 @@ def _is_outdated(hold: Hold, known: _RayObject) -> bool:
     return is_event and (statement.at or 0.0) + _SKEW_SECONDS < known.progress
 
 
-def _rank_symptom(blocked: Blocked) -> tuple[bool, int]:
-    return blocked.hold.match.kind is ReasonKind.CLUSTER_NOT_READY, blocked.hold.match.rank
+def _awaits_replica(hold: Hold, top: ObjectId, owner: _RayObject) -> bool:
+    """Whether it is only KubeRay's probe on a spare worker of a RayService that has all its replicas."""
+    return (
+        top.kind == "RayService" and owner.is_serving and hold.role == "worker" and hold.match.stage is Stage.READINESS
+    )

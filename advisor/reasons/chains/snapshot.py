@@ -4,9 +4,10 @@ from collections.abc import Collection, Iterable, Sequence
 from typing import Final
 
 from advisor.model.inputs.source_data import ObjectChange, RayDetails
-from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, ReasonKind, StatementSource
-from advisor.signals.objects.holds import Hold, ObjectId
-from advisor.signals.objects.reasons import ReasonTracker
+from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, ObjectId, ReasonKind, StatementSource
+from advisor.reasons.component import ONLY_IF_PASTED
+from advisor.reasons.holds import Hold
+from advisor.reasons.judge import Judge
 
 _NO_DETAILS: Final = RayDetails()
 
@@ -30,7 +31,7 @@ class Snapshot:
     """
 
     def __init__(
-        self, objects: Iterable[ObjectChange], tracker: ReasonTracker, now: float, unread: Collection[str] = ()
+        self, objects: Iterable[ObjectChange], tracker: Judge, now: float, unread: Collection[str] = ()
     ) -> None:
         self.now = now
         self.unread = unread
@@ -80,7 +81,11 @@ class Snapshot:
 def _is_state(hold: Hold) -> bool:
     """Whether a hold only repeats a state. A chain says more, and "suspended" stays for a while after admission."""
     is_suspension = hold.statement.source is StatementSource.STATUS and hold.statement.reason == "Suspended"
-    return is_suspension or hold.match.kind is ReasonKind.CLUSTER_NOT_READY
+    return (
+        is_suspension
+        or hold.usual_seconds == ONLY_IF_PASTED
+        or (hold.match.kind is ReasonKind.CLUSTER_NOT_READY and hold.match.is_vague)
+    )
 
 
 def _get_parent(change: ObjectChange) -> ObjectId | None:

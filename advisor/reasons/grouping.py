@@ -6,15 +6,21 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import Final, Self
 
-from advisor.knowledge.reason_kinds import PAGES, format_command
+from msgspec import structs
+
 from advisor.model.formatting import format_instant
-from advisor.model.reason import OPERATOR_KIND, WORKLOAD_KIND, Reason, ReasonKind, StatementSource
-from advisor.signals.objects.holds import Hold, ObjectId
+from advisor.model.reason import OPERATOR_KIND, ObjectId, Reason, ReasonKind, StatementSource
+from advisor.reasons.component import Stage
+from advisor.reasons.explanation import explain
+from advisor.reasons.holds import Hold
+from advisor.reasons.kinds import get_owner
+from advisor.reasons.ranking import rank_hold, rank_reason
 
 UNNAMED: Final = "an object"
 """The subject of a pasted message that names neither object nor kind."""
 _MAX_REASONS: Final = 20
 _MAX_OBJECTS: Final = 20
+_MAX_NAMESPACES: Final = 200
 _VARYING: Final = re.compile(r"[\w.-]*\d[\w.-]*")
 """Counts, addresses and generated names."""
 
@@ -33,10 +39,10 @@ class Blocked:
     @classmethod
     def from_holds(cls, top: ObjectId, holds: Sequence[Hold], now: float, *, is_ongoing: bool) -> Self:
         """Join holds of one kind. An error may be in the log, an Event and a condition, but is counted once."""
-        best = min(holds, key=lambda hold: (hold.match.rank, not hold.is_head, -hold.get_last(now), hold.subject))
+        best = min(holds, key=lambda hold: rank_hold(hold, now))
         counts: Counter[StatementSource] = Counter()
         for hold in holds:
-            counts[hold.statement.source] += max(1, hold.statement.count)
+            counts[hold.statement.source] += hold.lost_pods or max(1, hold.statement.count)
         first, last = min(hold.first for hold in holds), max(hold.get_last(now) for hold in holds)
         return cls(top, best, min(first, last), last, max(counts.values()), is_ongoing)
 
@@ -54,13 +60,14 @@ class Blocked:
     def pattern(self) -> object:
         """What equal statements about different objects have in common."""
         if self.hold.match.values:
-            return self.hold.match.values[0]
+            name, value = self.hold.match.values[0]
+            return name, self.hold.match.pattern.meaning, "" if name == "lost_pod" else value
         statement = self.hold.statement
         # A crashed container is in turn waiting and running; how it ended stays.
         text = statement.text if statement.exit_code is None else statement.exit_reason
         for name in sorted({self.hold.subject.name, self.top.name, self.top.namespace}, key=len, reverse=True):
             text = re.sub(rf"\b{re.escape(name)}\b[\w-]*", "", text) if name and name in text else text
-        return _VARYING.sub("", text), statement.exit_code
+        return _VARYING.sub("", text), statement.exit_code, bool(self.hold.lost_pods)
 
 
 def group_reasons(found: Iterable[Blocked]) -> tuple[Reason, ...]:
@@ -75,31 +82,42 @@ def group_reasons(found: Iterable[Blocked]) -> tuple[Reason, ...]:
     return tuple(sorted(map(_make_reason, groups.values()), key=rank_reason)[:_MAX_REASONS])
 
 
-def rank_reason(reason: Reason) -> tuple[bool, bool, bool, int]:
-    """Return the key that sorts reasons in the order of a report."""
-    return not reason.is_ongoing, not reason.is_operator, PAGES[reason.kind].is_vague, -reason.object_count
-
-
 def _make_reason(group: Sequence[Blocked]) -> Reason:
     first = group[0]
-    kind, is_operator = first.hold.match.kind, first.top.kind == OPERATOR_KIND
-    is_several = len(group) > 1 and not is_operator
-    verb = ("are" if is_several else "is") if first.is_ongoing else ("were" if is_several else "was")
+    match, is_operator = first.hold.match, first.top.kind == OPERATOR_KIND
+    explanation = explain(first.hold, first.top)
     who = "the operator" if is_operator else _format_group(group)
-    return Reason(
-        kind=kind,
+    predicate = _get_predicate(first, is_several=len(group) > 1 and not is_operator)
+    namespaces = Counter(blocked.top.namespace for blocked in group if blocked.top.namespace)
+    reason = Reason(
+        kind=match.kind,
         message=first.hold.statement.text,
         objects=tuple(_format_object(blocked.top) for blocked in group[:_MAX_OBJECTS]),
         object_count=len(group),
         count=sum(blocked.count for blocked in group),
         first_seen=format_instant(first.first),
         last_seen=format_instant(max(blocked.last for blocked in group)),
-        next_step=format_command(kind, _get_values(first.hold)),
-        fix=PAGES[kind].fix,
-        summary=f"{who[0].upper()}{who[1:]} {verb} held up: {PAGES[kind].meaning}",
+        next_step=explanation.command,
+        fix=explanation.fix,
+        summary=f"{who[0].upper()}{who[1:]}{predicate}: {explanation.meaning}",
         is_ongoing=first.is_ongoing,
         is_operator=is_operator,
+        is_recognised=match.kind.is_vague and not match.is_vague,
+        has_failed=match.stage is Stage.FAILURE,
+        owner=explanation.owner,
+        namespaces=dict(namespaces.most_common(_MAX_NAMESPACES)),
     )
+    return structs.replace(reason, owner=get_owner(reason))
+
+
+def _get_predicate(blocked: Blocked, *, is_several: bool) -> str:
+    stage = blocked.hold.match.stage
+    if stage is Stage.CHANGE:
+        return ""
+    if stage is Stage.FAILURE:
+        return " have failed" if is_several else " has failed"
+    verb = ("are" if is_several else "is") if blocked.is_ongoing else ("were" if is_several else "was")
+    return f" {verb} held up"
 
 
 def _format_object(subject: ObjectId) -> str:
@@ -114,17 +132,3 @@ def _format_group(group: Sequence[Blocked]) -> str:
         return _format_object(group[0].top)
     counts = Counter(blocked.top.kind or "object" for blocked in group)
     return " and ".join(f"{count} {kind}{'s' if count > 1 else ''}" for kind, count in counts.most_common())
-
-
-def _get_values(hold: Hold) -> dict[str, str]:
-    """Return the values that a command can name."""
-    kind, namespace, name = hold.subject
-    role = {"Pod": "pod", OPERATOR_KIND: "pod", WORKLOAD_KIND: "workload"}.get(kind, "name")
-    values = {"namespace": namespace, role: name, "kind": kind.lower(), **dict(hold.match.values)}
-    if not name and kind != OPERATOR_KIND:
-        values["listed"] = f"{kind.lower()}s" if kind else "rayjobs,rayservices,rayclusters,pods"
-    if hold.statement.source is StatementSource.CONTAINER:
-        values["restarted_pod"] = name if hold.statement.count else ""
-        values["container"] = hold.statement.about
-        values["restarted_container"] = hold.statement.about if hold.statement.count else ""
-    return values

@@ -1,0 +1,142 @@
+"""What the API server answers when it refuses a write; every other component quotes it."""
+
+from typing import Final
+
+from advisor.knowledge.logs import CONFLICT_TEXT
+from advisor.model.finding import FindingCode
+from advisor.model.reason import Owner
+from advisor.model.reason import ReasonKind as Kind
+from advisor.reasons.component import Component, KindPage, Pattern, Stage
+
+_FAILS: Final = FindingCode.ERROR_RETRIES
+_KINDS: Final = {
+    Kind.QUOTA_EXCEEDED: KindPage(
+        "a ResourceQuota refuses what the operator creates",
+        "Raise the quota, free some of it, or change the resources in the Pod template as the message says.",
+        Stage.REQUEST,
+        Owner.WORKLOAD,
+        commands=("kubectl describe resourcequota {quota} --namespace {namespace}",),
+        finding=_FAILS,
+    ),
+    Kind.ADMISSION_DENIED: KindPage(
+        "an admission check refuses what the operator writes",
+        "Change the object as the message demands, or exempt it from the check.",
+        Stage.REQUEST,
+        Owner.WORKLOAD,
+        commands=("kubectl describe validatingadmissionpolicy {policy}",),
+        finding=_FAILS,
+    ),
+    Kind.WEBHOOK_UNREACHABLE: KindPage(
+        "the API server's call to an admission webhook fails",
+        "Bring the webhook's server back, or delete its configuration if it was uninstalled.",
+        Stage.REQUEST,
+        Owner.PLATFORM,
+        commands=(
+            "kubectl describe service {service} --namespace {service_namespace}",
+            "kubectl get mutatingwebhookconfigurations,validatingwebhookconfigurations",
+        ),
+        finding=_FAILS,
+    ),
+    Kind.INVALID_SPEC: KindPage(
+        "the spec is invalid",
+        "Correct the field that the message names.",
+        Stage.REQUEST,
+        Owner.WORKLOAD,
+        finding=_FAILS,
+    ),
+    Kind.FINALIZER_STAYS: KindPage(
+        "a finalizer delays the deletion",
+        "Find out why the finalizer's controller does not finish; remove the finalizer by hand only if its "
+        "clean-up is not needed.",
+        Stage.DELETION,
+        Owner.PLATFORM,
+        is_consequence=True,
+        is_logged_as_info=True,
+    ),
+    Kind.OTHER: KindPage(
+        "an error of no known kind is reported",
+        "The message was not understood, so no fix is known; the command shows what else is stated.",
+        Stage.UNKNOWN,
+        Owner.PLATFORM,
+        finding=_FAILS,
+        is_logged_as_info=True,
+    ),
+}
+_PATTERNS: Final = {
+    "kubernetes/apiserver pkg/registry/generic/registry, pkg/storage": (
+        Pattern(None, CONFLICT_TEXT, meaning="a write met a newer version and is retried"),
+        Pattern(None, r"StorageError: invalid object, Code: 4", meaning="the object was deleted"),
+    ),
+    "kubernetes/apiserver pkg/admission/plugin/resourcequota/controller.go": (
+        Pattern(
+            Kind.QUOTA_EXCEEDED,
+            r"(?:exceeded|failed|status unknown for) quota: (?P<quota>[^\s,:]+)"
+            r"|insufficient quota to (?:consume|match)",
+            detail=5,
+        ),
+    ),
+    "kubernetes/apiserver pkg/admission/plugin/{webhook,policy}": (
+        Pattern(
+            Kind.WEBHOOK_UNREACHABLE,
+            r'failed calling (?:admission )?webhook "(?P<webhook>[^"]+)"'
+            r"(?:.*?https://(?P<service>[^\s./]+)\.(?P<service_namespace>[^\s./]+)\.svc)?",
+            detail=5,
+        ),
+        Pattern(Kind.WEBHOOK_UNREACHABLE, r"conversion webhook for .* failed", detail=4),
+        Pattern(Kind.ADMISSION_DENIED, r'admission webhook "(?P<webhook>[^"]+)" denied the request', detail=4),
+        Pattern(Kind.ADMISSION_DENIED, r"ValidatingAdmissionPolicy '(?P<policy>[^']+)'", detail=4),
+    ),
+    "kubernetes/apiserver pkg/endpoints/handlers/responsewriters/errors.go": (
+        # The operator's own pattern matches further left.
+        Pattern(
+            Kind.OTHER,
+            r'(?<=User ")(?P<user>[^"]+)" cannot \w+ ',
+            stage=Stage.REQUEST,
+            meaning="the API server refuses a request of {user}",
+            fix="Give that user the rule that the message names; it is not KubeRay's operator.",
+            commands=("kubectl auth can-i --list --as {user} --namespace {namespace}",),
+        ),
+    ),
+    "kubernetes/kubernetes plugin/pkg/admission/serviceaccount": (
+        Pattern(Kind.CONTAINER_CONFIG, r"error looking up service account", usual_seconds=10.0),
+    ),
+    "kubernetes/apiserver pkg/admission/plugin/namespace/lifecycle": (
+        Pattern(
+            Kind.FINALIZER_STAYS, r"redis-cleanup.*because it is being terminated", usual_seconds=300.0, is_symptom=True
+        ),
+        Pattern(
+            Kind.ADMISSION_DENIED,
+            r"because it is being terminated",
+            usual_seconds=300.0,
+            is_symptom=True,
+            meaning="its namespace is being deleted",
+            fix="Nothing can be created in that namespace; its conditions say what the deletion waits for.",
+        ),
+    ),
+    # Pod security, LimitRange, PriorityClass, OpenShift's security context constraints.
+    "kubernetes/apiserver pkg/admission/errors.go; kubernetes/apimachinery pkg/api/errors": (
+        Pattern(
+            Kind.ADMISSION_DENIED,
+            r"is forbidden: (?!.*(?:attempting to grant RBAC|cannot set (?:blockOwner|an ownerRef)))"
+            r"|violates PodSecurity ",
+            detail=2,
+        ),
+        Pattern(Kind.INVALID_SPEC, r"\bis invalid\b|cannot be handled as a \w+: |strict decoding error"),
+    ),
+    "kubernetes/kubernetes pkg/controller/namespace/deletion, pkg/printers/internalversion": (
+        Pattern(Kind.FINALIZER_STAYS, r"has finalizers remaining: ", detail=2),
+        Pattern(Kind.FINALIZER_STAYS, on="finalizer .*|status Terminating", usual_seconds=300.0, is_symptom=True),
+    ),
+    "kubernetes/cli-runtime pkg/resource/{builder,mapper}.go": (
+        Pattern(
+            Kind.CRD_MISSING,
+            r"(?:resource mapping not found|unable to recognize).*no matches for kind \"Ray"
+            r"|doesn't have a resource type \"ray",
+            stops_operator=False,
+            meaning="kubectl or Helm finds no CRD for it in this cluster",
+            fix="Check that KubeRay is installed in this cluster, with its CRDs, and that it serves the manifest's "
+            "apiVersion.",
+        ),
+    ),
+}
+COMPONENT: Final = Component("API server", _PATTERNS, _KINDS)

@@ -1,0 +1,225 @@
+"""What KubeRay's operator states about itself and its requests, for every kind of Ray object."""
+
+import re
+from functools import partial
+from typing import Final
+
+from advisor.knowledge.logs import ALREADY_EXISTS_TEXT, CONTROL_FLOW_ERRORS, DISCOVERY_QUERY, LEADER_LOST_TEXT
+from advisor.model.finding import FindingCode
+from advisor.model.reason import Owner
+from advisor.model.reason import ReasonKind as Kind
+from advisor.reasons.component import ONLY_IF_PASTED, Component, KindPage, Pattern, Stage, Wording
+from advisor.reasons.components.kubelet import LAST_LOGS
+
+REPORTERS: Final = r"ray|networkpolicy-controller"
+_FAILS: Final = FindingCode.ERROR_RETRIES
+_UNREACHABLE: Final = (
+    r"connection refused|connection reset|connection lost|no route to host|network is unreachable|no such host|"
+    r"i/o timeout|TLS handshake timeout|deadline exceeded|Timeout exceeded|EOF|server misbehaving|connection timed out"
+)
+_SERVER_FAILS: Final = (
+    r"the server is currently unable to handle the request|etcdserver: (?:request timed out|leader changed)"
+    r"|the server was unable to return a response in the time allotted|the server has asked for the client to provide"
+)
+_CONTROL_FLOW: Final = "|".join(error.pattern for error in CONTROL_FLOW_ERRORS if error.name != "mtls-not-ready")
+_make_page: Final = partial(KindPage, owner=Owner.PLATFORM, finding=_FAILS, stops_operator=True)
+_KINDS: Final = {
+    Kind.RBAC_DENIED: _make_page(
+        "the operator's service account lacks an RBAC rule",
+        "Add the rule that the message names to the operator's role. If its chart is older than its image, "
+        "upgrade the chart first.",
+        Stage.REQUEST,
+        commands=("kubectl auth can-i --list --as {user} --namespace {namespace}",),
+    ),
+    Kind.CRD_MISSING: _make_page(
+        "a CustomResourceDefinition is missing or too old",
+        "Apply the CRDs of the operator's version; `helm upgrade` does not update them.",
+        Stage.REQUEST,
+        commands=("kubectl api-resources --api-group ray.io",),
+    ),
+    Kind.OPERATOR_PANIC: _make_page(
+        "the operator's code panics",
+        "Look for the panic in KubeRay's issues, and upgrade to a release with the fix; until then change or "
+        "delete the object that causes it.",
+        Stage.PROGRAM,
+        commands=LAST_LOGS,
+        is_logged_as_info=True,
+    ),
+    Kind.OPERATOR_OOM_KILLED: KindPage(
+        "it is killed for exceeding its memory limit",
+        "Raise the operator's memory limit.",
+        Stage.MEMORY,
+        Owner.PLATFORM,
+        finding=_FAILS,
+    ),
+    Kind.OPERATOR_CRASHES: _make_page(
+        "its container exits",
+        "Read the end of the last container's log: it says why.",
+        Stage.EXIT,
+        commands=LAST_LOGS,
+        is_consequence=True,
+    ),
+    Kind.LEASE_LOST: _make_page(
+        "it loses its leader lease and exits",
+        "Find out why it could not renew the lease in time: a slow or unreachable API server, or its CPU limit.",
+        Stage.PROCESS,
+        commands=LAST_LOGS,
+        is_logged_as_info=True,
+    ),
+    Kind.API_UNREACHABLE: _make_page(
+        "requests do not reach the API server, or are not authenticated",
+        "Check the API server's health, and the network policies and token of the operator's Pod.",
+        Stage.PROCESS,
+        commands=("kubectl get --raw '/readyz?verbose'",),
+        is_consequence=True,
+    ),
+    Kind.DASHBOARD_UNREACHABLE: KindPage(
+        "the operator cannot reach Ray's dashboard",
+        "Check that the dashboard runs, and that network policies let the operator reach its port (8265).",
+        Stage.CALL,
+        Owner.PLATFORM,
+        commands=("kubectl get networkpolicies,pods --namespace {namespace} --output wide",),
+        finding=_FAILS,
+        ended_by=frozenset({"UpdatedServeApplications", "UpdatedServeTargetCapacity"}),
+        is_consequence=True,
+    ),
+    Kind.DASHBOARD_REJECTS: KindPage(
+        "Ray's dashboard answers with an error",
+        "Correct what the answer names. A 404 for Serve means that the image lacks ray[serve], or that its Ray "
+        "does not fit this KubeRay.",
+        Stage.CALL,
+        Owner.WORKLOAD,
+        finding=_FAILS,
+        places={"RayJob": Wording(fix="Correct what the answer names; the dashboard's log in the head Pod has more.")},
+        ended_by=frozenset({"UpdatedServeApplications"}),
+    ),
+}
+_PATTERNS: Final = {
+    "ray-project/kuberay ray-operator/controllers/ray/*_controller.go": (
+        Pattern(None, f"(?i:{_CONTROL_FLOW})", meaning="KubeRay logs a normal step as an error"),
+        Pattern(
+            None,
+            r"^(?:Read request instance not found|Ray\w+ resource not found|Update status not found)"
+            r'|^(?!.*(?i:cluster ?selector)).*(?:\.ray\.io|\b[Pp]ods?|Job\.batch) "[^"]+" not found$',
+            on="log ",
+            meaning="the object was deleted, or is not in the cache yet",
+        ),
+        Pattern(Kind.INVALID_SPEC, on=r"event (?:InvalidRay\w+|RayConfigError)|\w+ ValidationFailed", detail=2),
+        Pattern(Kind.INVALID_SPEC, r"ValidationFailed|should have at least one container"),
+        Pattern(
+            Kind.OTHER,
+            on=r"event (?:FailedTo[A-Z]\w+|PodReconciliationError)|ReplicaFailure .*",
+            is_fallback=True,
+            usual_seconds=30.0,
+            is_symptom=True,
+        ),
+        # Its cache lags behind its own writes, or the job's submitter is still starting.
+        Pattern(
+            Kind.OTHER,
+            rf"{ALREADY_EXISTS_TEXT}(?! and )|unable to find head|does not exist on the cluster|Found 0 head pods for",
+            usual_seconds=300.0,
+            is_symptom=True,
+            is_routine=True,
+        ),
+    ),
+    "kubernetes/client-go tools/{cache,record}, discovery": (
+        Pattern(
+            None,
+            r"Server rejected event|Unable to write event|\bevents\S* (?:\S+ )?is forbidden",
+            meaning="only an Event is lost",
+        ),
+        Pattern(
+            None,
+            r"too old resource version|watch (?:of \S+ )?ended with|very short watch",
+            meaning="the watch is renewed",
+        ),
+        Pattern(
+            None,
+            r"couldn't get (?:resource list for|current server API group list)"
+            rf"|^(?:Throttling request took|Waited for) .*{re.escape(DISCOVERY_QUERY)}$",
+            meaning="it only concerns the discovery of APIs",
+        ),
+        Pattern(Kind.INVALID_SPEC, r"failed to list .*(?:cannot unmarshal|quantities must match)"),
+    ),
+    "kubernetes-sigs/controller-runtime pkg/internal/controller, pkg/manager/internal.go": (
+        Pattern(None, r"after stop sequence was engaged|context canceled$", meaning="the operator is shutting down"),
+        Pattern(
+            None,
+            r"^Warning: Reconciler returned both|^unknown field ",
+            on="log ",
+            meaning="a warning that stops nothing",
+        ),
+        Pattern(Kind.OPERATOR_PANIC, r"^(?:panic: |fatal error: |Observed a panic)", on="log "),
+    ),
+    "kubernetes/apiserver pkg/endpoints/handlers/responsewriters; kubernetes/kubernetes pkg/registry/rbac": (
+        Pattern(
+            Kind.RBAC_DENIED,
+            r'User "(?!system:node:|system:serviceaccount:kube-system:(?![^"]*ray))(?P<user>[^"]+)" cannot \w+ ',
+            detail=4,
+        ),
+        Pattern(
+            Kind.RBAC_DENIED,
+            r"attempting to grant RBAC permissions|you can't set finalizers on|cannot set an ownerRef on"
+            r"|Failed to watch \S+: unknown \(get ",
+            detail=3,
+        ),
+    ),
+    "kubernetes/apimachinery pkg/api/meta/errors.go; kubernetes-sigs/controller-runtime pkg/internal/source": (
+        Pattern(
+            Kind.CRD_MISSING,
+            r'no matches for kind "(?P<missing>PodGroup|Gateway|HTTPRoute|Certificate|Issuer|Route)"',
+            detail=3,
+            fix="Install the component that has the CRD for {missing}, or turn off KubeRay's use of it.",
+            commands=("kubectl get customresourcedefinitions",),
+        ),
+        Pattern(
+            Kind.CRD_MISSING,
+            r"no matches for (?:kind|ray\.io|\S+, Resource=)|if kind is a CRD, it should be installed"
+            r"|(?:[Ff]ailed to list|API group resources|server APIs: ray\.io).*could not find the requested"
+            r"|could not find the requested resource \(\w+ \w+\.ray\.io",
+            detail=2,
+        ),
+    ),
+    # Ray's dashboard starts some time after its Pod, and a submitter some time after that.
+    "ray-project/kuberay ray-operator/controllers/ray/utils/dashboardclient": (
+        Pattern(
+            Kind.DASHBOARD_REJECTS,
+            r"(?:UpdateDeployments|GetServeDetails|GetDeploymentsStatus|GetJobInfo|GetJobLog|SubmitJob) fail"
+            r"|(?i:get job info|serve details).*invalid character",
+            detail=2,
+            usual_seconds=30.0,
+        ),
+        Pattern(
+            Kind.DASHBOARD_UNREACHABLE,
+            rf"(?:/api/(?:jobs|serve)\b|:8265\b|:52365\b).*(?:{_UNREACHABLE})",
+            usual_seconds=60.0,
+            is_symptom=True,
+        ),
+    ),
+    "kubernetes/client-go tools/leaderelection, rest": (
+        Pattern(Kind.LEASE_LOST, rf"^.+: {LEADER_LOST_TEXT}", on="log ", detail=4),
+        Pattern(Kind.LEASE_LOST, r"^[Ff]ailed to renew lease", on="log ", detail=3),
+        Pattern(
+            Kind.API_UNREACHABLE,
+            rf"https://\S+/(?:apis?|version)\b.*(?:{_UNREACHABLE}|x509: )|Unauthorized|{_SERVER_FAILS}",
+            detail=2,
+            usual_seconds=30.0,
+        ),
+        # Also logged at each orderly shutdown, so it only explains a crash.
+        Pattern(Kind.LEASE_LOST, LEADER_LOST_TEXT, usual_seconds=ONLY_IF_PASTED),
+    ),
+    "ray-project/kuberay ray-operator/main.go": (
+        Pattern(
+            Kind.OPERATOR_CRASHES,
+            r"^(?:problem running manager|unable to (?:start|set up|create (?:controller|webhook|batch))"
+            r"|Could not wait for Cache to sync|Unable to set flag gates|failed to (?:read|decode) config file"
+            r"|batch scheduler configs validation failed|flag provided but not defined|exec /manager: )",
+            on="log ",
+            is_fallback=True,
+            stage=Stage.PROCESS,
+            detail=0,
+            usual_seconds=ONLY_IF_PASTED,
+        ),
+    ),
+}
+COMPONENT: Final = Component("KubeRay's operator", _PATTERNS, _KINDS, REPORTERS)

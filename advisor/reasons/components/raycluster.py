@@ -1,0 +1,188 @@
+"""What KubeRay states about a RayCluster, and which of its fields and conditions are known."""
+
+from functools import partial
+from typing import Final
+
+from advisor.model.reason import Owner
+from advisor.model.reason import ReasonKind as Kind
+from advisor.reasons.component import ONLY_IF_PASTED, Component, KindPage, Pattern, Stage
+from advisor.reasons.components.kubelet import LOG
+from advisor.reasons.components.operator import REPORTERS
+
+SPEC_FIELDS: Final = frozenset(
+    """
+    upgradeStrategy authOptions suspend idleSuspend idleTerminationOptions managedBy autoscalerOptions
+    headServiceAnnotations enableInTreeAutoscaling gcsFaultToleranceOptions historyServerOptions networkPolicy
+    tlsOptions headGroupSpec rayVersion workerGroupSpecs
+    """.split()
+)
+GROUP_FIELDS: Final = frozenset(
+    """
+    suspend groupName replicas minReplicas maxReplicas idleTimeoutSeconds priority resources labels rayStartParams
+    template scaleStrategy numOfHosts labelRefs
+    """.split()
+)
+STATUS_FIELDS: Final = {
+    "read": "state reason conditions readyWorkerReplicas desiredWorkerReplicas observedGeneration lastUpdateTime "
+    "stateTransitionTimes",
+    "the spec or the Pods say the same": "desiredCPU desiredMemory desiredGPU desiredTPU availableWorkerReplicas "
+    "minWorkerReplicas maxWorkerReplicas",
+    "addresses": "endpoints head",
+}
+"""The fields of its status, by what is done with them."""
+CONDITIONS: Final = {
+    "HeadPodReady": "False",
+    "ReplicaFailure": "True",
+    "RayClusterSuspended": "True",
+    "RayClusterSuspending": "True",
+    "RayClusterProvisioned": "",  # gives the time of the start
+}
+"""The status in which each condition is a statement; "" if it never is."""
+
+CERTIFICATES_ISSUED: Final = frozenset({"MTLSPKIReady"})
+_make_wait: Final = partial(Pattern, Kind.CLUSTER_NOT_READY, usual_seconds=600.0, is_symptom=True)
+_make_head_wait: Final = partial(Pattern, Kind.WAITS_FOR_HEAD, usual_seconds=120.0, is_symptom=True)
+_make_suspension: Final = partial(Pattern, Kind.QUEUED, usual_seconds=ONLY_IF_PASTED)
+_DELETED: Final = r"Deleted (?:head|worker) Pod [^\s/]+/(?P<lost_pod>[^\s;]+); Pod status: "
+
+_KINDS: Final = {
+    Kind.CLUSTER_NOT_READY: KindPage(
+        "not ready, and what was read does not say why",
+        "Look at the Pods of its RayCluster and at their Events.",
+        Stage.WAIT,
+        Owner.WORKLOAD,
+        is_logged_as_info=True,
+    ),
+    Kind.WAITS_FOR_HEAD: KindPage(
+        "worker Pods cannot reach the head",
+        "Check DNS, and that network policies let the workers reach the head's port 6379.",
+        Stage.HEAD,
+        Owner.PLATFORM,
+        commands=(LOG,),
+        is_consequence=True,
+    ),
+}
+_PATTERNS: Final = {
+    "ray-project/kuberay ray-operator/controllers/ray/eventforwarder_controller.go": (
+        Pattern(
+            None,
+            r"Node event observed on Node ",
+            on="event .*",
+            meaning="KubeRay only passes on a node's Event; a Pod's own status shows whether it is affected",
+        ),
+    ),
+    "ray-project/kuberay ray-operator/controllers/ray/{raycluster_mtls,networkpolicy}_controller.go": (
+        Pattern(
+            None,
+            on="event (?:MTLSCertificateExpiringSoon|ForceDeletedStuckCluster|NetworkPolicyNameCollision)",
+            meaning="a warning that stops nothing",
+        ),
+        *(
+            Pattern(
+                Kind.CLUSTER_NOT_READY,
+                text,
+                on=on,
+                stage=Stage.CONFIG,
+                usual_seconds=300.0,
+                is_routine=True,
+                ended_by=CERTIFICATES_ISSUED,
+                meaning="its certificates are not issued, so KubeRay creates no Pod",
+                fix="Check that cert-manager runs; the Certificates' conditions say what they wait for.",
+                commands=("kubectl describe certificates.cert-manager.io --namespace {namespace}",),
+                owner=Owner.PLATFORM,
+            )
+            for text, on in ((r"mTLS secrets not ready", ""), ("", "event MTLSCertsNotReady"))
+        ),
+        Pattern(
+            Kind.OTHER,
+            on="event MTLSFailedToReconcile",
+            is_fallback=True,
+            stage=Stage.REQUEST,
+            usual_seconds=30.0,
+            ended_by=CERTIFICATES_ISSUED,
+            meaning="KubeRay cannot set up its certificates",
+            fix="Check that cert-manager is installed and runs.",
+        ),
+    ),
+    "ray-project/kuberay ray-operator/controllers/ray/raycluster_controller.go": (
+        Pattern(None, r"RayCluster spec warning", on="event .*", meaning="a warning that stops nothing"),
+        Pattern(
+            None,
+            r"already exists and (?:is not owned by this RayCluster|cannot be reconfigured in place)",
+            meaning="KubeRay leaves an existing object as it is, and goes on",
+        ),
+        Pattern(
+            None,
+            r"^ContainersNot\w+: containers with [\w ]+: \[[^\]]*\](?:; [\w-]+: )?$"
+            r"|^(?:ContainerCreating|PodInitializing|HeadPodNotFound|Unknown)",
+            on="HeadPodReady .*",
+            is_quotable=False,
+            meaning="the head Pod's status says more",
+        ),
+        # One replaced Pod is no reason; `replacements` counts them.
+        Pattern(
+            Kind.CONTAINER_OOM_KILLED,
+            rf"{_DELETED}.*OOMKilled",
+            on="event .*",
+            usual_seconds=ONLY_IF_PASTED,
+            detail=0,
+        ),
+        Pattern(
+            Kind.CONTAINER_CRASHES,
+            _DELETED,
+            on="event .*",
+            stage=Stage.SIGNAL,
+            detail=0,
+            usual_seconds=ONLY_IF_PASTED,
+            meaning="a Pod ends, and KubeRay replaces it",
+            fix="The Events of the deleted Pods, or the log of the next one, say why they end.",
+        ),
+        _make_suspension(
+            on="RayClusterSuspend(?:ed|ing) RayClusterIdleSuspended",
+            detail=2,
+            meaning="the autoscaler has suspended the RayCluster, because it was idle",
+            fix="Set spec.idleSuspend to false to resume it.",
+        ),
+        *(
+            _make_suspension(
+                text,
+                on=on,
+                ended_by=frozenset({"CreatedHeadPod", "Created"}),
+                meaning="the RayCluster is suspended, so it has no Pods",
+                fix="Find out who set its spec.suspend: a person, or Kueue until its Workload is admitted.",
+            )
+            for text, on in (
+                (r"Deleted Pods for RayCluster \S+ due to suspension", ""),
+                ("", "RayClusterSuspend(?:ed|ing) .*"),
+            )
+        ),
+        Pattern(
+            Kind.OTHER,
+            r"\d+ head pods found|Multiple head pods found|found multiple head",
+            stage=Stage.CONFIG,
+            meaning="the RayCluster has more than one head Pod or Service",
+            fix="Delete the extra ones: KubeRay does not, and does not go on until then.",
+            commands=("kubectl get pods,services --namespace {namespace} --selector ray.io/node-type=head",),
+        ),
+        Pattern(Kind.CONTAINER_CONFIG, on="event AutoscalerServiceAccountNotFound", usual_seconds=10.0),
+        Pattern(Kind.VOLUME_FAILED, r"Storage\.ClaimName \S+ not found", detail=3, usual_seconds=10.0),
+        Pattern(Kind.FINALIZER_STAYS, r"^The Redis cleanup Job has failed", on="log ", detail=2),
+        Pattern(
+            Kind.FINALIZER_STAYS,
+            r"^(?:Redis cleanup Job already exists|Wait for the head Pod to be terminated)",
+            on="log ",
+            usual_seconds=300.0,
+            is_symptom=True,
+        ),
+        _make_wait(
+            on=r"status (?:NotReady|Pending|ContainerCreating|PodInitializing|Init:\d\S*)",
+            is_fallback=True,
+        ),
+    ),
+    "ray-project/kuberay ray-operator/controllers/ray/common/pod.go": (
+        _make_head_wait(r"^container wait-gcs-ready: Running|\d seconds elapsed: (?:Still w|W)aiting for GCS"),
+        _make_head_wait(r"Unable to connect to GCS|Failed to connect to GCS at address", on="log "),
+        _make_head_wait(r"^Init:.*wait-gcs-ready", on="status Init:.*", stage=Stage.GANG),
+    ),
+}
+COMPONENT: Final = Component("KubeRay's RayCluster", _PATTERNS, _KINDS, REPORTERS)

@@ -1,0 +1,110 @@
+"""What KubeRay states about a RayJob, and which of its fields are known."""
+
+from functools import partial
+from typing import Final
+
+from advisor.model.chain import LinkKind
+from advisor.model.reason import Owner
+from advisor.model.reason import ReasonKind as Kind
+from advisor.reasons.component import Component, Pattern, Stage
+from advisor.reasons.components.operator import REPORTERS
+
+SPEC_FIELDS: Final = frozenset(
+    """
+    activeDeadlineSeconds backoffLimit rayClusterSpec submitterPodTemplate metadata clusterSelector submitterConfig
+    managedBy deletionStrategy deletionPolicy entrypoint runtimeEnvYAML jobId submissionMode entrypointResources
+    entrypointNumCpus entrypointNumGpus ttlSecondsAfterFinished preRunningDeadlineSeconds shutdownAfterJobFinishes
+    suspend
+    """.split()
+)
+STATUS_FIELDS: Final = {
+    "read": "rayJobInfo rayClusterName jobStatus jobDeploymentStatus reason message endTime rayClusterStatus "
+    "observedGeneration jobStatusCheckFailureStartTime",
+    "bookkeeping": "jobId dashboardURL startTime succeeded failed",
+}
+"""The fields of its status, by what is done with them."""
+STATES: Final = frozenset(
+    "Initializing Running Complete Failed ValidationFailed Suspending Suspended Retrying Waiting".split()
+)
+
+_make_failure: Final = partial(Pattern, Kind.OTHER, stage=Stage.FAILURE, owner=Owner.WORKLOAD, link=LinkKind.OBJECT)
+_make_submission_failure: Final = partial(
+    _make_failure,
+    link=LinkKind.SUBMITTER,
+    meaning="its submitter failed",
+    fix="Read the submitter's log: it could not submit the job, or lost its connection to the head.",
+    commands=("kubectl logs {job} --namespace {namespace} --tail 50",),
+)
+_make_deadline: Final = partial(
+    _make_failure,
+    meaning="it has passed its deadline",
+    fix="Find out what took so long, or raise the deadline that the message names, and submit the RayJob again.",
+)
+_PATTERNS: Final = {
+    "ray-project/kuberay ray-operator/controllers/ray/rayjob_controller.go": (
+        _make_failure(
+            r"Ray head pod not found|previously submitted but no longer exists in the RayCluster",
+            on="status .*",
+            link=LinkKind.HEAD,
+            meaning="its head Pod was lost while the job ran",
+            fix="The Events say what removed the head, such as an eviction or a spot node. Submit the RayJob again, or "
+            "set spec.backoffLimit.",
+            commands=("kubectl get events --namespace {namespace} --sort-by lastTimestamp",),
+        ),
+        _make_submission_failure(on="status SubmissionFailed"),
+        _make_submission_failure(r"^The submitter [\w ]+ has failed", on="log "),
+        _make_deadline(on=r"status (?:PreRunning)?DeadlineExceeded"),
+        _make_deadline(r"^The RayJob has passed the", on="log "),
+        _make_failure(
+            on="status JobStatusCheckTimeoutExceeded",
+            link=LinkKind.HEAD,
+            meaning="the operator could not read the job's status from Ray's dashboard for too long",
+            fix="Find out whether the head failed, or the operator could not reach its port 8265.",
+        ),
+        _make_failure(
+            on="status JobDeploymentStatusTransitionGracePeriodExceeded",
+            link=LinkKind.SUBMITTER,
+            meaning="the job and its submitter did not end together",
+            fix="Read the submitter's log, and the job's status in Ray: one of them ended, and the other did not.",
+            commands=("kubectl logs {job} --namespace {namespace} --tail 50",),
+        ),
+        Pattern(None, on="status AppFailed", meaning="the job was submitted, and failed within Ray"),
+        Pattern(
+            Kind.DASHBOARD_UNREACHABLE,
+            on="status JobStatusCheckFailing",
+            usual_seconds=60.0,
+            is_symptom=True,
+            meaning="the operator cannot read the job's status from Ray's dashboard",
+        ),
+        Pattern(
+            Kind.INVALID_SPEC,
+            r"RayClusterNotFound|cluster ?[sS]elector mode.*(?:not found|failed to find)",
+            meaning="the RayCluster that spec.clusterSelector names does not exist",
+            fix="Create that RayCluster, or submit the RayJob again with the name of one that exists.",
+        ),
+        Pattern(
+            Kind.CLUSTER_NOT_READY,
+            r"^(?:Wait for the RayCluster\.Status\.State|waiting for the cluster to be ready)",
+            on="log ",
+            usual_seconds=600.0,
+            is_symptom=True,
+        ),
+        Pattern(
+            Kind.CLUSTER_NOT_READY,
+            on=r"status (?:Initializing|WaitFor\w+)",
+            is_fallback=True,
+            usual_seconds=600.0,
+            is_symptom=True,
+        ),
+    ),
+    "ray-project/kuberay ray-operator/controllers/ray/{utils/validation.go,batchscheduler}": (
+        Pattern(
+            Kind.INVALID_SPEC,
+            r"[Ff]ailed to (?:unmarshal|decode) [Rr]untimeEnv"
+            r"|RayClusterSpec (?:or ClusterSelector must be set|are undefined)"
+            r"|is not allowed to be suspended|mode doesn't support the suspend"
+            r"|(?:KAI-Scheduler|gang scheduling) does not support RayJob",
+        ),
+    ),
+}
+COMPONENT: Final = Component("KubeRay's RayJob", _PATTERNS, reporters=REPORTERS)

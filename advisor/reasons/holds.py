@@ -1,0 +1,269 @@
+"""Holds: the statements about an object that have a kind and are not superseded, and for how long they apply."""
+
+import math
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from typing import Final
+
+from advisor.model.inputs.source_data import ObjectChange
+from advisor.model.reason import OPERATOR_KIND, ObjectId, ReasonKind, Statement, StatementSource
+from advisor.reasons.component import Stage
+from advisor.reasons.matching import Match, match_statement
+
+FINISHED_STATES: Final = frozenset({"Complete", "Failed"})
+"""States of a RayJob after which nothing waits."""
+REPLACED_PHASE: Final = "Replaced"
+"""Stands for the phase Failed where the input shows that another Pod has taken a Pod's place."""
+_OOM_SECONDS: Final = 600.0
+"""How long an OOM kill counts as ongoing: the kubelet resets its back-off after this time."""
+_CRASH_SECONDS: Final = 120.0
+"""The same for other repeated exits of a container that runs again."""
+_OF_OPERATOR: Final = {
+    ReasonKind.CONTAINER_OOM_KILLED: ReasonKind.OPERATOR_OOM_KILLED,
+    ReasonKind.CONTAINER_CRASHES: ReasonKind.OPERATOR_CRASHES,
+}
+_ABOUT_CONTAINERS: Final = (StatementSource.CONTAINER, StatementSource.CONTAINER_LOG, StatementSource.EVENT)
+_Pair = tuple[Statement, Match]
+_PROBE_SECONDS: Final = 60.0
+"""Ray's readiness probe fails for less than that while it starts."""
+_KILL_SECONDS: Final = 600.0
+"""How much older than an exit the Event of its kill may be: the kubelet repeats an Event only every five minutes."""
+_CALL_SECONDS: Final = 60.0
+"""KubeRay calls the dashboard every few seconds."""
+_WITH_CONTAINER: Final = (Stage.IMAGE, Stage.CONFIG)
+"""Stages that fail for one container while another one starts, within the same second."""
+
+
+@dataclass(frozen=True, slots=True)
+class Hold:
+    """A statement that holds an object up, from ``first`` until it is withdrawn or ``expires``; Unix times."""
+
+    subject: ObjectId  # the object that has the statement
+    statement: Statement
+    match: Match
+    first: float
+    expires: float = math.inf
+    role: str = ""  # of a Pod: "head", "worker" or "submitter"
+    lost_pods: int = 0  # if it stands for Pods that are replaced again and again
+
+    @property
+    def container(self) -> str:
+        """The container that it is about, if that is stated."""
+        return self.statement.about if self.statement.source in _ABOUT_CONTAINERS else ""
+
+    @property
+    def usual_seconds(self) -> float:
+        """For how long healthy starts show it."""
+        return 0.0 if self.lost_pods else self.match.usual_seconds
+
+    def get_last(self, now: float) -> float:
+        """Return when it was last stated: a state is stated for as long as it lasts."""
+        is_state = self.expires == math.inf and self.statement.source not in (
+            StatementSource.EVENT,
+            StatementSource.LOG,
+        )
+        return now if is_state or self.statement.at is None else min(now, self.statement.at)
+
+    def has_lasted(self, seconds: float, now: float) -> bool:
+        """Whether it has been stated for at least that long."""
+        end = now if self.expires == math.inf else self.get_last(now)
+        return max(0.0, end - self.first) >= seconds
+
+    def is_unusual(self, now: float) -> bool:
+        """Whether it has lasted longer than it does in a healthy start."""
+        return self.has_lasted(self.usual_seconds, now)
+
+
+def list_holds(change: ObjectChange, operator_container: str | None = None) -> Iterator[Hold]:
+    """Yield the holds of an object at the time of a change."""
+    subject = ObjectId(change.kind, change.namespace, change.name)
+    is_pod = change.kind in ("Pod", OPERATOR_KIND)
+    for statement, match in _list_pod_statements(change) if is_pod else _list_ray_statements(change):
+        first, expires = min(change.t, statement.since or change.t), _get_expiry(change, statement, match)
+        hold = Hold(subject, statement, match, first, expires, _get_role(change, statement))
+        if change.kind != OPERATOR_KIND:
+            if not _is_single_exit(change, statement):
+                yield hold
+        elif _stops_operator(change, hold, operator_container):
+            yield replace(hold, match=match._replace(kind=_OF_OPERATOR.get(match.kind, match.kind)))
+
+
+def _get_role(change: ObjectChange, statement: Statement) -> str:
+    is_own_pod = change.kind == "Pod" and (change.owner or "").startswith("RayJob/")
+    is_submitter = is_own_pod or (change.kind == "RayJob" and bool(statement.subject))
+    return change.node_type or ("submitter" if is_submitter else "")
+
+
+def _is_deleting(change: ObjectChange) -> bool:
+    return any(statement.source is StatementSource.FINALIZER for statement in change.statements)
+
+
+def _list_pod_statements(pod: ObjectChange) -> Iterator[_Pair]:
+    """Yield a Pod's statements; of one that is being deleted only why, since its containers are killed."""
+    if pod.phase != "Succeeded" and pod.statements:
+        is_deleting = _is_deleting(pod)
+        yield from (pair for pair in _list_standing(pod) if not is_deleting or pair[1].stage is Stage.REMOVAL)
+
+
+def _list_ray_statements(change: ObjectChange) -> Iterator[_Pair]:
+    """Yield the statements of a Ray object or a Workload; a RayJob's state is one, too."""
+    is_deleting = _is_deleting(change)
+    if change.state in FINISHED_STATES and not is_deleting:
+        yield from (pair for pair in _list_standing(change) if pair[0].source is StatementSource.STATUS)
+        return
+    is_complete = change.state == "ready" and (change.ready_workers or 0) >= (change.desired or 0)
+    is_settled = (change.ready or is_complete) and not is_deleting
+    is_upgrading = bool(change.details and change.details.is_upgrading)
+    for statement, match in _list_standing(change):
+        # A RayService serves on while its new configuration or RayCluster fails.
+        is_serving_on = change.kind == "RayService" and (is_upgrading or match.kind is ReasonKind.DASHBOARD_REJECTS)
+        if statement.source is not StatementSource.EVENT or not is_settled or (is_serving_on and match.is_known):
+            yield statement, match
+    has_status = any(statement.source is StatementSource.STATUS for statement in change.statements)
+    if change.state in ("Suspended", "Initializing") and not has_status:
+        since = change.created_at if change.event == "EXISTING" else None
+        state = Statement(source=StatementSource.STATUS, reason=change.state, since=since)
+        if (own := match_statement(state)) is not None:
+            yield state, own
+
+
+def _is_exit(statement: Statement) -> bool:
+    """Whether a container has ended, and does not wait to be restarted."""
+    return statement.source is StatementSource.CONTAINER and not statement.reason
+
+
+def _is_single_exit(pod: ObjectChange, statement: Statement) -> bool:
+    """Whether a container was restarted at most once, like a worker that the autoscaler has drained."""
+    is_killed = statement.exit_reason == "OOMKilled"
+    return _is_exit(statement) and statement.count <= 1 and not is_killed and pod.phase != "Failed"
+
+
+def _is_gone(change: ObjectChange, statement: Statement) -> bool:
+    """Whether a statement is about a Pod that has been replaced; a failed one of the operator stays for days."""
+    is_operator = change.kind == OPERATOR_KIND and change.phase == "Failed"
+    return is_operator or change.phase == REPLACED_PHASE or (change.kind == "RayCluster" and bool(statement.subject))
+
+
+def _get_expiry(change: ObjectChange, statement: Statement, match: Match) -> float:
+    at = statement.at or change.t
+    if statement.source is StatementSource.STATUS and change.state in FINISHED_STATES:
+        return statement.since or at
+    if match.stage is Stage.REMOVAL and (_is_gone(change, statement) or _is_deleting(change)):
+        return statement.at or statement.since or at
+    if statement.source is StatementSource.STATUS and _is_gone(change, statement):
+        return statement.since or at
+    if not _is_exit(statement) or (change.phase == "Failed" and change.kind != OPERATOR_KIND):
+        return math.inf
+    if statement.exit_reason == "OOMKilled":
+        return at + _OOM_SECONDS
+    return at if _is_single_exit(change, statement) and change.ready else at + _CRASH_SECONDS
+
+
+def _stops_operator(pod: ObjectChange, hold: Hold, container: str | None) -> bool:
+    """Whether a hold of the operator's Pod is about the operator, and not about a sidecar beside it."""
+    statement = hold.statement
+    if statement.source is StatementSource.EVENT:
+        # Without a status, it is a pasted Event, and nothing says that it is about another container.
+        is_before_containers = hold.match.kind in (ReasonKind.VOLUME_FAILED, ReasonKind.SANDBOX_FAILED)
+        return is_before_containers or pod.pod_start is None
+    if statement.source is not StatementSource.CONTAINER or pod.pod_start is None or pod.pod_start.initialized is None:
+        return True
+    return statement.about == container if container else "advisor" not in statement.about
+
+
+def _list_standing(change: ObjectChange) -> list[_Pair]:
+    """Return the statements of an object that have a kind and still stand, each with its match."""
+    pairs = [(statement, match) for statement in change.statements if (match := match_statement(statement))]
+    if all(statement.source is not StatementSource.EVENT for statement, _ in pairs):
+        return pairs
+    pairs = [pair for pair in pairs if pair[0].source is not StatementSource.EVENT or not _is_over(change, *pair)]
+    return [pair for pair in pairs if not any(_supersedes(other, pair) for other in pairs if other is not pair)]
+
+
+def _is_over(change: ObjectChange, event: Statement, match: Match) -> bool:
+    """Whether the object's status or a Normal Event shows that the step of an Event has succeeded since."""
+    is_pod = change.kind in ("Pod", OPERATOR_KIND)
+    if any(_ends(success, event, match, is_pod=is_pod) for success in change.statements if success.is_normal):
+        return True
+    if is_pod:
+        return _has_pod_passed(change, event, match)
+    if match.stage is Stage.QUEUE and change.kind == "RayJob":
+        return change.state not in (None, "Suspended", "Suspending")
+    # Only an answer of the dashboard gives a job or an application its state.
+    has_answered = bool(change.details and change.details.work_state)
+    is_past = change.t - (event.at or change.t) > _CALL_SECONDS
+    return match.kind is ReasonKind.DASHBOARD_UNREACHABLE and has_answered and is_past
+
+
+def _ends(success: Statement, event: Statement, match: Match, *, is_pod: bool) -> bool:
+    at, failed_at = success.at or 0.0, event.at or 0.0
+    if success.subject != event.subject or (success.about and event.about and success.about != event.about):
+        return False
+    if success.reason in match.ended_by:
+        # A Pod is bound only once.
+        is_bound = is_pod and "Scheduled" in match.ended_by and success.reason not in ("TriggeredScaleUp", "Nominated")
+        return is_bound or at > failed_at or (at == failed_at and match.stage not in _WITH_CONTAINER)
+    achieved = event.reason.replace("FailedToCreate", "Created").replace("FailedCreate", "SuccessfulCreate")
+    achieved = achieved.replace("FailedToUpdate", "Updated").replace("FailedToDelete", "Deleted")
+    return achieved != event.reason and success.reason == achieved and at > failed_at
+
+
+def _has_pod_passed(pod: ObjectChange, event: Statement, match: Match) -> bool:
+    at, start = event.at or 0.0, pod.pod_start
+    if pod.ready:
+        return True
+    if match.stage is Stage.PROBE_KILL and event.is_normal:
+        exits = [statement.at or 0.0 for statement in pod.statements if statement.exit_code is not None]
+        return at < max(exits, default=-math.inf) - _KILL_SECONDS
+    if start is not None:
+        steps = (start.scheduled, start.sandbox, start.init_started, start.started)
+        is_bound = start.scheduled is not None and "Scheduled" in match.ended_by
+        return is_bound or at <= max(filter(None, steps), default=0.0)
+    # Without a status, a probe that stopped failing soon has succeeded.
+    has_stopped = match.kind is ReasonKind.PROBE_FAILS and pod.ready is None and pod.t - at > _PROBE_SECONDS
+    return has_stopped and pod.phase is None and event.since is not None and at - event.since < _PROBE_SECONDS
+
+
+def _supersedes(newer: _Pair, older: _Pair) -> bool:
+    """Whether one statement replaces another of the same object."""
+    (statement, match), (earlier, earlier_match) = newer, older
+    if statement.subject != earlier.subject:
+        return False
+    if match.pattern.is_last_word and not earlier_match.pattern.is_last_word:
+        is_revoked = earlier.source is StatementSource.EVENT and _is_later_refusal(older, statement)
+        return match.kind is earlier_match.kind and not is_revoked
+    if earlier.source is not StatementSource.EVENT:
+        return False
+    if earlier_match.pattern.is_last_word and _is_later_refusal(newer, earlier):
+        return True
+    if statement.about == "PodScheduled":  # the scheduler's present answer
+        return (
+            match.pattern.detail > 1
+            and earlier.reason == "FailedScheduling"
+            and earlier_match.component == match.component
+        )
+    is_same_topic = (statement.reason, statement.reporter, statement.about) == (
+        earlier.reason,
+        earlier.reporter,
+        earlier.about,
+    )
+    if not is_same_topic or statement.since is None or statement.since <= (earlier.at or math.inf):
+        return False
+    if match.kind is not earlier_match.kind:
+        return earlier_match.is_symptom or not match.is_symptom
+    return match.rank <= earlier_match.rank or "Scheduled" in match.ended_by
+
+
+def _is_later_refusal(pair: _Pair, promise: Statement) -> bool:
+    """Whether a statement, which a promise such as a scale-up would end, came after it."""
+    return promise.reason in pair[1].ended_by and (pair[0].at or 0.0) > (promise.at or 0.0)
+
+
+def drop_superseded(change: ObjectChange) -> tuple[Statement, ...]:
+    """Return an object's statements without superseded and uneventful Normal Events; harmless ones stay."""
+    standing = {statement for statement, _ in _list_standing(change)}
+    return tuple(
+        statement
+        for statement in change.statements
+        if statement in standing or not (statement.is_normal or match_statement(statement))
+    )

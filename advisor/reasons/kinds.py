@@ -1,0 +1,24 @@
+"""The kinds of reason of all components, and who can fix a reason."""
+
+from collections.abc import Mapping
+from types import MappingProxyType
+from typing import Final
+
+from advisor.model.reason import Owner, Reason, ReasonKind
+from advisor.reasons.component import KindPage
+from advisor.reasons.components import COMPONENTS
+
+_BY_KIND: Final = {kind: page for component in COMPONENTS for kind, page in component.kinds.items()}
+PAGES: Final[Mapping[ReasonKind, KindPage]] = MappingProxyType({kind: _BY_KIND[kind] for kind in ReasonKind})
+MANY_NAMESPACES: Final = 3
+"""Teams do not make the same mistake at the same time: a fault in that many namespaces is the platform's."""
+
+
+def get_owner(reason: Reason) -> Owner:
+    """Return who can fix a reason, also one of a report that was stored without that."""
+    namespaces = reason.namespaces or {
+        name.partition(" ")[2].partition("/")[0] for name in reason.objects if "/" in name
+    }
+    if reason.is_operator or len(namespaces) >= MANY_NAMESPACES:
+        return Owner.PLATFORM
+    return reason.owner or PAGES[reason.kind].owner

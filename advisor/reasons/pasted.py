@@ -1,0 +1,80 @@
+"""When a pasted statement counts as a reason, and how the reasons of several parts are joined.
+
+A paste is a small part of what happened, and was chosen because it looked wrong. So a stated failure counts
+immediately. A statement that also occurs in healthy starts counts unless the paste shows that it is recent.
+"""
+
+import math
+from collections.abc import Collection, Iterable, Sequence
+from typing import Final
+
+from advisor.model.inputs.source_data import ObjectChange
+from advisor.model.reason import ObjectId, Reason, ReasonKind
+from advisor.reasons.component import ONLY_IF_PASTED, Stage
+from advisor.reasons.grouping import UNNAMED
+from advisor.reasons.holds import Hold
+from advisor.reasons.judge import Judge
+from advisor.reasons.kinds import PAGES
+from advisor.reasons.ranking import rank_reason
+
+_YOUNG_SECONDS: Final = 120.0
+
+
+def judge_log(judge: Judge, end: float, *, is_excerpt: bool) -> tuple[Reason, ...]:
+    """Return the reasons at the Unix time of a log's last line."""
+
+    def get_usual_seconds(hold: Hold) -> float:
+        usual = hold.usual_seconds
+        if hold.match.is_routine:
+            return usual
+        return 0.0 if usual == ONLY_IF_PASTED or is_excerpt else min(usual, _YOUNG_SECONDS)
+
+    return judge.list_reasons(-math.inf, end, get_usual_seconds)
+
+
+def judge_objects(changes: Iterable[ObjectChange], now: float, dates: Collection[float] = ()) -> tuple[Reason, ...]:
+    """Return the reasons of pasted objects, owners first; ``dates`` are the times whose age is unknown."""
+
+    def get_usual_seconds(hold: Hold) -> float:
+        is_untimed = hold.statement.since is None or hold.statement.since in dates
+        if hold.match.is_routine and not (is_untimed and hold.match.stage < Stage.UNKNOWN):
+            return hold.usual_seconds
+        return min(hold.usual_seconds, _YOUNG_SECONDS) if hold.match.is_symptom and not is_untimed else 0.0
+
+    judge = Judge()
+    for change in changes:
+        kind, _, name = (change.owner or "").partition("/")
+        own = ObjectId(change.kind, change.namespace, change.name)
+        judge.add_change(change, ObjectId(kind, change.namespace, name) if name else own)
+    return judge.list_reasons(-math.inf, now, get_usual_seconds)
+
+
+def lacks_cause(reasons: Iterable[Reason]) -> bool:
+    """Whether all reasons are vague, or of a kind that often follows from another."""
+    return all(reason.is_vague or PAGES[reason.kind].is_consequence for reason in reasons)
+
+
+def join_reasons(found: Iterable[Reason]) -> tuple[Reason, ...]:
+    """Return the reasons of all parts in the order of a report, without repetitions and explained symptoms."""
+    reasons = sorted(found, key=lambda reason: rank_reason(reason, are_objects_linked=False))
+    joined: list[Reason] = []
+    for reason in reasons:
+        if not _is_explained(reason, reasons) and not any(_is_repeated(reason, other) for other in joined):
+            joined.append(reason)
+    return tuple(joined)
+
+
+def _is_explained(reason: Reason, reasons: Sequence[Reason]) -> bool:
+    """Whether a reason only says that the cause is unknown, while another part states one."""
+    causes = [other for other in reasons if other.is_ongoing and other.kind is not reason.kind and not other.is_vague]
+    if reason.kind is ReasonKind.OPERATOR_CRASHES or (reason.kind is ReasonKind.OTHER and reason.objects == (UNNAMED,)):
+        return any(cause.is_operator for cause in causes)
+    return reason.kind is ReasonKind.CLUSTER_NOT_READY and reason.is_vague and bool(causes)
+
+
+def _is_repeated(reason: Reason, other: Reason) -> bool:
+    """Whether another part has stated the same, as the log and the Events do with a refused Pod."""
+    if (reason.kind, reason.is_operator) != (other.kind, other.is_operator):
+        return False
+    has_same_message = reason.message in other.message or other.message in reason.message
+    return set(reason.objects) <= set(other.objects) or (has_same_message and reason.object_count == 1)
