@@ -12,18 +12,34 @@ from advisor.errors import UnknownNameError, nearest
 _PACKAGE = Path(__file__).resolve().parent.parent
 _INDEX = "README"
 _VALIDATION = "validation/"
-_MOVED = "Moved to "
+_NOT_INSTALLED = ("conformance", "dashboards-data", "fidelity", "lab")
+_OLD_NAMES = {
+    "access": "analyze#authentication",
+    "chart": "install#helm-chart",
+    "compare": "forecast#compare-before-and-after",
+    "decision-table": "report#decision-table",
+    "demo": "service#demo",
+    "exit-codes": "analyze#exit-codes",
+    "facts-format": "formats#facts-file",
+    "fleet": "formats#fleet-file",
+    "image": "install#container-image",
+    "inject": "install#inject-the-sidecar",
+    "prometheus": "analyze#from-prometheus",
+    "recording-format": "formats#recording",
+    "service-configuration": "service#configuration",
+    "store": "service#history",
+    "stores": "analyze#stores",
+    "whatif": "forecast",
+    "workload-format": "formats#workload-file",
+}
+"""Where the pages and folders are now that earlier builds name in messages and charts."""
 
 
 def find_pages() -> dict[str, Path]:
-    """Return the file of each page by name; a folder's name stands for its README.
-
-    A page in validation/ replaces the stub of the same name that links to it. The wheel has only the stub.
-    """
+    """Return the file of each page by name; a folder's name stands for its README."""
     # In a checkout the manual is beside the package.
     folder = _PACKAGE / "docs" if (_PACKAGE / "docs").is_dir() else _PACKAGE.parent / "docs"
-    paths = [*sorted(folder.rglob("*.md")), *folder.glob(f"{_VALIDATION}*.md")]
-    return {_to_page_name(path.relative_to(folder).as_posix()): path for path in paths}
+    return {_to_page_name(path.relative_to(folder).as_posix()): path for path in sorted(folder.rglob("*.md"))}
 
 
 def split_sections(text: str) -> dict[str, str]:
@@ -71,9 +87,14 @@ def docs(page: str, section: str | None) -> None:
     For example: kuberay-advisor docs install uninstall. A link such as docs/install.md#uninstall works too.
     """
     path, _, anchor = page.partition("#")
-    pages = find_pages()
-    text = pages[_select("page", _to_page_name(path), list(pages))].read_text(encoding="utf-8")
-    if (title := section or anchor) and not text.startswith(_MOVED):
+    pages, name, title = find_pages(), _to_page_name(path), section or anchor
+    if name in _NOT_INSTALLED and name not in pages:
+        click.echo(f"This page is not installed. It is docs/{_VALIDATION}{name}.md in the repository and the sdist.")
+        return
+    if moved := _OLD_NAMES.get(name.partition("/")[0]):
+        name, _, title = moved.partition("#")
+    text = pages[_select("page", name, list(pages))].read_text(encoding="utf-8")
+    if title:
         sections = split_sections(text)
         text = sections[_select("section", _to_anchor(title), list(sections))]
     show_markdown(text)

@@ -1,7 +1,6 @@
 """The command that shows the manual."""
 
 import re
-import shutil
 from pathlib import Path
 
 import pytest
@@ -38,10 +37,15 @@ def test_validation_page_is_shown_in_a_checkout(name, address, capsys, monkeypat
 @pytest.mark.parametrize("address", ["{}", "docs/{}.md#a-section", "docs/validation/{}.md"])
 def test_installed_package_points_to_validation_page(name, address, capsys, monkeypatch, tmp_path):
     (tmp_path / "docs").mkdir()
-    shutil.copy(ROOT / "docs" / f"{name}.md", tmp_path / "docs")
     monkeypatch.setattr(manual, "_PACKAGE", tmp_path)
     assert run("docs", address.format(name)) == 0
     assert f"docs/validation/{name}.md" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("name", [*manual._OLD_NAMES, "docs/chart.md#an-old-section", "access/bearer-token"])
+def test_old_page_name_shows_its_new_place(name, capsys):
+    assert run("docs", name) == 0
+    assert capsys.readouterr().out.startswith("#")
 
 
 def test_the_index_lists_pages_by_the_names_that_the_command_takes(capsys: Capture) -> None:

@@ -1,4 +1,4 @@
-"""The manual's index, moved pages and pictures."""
+"""The manual's index and pictures."""
 
 import re
 import struct
@@ -14,9 +14,6 @@ from tests.support import ROOT
 
 DOCS: Final = ROOT / "docs"
 INDEX: Final = DOCS / "README.md"
-MOVED: Final = ("chart", "facts-format", "fleet", "inject", "service-configuration", "workload-format")
-"""Pages that messages and the chart of an earlier release name."""
-VALIDATION: Final = sorted((DOCS / "validation").glob("*.md"))
 LINE: Final = re.compile(r"^- \[[^\]]+\]\(([^)]+\.md)\): .+$", re.MULTILINE)
 SVG: Final = "{http://www.w3.org/2000/svg}"
 DRAWN: Final = sorted((DOCS / "diagrams").glob("*.svg"))
@@ -31,26 +28,19 @@ def linked(page: Path) -> list[Path]:
 
 def test_every_page_is_in_the_index_once() -> None:
     listed = [DOCS / target for target in LINE.findall(INDEX.read_text(encoding="utf-8"))]
-    pages = {page for page in DOCS.rglob("*.md") if page.parent.name != "findings" and page.stem not in MOVED}
-    pages -= {DOCS / page.name for page in VALIDATION}
+    pages = {page for page in DOCS.rglob("*.md") if page.parent.name != "findings"}
     assert sorted(listed) == sorted(pages - {INDEX} | {DOCS / "findings" / "README.md"})
-
-
-@pytest.mark.parametrize("name", MOVED)
-def test_a_moved_page_leads_to_its_new_place(name: str) -> None:
-    (target,) = linked(DOCS / f"{name}.md")
-    assert target in linked(ROOT / "README.md")
-
-
-@pytest.mark.parametrize("page", VALIDATION, ids=lambda page: page.stem)
-def test_validation_page_has_a_pointer(page: Path) -> None:
-    assert linked(DOCS / page.name) == [page]
 
 
 def test_manual_quotes_the_measured_noise_of_equal_runs() -> None:
     table = read_section("validation/fidelity", "noise-of-equal-runs")
     (median,) = set(re.findall(r"^\| \w+_seconds_mean \| \d+ \| (\d+%)", table, re.MULTILINE))
     assert re.findall(r"\d+%", read_section("forecast", "noise"))[0] == median
+
+
+def test_readme_links_every_page_of_the_manual() -> None:
+    manual = INDEX.read_text(encoding="utf-8").partition("## Reference")[0]
+    assert {DOCS / target for target in LINE.findall(manual)} <= set(linked(ROOT / "README.md"))
 
 
 def test_readme_and_index_link_to_each_other() -> None:

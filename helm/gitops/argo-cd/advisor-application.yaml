@@ -1,0 +1,26 @@
+# An Argo CD Application for the advisor's own chart. Set repoURL to your copy of this repository, and the registry of your image.
+apiVersion: argoproj.io/v1alpha1
+kind: Application
+metadata:
+  name: kuberay-advisor
+  namespace: argocd
+spec:
+  project: default
+  source:
+    repoURL: https://git.example.com/kuberay-advisor.git
+    targetRevision: HEAD
+    path: helm/kuberay-advisor
+    helm:
+      valuesObject:
+        image:
+          registry: registry.example.com
+        monitoring:
+          # The name of kube-prometheus-stack's release; remove `monitoring` if you have none.
+          kubePrometheusStack: monitoring
+          # Argo CD renders without the cluster, so the chart cannot see whether the operator has a ServiceMonitor.
+          # Set false if KubeRay's chart creates one.
+          operatorMonitor: true
+  destination:
+    server: https://kubernetes.default.svc
+    # The operator's namespace; for another one, also set operator.namespace.
+    namespace: kuberay

@@ -1,0 +1,44 @@
+"""What the manual says about the chart is what Helm renders."""
+
+import re
+
+import yaml
+
+from tests.chart.helm import CHART, Helm, named
+from tests.docs.pages import read_section
+from tests.support import ROOT
+
+
+def test_manual_lists_exactly_the_granted_rules(helm: Helm) -> None:
+    granted = {
+        (resource, verb)
+        for name in ("default", "sidecar")
+        for manifest in helm.manifests(name)
+        if manifest["kind"] in ("Role", "ClusterRole")
+        for rule in manifest["rules"]
+        for resource in rule["resources"]
+        for verb in rule["verbs"]
+    }
+    rows = re.findall(r"^\| (`.+?) \| (.+?) \|", read_section("install", "rbac"), re.MULTILINE)
+    listed = {
+        (resource, verb)
+        for resources, verbs in rows
+        for resource in re.findall(r"`([a-z/]+)[a-z0-9.-]*`", resources)
+        for verb in verbs.split(", ")
+    }
+    assert listed == granted
+
+
+def test_argo_cd_application_renders_the_chart(helm: Helm) -> None:
+    text = (ROOT / "helm" / "gitops" / "argo-cd" / "advisor-application.yaml").read_text(encoding="utf-8")
+    source = yaml.safe_load(text)["spec"]["source"]
+    assert ROOT / source["path"] == CHART
+    assert named(helm.rendered(source["helm"]["valuesObject"]), "PrometheusRule")
+
+
+def test_slack_example_mounts_its_secret(helm: Helm) -> None:
+    example = read_section("install", "slack")
+    (secret,) = re.findall(r"create secret generic (\S+) .*--from-file=url=", example)
+    config = str(helm.rendered({}, re.findall(r"--set=\S+", example)))
+    assert secret in config
+    assert "slack_url_file" in config
