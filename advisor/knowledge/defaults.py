@@ -44,7 +44,8 @@ GAUGE_REFRESH_SECONDS: Final = 0.5
 
 # Leader election: kuberay, ray-operator/main.go.
 LEASE_NAME: Final = "ray-operator-leader"
-
+LEASE_WRITES_PER_SECOND: Final = 0.5
+"""The leader renews its lease every 2 s: controller-runtime, pkg/manager/internal.go."""
 
 # Scale expectations: kuberay, ray-operator/controllers/ray/expectations/scale_expectations.go.
 EXPECTATION_CREATE_TIMEOUT_SECONDS: Final = 30.0

@@ -31,7 +31,8 @@ _PAGE = Page(
     ),
     refuted_by=(
         "The workers' time goes into something that more workers would only share: the client limiter, a CPU quota, "
-        "a congested API server, one hot key, or retries of failures and of conflicts with another writer."
+        "a congested API server, one hot key, or retries of failures and of conflicts with another writer. It is not "
+        "reported for a start or a resync that drains by itself, nor while the figures leave a resync open."
     ),
     what_to_do=(
         "Raise `--reconcile-concurrency` with the QPS and CPU that it needs, and compare queue wait, error ratio and "
@@ -124,7 +125,7 @@ def _lasting_backlog(case: Case, controller: ControllerSignals) -> bool:
 def _worst(case: Case) -> ControllerSignals | None:
     """Return the controller whose keys wait longest in total, among those with a noticeable wait."""
     backlogged = [controller for controller in case.signals.controllers if _lasting_backlog(case, controller)]
-    backlogged = [controller for controller in backlogged if not is_periodic_backlog(case, controller)]
+    backlogged = [controller for controller in backlogged if is_periodic_backlog(case, controller) is False]
     noticed = [controller for controller in backlogged if case.harm_of(controller) is not Severity.INFO]
     return max(noticed, key=lambda controller: controller.waiting_key_seconds.or_else(0.0), default=None)
 
