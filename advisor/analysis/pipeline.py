@@ -21,6 +21,7 @@ from advisor.model.report import EpisodeReport, Figure, MissingFigure, ProfileUs
 from advisor.model.signal import Quality, Signal, Window
 from advisor.model.signals import UNSTATED, ControllerSignals, Episode, EpisodeKind, PriorityDepth, VerbSignals
 from advisor.report.summary.headline import make_headline
+from advisor.signals.objects.bug_signs import find_report_bugs
 from advisor.signals.operator_signals import OperatorSignals
 
 if TYPE_CHECKING:
@@ -213,6 +214,7 @@ def make_report(loaded: LoadedInput, options: Options) -> Report:
         chains=loaded.chains,
         state=present.state,
     )
+    report = msgspec.structs.replace(report, known_bugs=find_report_bugs(report, loaded.signs, loaded.args))
     return msgspec.structs.replace(report, verdict=make_headline(report))
 
 

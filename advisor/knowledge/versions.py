@@ -194,7 +194,7 @@ def lookup(text: str | None) -> KubeRayVersion | None:
         return None
     if _is_newer_than_known(text):
         return latest()
-    release = _parse_release(text)
+    release = parse_release(text)
     if release is None:
         return None
     candidates = [
@@ -205,7 +205,7 @@ def lookup(text: str | None) -> KubeRayVersion | None:
 
 def lookup_or_oldest(text: str | None) -> KubeRayVersion | None:
     """Return the record of a version as `lookup` does, and the oldest one for a release before all known ones."""
-    release = None if text is None else _parse_release(text)
+    release = None if text is None else parse_release(text)
     return VERSIONS[0] if release is not None and release < VERSIONS[0].first_release else lookup(text)
 
 
@@ -285,7 +285,7 @@ def common_version(compatible: Sequence[KubeRayVersion]) -> str | None:
 
 def is_other_release(first: str, second: str) -> bool:
     """Whether two version texts cannot mean the same release; "1.6" may be 1.6.1, and "1.7+" may be 1.8.0."""
-    releases = [_parse_release(text.removesuffix("+")) for text in (first, second)]
+    releases = [parse_release(text.removesuffix("+")) for text in (first, second)]
     if releases[0] is None or releases[1] is None:
         return releases == [None, None] and first != second
     (older, text), (newer, _) = sorted(zip((releases[0], releases[1]), (first, second), strict=True))
@@ -299,7 +299,7 @@ def _tag(text: str) -> str:
     return text.strip().rpartition("/")[2].partition("@")[0].rpartition(":")[2]
 
 
-def _parse_release(text: str) -> Release | None:
+def parse_release(text: str) -> Release | None:
     """Return major, minor and patch; None for a digest, a branch or "latest"."""
     match = _RELEASE.fullmatch(_tag(text))
     if match is None:
@@ -309,7 +309,7 @@ def _parse_release(text: str) -> Release | None:
 
 
 def _is_newer_than_known(text: str) -> bool:
-    release = _parse_release(text)
+    release = parse_release(text)
     return _tag(text).lower() in _NEWEST_TAGS if release is None else release[:2] > latest().first_release[:2]
 
 

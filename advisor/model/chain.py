@@ -8,7 +8,7 @@ from typing import Final, Literal
 import msgspec
 
 from advisor.model.inputs.source_data import ReadNote
-from advisor.model.reason import Owner, ReasonKind
+from advisor.model.reason import KnownBug, Owner, ReasonKind
 from advisor.model.start import START_PHASES
 
 
@@ -108,3 +108,4 @@ class ChainReport(msgspec.Struct, frozen=True, kw_only=True):
     object_count: int
     chains: tuple[Chain, ...]
     notes: tuple[ReadNote, ...] = ()
+    known_bugs: tuple[KnownBug, ...] = ()

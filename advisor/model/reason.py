@@ -79,6 +79,18 @@ class StatementSource(enum.StrEnum):
     SPEC = "spec"
 
 
+class SpecCheck(enum.StrEnum):
+    """The ``reason`` of a statement about a spec."""
+
+    REJECTED = "Rejected"
+    ENTRYPOINT = "EntrypointTooLarge"
+    OBJECT_STORE = "ObjectStoreTooLarge"
+    NO_CPU = "NoCpuAmount"
+    SERVE_PORT = "NoServePort"
+    PROBED_PORT = "ProbedPortChanged"
+    REMARK = "Remark"
+
+
 class Statement(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """One thing that is stated about an object, as it was read; times are Unix seconds.
 
@@ -102,6 +114,8 @@ class Statement(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     @property
     def text(self) -> str:
         """The statement as one text, with its message unchanged."""
+        if self.source is StatementSource.SPEC:  # its reason is only the name of a check
+            return self.message
         is_repeated = self.message.startswith(f"{self.reason}\n")  # KubeRay joins its errors with newlines
         text = self.message if is_repeated else ": ".join(filter(None, (self.reason, self.message)))
         if self.exit_code is not None:
@@ -140,6 +154,22 @@ class Reason(msgspec.Struct, frozen=True, kw_only=True):
     def is_vague(self) -> bool:
         """Whether it says only that something is wrong; then it does not outrank a cause that the figures prove."""
         return self.kind.is_vague and not self.is_recognised
+
+
+class KnownBug(msgspec.Struct, frozen=True, kw_only=True):
+    """One bug; ``releases`` have it, as in "1.3.0 to 1.3.2", and ``fixed_in`` is the release to upgrade to."""
+
+    summary: str
+    releases: str
+    fixed_in: str
+    link: str
+    is_in_release: bool  # whether the running release is known to have it
+
+    @property
+    def text(self) -> str:
+        """What is known, and where to read more."""
+        check = "" if self.is_in_release else " Check whether you run such a release."
+        return f"Fixed in {self.fixed_in}. In KubeRay {self.releases}, {self.summary}.{check} {self.link}"
 
 
 class State(msgspec.Struct, frozen=True, kw_only=True):

@@ -10,7 +10,7 @@ from advisor.model.finding import Finding, PossibleCause, Question
 from advisor.model.inputs.change import CausingChange
 from advisor.model.inputs.settings import Settings
 from advisor.model.inputs.source_data import ReadNote
-from advisor.model.reason import Reason, ReasonKind, State
+from advisor.model.reason import KnownBug, Reason, ReasonKind, State
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, KeyLoad, NamespaceLoad
 from advisor.model.start import ClusterStart, UnreadyClusters
@@ -116,6 +116,7 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
     candidates: tuple[PossibleCause, ...] = ()  # the possible causes if none is proven, the likeliest first
     ask: tuple[Question, ...] = ()  # the figures that would decide between them, the most informative first
     reasons: tuple[Reason, ...] = ()  # ongoing ones first, and of those the one that holds up most objects
+    known_bugs: tuple[KnownBug, ...] = ()  # those of the running release first
     chains: tuple[Chain, ...] = ()  # of the oldest Ray objects that are not ready at the end
     state: State | None = None  # None for facts, which have no time, and in reports of older versions
     change: CausingChange | None = None  # the change that the first finding began with; the advice then undoes it

@@ -31,7 +31,7 @@ from advisor.model.inputs.policy import Policy
 from advisor.model.inputs.ray_state import NodeGroup, Scaling
 from advisor.model.inputs.settings import Setting, Settings, SettingSource
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, RayDetails, ReadNote, Series, Setup, Subject
-from advisor.model.reason import Reason, ReasonKind, State, Statement, StatementSource
+from advisor.model.reason import KnownBug, Reason, ReasonKind, State, Statement, StatementSource
 from advisor.model.report import (
     EpisodeReport,
     Figure,
@@ -284,6 +284,7 @@ EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
         is_ongoing=True,
     ),
     State(is_ongoing=True, since="2026-01-01T00:00:00Z", until=None),
+    KnownBug(summary="it hangs", releases="1.1.0", fixed_in="1.1.1", link="https://example.com", is_in_release=True),
     ClusterStart(namespace="team", name="a", seconds=2.0, is_ready=True, phases={StartPhase.SCHEDULING: 2.0}),
     UnreadyClusters(total=2, groups=(UnreadyGroup(phase=StartPhase.SCHEDULING, count=1, names=("a/b",), seconds=9.0),)),
     SETUP,

@@ -4,24 +4,11 @@ import json
 
 import pytest
 
-from advisor.cli import main
 from advisor.errors import InputFormatError
 from advisor.sources.pastes import reader, splitter
 from tests.paste.pasting import EXAMPLES, list_kinds, read
 
 REFUSED = 'Get "http://train-head-svc:8265/api/jobs/x": connection refused'
-
-
-@pytest.fixture
-def analyse(tmp_path, capsys):
-    def run(text):
-        (tmp_path / "paste.txt").write_text(text)
-        with pytest.raises(SystemExit) as ended:
-            main(["analyze", str(tmp_path / "paste.txt"), "--output", "json"])
-        assert ended.value.code == 0
-        return json.loads(capsys.readouterr().out)
-
-    return run
 
 
 def make_log(seconds, failing):

@@ -160,7 +160,9 @@ def load_contents(contents: Contents, setup: Setup, progress: Progress = ignore_
     if pasted is None:
         return LoadedInput(name, observed, setup.args, info)
     all_clear = "" if contents.facts or contents.scrapes else pasted.all_clear
-    return LoadedInput(name, observed, setup.args, info, reasons=pasted.reasons, all_clear=all_clear)
+    return LoadedInput(
+        name, observed, setup.args, info, reasons=pasted.reasons, all_clear=all_clear, signs=pasted.signs
+    )
 
 
 def _read_texts(contents: Contents, progress: Progress) -> "tuple[Contents, dict[Path, LogExcerpt], Pasted | None]":
@@ -228,4 +230,4 @@ def fill_with_stated(loaded: LoadedInput, stated: LoadedInput) -> LoadedInput:
     info = msgspec.structs.replace(loaded.info, notes=notes)
     kinds = {reason.kind for reason in loaded.reasons}
     reasons = (*loaded.reasons, *(reason for reason in stated.reasons if reason.kind not in kinds))
-    return replace(loaded, observed=observed, info=info, reasons=reasons)
+    return replace(loaded, observed=observed, info=info, reasons=reasons, signs={**stated.signs, **loaded.signs})

@@ -1,7 +1,7 @@
 """Loads a source as an observation, which has episodes and signals."""
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from functools import partial
 from itertools import pairwise
@@ -93,6 +93,7 @@ class LoadedInput:
     placement: Placement = UNKNOWN_PLACEMENT
     chains: tuple[Chain, ...] = ()
     all_clear: str = ""  # the verdict on logs and pastes that have neither reasons nor figures
+    signs: Mapping[str, str] = field(default_factory=dict)  # of known bugs, by object
     list_all_chains: Callable[[], tuple[Chain, ...]] = tuple  # of every Ray object; only the service needs them
 
 
@@ -111,6 +112,7 @@ def load_source(source: Source, progress: Progress = ignore_progress, overrides:
     # Imported here: facts need none of it, and load faster without.
     from advisor.reasons.chains.marking import ChainCollector
     from advisor.signals.demand import TraceBuilder
+    from advisor.signals.objects.bug_signs import list_object_signs
     from advisor.signals.objects.object_timeline import ObjectTimeline
     from advisor.signals.observations import Observations
 
@@ -156,7 +158,8 @@ def load_source(source: Source, progress: Progress = ignore_progress, overrides:
     reasons, chains = tracker.list_reasons(whole.start, end), collector.list_chains(tracker, end)
     placement = Placement(setup.namespace, setup.deployment, setup.container, installer=setup.installer)
     loaded = LoadedInput(name, observed, setup.args, info, observed.timeline(), starts, reasons, placement, chains)
-    return replace(loaded, list_all_chains=partial(collector.list_all_chains, tracker, end))
+    signs = list_object_signs(collector.list_objects(), end)
+    return replace(loaded, signs=signs, list_all_chains=partial(collector.list_all_chains, tracker, end))
 
 
 def _read_log(source: Source, setup: Setup, store: SeriesStore) -> "tuple[LogDigest, Judge, tuple[ReadNote, ...]]":

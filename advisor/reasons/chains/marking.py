@@ -1,7 +1,7 @@
 """Makes the chain of a Ray object: marks the link that blocks, with its reason and the next step."""
 
 import math
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from itertools import islice
 from typing import Final
@@ -9,7 +9,7 @@ from typing import Final
 from advisor.model.chain import Cause, Chain, ChainState, Link, LinkKind, LinkState
 from advisor.model.formatting import format_age, format_instant
 from advisor.model.inputs.source_data import ObjectChange
-from advisor.model.reason import RAY_KINDS, WORKLOAD_KIND, ObjectId
+from advisor.model.reason import RAY_KINDS, WORKLOAD_KIND, ObjectId, SpecCheck, StatementSource
 from advisor.reasons.chains.owner_steps import list_steps
 from advisor.reasons.chains.snapshot import Snapshot, get_id
 from advisor.reasons.chains.start_times import split_start
@@ -26,7 +26,8 @@ _LAST_LINKS: Final = {"RayJob": (LinkKind.SUBMITTER, LinkKind.JOB), "RayService"
 def make_chain(snapshot: Snapshot, top: ObjectChange) -> Chain:
     """Return the chain of one Ray object."""
     now = snapshot.now
-    steps = [judged for step in list_steps(snapshot, top) for judged in _judge(step, now)]
+    listed = (*_list_spec_steps(snapshot, top), *list_steps(snapshot, top))
+    steps = [judged for step in listed for judged in _judge(step, now)]
     marked = _mark(steps, now)
     state = _get_state(top, steps, marked)
     return Chain(
@@ -78,10 +79,23 @@ class ChainCollector:
         snapshot = self._take_snapshot(tracker, now)
         return tuple(make_chain(snapshot, top) for top in snapshot.list_top_objects())
 
+    def list_objects(self) -> Collection[ObjectChange]:
+        """Return the last change of each object that still exists."""
+        return self._latest.values()
+
     def _take_snapshot(self, tracker: Judge, now: float) -> Snapshot:
         # The Pods of submitter Jobs are not observed.
         unseen = {*RAY_KINDS, WORKLOAD_KIND, "Pod", "Job"} - self._seen_kinds
         return Snapshot(self._latest.values(), tracker, now, unseen | self._partial_kinds)
+
+
+def _list_spec_steps(snapshot: Snapshot, top: ObjectChange) -> Iterator[Step]:
+    """Yield what an object's spec shows: a contradiction that blocks it, and those that do not."""
+    if holds := [hold for hold in snapshot.list_holds(top) if hold.statement.source is StatementSource.SPEC]:
+        yield Step(LinkKind.OBJECT, LinkState.WAITING, "its spec cannot work", get_id(top), holds)
+    for statement in top.statements:
+        if statement.source is StatementSource.SPEC and statement.reason == SpecCheck.REMARK:
+            yield Step(LinkKind.OBJECT, LinkState.DONE, statement.message, get_id(top))
 
 
 def _judge(step: Step, now: float) -> Iterator[Step]:

@@ -39,7 +39,8 @@ class Snapshot:
         self._ray_objects: dict[ObjectId, ObjectChange] = {}
         self._children: dict[tuple[ObjectId, str], list[ObjectChange]] = {}
         self._holds: dict[ObjectId, list[Hold]] = {}
-        for change in sorted(objects, key=lambda change: (change.created_at or 0.0, change.name)):
+        self.objects = sorted(objects, key=lambda change: (change.created_at or 0.0, change.name))
+        for change in self.objects:
             if change.kind in RAY_KINDS:
                 self._ray_objects[get_id(change)] = change
             if (parent := _get_parent(change)) is not None:

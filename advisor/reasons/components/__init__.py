@@ -14,6 +14,7 @@ from advisor.reasons.components import (
     rayjob,
     rayservice,
     scheduler,
+    spec,
 )
 
 COMPONENTS: Final[list[Component]] = [
@@ -27,4 +28,5 @@ COMPONENTS: Final[list[Component]] = [
     rayjob.COMPONENT,
     rayservice.COMPONENT,
     scheduler.COMPONENT,
+    spec.COMPONENT,
 ]

@@ -74,17 +74,18 @@ def list_start_rows(chain: Chain) -> list[tuple[str, str, str]]:
 def make_chain_document(report: ChainReport, *, is_named: bool) -> Document:
     """Build the answer about one object, or the list of those that are not ready with an example of each cause."""
     notes = Section("Not read", [Bullets([f"{note.where}: {note.message}" for note in report.notes])], name="notes")
+    bugs = Section("Known bugs that fit", [Bullets([bug.text for bug in report.known_bugs])], name="known-bugs")
     if is_named and len(report.chains) == 1:
         (chain,) = report.chains
         headline = Headline(describe_chain(chain), _TONES.get(chain.state, "info"))
-        return Document(headline, [*list_chain_sections(chain, report.time), notes])
+        return Document(headline, [*list_chain_sections(chain, report.time), bugs, notes])
     tone = _TONES.get(report.chains[0].state, "info") if report.chains else "info"
     text = f"{len(report.chains)} Ray objects have that name." if is_named else describe_count(report)
     examples = (
         Section(describe_chain(chain), list(_list_cause_blocks(chain, report.time)), name=f"example-{number}")
         for number, chain in enumerate(list_examples(report.chains), 1)
     )
-    return Document(Headline(text, tone), [_make_list_section(report), *examples, notes])
+    return Document(Headline(text, tone), [_make_list_section(report), *examples, bugs, notes])
 
 
 def list_chain_sections(chain: Chain, now: float) -> Iterator[Section]:

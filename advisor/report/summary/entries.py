@@ -22,6 +22,7 @@ _MAX_MESSAGE_CHARACTERS: Final = 1200
 """A longer message would push the next step off the screen; ``--verbose`` shows all of it."""
 _FLAG: Final = re.compile(r"(--[a-z-]{1,30})")
 _MAX_EVIDENCE: Final = 3
+_MAX_BUGS: Final = 2
 _MAX_LISTED: Final = 3
 _USER_QUANTITIES: Final = ("ready_seconds_mean", "queue_wait_seconds_mean", "limiter_wait_seconds_mean")
 """Predicted quantities, the most noticeable first."""
@@ -39,6 +40,7 @@ def make_entries(report: Report) -> Iterator[Block]:
     yield Entry("Evidence", [Paragraph("" if reason else _describe_evidence(report))])
     if error := _get_unexplained_error(report):
         yield Entry("Error", _quote_reason(error)[1:])
+    yield Entry("Known bug", [Paragraph(bug.text) for bug in report.known_bugs[:_MAX_BUGS]])
     yield Entry("Do", make_step_blocks(step), views=~View.HTML)
     if step.changes_settings:
         yield from _make_change(report)

@@ -34,6 +34,8 @@ def _describe_problem(report: Report) -> str:
     first, state, end = report.findings[0], report.state, report.source.window.end
     if state is None and report.timeline is not None and report.verdict:
         return report.verdict  # a report of an earlier version, which did not record what is over
+    if has_only_bug(report):
+        return f"The input fits a known bug of KubeRay, fixed in {report.known_bugs[0].fixed_in}."
     reason = get_leading_reason(report)
     if reason is not None and reason.when:
         return capitalise(f"{reason.summary} ({reason.when}).")
@@ -70,6 +72,11 @@ def _continue(text: str) -> str:
 def get_leading_reason(report: Report) -> Reason | None:
     """Return the reason that the first finding follows from, if it does."""
     return report.reasons[0] if report.findings[0].is_stated and report.reasons else None
+
+
+def has_only_bug(report: Report) -> bool:
+    """Whether a known bug fits, and nothing else was found."""
+    return bool(report.known_bugs) and report.findings[0].refuses and not report.candidates
 
 
 def get_measured_period(report: Report) -> EpisodeReport | None:

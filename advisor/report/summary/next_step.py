@@ -5,12 +5,13 @@ from typing import Final, NamedTuple
 
 from advisor.diagnosis.engine import is_cause, rule_for
 from advisor.knowledge.defaults import FLAGS
+from advisor.knowledge.known_bugs import RELEASES
 from advisor.model.advice import Direction, KnobAdvice
 from advisor.model.finding import Question, Severity
 from advisor.model.formatting import format_setting
 from advisor.model.inputs.change import ChangedSetting
 from advisor.model.report import Report
-from advisor.report.summary.headline import capitalise, get_leading_reason, get_measured_period
+from advisor.report.summary.headline import capitalise, get_leading_reason, get_measured_period, has_only_bug
 
 _SETTINGS: Final = {"concurrency": "concurrency", "limiter": "qps", "cpu": "cpu_cores", "memory": "memory_bytes"}
 """The setting of each resource that a rule can be fixed by."""
@@ -33,7 +34,19 @@ class NextStep(NamedTuple):
 
 
 def make_next_step(report: Report) -> NextStep:
-    """Choose the next step; advised settings count only if they address the first finding."""
+    """Choose the next step; an upgrade that fixes a known bug comes before any setting."""
+    step = _make_own_step(report)
+    sure = [bug.fixed_in for bug in report.known_bugs if bug.is_in_release]
+    if has_only_bug(report):
+        return NextStep(f"Upgrade KubeRay to {report.known_bugs[0].fixed_in} or newer, unless you run that already.")
+    if not (sure and step.changes_settings) or report.change is not None:
+        return step
+    upgrade = f"Upgrade KubeRay to {max(sure, key=RELEASES.index)} or newer, which fixes the known bug."
+    return step._replace(text=f"{upgrade} Until then, {step.text[0].lower()}{step.text[1:]}")
+
+
+def _make_own_step(report: Report) -> NextStep:
+    """Choose the step for the first finding; advised settings count only if they address it."""
     first = report.findings[0]
     if report.change is not None:
         return NextStep(describe_going_back(report, report.change.settings), changes_settings=True)

@@ -19,6 +19,7 @@ from advisor.reasons.chains.marking import list_unready_chains, make_chain
 from advisor.reasons.chains.snapshot import Snapshot
 from advisor.reasons.chains.step import ANALYZE_COMMAND
 from advisor.reasons.judge import Judge
+from advisor.signals.objects.bug_signs import find_known_bugs, list_object_signs
 from advisor.simulator.queueing.informer import Change, ChangeType
 from advisor.sources.kubernetes.api.client import ClientSettings, KubeClient, connect
 from advisor.sources.kubernetes.api.permissions import describe_failure, format_rule, is_forbidden
@@ -133,8 +134,10 @@ class _Reader:
         else:
             count = sum(top.kind in query.kinds for top in snapshot.list_top_objects())
             chains = tuple(chain for chain in list_unready_chains(snapshot) if query.matches(chain))
-        notes = tuple(self._notes.values())
-        return ChainReport(namespace=query.namespace, time=now, object_count=count, chains=chains, notes=notes)
+        notes, bugs = tuple(self._notes.values()), find_known_bugs(list_object_signs(snapshot.objects, now))
+        return ChainReport(
+            namespace=query.namespace, time=now, object_count=count, chains=chains, notes=notes, known_bugs=bugs
+        )
 
     def _read_named(self) -> tuple[list[ObservedObject], list[ObservedObject]]:
         """Return the objects of that name, and their RayClusters and Pods."""

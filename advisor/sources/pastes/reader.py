@@ -1,6 +1,7 @@
 """Reads pasted texts and log files, and returns their reasons, notes and facts."""
 
 import re
+from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from itertools import islice
@@ -11,10 +12,11 @@ from advisor.errors import InputFormatError
 from advisor.model.formatting import format_names
 from advisor.model.inputs.facts import Facts, ProcessFacts
 from advisor.model.inputs.source_data import ReadNote
-from advisor.model.reason import Reason, ReasonKind
+from advisor.model.reason import RAY_KINDS, Reason, ReasonKind
 from advisor.reasons import pasted
 from advisor.reasons.judge import Judge
 from advisor.reasons.matching import explain_harmless, match_statement
+from advisor.signals.objects.bug_signs import Signs, find_known_bugs, list_object_signs
 from advisor.sources.logs.log_envelope import LOG_LIMIT, EnvelopeRemover, is_newest_first, oldest_first
 from advisor.sources.logs.log_excerpt import LogExcerpt, summarise_log
 from advisor.sources.pastes.kubectl.blocks import KubectlOutput
@@ -32,7 +34,13 @@ _MAX_KEPT_LINES: Final = 20_000
 """A longer file is read as a stream, and so cannot mix a log that has its newest line first with other text."""
 _MAX_EXCERPT_ENTRIES: Final = 200
 """A longer log was not cut down to the lines that matter."""
+_MAX_SIGN_LINES: Final = 5000
+_MAX_SIGN_BYTES: Final = 4000
+"""Signs of known bugs are searched in this many of a file's last lines, and this much of each."""
 _MAX_QUOTED_CHARACTERS: Final = 200
+_CHECK_MANIFEST: Final = (
+    "`kubectl apply --dry-run=server -f FILE` checks its fields; once it is applied, `why` says what it waits for"
+)
 _MAX_NAMED: Final = 3
 _DATED: Final = re.compile(rf"({STAMP})|\b(1\d{{9}}\.\d+|1\.\d+e\+09)".encode())
 _MAX_TIME: Final = 1e10
@@ -46,6 +54,7 @@ class Pasted(NamedTuple):
     facts: Facts
     log_lines: int
     all_clear: str  # what to say if there is no reason
+    signs: Signs
 
 
 class PasteReader:
@@ -57,6 +66,7 @@ class PasteReader:
         self._notes: list[ReadNote] = []
         self._names: list[str] = []
         self._unread_names: list[str] = []  # of files with lines of no known form
+        self._last_lines: list[str] = []  # of each file, as one text
         self._saved_at = 0.0
         self._log_lines = 0
         self._has_harmless = self._has_errors = False
@@ -71,11 +81,11 @@ class PasteReader:
         head = list(islice(LineReader(path, limit=LOG_LIMIT), _MAX_KEPT_LINES + 1))
         self._saved_at = max(self._saved_at, path.stat().st_mtime)
         parts, other_lines = len(output.objects) + len(output.events), len(output.other_lines)
-        splitter = Splitter(output)
+        splitter, last_lines = Splitter(output), deque[bytes](maxlen=_MAX_SIGN_LINES)
         if len(head) > _MAX_KEPT_LINES:
-            entries: Iterable[bytes] = splitter.split(reader.with_rest(oldest_first(reader)))
+            entries: Iterable[bytes] = splitter.split(_keep(reader.with_rest(oldest_first(reader)), last_lines))
         else:
-            kept = list(splitter.split(reader))
+            kept = list(splitter.split(_keep(reader, last_lines)))
             entries = reversed(kept) if is_newest_first(kept) else kept
         tracker = Judge()
         cleaned = (clean_line(line).encode() for line in head)  # the log's own times count more than a prefix
@@ -83,7 +93,11 @@ class PasteReader:
         excerpt = summarise_log(errors.scan(EnvelopeRemover().remove(entries)), errors.add_record)
         others = output.other_lines[other_lines:]
         has_objects = len(output.objects) + len(output.events) > parts
-        if not (errors.entries or has_objects or excerpt.facts != Facts() or any(list_loose_messages(others, 0.0))):
+        self._last_lines.append("\n".join(clean_line(line[:_MAX_SIGN_BYTES]) for line in last_lines))
+        is_known = (
+            errors.entries or has_objects or excerpt.facts != Facts() or find_known_bugs({"": self._last_lines[-1]})
+        )
+        if not (is_known or any(list_loose_messages(others, 0.0))):
             if any(line.startswith("No resources found") for line, _ in others):
                 hint = "if Pods are missing, give `kubectl describe rayjobs,rayservices,rayclusters`"
                 raise InputFormatError("only says that kubectl found nothing", where=str(path), hint=hint)
@@ -121,7 +135,9 @@ class PasteReader:
             process=ProcessFacts(memory_limit_bytes=snapshot.operator_memory_limit_bytes if is_killed else None)
         )
         unread, alarming = describe_unread(self._output.other_lines)
-        if unread and all(reason.is_vague for reason in joined):
+        signs = list_object_signs(snapshot.changes, snapshot.now, is_timed=False)
+        signs[""] = "\n".join((*self._last_lines, signs.get("", "")))  # an object without a name is there, too
+        if unread and all(reason.is_vague for reason in joined) and not find_known_bugs(signs):
             counted = "1 line was" if unread == 1 else f"{unread:,} lines were"
             example = alarming and f"{':' if unread == 1 else ', such as'} {_quote(alarming)}"
             notes.insert(
@@ -132,7 +148,17 @@ class PasteReader:
             )
         is_harmless = self._has_harmless and not self._has_errors and not alarming
         all_clear = "The errors in the input are harmless" if is_harmless else "No cause was recognised in the input"
-        return Pasted(joined, (*self._notes, *notes), facts, self._log_lines, all_clear)
+        views = self._output.objects
+        if views and not joined and all(view.subject.kind in RAY_KINDS and not view.has_status for view in views):
+            all_clear = "The manifest has no status, and apart from a few contradictions its spec is not checked"
+            notes.insert(0, ReadNote(where=where, message=_CHECK_MANIFEST))
+        return Pasted(joined, (*self._notes, *notes), facts, self._log_lines, all_clear, signs)
+
+
+def _keep(lines: Iterable[bytes], kept: deque[bytes]) -> Iterator[bytes]:
+    for line in lines:
+        kept.append(line)
+        yield line
 
 
 def _judge(snapshot: Snapshot) -> Iterator[Reason]:

@@ -14,6 +14,7 @@ from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, Statem
 from advisor.simulator.queueing.object_store import EventType, OwnerReference, WatchEvent
 from advisor.sources.kubernetes.api.reader import KubeError, Status
 from advisor.sources.kubernetes.kinds import KUBERAY_CONTROLLER, Kind, ObservedObject, Writer
+from advisor.sources.kubernetes.objects.spec_checks import RaySpec, check_spec
 from advisor.sources.kubernetes.objects.statuses import (
     QUEUE_LABEL,
     PodStatus,
@@ -22,7 +23,6 @@ from advisor.sources.kubernetes.objects.statuses import (
     cut_message,
     to_timestamp,
 )
-from advisor.sources.logs.ray.cluster_spec import ClusterSpec
 
 _DIGEST_BYTES = 8
 _NOTHING: Mapping[str, str] = MappingProxyType({})
@@ -64,17 +64,10 @@ class _Metadata(_OwnedMetadata, rename="camel"):
     finalizers: list[str] | None = None
 
 
-class _RaySpec(ClusterSpec, rename="camel"):
-    managed_by: str | None = None
-    suspend: bool | None = None
-    submission_mode: str | None = None
-    cluster_selector: dict[str, str] | None = None
-
-
 class _RayObject(msgspec.Struct):
     metadata: _Metadata
     status: RayStatus | None = None
-    spec: _RaySpec | None = None
+    spec: RaySpec | None = None
 
 
 class _Gate(msgspec.Struct):
@@ -281,7 +274,7 @@ class ObjectDecoder:
             deleting_since=None if deleted is None else deleted - metadata.deletion_grace_period_seconds,
             writers=writers,
             managed_by=item.spec.managed_by if isinstance(item, _RayObject) and item.spec else None,
-            statements=tuple(_list_statements(item, writers)),
+            statements=(*_list_statements(item, writers), *_list_spec_statements(item, self._kind.name, writers)),
             details=_read_details(item, writers),
             **_read_status(item, self._kind.name),
         )
@@ -292,14 +285,14 @@ def _read_details(item: _RayObject | _Pod | _Other, writers: tuple[Writer, ...])
         return RayDetails(reached_at=(item.status or WorkloadStatus()).get_true_since("Admitted"))
     if not isinstance(item, _RayObject):
         return None
-    spec = item.spec or _RaySpec()
+    spec = item.spec or RaySpec()
     scaling, has_groups = spec.make_scaling(), spec.worker_group_specs is not None
     written_at = max((writer.time for writer in writers), default=None)
     last_managers = [writer.manager for writer in writers if writer.time == written_at]
     return msgspec.structs.replace(
         (item.status or RayStatus()).make_details(),
         is_cluster_selected=bool(spec.cluster_selector),
-        is_suspended=bool(spec.suspend),
+        is_suspended=bool(spec.suspend or (spec.ray_cluster_config and spec.ray_cluster_config.suspend)),
         queue=(item.metadata.labels or {}).get(QUEUE_LABEL, ""),
         other_manager="" if spec.managed_by == KUBERAY_CONTROLLER else spec.managed_by or "",
         submission_mode=_intern(spec.submission_mode or ""),
@@ -355,6 +348,15 @@ def _list_statements(item: _RayObject | _Pod | _Other, writers: tuple[Writer, ..
             yield from workload.list_statements()
         case _KubeEvent():
             yield item.as_statement()
+
+
+def _list_spec_statements(item: _RayObject | _Pod | _Other, kind: str, writers: tuple[Writer, ...]) -> list[Statement]:
+    if not isinstance(item, _RayObject) or item.spec is None or item.metadata.deletion_timestamp is not None:
+        return []
+    statements = check_spec(kind, item.metadata.name, item.spec, item.status)
+    edits = (writer.time for writer in writers if "ray-operator" not in writer.manager)
+    since = max(edits, default=to_timestamp(item.metadata.creation_timestamp))
+    return [msgspec.structs.replace(_share_message(statement), since=since) for statement in statements]
 
 
 def _share_message(statement: Statement) -> Statement:

@@ -39,13 +39,31 @@ def parse_kubernetes_quantity(value: object) -> float | None:
     return None if match is None else float(match[1]) * _FACTORS.get(match[2], 1.0)
 
 
+def parse_custom_resources(value: object) -> list[tuple[str, str]]:
+    """Return the names and amounts in a JSON object of Ray resources."""
+    return _CUSTOM_RESOURCE.findall(str(value))
+
+
 class _Resources(msgspec.Struct):
     limits: dict[str, Any] | None = None
     requests: dict[str, Any] | None = None
 
 
-class _Container(msgspec.Struct):
+class _Port(msgspec.Struct):
+    name: str | None = None
+
+
+class _Probe(msgspec.Struct):
+    pass
+
+
+class _Container(msgspec.Struct, rename="camel"):
     resources: _Resources | None = None
+    ports: list[_Port] | None = None
+    readiness_probe: _Probe | None = None
+
+    def get_limit(self, name: str) -> object:
+        return ((self.resources or _Resources()).limits or {}).get(name)
 
 
 class _PodSpec(msgspec.Struct):
@@ -63,10 +81,14 @@ class HeadGroupSpec(msgspec.Struct, rename="camel"):
     resources: dict[str, Any] | None = None
     template: _Template | None = None
 
+    def get_container(self) -> _Container | None:
+        """Return Ray's container."""
+        containers = self.template.spec.containers if self.template and self.template.spec else None
+        return containers[0] if containers else None
+
     def list_resources(self) -> tuple[tuple[str, float], ...]:
         """Return the Ray resources of one Pod; each source overrides the one before."""
-        containers = self.template.spec.containers if self.template and self.template.spec else None
-        own = (containers[0].resources if containers else None) or _Resources()
+        own = (self.get_container() or _Container()).resources or _Resources()
         parameters = self.ray_start_params or {}
         stated = [
             (name, value)
@@ -75,7 +97,7 @@ class HeadGroupSpec(msgspec.Struct, rename="camel"):
             if pattern.fullmatch(key) and parse_kubernetes_quantity(value)
         ]
         stated += [(name, parameters[key]) for key, name in _START_PARAMETERS.items() if key in parameters]
-        stated += _CUSTOM_RESOURCE.findall(str(parameters.get("resources", "")))
+        stated += parse_custom_resources(parameters.get("resources"))
         stated += [({"cpu": "CPU", "gpu": "GPU"}.get(key, key), value) for key, value in (self.resources or {}).items()]
         amounts = {name: parse_kubernetes_quantity(value) for name, value in stated}
         return tuple(sorted((name, float(math.ceil(amount))) for name, amount in amounts.items() if amount is not None))
@@ -115,6 +137,7 @@ class ClusterSpec(msgspec.Struct, rename="camel"):
     head_group_spec: HeadGroupSpec | None = None
     worker_group_specs: list[WorkerGroupSpec] | None = None
     enable_in_tree_autoscaling: bool | None = None
+    suspend: bool | None = None
 
     def make_scaling(self) -> Scaling | None:
         """Return its groups; None if it has none, as the other kinds."""

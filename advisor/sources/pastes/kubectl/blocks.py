@@ -5,7 +5,9 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
-from advisor.model.reason import ObjectId
+import msgspec
+
+from advisor.model.reason import ObjectId, StatementSource
 from advisor.sources.pastes.kubectl import describe, events, pod_rows, tables
 from advisor.sources.pastes.kubectl.documents import find_documents
 from advisor.sources.pastes.kubectl.manifests import read_tree
@@ -116,7 +118,7 @@ class KubectlOutput:
             if lines[start].lstrip().startswith("Name:") and start != first:
                 self._subject = self._subject._replace(name="")
             manifest = describe.read_description(lines[start:end], self._subject.kind)
-            if not self._add_tree(manifest):
+            if not self._add_tree(manifest, is_whole=False):
                 kind, named = str(manifest.get("kind", self._subject.kind)), manifest["metadata"]
                 _, namespace, name = self._subject
                 self._subject = ObjectId(kind, str(named.get("namespace", namespace)), str(named.get("name", name)))
@@ -127,15 +129,15 @@ class KubectlOutput:
         for document in find_documents(lines):
             entries = list(_list_log_entries(document.tree))
             yield from entries
-            if entries or self._add_tree(document.tree):
+            if entries or self._add_tree(document.tree, is_whole=document.is_whole):
                 used.update(document.lines)
         for index, line in enumerate(lines):
             self.note_topic("" if index in used else line)
         self.other_lines += [("" if index in used else line, self._subject) for index, line in enumerate((*lines, ""))]
 
-    def _add_tree(self, tree: Any) -> bool:
+    def _add_tree(self, tree: Any, *, is_whole: bool) -> bool:
         parts = list(read_tree(tree, self._subject))
-        objects = [part for part in parts if isinstance(part, PastedObject)]
+        objects = [part if is_whole else _drop_spec_checks(part) for part in parts if isinstance(part, PastedObject)]
         self.objects += [
             replace(view, is_operator=True) if self._is_about_operator and not view.subject.name else view
             for view in objects
@@ -144,6 +146,11 @@ class KubectlOutput:
         if objects:
             self._subject = objects[0].subject
         return bool(parts)
+
+
+def _drop_spec_checks(view: PastedObject) -> PastedObject:
+    statements = tuple(stated for stated in view.change.statements if stated.source is not StatementSource.SPEC)
+    return replace(view, change=msgspec.structs.replace(view.change, statements=statements))
 
 
 def _list_log_entries(tree: Any) -> Iterator[str | dict[str, Any]]:

@@ -9,6 +9,7 @@ import yaml
 _KEY: Final = re.compile(r'(\s*)(?:- )?(?:[a-z][\w./-]*|"[\w./-]+"):(?: |$)')
 _JSON_START: Final = re.compile(r'\s*(?:[{\[]\s*$|\[?\{\s*")')
 _OMISSION: Final = re.compile(r"\s*(?:\.{3,}|…|\[\.\.\.\]|<snip>|\(\.\.\.\)),?\s*")
+_GAP: Final = re.compile(r"\{\{|: +(?:\*\w|\"?\$[{(]?\w+[})]?\"?$|\.\.\.|…|<)|^\s*# *(?:\.\.\.|…)")
 _LOADER: Final = getattr(yaml, "CBaseLoader", yaml.BaseLoader)
 _MAX_DEPTH: Final = 40
 _MAX_ERRORS: Final = 30
@@ -20,6 +21,7 @@ class Document(NamedTuple):
 
     tree: Any
     lines: range
+    is_whole: bool  # without omissions, aliases, templates and errors, so that a missing field is really missing
 
 
 def find_documents(lines: Sequence[str]) -> Iterator[Document]:
@@ -31,7 +33,8 @@ def find_documents(lines: Sequence[str]) -> Iterator[Document]:
             continue
         end, errors = (end, errors + 1) if start < end else (_find_end(lines, start), 0)
         tree, length = _parse(lines, start, end)
-        yield Document(tree, range(start, start + length))
+        has_gaps = any(_OMISSION.fullmatch(line) or _GAP.search(line) for line in lines[start : start + length])
+        yield Document(tree, range(start, start + length), start + length == end and not has_gaps)
         start = start + length if errors < _MAX_ERRORS else end
 
 

@@ -1,0 +1,151 @@
+"""Finds the known bugs whose signs an input shows.
+
+A sign is a line of text: a pasted line, or one that this module writes about an object, a reason or a finding.
+"""
+
+import re
+from collections import Counter
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from functools import cache
+from typing import Final, TypeAlias
+
+from advisor.knowledge.known_bugs import BUGS, RELEASES, Bug
+from advisor.knowledge.versions import VERSIONS, parse_release
+from advisor.model.inputs.source_data import ObjectChange, RayDetails
+from advisor.model.reason import RAY_KINDS, KnownBug, Reason
+from advisor.model.report import Report
+
+Signs: TypeAlias = Mapping[str, str]
+"""Lines by the name of the RayJob, RayService or RayCluster that they are about; those of "" are about all."""
+
+_LASTING_SECONDS: Final = 360.0
+"""Longer than the time limits of 300 s with which several bugs were fixed."""
+_MANY_SUSPENDED: Final = 20
+_VERSION: Final = re.compile(
+    r"(?:kuberay/operator:|kuberay-operator[-:/]|kuberay_version=|kuberay-version\"?: +\"?"
+    r"|(?i:kuberay(?:[ -]operator)?(?: version| chart)?(?: is|:)? ))v?([01]\.\d{1,2}(?:\.\d{1,2})?)(?![.\d]*\d)"
+)
+_POD_GROUP: Final = re.compile(r"ray-(.+)-pg")
+
+
+def list_object_signs(changes: Collection[ObjectChange], now: float, *, is_timed: bool = True) -> dict[str, str]:
+    """Return the signs of objects at a Unix time; without ``is_timed``, every state counts as lasting."""
+    owners = {change.name: _get_parent(change) for change in changes if change.kind == "RayCluster"}
+    lines: dict[str, dict[str, None]] = {}
+    for change in changes:
+        parent = _get_parent(change)
+        own = lines.setdefault(owners.get(parent, parent), {})
+        own.update(dict.fromkeys(_describe(change, now - _LASTING_SECONDS if is_timed else None)))
+    if Counter((change.kind, change.state) for change in changes)["RayJob", "Suspended"] >= _MANY_SUSPENDED:
+        lines.setdefault("", {})["many RayJobs are suspended"] = None
+    return {name: "\n".join(own) for name, own in lines.items() if own}
+
+
+def _get_parent(change: ObjectChange) -> str:
+    group = _POD_GROUP.fullmatch(change.name) if change.kind == "PodGroup" else None
+    return group[1] if group else change.cluster or (change.owner or "").partition("/")[2] or change.name
+
+
+def _is_lasting(since: float | None, long_ago: float | None) -> bool:
+    return long_ago is None or (since is not None and since < long_ago)
+
+
+def _describe(change: ObjectChange, long_ago: float | None) -> Iterator[str]:
+    details = change.details or RayDetails()
+    for statement in change.statements:
+        yield f"statement {' '.join(statement.text.split())}{', lasting' * _is_lasting(statement.since, long_ago)}"
+    if change.kind not in RAY_KINDS:
+        if change.node_type == "head" and any(
+            statement.reason == "Evicted" and long_ago is not None and _is_lasting(statement.since, long_ago)
+            for statement in change.statements
+        ):
+            yield "head has stayed Failed"
+        if change.phase == "Succeeded" and change.node_type is None and change.kind == "Pod":
+            yield "submitter has completed"
+        return
+    is_unchanged = _is_lasting(details.written_at, long_ago)
+    if change.kind == "RayJob":
+        yield f"RayJob {change.state}, job {details.work_state}, {details.submission_mode},{' lasting' * is_unchanged}"
+    elif change.kind == "RayService":
+        if details.queue and not details.is_suspended and is_unchanged:
+            yield "RayService has stayed resumed"
+    elif details.is_suspended:
+        yield "RayCluster is suspended"
+    elif change.state != "ready" and 0 < (change.desired or 0) < (change.ready_workers or 0) == details.workers:
+        yield "RayCluster has all its workers, more than its status desires"
+
+
+def _find_version(text: str) -> str | None:
+    """Return the release of KubeRay that a pasted text names; None unless it names just one."""
+    named = set(_VERSION.findall(text))
+    named -= {short for short in named if any(other.startswith(f"{short}.") for other in named)}
+    if not named:  # a stack trace has the version of controller-runtime
+        runtimes = set(re.findall(r"controller-runtime@v([\d.]+)", text))
+        named = {version.series for version in VERSIONS if version.controller_runtime in runtimes}
+    return named.pop() if len(named) == 1 else None
+
+
+def find_report_bugs(report: Report, signs: Signs, arguments: Sequence[str]) -> tuple[KnownBug, ...]:
+    """Return the bugs that fit a report and the signs of its input."""
+    if not report.settings.is_kuberay:
+        return ()
+    lines = [f"argument {argument}" for argument in arguments]
+    lines += [f"finding {found.code} {found.subject}" for found in report.findings if found.severity != "info"]
+    if any(
+        name.endswith(".longest_running_seconds") and figure.value > _LASTING_SECONDS
+        for name, figure in report.figures.items()
+    ):
+        lines.append("a reconcile does not end")
+    joined = {**signs, "": "\n".join((signs.get("", ""), *lines))}
+    for name, line in _describe_reasons(report.reasons):
+        joined[name] = f"{joined.get(name, '')}\n{line}"
+    return find_known_bugs(joined, report.settings.version or _find_version(signs.get("", "")))
+
+
+def _describe_reasons(reasons: Iterable[Reason]) -> Iterator[tuple[str, str]]:
+    for reason in reasons:
+        for named in reason.objects if reason.is_ongoing else ():
+            is_one = named.partition(" ")[0] in RAY_KINDS
+            name = re.split("[ /]", named)[-1] if is_one else ""
+            yield name, f"reason {reason.kind} {' '.join(reason.message.split())}"
+
+
+def find_known_bugs(signs: Signs, version: str | None = None) -> tuple[KnownBug, ...]:
+    """Return the bugs that have all their signs, and that the release may have."""
+    common, possible = signs.get("", ""), _list_possible_releases(version)
+    found = []
+    for bug in BUGS:
+        affected = possible.intersection(bug.list_releases())
+        is_in_release = affected == possible and not (version or "").startswith(("0.", "v0."))
+        if not affected or (bug.needs_version and not is_in_release):
+            continue
+        missing = [sign for sign in map(_compile, bug.signs) if not sign.search(common)]
+        if not missing or any(all(sign.search(own) for sign in missing) for name, own in signs.items() if name):
+            found.append(_make_known_bug(bug, affected, is_in_release=is_in_release))
+    return tuple(sorted(found, key=lambda bug: not bug.is_in_release))
+
+
+@cache
+def _compile(sign: str) -> re.Pattern[str]:
+    return re.compile(sign, re.MULTILINE)
+
+
+def _list_possible_releases(version: str | None) -> set[str]:
+    """Return the known releases that a version may stand for: one, a series, "1.7+", or all."""
+    release = parse_release(version) if version else None
+    if version is None or release is None:
+        return {RELEASES[-1]} if version in ("nightly", "latest", "master", "main") else set(RELEASES)
+    numbers = {name: tuple(map(int, name.split("."))) for name in RELEASES}
+    if version.endswith("+"):
+        return {name for name, own in numbers.items() if own[:2] >= release[:2]}
+    same = {name for name, own in numbers.items() if own == release}
+    series = {name for name, own in numbers.items() if own[:2] == release[:2]}
+    return same or series or {RELEASES[0 if release < numbers[RELEASES[0]] else -1]}
+
+
+def _make_known_bug(bug: Bug, affected: Collection[str], *, is_in_release: bool) -> KnownBug:
+    later = RELEASES[max(map(RELEASES.index, affected)) :]
+    fixed_in = next(release for release in later if release not in bug.list_releases())
+    return KnownBug(
+        summary=bug.summary, releases=bug.releases, fixed_in=fixed_in, link=bug.link, is_in_release=is_in_release
+    )
