@@ -22,7 +22,7 @@ keys, mode = int(sys.argv[1]), sys.argv[2]
 import advisor.sidecar.sidecar_service
 from benchmarks.sidecarload import hour
 if mode == "watches":
-    import advisor.sources.kubernetes.api.transport, wsproto
+    import advisor.sources.kubernetes.api.transport
 begin = time.process_time()
 held = None if mode == "nothing" else hour(keys, with_watches=mode == "watches")
 used = time.process_time() - begin

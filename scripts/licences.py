@@ -54,7 +54,6 @@ _READ = {
     "python-dateutil": "Apache-2.0 OR BSD-3-Clause",
     "pywin32": "PSF-2.0",
     "ray": "Apache-2.0",
-    "socksio": "MIT",
     "tomlkit": "MIT",
     "trove-classifiers": "Apache-2.0",
     "tzdata": "Apache-2.0",

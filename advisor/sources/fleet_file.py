@@ -19,7 +19,8 @@ from advisor.sources.files.profiles import check_profile, make_profile_absolute
 from advisor.sources.forms import FileSpec
 from advisor.sources.metrics.scraping import ScrapePlan, distinguish_endpoints
 from advisor.sources.net.endpoint import Access as ScrapeAccess
-from advisor.sources.net.endpoint import Endpoint, tls_context
+from advisor.sources.net.endpoint import Endpoint
+from advisor.sources.net.tls import tls_context
 from advisor.sources.prometheus.http.authentication import Access, Address
 from advisor.sources.prometheus.promql import Matcher
 from advisor.sources.specs import LiveSpec, PrometheusSpec, ScrapeSpec, SidecarSpec, SourceSpec, Text

@@ -103,7 +103,7 @@ def test_extras_are_installed_and_example_is_analysed(built: Built) -> None:
     assert "--log-pod" in built.run("sidecar", "--help").stdout
     found = built.run(
         "-c",
-        "import advisor.sources.kubernetes.api.transport, socksio, wsproto, advisor.service.mcp.server",
+        "import advisor.sources.kubernetes.api.transport, truststore, wsproto, advisor.service.mcp.server",
         entry=("/opt/kuberay-advisor/bin/python",),
     )
     assert found.stderr == ""

@@ -1,6 +1,7 @@
 """HTTP requests through a port-forward, against a WebSocket server on loopback."""
 
 import random
+import sys
 
 import pytest
 from wsproto.events import BytesMessage, CloseConnection, Ping
@@ -97,3 +98,10 @@ def test_response_without_upgrade_is_error(fetch):
 def test_silent_port_times_out(fetch):
     with pytest.raises(SilenceError):
         fetch(forwarding(), timeout_seconds=0.2)
+
+
+def test_missing_extra_gives_an_install_hint(fetch, monkeypatch):
+    monkeypatch.delitem(sys.modules, "advisor.sources.kubernetes.api.port_forward", raising=False)
+    monkeypatch.setitem(sys.modules, "wsproto.connection", None)
+    with pytest.raises(KubeError, match=r"pip install '\.\[kubernetes\]'"):
+        fetch(forwarding())

@@ -10,19 +10,19 @@ import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-import httpx2
 import pytest
 from wsproto.events import BytesMessage
 
-from advisor.errors import SettingsError
 from advisor.sources.kubernetes.api.client import ClientSettings, connect
 from advisor.sources.kubernetes.api.reader import KubeError
-from advisor.sources.kubernetes.api.transport import find_proxy
+from advisor.sources.net.http_client import Deadline
+from advisor.sources.net.http_url import HttpUrl
+from advisor.sources.net.sockets import Proxy, find_proxy
 from tests.kubernetes.port_forward_server import DATA, accept_port_forward
 from tests.kubernetes.proxies import proxying
 from tests.kubernetes.test_kubeconfig import write_context, write_plugin
 from tests.sources.prometheus.certificates import Authority, server_context
-from tests.sources.servers import Server, send, serve_in_thread
+from tests.sources.servers import FastClock, Server, send, serve_in_thread
 from tests.support import until
 
 V1 = "client.authentication.k8s.io/v1"
@@ -101,7 +101,7 @@ class TestTls:
 
     def test_unknown_authority_is_refused_unless_insecure(self, start_server, open_client):
         _, cluster = start_server()
-        with pytest.raises(KubeError, match="VERIFY_FAILED"):
+        with pytest.raises(KubeError, match="not trusted"):
             get_echo(open_client({"server": cluster["server"]}))
         assert get_echo(open_client({"server": cluster["server"], "insecure-skip-tls-verify": True}))
 
@@ -127,8 +127,6 @@ class TestTls:
 class TestProxy:
     @pytest.mark.parametrize("scheme", ["http", "https", "socks5"])
     def test_requests_and_port_forwards_use_proxy_url(self, authority, start_server, open_client, scheme):
-        if scheme == "socks5":
-            pytest.importorskip("socksio")
         port, cluster = start_server(authority.sign("other", kind="elsewhere"))
         with proxying(scheme, port, server_context(authority.sign("proxy"))) as (url, requests):
             client = open_client(cluster | {"proxy-url": url, "tls-server-name": "elsewhere.example"}, {"token": "t"})
@@ -142,10 +140,13 @@ class TestProxy:
             get_echo(open_client({"proxy-url": "http://user:SECRET@127.0.0.1:9"}))
         assert "SECRET" not in str(failed.value)
 
-    def test_missing_socks_library_is_named(self, open_client, monkeypatch):
-        monkeypatch.setitem(sys.modules, "socksio", None)
-        with pytest.raises(SettingsError, match="socksio"):
-            open_client({"proxy-url": "socks5://127.0.0.1:9"})
+    @pytest.mark.parametrize(("scheme", "sent"), [("http", b"Basic dTpwQA=="), ("socks5", b"\x01u\x02p@")])
+    def test_proxy_gets_its_user_and_may_refuse_it(self, start_server, open_client, scheme, sent):
+        port, cluster = start_server()
+        with proxying(scheme, port, required=sent) as (url, _):
+            assert get_echo(open_client(cluster | {"proxy-url": url.replace("//", "//u:p%40@")}))
+            with pytest.raises(KubeError, match=r"status 407|another user"):
+                get_echo(open_client(cluster | {"proxy-url": url.replace("//", "//u:xx@")}))
 
     @pytest.mark.parametrize(
         ("server", "exemptions", "is_proxied"),
@@ -167,8 +168,8 @@ class TestProxy:
     )
     def test_environment_selects_proxy_as_in_go(self, server, exemptions, is_proxied):
         environ = {"https_proxy": "proxy.example:3128", "NO_PROXY": exemptions, "ALL_PROXY": "socks5://unused.example"}
-        proxy = find_proxy("", httpx2.URL(f"https://{server}"), environ)
-        assert proxy == (httpx2.URL("http://proxy.example:3128") if is_proxied else None)
+        proxy = find_proxy(HttpUrl.parse(f"https://{server}"), environ)
+        assert proxy == (Proxy.parse("http://proxy.example:3128") if is_proxied else None)
 
 
 class TestUser:
@@ -220,6 +221,13 @@ class TestExecPlugin:
         user = make_plugin(tmp_path, {"token": "a", "expirationTimestamp": PAST}, {"token": "stale"}, {"token": "c"})
         client = open_client(start_server()[1], user)
         assert [get_echo(client)["Authorization"] for _ in range(3)] == [["Bearer a"], ["Bearer c"], ["Bearer c"]]
+
+    def test_login_after_a_refusal_does_not_count_towards_the_timeout(self):
+        clock = FastClock()
+        deadline = Deadline(clock.monotonic, 5.0, 5.0)
+        with deadline.pause():
+            clock.move(60.0)
+        assert not deadline.passed
 
     def test_renewed_certificate_is_used(self, tmp_path, authority, start_server, open_client):
         statuses = [

@@ -5,7 +5,8 @@ import pytest
 
 from advisor.errors import InputNotFoundError
 from advisor.sources.net import endpoint as endpoint_module
-from advisor.sources.net.endpoint import Access, Endpoint, ScrapeFailedError, fetch, tls_context
+from advisor.sources.net.endpoint import Access, Endpoint, ScrapeFailedError, fetch
+from advisor.sources.net.tls import tls_context
 from tests.messages import Mentions
 from tests.sources.servers import TLS, Behaviour, Handler, Server, answer, hang, send, serving
 
@@ -93,11 +94,11 @@ class TestAnswers:
             (answer(b"not gzip", Content_Encoding="gzip"), "compressed ... damaged"),
             (answer(gzip.compress(BODY)[:-9], Content_Encoding="gzip"), "compressed ... no end"),
             (answer(b"a 1\n", Content_Length="9"), "cut off ... 5 bytes"),
-            (answer(chunked(b"a 1\n"), Transfer_Encoding="chunked"), "no HTTP answer"),
-            (answer(b"zz\r\n", Transfer_Encoding="chunked"), "no HTTP answer"),
+            (answer(chunked(b"a 1\n"), Transfer_Encoding="chunked"), "cut off"),
+            (answer(b"zz\r\n", Transfer_Encoding="chunked"), "cut off"),
             (lambda handler: handler.wfile.write(b"\x00\xff garbage\r\n\r\n"), "no HTTP answer"),
             (lambda handler: handler.wfile.write(b"HTTP/1.1 200 OK\r\nA" + b"a" * 70_000), "no HTTP answer"),
-            (lambda _: None, "closed connection"),
+            (lambda _: None, "connection ... closed"),
             (answer(b"", 302, Location="http://127.0.0.2:1/"), "127.0.0.2:1 ... not followed"),
             (answer(b"", 302, Location="ftp://127.0.0.1/"), "redirects ... http or https"),
             (answer(b"", 302, Location="http://[::1"), "redirects ... http or https"),

@@ -7,21 +7,12 @@ credentials go nowhere else.
 import re
 import ssl
 import time
-import zlib
 from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
-from http.client import HTTPException
 from pathlib import Path
 
-from advisor.errors import InputNotFoundError
-from advisor.sources.net.http_client import (
-    REDIRECTS,
-    BodyError,
-    Deadline,
-    decompress,
-    read_body_pieces,
-    send_request,
-)
+from advisor.sources.net.failures import FAILURES, Hints, explain_failure
+from advisor.sources.net.http_client import REDIRECTS, Deadline, limit_size, make_plain, read_body, send_request
 from advisor.sources.net.http_url import ForeignRedirectError, HttpUrl, resolve_redirect
 from advisor.sources.text.user_text import decode_text
 
@@ -36,12 +27,14 @@ _HEADER_NAME = re.compile(r"[!#$%&'*+.^_`|~0-9A-Za-z-]+")
 _HEADER_VALUE = re.compile(r"[ -~]*")
 _LARGEST_TOKEN_BYTES = 1 << 16
 _LONGEST_REASON = 200
-_UNREACHED = "check that it runs, and its port; to reach one in a cluster: kubectl port-forward"
+_FAILURE_HINTS = Hints(
+    authority="give the certificate of its authority with --ca-file",
+    refused="check that it runs, and its port; to reach one in a cluster: kubectl port-forward",
+)
 _HINTS = {
     401: "give a token with --bearer-token-file, or a --header",
     403: "give a token with --bearer-token-file that may read this, or a --header",
 }
-_UNPRINTABLE = re.compile(r"[^ -~]+")
 
 
 class ScrapeFailedError(Exception):
@@ -127,22 +120,6 @@ def _token(path: Path) -> str:
     return token
 
 
-def tls_context(ca_file: Path | None, *, insecure: bool) -> ssl.SSLContext:
-    """Return a TLS context that trusts the system's CAs or a custom CA, or checks nothing."""
-    try:
-        context = ssl.create_default_context(cafile=ca_file)
-    except OSError as error:
-        raise InputNotFoundError(
-            f"holds no certificate that can be read: {error.strerror or error}",
-            where=str(ca_file),
-            hint="give a PEM file with the certificate of the authority",
-        ) from error
-    if insecure:
-        context.check_hostname = False
-        context.verify_mode = ssl.CERT_NONE
-    return context
-
-
 def fetch(
     endpoint: Endpoint,
     access: Access,
@@ -161,31 +138,10 @@ def fetch(
             if isinstance(answer, str):
                 return answer
             endpoint = answer
-    except (OSError, HTTPException, zlib.error) as error:
-        raise _explain_failure(error, seconds) from error
+    except FAILURES as error:
+        failure = explain_failure(error, deadline, _FAILURE_HINTS)
+        raise ScrapeFailedError(failure.message, failure.hint) from error
     raise ScrapeFailedError("too many redirects")
-
-
-def _explain_failure(error: Exception, seconds: float) -> ScrapeFailedError:
-    """Describe a connection or response error for the user."""
-    match error:
-        case TimeoutError():
-            return ScrapeFailedError(f"no whole answer within {seconds:g} s")
-        case BodyError():
-            return ScrapeFailedError(_plain(error.text))
-        case zlib.error():
-            return ScrapeFailedError("the compressed answer is damaged")
-        case HTTPException() if not isinstance(error, OSError):
-            return ScrapeFailedError(f"no HTTP answer that can be read: {_plain(repr(error))}")
-        case ssl.SSLCertVerificationError():
-            return ScrapeFailedError(
-                f"the certificate is not trusted: {_plain(error.verify_message)}",
-                "give the certificate of its authority with --ca-file",
-            )
-        case ssl.SSLError(reason="WRONG_VERSION_NUMBER"):
-            return ScrapeFailedError("what answers there speaks no TLS", "is it http://")
-    text = getattr(error, "strerror", None) or str(error)
-    return ScrapeFailedError(_plain(text), _UNREACHED if isinstance(error, ConnectionRefusedError) else "")
 
 
 def _get(
@@ -201,17 +157,12 @@ def _get(
         if response.status in REDIRECTS:
             return endpoint.redirect(response.headers.get("Location", ""))
         if response.status != _OK:
-            reason = _plain(response.reason or "")
+            reason = make_plain(response.reason, _LONGEST_REASON)
             raise ScrapeFailedError(f"status {response.status} {reason}".rstrip(), _HINTS.get(response.status, ""))
         kind = response.headers.get("Content-Type", "").partition(";")[0].strip().lower()
         if kind not in types:
             raise _wrong_type(kind, "metrics as text" if types is _TYPES else " or ".join(types))
-        encoding = response.headers.get("Content-Encoding", "")
-        total_bytes = 0
-        for piece in decompress(read_body_pieces(response), encoding):
-            total_bytes += len(piece)
-            if total_bytes > LARGEST_BODY_BYTES:
-                raise ScrapeFailedError(f"the answer is larger than {LARGEST_BODY_BYTES >> 20} MiB")
+        for piece in limit_size(read_body(response), LARGEST_BODY_BYTES):
             receive(piece)
         return kind
 
@@ -222,10 +173,9 @@ def _wrong_type(kind: str, wanted: str) -> ScrapeFailedError:
             f"an HTML page came in place of {wanted}",
             "check the path, and give credentials that work without a browser",
         )
-    has = f"the content type is {_plain(kind)}, which" if kind else "the answer has no content type, so it"
+    has = (
+        f"the content type is {make_plain(kind, _LONGEST_REASON)}, which"
+        if kind
+        else "the answer has no content type, so it"
+    )
     return ScrapeFailedError(f"{has} is not {wanted}")
-
-
-def _plain(text: str) -> str:
-    """Return a server's text as one short line of printable ASCII."""
-    return _UNPRINTABLE.sub(" ", text)[:_LONGEST_REASON].strip()

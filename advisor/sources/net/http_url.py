@@ -49,7 +49,12 @@ class HttpUrl:
     @property
     def port(self) -> int:
         """The port to connect to."""
-        return self.given_port or _PORTS[self.scheme]
+        return self.given_port or self.default_port
+
+    @property
+    def default_port(self) -> int:
+        """The port of the scheme."""
+        return _PORTS[self.scheme]
 
     @property
     def instance(self) -> str:

@@ -12,7 +12,6 @@ import zlib
 from collections.abc import Iterator
 
 import pytest
-from requests.exceptions import InvalidURL
 
 from advisor.errors import (
     AdvisorError,
@@ -377,8 +376,8 @@ class TestNobodyThere:
     def test_unknown_exception_shows_only_its_type(self) -> None:
         """Its text may contain a password."""
         deadline = Deadline(FastClock().monotonic, 1.0, 1.0)
-        assert classify_exception(InvalidURL("http://u:hidden@a"), deadline, 1.0) == Failure(
-            "the request failed: InvalidURL"
+        assert classify_exception(ValueError("http://u:hidden@a"), deadline, 1.0) == Failure(
+            "the request failed: ValueError"
         )
 
     def test_unknown_host_is_reported(self) -> None:
@@ -499,3 +498,18 @@ def test_requests_reuse_one_connection() -> None:
         for _ in range(3):
             client.instant(UP, AT)
     assert len(ports) == 1
+
+
+def test_connection_that_the_store_closed_is_not_used_again() -> None:
+    closed = threading.Event()
+
+    def answer_and_close(handler: Handler) -> None:
+        send(handler, BODY)
+        handler.close_connection = True
+        handler.connection.shutdown(socket.SHUT_WR)
+        closed.set()
+
+    with serving(answer_and_close, OK) as store, PrometheusClient(store.url, limits=ONE) as client:
+        client.instant(UP, AT)
+        closed.wait(HANG_SECONDS)
+        assert client.instant(UP, AT).samples == 1

@@ -8,10 +8,11 @@ from pathlib import Path
 import pytest
 
 from advisor.errors import InputNotFoundError, StoreAccessError, StoreUnreachableError
+from advisor.sources.net.tls import explain_tls_error
 from advisor.sources.prometheus.client import PrometheusClient
 from advisor.sources.prometheus.http.authentication import Access
 from advisor.sources.prometheus.http.limits import Limits
-from advisor.sources.prometheus.http.tls import Trust, explain_tls_error
+from advisor.sources.prometheus.http.tls import Trust
 from tests.messages import Mentions
 from tests.sources.prometheus.certificates import Pair, server_context
 from tests.sources.prometheus.conftest import Certificates

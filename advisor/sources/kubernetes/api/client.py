@@ -4,7 +4,6 @@ Responses are returned undecoded, since decoding unused fields would cost most o
 """
 
 import contextlib
-import importlib
 import logging
 import math
 import os
@@ -14,26 +13,26 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from http import HTTPStatus
 from pathlib import Path
-from types import ModuleType
-from typing import TYPE_CHECKING, Any, Final
+from typing import Final
 
-from advisor.errors import SettingsError, make_install_hint
+from advisor.errors import make_install_hint
 from advisor.simulator.queueing.rate_limiters import DEFAULT_CLIENT_BURST, DEFAULT_CLIENT_QPS, ClientBuckets
 from advisor.simulator.queueing.types import NANOSECONDS_PER_SECOND
+from advisor.sources.kubernetes.api.credentials import Credential
 from advisor.sources.kubernetes.api.kubeconfig import load_access
 from advisor.sources.kubernetes.api.reader import (
     AnswerStream,
     KubeError,
     get_retry_pause_seconds,
     make_error,
+    make_failure,
     read_bounded,
 )
 from advisor.sources.kubernetes.api.server_clock import ServerClock
+from advisor.sources.kubernetes.api.transport import Transport
 from advisor.sources.kubernetes.kinds import Selection
-
-if TYPE_CHECKING:
-    from advisor.sources.kubernetes.api.credentials import Credential
-    from advisor.sources.kubernetes.api.transport import Transport
+from advisor.sources.net.failures import FAILURES
+from advisor.sources.net.http_client import Deadline, Response, read_body
 
 _LOG: Final = logging.getLogger(__name__)
 PAGE_OBJECTS: Final = 500
@@ -46,10 +45,8 @@ MAX_RETRIES: Final = 10
 """As in client-go, rest/request.go."""
 _MAX_RETRY_PAUSE_SECONDS: Final = 60.0
 _CLIENT: Final = "sidecar"
-_HINT: Final = make_install_hint("kubernetes")
 _CONNECT_SECONDS: Final = 10.0
 _READ_SECONDS: Final = 30.0
-_MIN_TIMEOUT_SECONDS: Final = 0.001
 _RELAYED_SUBRESOURCES: Final = ("/proxy", "/portforward")
 """Their responses carry the Date of a Pod or a node."""
 _SILENCE_SECONDS: Final = 180.0
@@ -131,8 +128,7 @@ class KubeClient:
 
     def __init__(
         self,
-        http: "Transport",
-        failures: tuple[type[Exception], ...],
+        http: Transport,
         limiter: ClientLimiter,
         cancellation: threading.Event,
         namespace: str = "",
@@ -140,11 +136,8 @@ class KubeClient:
         self.namespace = namespace
         self._limiter = limiter
         self._http = http
-        self._failures = failures
         self._cancellation = cancellation
         self._lock = threading.Lock()
-        self._streams: set[AnswerStream] = set()
-        self._in_flight = 0
         self._requests: dict[tuple[str, str], int] = {}
         self._seconds: dict[tuple[str, str], float] = {}
         self._is_closed = False
@@ -215,16 +208,19 @@ class KubeClient:
 
     def get_forwarded(self, namespace: str, pod: str, port: int, path: str, *, timeout_seconds: float) -> bytes:
         """Return the body of a GET request to a Pod's port, through a port-forward; see `PORT_FORWARD_VERBS`."""
-        # Imported here, as its libraries are optional.
-        from advisor.sources.kubernetes.api.port_forward import fetch_forwarded, make_upgrade_headers
+        try:
+            from advisor.sources.kubernetes.api.port_forward import fetch_forwarded, make_upgrade_headers
+        except ImportError as error:
+            message = f"a port-forward needs the extra `kubernetes`: {error}"
+            raise KubeError(message, hint=make_install_hint("kubernetes")) from error
 
         target = f"/api/v1/namespaces/{namespace}/pods/{pod}/portforward"
         parameters, headers = {"ports": str(port)}, make_upgrade_headers()
         request = _Request("Pod/portforward", "get", target, parameters, headers, _READ_SECONDS, timeout_seconds)
-        with self._open(request) as (stream, deadline), stream:
-            if stream.status != HTTPStatus.SWITCHING_PROTOCOLS:
-                raise KubeError(f"{stream.status}: the response is not a WebSocket", where=request.where)
-            return fetch_forwarded(stream.network, port, path, deadline, request.where)
+        with self._open(request) as response, response:
+            if response.status != HTTPStatus.SWITCHING_PROTOCOLS:
+                raise KubeError(f"{response.status}: the response is not a WebSocket", where=request.where)
+            return fetch_forwarded(response, port, path, request.where)
 
     def counts(self) -> RequestCounts:
         """Return the requests so far."""
@@ -233,13 +229,9 @@ class KubeClient:
 
     def close(self) -> None:
         """End all streams and waits, from any thread; later requests fail."""
-        with self._lock:
-            self._is_closed = True
-            streams = tuple(self._streams)
+        self._is_closed = True
         self._cancellation.set()
-        for stream in streams:
-            stream.close()
-        self._leave(0)
+        self._http.close()
 
     def _get_body(
         self,
@@ -250,25 +242,28 @@ class KubeClient:
         timeout_seconds: float | None = None,
     ) -> bytes:
         request = _Request(*identity, path, parameters, {"Accept": accept}, _READ_SECONDS, timeout_seconds)
-        with self._open(request) as (stream, deadline), stream:
-            return read_bounded(stream, request.where, deadline)
+        with self._open(request) as response, response:
+            try:
+                return read_bounded(read_body(response), request.where)
+            except FAILURES as error:
+                raise make_failure("cut off", error, response.deadline, request.where) from error
 
     def _stream(self, identity: tuple[str, str], path: str, parameters: dict[str, str], accept: str) -> AnswerStream:
-        # Closed from any thread, so its connection must not serve another request afterwards.
-        headers = {"Accept": accept, "Connection": "close"}
-        with self._open(_Request(*identity, path, parameters, headers, _SILENCE_SECONDS)) as (stream, _):
-            return stream
+        # The next stream gets a new connection, perhaps to another replica of the server.
+        request = _Request(*identity, path, parameters, {"Accept": accept, "Connection": "close"}, _SILENCE_SECONDS)
+        with self._open(request) as response:
+            return AnswerStream(response, request.where)
 
     @contextlib.contextmanager
-    def _open(self, request: _Request) -> Iterator[tuple[AnswerStream, float]]:
-        """Yield the accepted response and its monotonic deadline; the request counts until the block ends."""
+    def _open(self, request: _Request) -> Iterator[Response]:
+        """Yield the accepted response; the request counts until the block ends."""
         self._wait_for_limiter(request)
         # A login does not count towards the timeout.
-        credential = self._authenticate(request)
-        began = time.monotonic()
-        deadline = math.inf if request.timeout_seconds is None else began + request.timeout_seconds
+        credential = self._http.authenticate()
+        began, seconds = time.monotonic(), math.inf if request.timeout_seconds is None else request.timeout_seconds
+        silence = request.timeout_seconds or request.silence_seconds
         try:
-            yield self._send_with_retries(request, credential, deadline), deadline
+            yield self._send(request, credential, Deadline(time.monotonic, seconds, silence, _CONNECT_SECONDS))
         finally:
             identity = (request.kind, request.verb)
             with self._lock:
@@ -279,99 +274,39 @@ class KubeClient:
         seconds = 0.0 if request.verb == "watch" else self._limiter.reserve(request.kind, request.verb)
         if seconds and self._cancellation.wait(seconds):
             raise KubeError("not sent: the client is being stopped", where=request.where)
+        if self._is_closed:
+            raise KubeError("not sent: the client is closed", where=request.where)
 
-    def _authenticate(self, request: _Request) -> "Credential":
-        self._enter(request.where)
-        try:
-            return self._http.authenticate()
-        finally:
-            self._leave()
-
-    def _send_with_retries(self, request: _Request, credential: "Credential", deadline: float) -> AnswerStream:
+    def _send(self, request: _Request, credential: Credential, deadline: Deadline) -> Response:
+        """Send a GET request until it is accepted, without compression, which costs more than it saves in a cluster."""
         retries = 0
         while True:
-            answer, stream = self._send(request, credential, deadline)
-            if answer.is_success or (stream.status == HTTPStatus.SWITCHING_PROTOCOLS and "Upgrade" in request.headers):
-                return stream
-            with stream:
-                error = make_error(answer, stream, request.where)
-            pause = get_retry_pause_seconds(answer)
-            max_pause = min(_MAX_RETRY_PAUSE_SECONDS, deadline - time.monotonic())
+            sent_at = time.monotonic()
+            response = self._http.send(credential, request.path, request.parameters, request.headers, deadline)
+            if not request.kind.endswith(_RELAYED_SUBRESOURCES):
+                self._clock.observe(response.headers.get("Date"), sent_at)
+            is_upgrade = response.status == HTTPStatus.SWITCHING_PROTOCOLS and "Upgrade" in request.headers
+            if is_upgrade or HTTPStatus.OK <= response.status < HTTPStatus.MULTIPLE_CHOICES:
+                return response
+            with response:
+                error = make_error(response, request.where)
+            pause = get_retry_pause_seconds(response)
+            max_pause = min(_MAX_RETRY_PAUSE_SECONDS, deadline.left_seconds)
             if pause is None or pause > max_pause or retries == MAX_RETRIES or self._cancellation.wait(pause):
                 raise error
             retries += 1
             self._wait_for_limiter(request)
 
-    def _send(self, request: _Request, credential: "Credential", deadline: float) -> tuple[Any, AnswerStream]:
-        """Send a GET request and return the response once it starts."""
-        where = request.where
-        # Compression would cost both ends more CPU than it saves on a cluster's own network.
-        headers = request.headers | {"Accept-Encoding": "identity"}
-        parameters = {name: value for name, value in request.parameters.items() if value}
-        sent_at = time.monotonic()
-        left = max(deadline - sent_at, _MIN_TIMEOUT_SECONDS)
-        silence = request.silence_seconds if request.timeout_seconds is None else left
-        timeout = (min(_CONNECT_SECONDS, left), silence, min(_READ_SECONDS, left), min(_CONNECT_SECONDS, left))
-        self._enter(where)
-        try:
-            answer = self._http.send(credential, request.path, parameters, headers, timeout)
-        except BaseException:
-            self._leave()
-            raise
-        if not request.kind.endswith(_RELAYED_SUBRESOURCES):
-            self._clock.observe(answer.headers.get("Date"), sent_at)
-        stream = AnswerStream(answer, self._failures, where, self._forget)
-        with self._lock:
-            self._streams.add(stream)
-            is_closed = self._is_closed
-        if is_closed:
-            stream.close()
-        return answer, stream
-
-    def _enter(self, where: str) -> None:
-        """Count a request as in progress."""
-        with self._lock:
-            if self._is_closed:
-                raise KubeError("not sent: the client is closed", where=where)
-            self._in_flight += 1
-
-    def _forget(self, stream: AnswerStream) -> None:
-        with self._lock:
-            if stream not in self._streams:
-                return
-            self._streams.discard(stream)
-        self._leave()
-
-    def _leave(self, count: int = 1) -> None:
-        """Count ended requests; the last one of a closed client closes all connections."""
-        with self._lock:
-            self._in_flight -= count
-            is_over = self._is_closed and not self._in_flight
-        if is_over:
-            self._http.close()
-
 
 def check_client(settings: ClientSettings) -> None:
-    """Import what a client needs and read its configuration, so that missing parts are errors at the start."""
-    _import_transport()
+    """Read a client's configuration, so that its errors show at the start."""
     load_access(settings.kubeconfig, settings.context, os.environ)
 
 
 def connect(settings: ClientSettings, cancellation: threading.Event) -> KubeClient:
     """Return a client of the API server, without a request yet; errors as for `check_client`."""
-    transport = _import_transport()
     access = load_access(settings.kubeconfig, settings.context, os.environ)
     if access.unknown_keys:
         _LOG.warning("%s: unknown keys have no effect: %s", access.where, ascii(", ".join(access.unknown_keys)))
     limiter = ClientLimiter(ClientBuckets(settings.qps, settings.burst))
-    http = transport.Transport(access, os.environ, cancellation)
-    return KubeClient(http, transport.FAILURES, limiter, cancellation, access.namespace)
-
-
-def _import_transport() -> ModuleType:
-    try:
-        for name in ("httpx2", "wsproto"):
-            importlib.import_module(name)
-    except ImportError as error:
-        raise SettingsError(f"watching a cluster needs the extra `kubernetes`: {error}", hint=_HINT) from error
-    return importlib.import_module("advisor.sources.kubernetes.api.transport")
+    return KubeClient(Transport(access, os.environ, cancellation), limiter, cancellation, access.namespace)

@@ -14,7 +14,7 @@ from urllib.parse import quote
 
 from advisor.sources.kubernetes.api.exec_plugin import API_VERSIONS, run_plugin
 from advisor.sources.kubernetes.api.kubeconfig import AuthProvider, Cluster, ExecPlugin, User, read_pem
-from advisor.sources.text.log_time import to_unix_seconds
+from advisor.sources.net.sockets import format_basic_authorization
 
 _TOKEN_FILE_SECONDS: Final = 60.0
 """The kubelet replaces a Pod's token well before it expires; client-go also reads it again each minute."""
@@ -55,12 +55,12 @@ class Credentials:
             return self._current
 
 
-def make_impersonation_headers(user: User) -> list[tuple[bytes, bytes]]:
+def make_impersonation_headers(user: User) -> list[tuple[str, bytes]]:
     """Return the headers for the keys `as`, `as-uid`, `as-groups` and `as-user-extra`."""
     headers = [("User", user.as_user), ("Uid", user.as_uid), *(("Group", group) for group in user.as_groups)]
     for key, values in user.as_user_extra.items():
         headers += [(f"Extra-{quote(key, safe='')}", value) for value in values]
-    return [(f"Impersonate-{name}".encode(), value.encode()) for name, value in headers if value]
+    return [(f"Impersonate-{name}", value.encode()) for name, value in headers if value]
 
 
 def _read_credential(user: User) -> Credential:
@@ -72,9 +72,7 @@ def _read_credential(user: User) -> Credential:
     if user.token_file:
         return Credential(_make_bearer(_read_token_file(user)), certificate, time.time() + _TOKEN_FILE_SECONDS)
     if user.username:
-        return Credential(
-            f"Basic {base64.b64encode(f'{user.username}:{user.password}'.encode()).decode()}", certificate
-        )
+        return Credential(format_basic_authorization(user.username, user.password), certificate)
     token = user.token or (_get_provider_token(user.auth_provider) if user.auth_provider else "")
     return Credential(_make_bearer(token), certificate)
 
@@ -102,8 +100,7 @@ def _get_provider_token(provider: AuthProvider) -> str:
 def _run_plugin(plugin: ExecPlugin, cluster: Cluster, cancellation: threading.Event) -> Credential:
     status = run_plugin(plugin, cluster, cancellation)
     certificate = f"{status.client_certificate_data}\n{status.client_key_data}" if status.client_key_data else ""
-    expires_at = to_unix_seconds(status.expiration_timestamp) if status.expiration_timestamp else math.inf
-    return Credential(_make_bearer(status.token or ""), certificate.encode(), expires_at)
+    return Credential(_make_bearer(status.token or ""), certificate.encode(), status.expires_at or math.inf)
 
 
 def _make_bearer(token: str) -> str:

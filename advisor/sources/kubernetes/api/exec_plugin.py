@@ -7,36 +7,20 @@ import os
 import subprocess
 import threading
 from collections.abc import Iterator
-from datetime import datetime
 from typing import Any, Final
-
-import msgspec
 
 from advisor.sources.kubernetes.api.kubeconfig import Cluster, ExecPlugin, read_pem
 from advisor.sources.kubernetes.api.reader import KubeError
 from advisor.sources.kubernetes.api.terminal import TERMINAL
+from advisor.sources.net.exec_credential import ExecStatus, decode_status, run_program
 from advisor.sources.net.http_client import make_plain
 
 API_VERSIONS: Final = tuple(f"client.authentication.k8s.io/{version}" for version in ("v1", "v1beta1", "v1alpha1"))
 _CLUSTER_EXTENSION: Final = "client.authentication.k8s.io/exec"
 _STDIN: Final = 0
 _STDERR: Final = 2
-_POLL_SECONDS: Final = 0.1
 _DRAIN_SECONDS: Final = 1.0
 _MAX_MESSAGE_BYTES: Final = 1000
-
-
-class ExecStatus(msgspec.Struct, frozen=True, rename="camel"):
-    """What a plugin returns; certificate and key are PEM."""
-
-    token: str | None = None
-    client_certificate_data: str | None = None
-    client_key_data: str | None = None
-    expiration_timestamp: datetime | None = None
-
-
-class _ExecCredential(msgspec.Struct):
-    status: ExecStatus
 
 
 def run_plugin(plugin: ExecPlugin, cluster: Cluster, cancellation: threading.Event) -> ExecStatus:
@@ -49,11 +33,7 @@ def run_plugin(plugin: ExecPlugin, cluster: Cluster, cancellation: threading.Eve
         spec["cluster"] = _describe_cluster(cluster)
     info = json.dumps({"apiVersion": plugin.api_version, "kind": "ExecCredential", "spec": spec}, default=str)
     variables = {variable.name: variable.value or "" for variable in plugin.env} | {"KUBERNETES_EXEC_INFO": info}
-    output = _run(plugin, variables, cancellation, is_interactive=is_interactive)
-    try:
-        status = msgspec.json.decode(output, type=_ExecCredential).status
-    except (msgspec.DecodeError, UnicodeDecodeError) as error:
-        raise _make_error(plugin, f"returned no token or certificate: {error}") from error
+    status = decode_status(_run(plugin, variables, cancellation, is_interactive=is_interactive))
     if bool(status.client_certificate_data) != bool(status.client_key_data):
         raise _make_error(plugin, "returned only one of certificate and key")
     if not status.token and not status.client_certificate_data:
@@ -66,38 +46,22 @@ def _run(
 ) -> bytes:
     message = bytearray()
     try:
-        with (
-            _share_stderr(message) as stderr,
-            subprocess.Popen(
-                [plugin.command, *plugin.args],
-                env=os.environ | variables,
-                stdin=None if is_interactive else subprocess.DEVNULL,
-                stdout=subprocess.PIPE,
-                stderr=stderr,
-            ) as process,
-        ):
-            output = _wait_for_output(process, cancellation)
+        with _share_stderr(message) as stderr:
+            stdin = None if is_interactive else subprocess.DEVNULL
+            command, environ = [plugin.command, *plugin.args], os.environ | variables
+            result = run_program(command, cancellation.is_set, env=environ, stdin=stdin, stderr=stderr)
     except FileNotFoundError as error:
         hint = make_plain(plugin.install_hint, _MAX_MESSAGE_BYTES) or "install it, or add its folder to PATH"
         raise _make_error(plugin, "was not found", hint) from error
     except (OSError, ValueError) as error:
         raise _make_error(plugin, f"cannot be started: {error}") from error
-    if output is None:
+    if result is None:
         raise _make_error(plugin, "was ended, since the client is being stopped")
-    if process.returncode:
+    code, output = result
+    if code:
         text = make_plain(message.decode("utf-8", "replace"), _MAX_MESSAGE_BYTES)
-        raise _make_error(plugin, f"failed with exit code {process.returncode}{f': {text}' if text else ''}")
+        raise _make_error(plugin, f"failed with exit code {code}{f': {text}' if text else ''}")
     return output
-
-
-def _wait_for_output(process: "subprocess.Popen[bytes]", cancellation: threading.Event) -> bytes | None:
-    try:
-        while not cancellation.is_set():
-            with contextlib.suppress(subprocess.TimeoutExpired):
-                return process.communicate(timeout=_POLL_SECONDS)[0]
-        return None
-    finally:
-        process.kill()
 
 
 @contextlib.contextmanager

@@ -9,22 +9,21 @@ import contextlib
 import http.client
 import io
 import os
-import time
 from collections.abc import Iterator
 from typing import Any, Final
 
-import httpcore2
 from wsproto.connection import Connection, ConnectionType
 from wsproto.events import BytesMessage, CloseConnection, Ping
 from wsproto.frame_protocol import CloseReason
 from wsproto.utilities import ProtocolError
 
 from advisor.sources.kubernetes.api.reader import KubeError, SilenceError, read_bounded
+from advisor.sources.net.http_client import Response
 
 _DATA_CHANNEL: Final = 0
 _PORT_BYTES: Final = 2
 _READ_BYTES: Final = 64 * 1024
-_FAILURES: Final = (httpcore2.NetworkError, http.client.HTTPException, ProtocolError, OSError, ValueError)
+_FAILURES: Final = (http.client.HTTPException, ProtocolError, OSError, ValueError)
 
 
 def make_upgrade_headers() -> dict[str, str]:
@@ -39,12 +38,12 @@ def make_upgrade_headers() -> dict[str, str]:
     }
 
 
-def fetch_forwarded(network: Any, port: int, path: str, deadline: float, where: str) -> bytes:
-    """Send a GET request over an upgraded connection and return the body; the deadline is in monotonic time.
+def fetch_forwarded(upgraded: Response, port: int, path: str, where: str) -> bytes:
+    """Send a GET request over an upgraded connection and return the body.
 
     A refusal by the Pod has the status 502, so that 401 and 403 always come from the API server.
     """
-    tunnel = _Tunnel(network, deadline)
+    tunnel = _Tunnel(upgraded)
     try:
         tunnel.send(f"GET {path} HTTP/1.1\r\nHost: localhost:{port}\r\nConnection: close\r\n\r\n".encode())
         with http.client.HTTPResponse(tunnel) as response:  # type: ignore[arg-type]  # it calls only makefile
@@ -56,7 +55,7 @@ def fetch_forwarded(network: Any, port: int, path: str, deadline: float, where: 
             if response.length:
                 raise http.client.IncompleteRead(body, response.length)
             return body
-    except httpcore2.TimeoutException as error:
+    except TimeoutError as error:
         raise SilenceError(f"no response from port {port}: timed out", where=where) from error
     except _FAILURES as error:
         reason = (
@@ -70,10 +69,9 @@ def fetch_forwarded(network: Any, port: int, path: str, deadline: float, where: 
 class _Tunnel(io.RawIOBase):
     """The data channel as a file; ``error`` collects the error channel."""
 
-    def __init__(self, network: Any, deadline: float) -> None:
+    def __init__(self, upgraded: Response) -> None:
         self.error = b""
-        self._network = network
-        self._deadline = deadline
+        self._upgraded = upgraded
         self._websocket = Connection(ConnectionType.CLIENT)
         self._chunks = self._read_data()
         self._unread = b""
@@ -83,7 +81,7 @@ class _Tunnel(io.RawIOBase):
 
     def hang_up(self) -> None:
         """Close the WebSocket cleanly, so that the node logs no error."""
-        with contextlib.suppress(httpcore2.TimeoutException, *_FAILURES):
+        with contextlib.suppress(*_FAILURES):
             self._write(CloseConnection(CloseReason.NORMAL_CLOSURE))
 
     def makefile(self, _mode: str) -> "io.BufferedReader[_Tunnel]":
@@ -111,7 +109,7 @@ class _Tunnel(io.RawIOBase):
     def _read_messages(self) -> Iterator[tuple[int, bytes]]:
         """Yield channel and payload of each message, until the connection ends."""
         message = b""
-        while received := self._network.read(_READ_BYTES, self._seconds_left()):
+        while received := self._upgraded.fp.read1(_READ_BYTES):
             self._websocket.receive_data(received)
             for event in self._websocket.events():
                 if isinstance(event, CloseConnection):
@@ -127,10 +125,5 @@ class _Tunnel(io.RawIOBase):
                         message = b""
 
     def _write(self, event: Any) -> None:
-        self._network.write(self._websocket.send(event), self._seconds_left())
-
-    def _seconds_left(self) -> float:
-        seconds = self._deadline - time.monotonic()
-        if seconds <= 0:
-            raise httpcore2.ReadTimeout
-        return seconds
+        self._upgraded.connection.settimeout(self._upgraded.deadline.patience())
+        self._upgraded.connection.sendall(self._websocket.send(event))

@@ -1,19 +1,17 @@
 """Responses of the API server: streams, lines and errors."""
 
 import contextlib
-import importlib
-import math
-import socket
-import threading
-import time
+import ssl
 from collections.abc import Callable, Iterable, Iterator
 from http import HTTPStatus
-from typing import Any, Final, Self
+from typing import Final, Self
 
 import msgspec
 
 from advisor.errors import InputError
 from advisor.sources.net.backoff import retry_after_seconds
+from advisor.sources.net.failures import FAILURES, Hints, explain_failure
+from advisor.sources.net.http_client import BodyError, Deadline, Response, limit_size, read_body
 
 LONGEST_LINE_BYTES = 16 * 1024 * 1024
 """A line of a watch is one object, which etcd limits to about 1.5 MB."""
@@ -56,20 +54,19 @@ def split_lines(chunks: Iterable[bytes]) -> Iterator[list[bytes]]:
             raise KubeError(f"a line is longer than {LONGEST_LINE_BYTES} bytes")
 
 
-def read_bounded(chunks: Iterable[bytes], where: str, deadline: float = math.inf) -> bytes:
-    """Return a whole body; a KubeError if it is too large, or incomplete at the monotonic deadline."""
-    parts: list[bytes] = []
-    size = 0
-    for chunk in chunks:
-        parts.append(chunk)
-        size += len(chunk)
-        if size > MAX_RESPONSE_BYTES:
-            raise KubeError(f"the response is larger than {MAX_RESPONSE_BYTES} bytes", where=where)
-        if time.monotonic() > deadline:
-            raise SilenceError("cut off: timed out", where=where)
-    return b"".join(parts)
+def read_bounded(chunks: Iterable[bytes], where: str) -> bytes:
+    """Return a whole body; a KubeError if it is too large."""
+    try:
+        return b"".join(limit_size(chunks, MAX_RESPONSE_BYTES))
+    except BodyError as error:
+        raise KubeError(error.text, where=where) from error
 
 
+_FAILURE_HINTS: Final = Hints(
+    authority="check certificate-authority and tls-server-name in the kubeconfig",
+    refused="check the kubeconfig's context and server",
+    proxy="check proxy-url in the kubeconfig, HTTPS_PROXY and NO_PROXY",
+)
 _MAX_REASON_BYTES: Final = 64 * 1024
 _HINTS: Final = {
     401: "the credentials are not accepted, or have expired",
@@ -78,94 +75,55 @@ _HINTS: Final = {
 
 
 class AnswerStream:
-    """The body of one response; one thread reads it, and any may close it.
+    """The body of one response; one thread reads it, and any may close it."""
 
-    ``network`` is the connection itself, for a response that switches protocols.
-    """
-
-    def __init__(
-        self,
-        answer: Any,
-        failures: tuple[type[Exception], ...],
-        where: str,
-        forget: "Callable[[AnswerStream], None]",
-    ) -> None:
-        self._answer = answer
-        self._failures = failures
+    def __init__(self, response: Response, where: str) -> None:
+        self._response = response
         self._where = where
-        self._forget = forget
-        self._lock = threading.Lock()
-        self.network = answer.extensions["network_stream"]
-        self._socket: socket.socket | None = self.network.get_extra_info("socket")
-        self._is_closed = False
-        self._reader = threading.get_ident()
 
     def __iter__(self) -> Iterator[bytes]:
         """Yield the bytes as they come, none after `close`; a KubeError if the connection is lost."""
-        self._reader = threading.get_ident()
+        deadline = self._response.deadline
         try:
-            yield from self._answer.iter_bytes()
-        except self._failures as error:
-            if not self._is_closed:
-                raise failure("cut off", error, self._where) from error
+            yield from read_body(self._response)
+        except FAILURES as error:
+            if not deadline.is_aborted:
+                raise make_failure("cut off", error, deadline, self._where) from error
         finally:
-            self._end()
-
-    @property
-    def status(self) -> int:
-        """The HTTP status."""
-        return int(self._answer.status_code)
+            self._response.close()
 
     def close(self) -> None:
-        """End the connection, which wakes a thread that waits for the next bytes; can be called again.
-
-        Only the reading thread, at first the one that opened the stream, may close the socket: its number may be reused
-        immediately, and a thread that still waits on it would wait for another file.
-        """
-        with self._lock:
-            self._is_closed = True
-            if self._socket is not None:
-                # The base class's method: a TLS socket's own would drop its state while another thread reads.
-                with contextlib.suppress(OSError):
-                    socket.socket.shutdown(self._socket, socket.SHUT_RDWR)
-        if self._reader == threading.get_ident():
-            self._end()
+        """End the connection, which wakes a thread that waits for the next bytes; can be called again."""
+        self._response.deadline.end()
+        self._response.close()
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
-        self._end()
-
-    def _end(self) -> None:
-        with self._lock:
-            # Its connection may serve another request from now on.
-            self._socket = None
-        with contextlib.suppress(*self._failures):
-            self._answer.close()
-        self._forget(self)
+        self._response.close()
 
 
-def failure(what: str, error: Exception, where: str) -> KubeError:
-    """Convert an exception of the HTTP library to a KubeError."""
-    # Imported here, as it is optional; a failure shows that it is installed.
-    is_silent = isinstance(error, importlib.import_module("httpx2").ReadTimeout)
-    kind = SilenceError if is_silent else KubeError
-    reason = str(error) or type(error).__name__
-    hint = "check certificate-authority and tls-server-name in the kubeconfig" if "VERIFY_FAILED" in reason else ""
-    return kind(f"{what}: {reason}", where=where, hint=hint)
+def make_failure(what: str, error: Exception, deadline: Deadline, where: str) -> KubeError:
+    """Convert an exception of a request to a KubeError."""
+    if deadline.is_aborted:
+        return KubeError(f"{what}: the client is closed", where=where)
+    failure = explain_failure(error, deadline, _FAILURE_HINTS)
+    # A certificate for another name is mended in the kubeconfig, too.
+    hint = _FAILURE_HINTS.authority if isinstance(error, ssl.SSLCertVerificationError) else failure.hint
+    return (SilenceError if failure.is_silence else KubeError)(f"{what}: {failure.message}", where=where, hint=hint)
 
 
-def make_error(answer: Any, body: AnswerStream, where: str) -> KubeError:
+def make_error(answer: Response, where: str) -> KubeError:
     """Return the error that a response reports."""
     text = b""
-    with contextlib.suppress(KubeError):
-        for part in body:
+    with contextlib.suppress(*FAILURES):
+        for part in read_body(answer):
             text += part
             if len(text) > _MAX_REASON_BYTES:
                 break
-    status: int = answer.status_code
-    message = _message(text) or answer.reason_phrase or "no reason is given"
+    status = answer.status
+    message = _message(text) or answer.reason or "no reason is given"
     hint = _HINTS.get(status, "")
     if status == HTTPStatus.FORBIDDEN and "cannot impersonate" in message:
         # No request can succeed, and no rule for the requested resource would help: it counts as refused credentials.
@@ -173,7 +131,7 @@ def make_error(answer: Any, body: AnswerStream, where: str) -> KubeError:
     elif status == HTTPStatus.FORBIDDEN and where.endswith("/portforward"):
         hint = "a port-forward needs get and create on pods/portforward"
     return KubeError(
-        f"{answer.status_code}: {message}",
+        f"{answer.status}: {message}",
         where=where,
         hint=hint,
         status=status,
@@ -181,12 +139,12 @@ def make_error(answer: Any, body: AnswerStream, where: str) -> KubeError:
     )
 
 
-def get_retry_pause_seconds(answer: Any) -> float | None:
+def get_retry_pause_seconds(answer: Response) -> float | None:
     """Return the pause after which a refused request is to be sent again; None if it is not.
 
     A retry needs a status of 429 or 5xx, and Retry-After in seconds. Source: client-go, rest/with_retry.go.
     """
-    is_transient = answer.status_code == HTTPStatus.TOO_MANY_REQUESTS or answer.is_server_error
+    is_transient = answer.status == HTTPStatus.TOO_MANY_REQUESTS or answer.status >= HTTPStatus.INTERNAL_SERVER_ERROR
     return retry_after_seconds(answer.headers.get("Retry-After")) if is_transient else None
 
 

@@ -1,16 +1,17 @@
 """Authentication headers of requests, and removal of secrets from texts."""
 
-import base64
 import importlib
 import logging
 import threading
 from collections import deque
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any, Final
 
 from advisor.errors import SettingsError, StoreAccessError, make_install_hint
 from advisor.sources.metrics.scraping import Clock
+from advisor.sources.net.sockets import format_basic_authorization
 from advisor.sources.prometheus.http.authentication import TENANT_HEADER, Access
 from advisor.sources.prometheus.http.secret import (
     HEADER_VALUE,
@@ -213,7 +214,14 @@ def _parts(access: Access, clock: Clock) -> tuple[_Part, ...]:
         parts.append(_Part(_AUTHORIZATION, "the bearer token", token, lambda text: f"Bearer {text}"))
     if access.user is not None:
         password = _password_source(access)
-        parts.append(_Part(_AUTHORIZATION, f"the password of {access.user}", password, _basic(access.user)))
+        parts.append(
+            _Part(
+                _AUTHORIZATION,
+                f"the password of {access.user}",
+                password,
+                partial(format_basic_authorization, access.user),
+            )
+        )
     for name, path in access.header_files.items():
         source = FileSource(path, "value of a header", HEADER_VALUE)
         parts.append(_Part(name, f"the header {name}", source, lambda text: text))
@@ -232,7 +240,3 @@ def _password_source(access: Access) -> Source:
     if access.password_file is not None:
         return FileSource(access.password_file, "password", PASSWORD)
     return FixedSource(access.password or Secret(""), _SETTINGS)
-
-
-def _basic(user: str) -> Callable[[str], str]:
-    return lambda password: "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()

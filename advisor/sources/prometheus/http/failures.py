@@ -2,26 +2,19 @@
 
 import html
 import re
-import socket
-import ssl
-import zlib
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from http import HTTPStatus
-from http.client import HTTPException
-from typing import Final, TypeVar
+from typing import Final
 
 import msgspec
-from requests.exceptions import ProxyError, RequestException
-from urllib3.exceptions import ConnectTimeoutError, HTTPError, ProtocolError, ReadTimeoutError
 
 from advisor.errors import StoreAccessError, StoreAnswerError, StoreError, StoreQueryError, StoreUnreachableError
-from advisor.sources.net.http_client import LONGEST, BodyError, Deadline, make_plain
-from advisor.sources.net.http_url import ForeignRedirectError
+from advisor.sources.net.failures import Hints, explain_failure
+from advisor.sources.net.http_client import LONGEST, Deadline, make_plain
 from advisor.sources.prometheus.http.credentials import SentHeaders
 from advisor.sources.prometheus.http.response_envelope import Envelope, decode_envelope
-from advisor.sources.prometheus.http.tls import explain_tls_error
 
 OK: Final = 200
 OVERLOADED: Final = frozenset({429, 502, 503, 504})
@@ -42,10 +35,11 @@ _TOO_MUCH: Final = re.compile(
 Cortex, and Amazon's service that is built on it: cortexproject/cortex, pkg/frontend/transport/handler.go.
 """
 
-_E = TypeVar("_E", bound=BaseException)
-
-EXPECTED = (RequestException, HTTPError, OSError, HTTPException, zlib.error, ForeignRedirectError)
-"""All exceptions of sending a request and reading its response."""
+_HINTS: Final = Hints(
+    authority="give the certificate of its authority as the CA file",
+    refused="check that the store runs, and its port",
+    too_much="ask for a shorter time or fewer series",
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,94 +69,12 @@ class Failure:
         return error
 
 
-def classify_exception(error: BaseException, deadline: Deadline, connect_seconds: float) -> Failure:
-    """Classify an exception, without its own text, which may contain secrets."""
-    failure = (
-        _direct(error)
-        or _classify_tls_error(error)
-        or _classify_timeout(error, deadline, connect_seconds)
-        or _classify_network_error(error)
-    )
-    if _find_cause(error, ProxyError) is not None:
-        message = f"through the proxy of the environment: {failure.message}"
-        return Failure(message, "check HTTP_PROXY, HTTPS_PROXY and NO_PROXY", again=failure.again)
-    return failure
-
-
-def _direct(error: BaseException) -> Failure | None:
-    body = _find_cause(error, BodyError)
-    if body is not None:
-        hint = "ask for a shorter time or fewer series" if body.too_much else ""
-        return Failure(body.text, hint, again=body.again, too_much=body.too_much, kind=StoreAnswerError)
-    if isinstance(error, ForeignRedirectError):
-        return Failure(
-            f"redirects to {error}, which is not followed: credentials are never sent to another host",
-            "if that is the store, give its address",
-            kind=StoreAnswerError,
-        )
-    if isinstance(error, zlib.error):
-        return Failure("the compressed answer is damaged", again=True, kind=StoreAnswerError)
-    return None
-
-
-def _classify_tls_error(error: BaseException) -> Failure | None:
-    tls = _find_cause(error, ssl.SSLError)
-    if tls is None:
-        return None
-    message, hint = explain_tls_error(tls)
-    return Failure(message, hint, again=isinstance(tls, ssl.SSLEOFError | ssl.SSLZeroReturnError))
-
-
-def _classify_timeout(error: BaseException, deadline: Deadline, connect_seconds: float) -> Failure | None:
-    # urllib3 reports an unknown host name as a connection timeout.
-    if _find_cause(error, socket.gaierror) is not None:
-        return None
-    if _find_cause(error, ConnectTimeoutError) is not None and _find_cause(error, TimeoutError) is not None:
-        return Failure(f"no connection within {connect_seconds:g} s", "check whether a firewall blocks it", again=True)
-    if _find_cause(error, TimeoutError) is None and _find_cause(error, ReadTimeoutError) is None:
-        return None
-    hint = "ask for a shorter time or fewer series"
-    if deadline.passed:
-        return Failure(f"no whole answer within {deadline.seconds:g} s", hint, too_much=True)
-    return Failure(f"nothing came for {deadline.silence_seconds:g} s", hint, too_much=True)
-
-
-def _classify_network_error(error: BaseException) -> Failure:
-    if _find_cause(error, socket.gaierror) is not None:
-        return Failure("the name of the host is not known", "check the host of the URL", again=True)
-    system = next((cause for cause in _chain(error) if isinstance(cause, OSError) and cause.strerror), None)
-    if isinstance(system, ConnectionRefusedError):
-        return Failure("the connection is refused", "check that the store runs, and its port", again=True)
-    if system is not None:
-        return Failure(f"the connection failed: {make_plain(str(system.strerror))}", again=True)
-    if _find_cause(error, ConnectionError) is not None:
-        return Failure("the connection was closed without an answer", again=True)
-    if _find_cause(error, HTTPException) is not None or _find_cause(error, ProtocolError) is not None:
-        return Failure(
-            "no HTTP answer that can be read",
-            "check the address of the store",
-            again=True,
-            kind=StoreAnswerError,
-        )
-    return Failure(f"the request failed: {type(error).__name__}")
-
-
-def _find_cause(error: BaseException, kind: type[_E]) -> _E | None:
-    return next((cause for cause in _chain(error) if isinstance(cause, kind)), None)
-
-
-def _chain(error: BaseException) -> Iterator[BaseException]:
-    """Yield an exception and all that it wraps."""
-    waiting: list[BaseException] = [error]
-    seen: set[int] = set()
-    while waiting:
-        cause = waiting.pop(0)
-        if id(cause) in seen:
-            continue
-        seen.add(id(cause))
-        yield cause
-        inner = (getattr(cause, "reason", None), *cause.args, cause.__cause__, cause.__context__)
-        waiting.extend(wrapped for wrapped in inner if isinstance(wrapped, BaseException))
+def classify_exception(error: BaseException, deadline: Deadline, connect_seconds: float | None = None) -> Failure:
+    """Classify an exception; ``connect_seconds`` replaces the deadline's."""
+    deadline.connect_seconds = connect_seconds or deadline.connect_seconds
+    failure = explain_failure(error, deadline, _HINTS)
+    kind = StoreAnswerError if failure.has_answer else StoreUnreachableError
+    return Failure(failure.message, failure.hint, failure.again, failure.too_much, kind)
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,10 +1,13 @@
 """Limits of requests to a store: time, size, number and retries."""
 
+import math
+from collections.abc import Callable
 from dataclasses import dataclass
 from random import Random
 
 from advisor.sources.metrics.scraping import Clock
 from advisor.sources.net.backoff import Backoff
+from advisor.sources.net.http_client import Deadline
 from advisor.sources.prometheus.http.failures import Failure
 
 _JITTER = (0.5, 1.0)
@@ -40,6 +43,10 @@ class Limits:
     """Total number of requests, including retries."""
     series: int = 10_000
     """Label sets in one response of the series index."""
+
+    def make_deadline(self, monotonic: Callable[[], float], left_seconds: float = math.inf) -> Deadline:
+        """Return the deadline of an attempt that starts now."""
+        return Deadline(monotonic, min(self.attempt_seconds, left_seconds), self.silence_seconds, self.connect_seconds)
 
 
 class Retries:

@@ -1,19 +1,16 @@
 """Secrets from settings, files and commands."""
 
-import os
 import re
-import signal
 import subprocess
 import threading
+import time
 from collections.abc import Callable, Sequence
-from datetime import datetime
 from pathlib import Path
 from typing import Final, Protocol
 
-import msgspec
-
 from advisor.errors import StoreAccessError
 from advisor.sources.metrics.scraping import Clock
+from advisor.sources.net.exec_credential import decode_status, run_program
 from advisor.sources.text.user_text import decode_text
 
 TOKEN: Final = re.compile(r"[!-~]+")
@@ -137,17 +134,6 @@ def _unreadable(path: Path, error: OSError) -> StoreAccessError:
     return StoreAccessError(f"cannot be read: {error.strerror}", where=str(path), hint=hint)
 
 
-class _Status(msgspec.Struct):
-    token: str
-    expirationTimestamp: str | None = None
-
-
-class _ExecCredential(msgspec.Struct):
-    """Token and expiry in the output of kubectl's credential plugins."""
-
-    status: _Status
-
-
 class CommandSource:
     """A token that a command prints, plain or as an ExecCredential.
 
@@ -181,12 +167,17 @@ class CommandSource:
             return self._secret
 
     def _token(self) -> Secret:
-        text = self._run(self._command).decode("utf-8", "replace").strip()
-        seconds = _OLDEST_SECONDS
+        output = self._run(self._command).strip()
+        text, seconds = output.decode("utf-8", "replace"), _OLDEST_SECONDS
         if text.startswith("{"):
-            status = self._status(text)
-            text = status.token
-            end = _unix_seconds(status.expirationTimestamp)
+            status = decode_status(output)
+            if status.token is None:
+                raise StoreAccessError(
+                    "the token command printed JSON without status.token",
+                    where=self._command[0],
+                    hint="as JSON it has to be an ExecCredential of Kubernetes",
+                )
+            text, end = status.token, status.expires_at
             seconds = seconds if end is None else end - self._clock.wall() - _MARGIN_SECONDS
         if not TOKEN.fullmatch(text):
             raise StoreAccessError(
@@ -196,26 +187,6 @@ class CommandSource:
             )
         self._until = self._clock.monotonic() + seconds
         return Secret(text)
-
-    def _status(self, text: str) -> _Status:
-        try:
-            return msgspec.json.decode(text, type=_ExecCredential).status
-        except (msgspec.DecodeError, RecursionError):
-            pass
-        # Outside of the handler, whose exception may contain the output.
-        raise StoreAccessError(
-            "the token command printed JSON without status.token",
-            where=self._command[0],
-            hint="as JSON it has to be an ExecCredential of Kubernetes",
-        )
-
-
-def _unix_seconds(text: str | None) -> float | None:
-    try:
-        moment = datetime.fromisoformat(text or "")
-    except ValueError:
-        return None
-    return moment.timestamp() if moment.tzinfo is not None else None
 
 
 def run_command(command: Sequence[str], seconds: float = _COMMAND_SECONDS) -> bytes:
@@ -227,40 +198,18 @@ def run_command(command: Sequence[str], seconds: float = _COMMAND_SECONDS) -> by
         StoreAccessError: it cannot be started, takes too long, or fails. The message never includes the output, which
             may contain a secret.
     """
+    end, nothing = time.monotonic() + seconds, subprocess.DEVNULL
     try:
-        # In a new process group, so that its child processes can be killed as well.
-        process = subprocess.Popen(
-            command,
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.DEVNULL,
-            start_new_session=True,
+        result = run_program(
+            command, lambda: time.monotonic() >= end, stdin=nothing, stderr=nothing, start_new_session=True
         )
     except OSError as error:
         raise StoreAccessError(
             f"the token command cannot be started: {error.strerror}", where=command[0], hint="check the path"
         ) from error
-    with process:
-        output = _output(process, seconds)
-    hint = f"run {command[0]} by hand to see why"
-    if output is None:
-        raise StoreAccessError(f"the token command did not end within {seconds:g} s", where=command[0], hint=hint)
-    if process.returncode != 0:
+    if result is None or result[0]:
+        problem = f"did not end within {seconds:g} s" if result is None else f"failed with exit code {result[0]}"
         raise StoreAccessError(
-            f"the token command failed with exit code {process.returncode}", where=command[0], hint=hint
+            f"the token command {problem}", where=command[0], hint=f"run {command[0]} by hand to see why"
         )
-    return output
-
-
-def _output(process: "subprocess.Popen[bytes]", seconds: float) -> bytes | None:
-    """Return the output; None if the process was killed at the time limit."""
-    ended = False
-    try:
-        output, _ = process.communicate(timeout=seconds)
-        ended = True
-    except subprocess.TimeoutExpired:
-        return None
-    finally:
-        if not ended:
-            os.killpg(process.pid, signal.SIGKILL)
-    return output
+    return result[1]

@@ -4,8 +4,7 @@ On its own, the library sends queries in the URL, has no time limit, retries no 
 """
 
 import threading
-from collections.abc import Iterator
-from contextlib import closing, contextmanager
+from contextlib import closing
 from dataclasses import dataclass, replace
 from http import HTTPStatus
 from random import Random
@@ -18,11 +17,11 @@ import requests
 from advisor.errors import StoreUnreachableError
 from advisor.sources.metrics.scraping import Clock
 from advisor.sources.net.backoff import retry_after_seconds
-from advisor.sources.net.http_client import DEADLINE, REDIRECTS, BodyError, Deadline
+from advisor.sources.net.failures import FAILURES
+from advisor.sources.net.http_client import REDIRECTS, BodyError, Deadline
 from advisor.sources.net.http_url import resolve_redirect
 from advisor.sources.prometheus.http.credentials import Credentials
 from advisor.sources.prometheus.http.failures import (
-    EXPECTED,
     OK,
     Failure,
     ReceivedResponse,
@@ -100,8 +99,6 @@ class PrometheusSession(requests.Session):
         self._get_only_paths: set[str] = set()
         self._slots = threading.BoundedSemaphore(limits.in_flight)
         self._stop = threading.Event()
-        self._running: set[Deadline] = set()
-        self._lock = threading.Lock()
 
     def request(self, method: Any, url: Any, params: Any = None, *_: Any, **__: Any) -> CheckedResponse:
         """Return the checked response to one request.
@@ -122,10 +119,6 @@ class PrometheusSession(requests.Session):
     def close(self) -> None:
         """Abort the requests of all threads, and close all connections."""
         self._stop.set()
-        with self._lock:
-            running = list(self._running)
-        for deadline in running:
-            deadline.end()
         self._transport.close()
         super().close()
 
@@ -168,33 +161,16 @@ class PrometheusSession(requests.Session):
 
     def _attempt(self, call: _Call, cost: Cost, left_seconds: float) -> ReceivedResponse | Failure:
         self._credentials.prepare()
-        with self._slots, self._deadline(left_seconds) as deadline:
+        with self._slots:
+            deadline = self._limits.make_deadline(self._clock.monotonic, left_seconds)
             try:
-                return self._exchange(call, cost)
-            except EXPECTED as error:
-                failure = classify_exception(error, deadline, self._limits.connect_seconds)
-        # Not raised here, since those exceptions contain the request with its headers.
-        return failure
+                return self._exchange(call, cost, deadline)
+            except FAILURES as error:
+                # Not raised here, since its traceback has the request's headers.
+                return classify_exception(error, deadline)
 
-    @contextmanager
-    def _deadline(self, left_seconds: float) -> Iterator[Deadline]:
-        """Set the deadline of this thread's requests within the block."""
-        seconds = min(self._limits.attempt_seconds, left_seconds)
-        deadline = Deadline(self._clock.monotonic, seconds, self._limits.silence_seconds)
-        token = DEADLINE.set(deadline)
-        with self._lock:
-            self._running.add(deadline)
-        if self._stop.is_set():
-            deadline.end()
-        try:
-            yield deadline
-        finally:
-            with self._lock:
-                self._running.discard(deadline)
-            DEADLINE.reset(token)
-
-    def _exchange(self, call: _Call, cost: Cost) -> ReceivedResponse:
-        """Send a request, follow redirects and return the response; may raise any of ``EXPECTED``."""
+    def _exchange(self, call: _Call, cost: Cost, deadline: Deadline) -> ReceivedResponse:
+        """Send a request, follow redirects and return the response; may raise any of ``FAILURES``."""
         method = sent_method = cost.method
         url, body = call.target(method)
         for _ in range(_MAX_REDIRECTS + 1):
@@ -207,7 +183,7 @@ class PrometheusSession(requests.Session):
             request.headers.update(sent.headers)
             begin = self._clock.monotonic()
             try:
-                response = self._transport.send(request)
+                response = self._transport.send(request, deadline)
             finally:
                 cost.wait_seconds += self._clock.monotonic() - begin
             with closing(response):

@@ -1,33 +1,12 @@
-"""TLS context from the settings, and readable TLS errors."""
+"""The TLS context of a store's settings."""
 
-import functools
 import ssl
 import threading
-from typing import Final
 
 from advisor.errors import StoreAccessError
-from advisor.sources.net.endpoint import tls_context
+from advisor.sources.net.tls import get_default_context, load_client_certificate, tls_context
 from advisor.sources.prometheus.http.authentication import Access
 from advisor.sources.prometheus.http.secret import stamp
-
-_AUTHORITY: Final = "give the certificate of its authority as the CA file"
-_HINTS: Final = {
-    10: "whoever runs the store has to renew it",
-    62: "use a name or an address that the certificate is for",
-    64: "use a name or an address that the certificate is for",
-}
-"""Hints by OpenSSL's verification error; all others get `_AUTHORITY`."""
-_REASONS: Final = {
-    "CERTIFICATE_REQUIRED": "a client certificate is asked for, and none was given",
-    "UNKNOWN_CA": "the client certificate is not trusted by the store",
-    "BAD_CERTIFICATE": "the client certificate is refused by the store",
-    "CERTIFICATE_EXPIRED": "the client certificate has expired, says the store",
-    "CERTIFICATE_REVOKED": "the client certificate was revoked, says the store",
-    "HANDSHAKE_FAILURE": "the store and this program agree on no kind of TLS; it may want a client certificate",
-    "WRONG_VERSION_NUMBER": "what answers there speaks no TLS; is it http://",
-    "PROTOCOL_VERSION": "the store speaks an old version of TLS only",
-}
-"""Messages by the end of OpenSSL's reason, which has a prefix for alerts."""
 
 
 class Trust:
@@ -71,45 +50,17 @@ class Trust:
 
     def _make_context(self) -> ssl.SSLContext:
         access = self._access
-        if not self._files:
-            return _without_files(insecure=bool(access.insecure))
+        if not (self._files or access.insecure):
+            return get_default_context()
         context = tls_context(access.ca_file, insecure=bool(access.insecure))
         if access.client_cert is None:
             return context
         try:
-            # Without a password of ours, OpenSSL would ask for one on the terminal.
-            context.load_cert_chain(access.client_cert, access.client_key, password=lambda: "")
-        except OSError as error:
+            load_client_certificate(context, access.client_cert, access.client_key)
+        except ValueError as error:
             raise StoreAccessError(
-                f"the client certificate cannot be used: {_why(error)}",
+                str(error),
                 where=str(access.client_cert),
                 hint="give the certificate and its key as PEM, the key without a password",
             ) from error
         return context
-
-
-@functools.cache
-def _without_files(*, insecure: bool) -> ssl.SSLContext:
-    """Return the context of all clients without files: loading the system's CAs is slow."""
-    return tls_context(None, insecure=insecure)
-
-
-def _why(error: OSError) -> str:
-    reason = getattr(error, "reason", None) or ""
-    if reason == "KEY_VALUES_MISMATCH":
-        return "the key is not that of the certificate"
-    return (reason or error.strerror or "it is no PEM").replace("_", " ").lower()
-
-
-def explain_tls_error(error: ssl.SSLError) -> tuple[str, str]:
-    """Return message and hint for a TLS error."""
-    if isinstance(error, ssl.SSLCertVerificationError):
-        hint = _HINTS.get(error.verify_code, _AUTHORITY)
-        return f"the certificate is not trusted: {error.verify_message.rstrip('.')}", hint
-    if isinstance(error, ssl.SSLEOFError):
-        return "the store closed the TLS connection", "it may want a client certificate, or not trust the one it got"
-    reason = error.reason or ""
-    for key, meaning in _REASONS.items():
-        if reason.endswith(key):
-            return meaning, ""
-    return f"TLS failed: {(reason or str(error)).replace('_', ' ').lower()}", ""
