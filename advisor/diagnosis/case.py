@@ -261,12 +261,19 @@ class Case:
 
     @cached_property
     def waiting_is_known(self) -> bool:
-        """Whether the queue wait of every controller is known, or it had no keys."""
+        """Whether the queue wait of every controller is known, or it had no keys.
+
+        A controller without reconciles had none only if its operator's queues are seen: workers may never have started.
+        """
+        sees_queues = any(
+            controller.depth_mean.known or controller.adds_per_second.known or controller.queue_wait_seconds_mean.known
+            for controller in self.signals.controllers
+        )
         return bool(self.signals.controllers) and all(
             controller.waiting_key_seconds.known
             or controller.queue_wait_seconds_mean.known
             or controller.adds_per_second.value == 0.0
-            or controller.reconciles.value == 0.0
+            or (controller.reconciles.value == 0.0 and sees_queues)
             or (
                 controller.work_seconds_mean.below(self.thresholds.wait_warning_seconds)
                 and self.cannot_queue(controller)

@@ -34,7 +34,6 @@ def assemble_sidecar(settings: Settings, life: Lifecycle) -> list[Component]:
 
     Raises:
         OutputError: it cannot listen on its address.
-        SettingsError: it needs an API server, and the extra `kubernetes` is not installed.
         InputError: it needs an API server, and the configuration is missing or invalid.
     """
     if settings.watch or find_operator_pod(settings) is not None:

@@ -26,6 +26,8 @@ _FULL_TOLERANCE = 0.15
 """How far the request rate has to be below QPS for a bucket that is seldom empty."""
 _LOWER_BOUNDS: Final = frozenset({"backlog_mean", "backlog_peak", "conflict_ratio", "oldest_wait_seconds_peak"})
 """Figures for which a lower bound is useful."""
+_MINIMUMS: Final = {"max_concurrent_reconciles": 0.5, "cpu_limit_cores": 0.001}
+"""Less is impossible, and follows only from a figure that was rounded to zero."""
 STUCK_RUNS = 10.0
 """A reconcile this many times as long as the mean may never end."""
 _TOLERANCE = 0.25
@@ -381,7 +383,7 @@ def _filled(group: _Group, part: str, ranges: Ranges) -> _Group:
         name = f"{part}.{field}"
         if isinstance(signal, Signal) and signal.value is None and name in ranges:
             derived = _signal(signal, ranges[name], ranges.reasons.get(name, ""), is_bound=field in _LOWER_BOUNDS)
-            if derived is not None:
+            if derived is not None and not derived.below(_MINIMUMS.get(field, 0.0)):
                 filled[field] = derived
     return msgspec.structs.replace(group, **filled) if filled else group
 
@@ -392,6 +394,8 @@ def _is_open(known: Interval) -> bool:
 
 
 def _signal(missing: Signal, known: Interval, law: str, *, is_bound: bool) -> Signal | None:
+    if math.isinf(known.low):
+        return None
     if is_bound and known.low > 0.0:
         return measured(known.low, missing.unit, origin=law, window=missing.window, quality=Quality.LOWER_BOUND)
     if _is_open(known):

@@ -32,7 +32,7 @@ _NOTICEABLE_ERROR_RATIO = 0.01
 
 
 def _examine(case: Case) -> Finding | None:
-    if not case.waiting_is_short or _has_only_zero_counts(case):
+    if not case.waiting_is_short:
         return None
     controllers = case.signals.controllers
     busiest = max(controllers, key=lambda controller: _get_work(case, controller))
@@ -63,14 +63,6 @@ def _examine(case: Case) -> Finding | None:
             evidence(f"failed reconciles of {failing.controller}", failing.error_ratio),
             evidence(f"time of one {busiest.controller} reconcile, mean", busiest.work_seconds_mean),
         ),
-    )
-
-
-def _has_only_zero_counts(case: Case) -> bool:
-    """Whether nothing was reconciled and no figure is about a queue: workers that never start look the same."""
-    return all(
-        controller.reconciles.value == 0.0 and not (controller.depth_mean.known or controller.adds_per_second.known)
-        for controller in case.signals.controllers
     )
 
 

@@ -44,7 +44,6 @@ from advisor.signals.settings import apply_arguments
 _Group = TypeVar("_Group", bound=msgspec.Struct)
 
 _FEW_KEYS = 10.0
-_MIN_WORKERS = 0.5  # derived ones are not whole numbers
 HOUR: Final = Window(0.0, 3600.0)
 """The nominal window of all counts."""
 CONTROLLER_KEYS: Final = {
@@ -88,7 +87,6 @@ class FactsObservation:
             demand=_signals(origins, DemandSignals, "demand", facts.demand, objects=objects),
         )
         figures, self.contradictions = complete(stated)
-        figures = msgspec.structs.replace(figures, controllers=tuple(map(_without_impossible, figures.controllers)))
         if setup is not None and setup.args:
             settings = apply_arguments(figures.settings, setup, self.choice.profile)
             figures = msgspec.structs.replace(figures, settings=settings)
@@ -115,15 +113,6 @@ class FactsObservation:
     def window(self) -> Window:
         """The nominal window."""
         return HOUR
-
-
-def _without_impossible(controller: ControllerSignals) -> ControllerSignals:
-    """Return a controller without a derived number of workers below one, which a figure rounded to zero gives."""
-    workers = controller.max_concurrent_reconciles
-    if not workers.below(_MIN_WORKERS):
-        return controller
-    unknown = missing(workers.unit, "the other figures are too coarse to give it", window=HOUR)
-    return msgspec.structs.replace(controller, max_concurrent_reconciles=unknown)
 
 
 def _operator_signals(origins: Origins, figures: Figures, facts: Facts, profile: Profile) -> OperatorSignals:

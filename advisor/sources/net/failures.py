@@ -69,7 +69,7 @@ def _explain_network_error(error: OSError, hints: Hints) -> RequestFailure:
     if isinstance(error, socket.gaierror):
         return RequestFailure("the name of the host is not known", "check the host of the URL")
     if isinstance(error, ConnectionRefusedError):
-        return RequestFailure("the connection is refused", hints.refused)
+        return RequestFailure("Connection refused", hints.refused)
     if error.strerror:
         return RequestFailure(f"the connection failed: {make_plain(error.strerror)}")
     return RequestFailure("the connection was closed without an answer")

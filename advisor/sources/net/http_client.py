@@ -203,6 +203,7 @@ class HttpClient:
             with suppress(ConnectionError, ssl.SSLEOFError):
                 _write_request(connection, method, url, headers, route, body)
             response.begin()
+            response.will_close |= ("Connection", "close") in headers
         except BaseException:
             response.close()
             raise
