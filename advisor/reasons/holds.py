@@ -8,6 +8,7 @@ from typing import Final
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import OPERATOR_KIND, ObjectId, ReasonKind, Statement, StatementSource
 from advisor.reasons.component import Stage
+from advisor.reasons.components import kueue
 from advisor.reasons.matching import Match, match_statement
 
 FINISHED_STATES: Final = frozenset({"Complete", "Failed"})
@@ -187,7 +188,7 @@ def _is_over(change: ObjectChange, event: Statement, match: Match) -> bool:
         return True
     if is_pod:
         return _has_pod_passed(change, event, match)
-    if match.stage is Stage.QUEUE and change.kind == "RayJob":
+    if match.component == kueue.COMPONENT.name and change.kind == "RayJob":
         return change.state not in (None, "Suspended", "Suspending")
     # Only an answer of the dashboard gives a job or an application its state.
     has_answered = bool(change.details and change.details.work_state)

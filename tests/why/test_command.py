@@ -194,7 +194,7 @@ def test_details_of_recording_get_pseudonyms():
     application = {"status": "DEPLOYING", "message": "zebra"}
     body = service(active="zebra", application=application, labels=QUEUE, spec={"managedBy": "zebra.io/x"})
     (change,) = Cluster(body).changes
-    assert msgspec.json.encode(change).count(b"zebra") == 3
+    assert msgspec.json.encode(change).count(b"zebra") == 4
     line = Pseudonyms().change(change)
     assert "DEPLOYING" in line
     assert not any(word in line for word in ("zebra", "gpus", "chat"))

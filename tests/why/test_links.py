@@ -207,7 +207,7 @@ def test_marked_link_is_the_same_by_name_and_in_the_namespace(name, namespace):
         ("admitted, image wrong", "pods", "unknown"),
         ("cluster not created", "rayclusters", "unknown"),
         ("head refused", "pods", "blocked head quota-exceeded"),
-        ("head not created", "events", "blocked operator"),
+        ("head not created", "events", "unknown object"),
         ("job runs", "pods", "ready"),
         ("submitter image wrong", "pods", "blocked submitter"),
     ],

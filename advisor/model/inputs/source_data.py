@@ -180,6 +180,12 @@ class RayDetails(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     reached_at: float | None = None
     cluster_ready_at: float | None = None  # from a RayJob's copy of its RayCluster's status, which outlives that
     scaling: Scaling | None = None  # of a RayCluster
+    is_idle: bool = False  # suspended by the autoscaler
+    is_head_final: bool = False  # KubeRay does not replace the head once the RayCluster was ready
+    is_rolling_back: bool = False
+    traffic_percent: int | None = None  # that the new RayCluster has in an incremental upgrade
+    traffic_due_at: float | None = None  # when the next share of the traffic may move
+    unknown: tuple[str, ...] = ()  # spec fields, conditions and states that this program does not know
 
 
 class ObjectChange(msgspec.Struct, frozen=True, kw_only=True):

@@ -14,14 +14,26 @@ from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import ObjectId
 from advisor.model.start import PodStart, describe_phase
 from advisor.reasons.chains.snapshot import Snapshot, get_details, get_id
-from advisor.reasons.chains.step import START_USUAL_SECONDS, Step, format_kubectl, make_operator_step
+from advisor.reasons.chains.step import (
+    ANALYZE_COMMAND,
+    START_USUAL_SECONDS,
+    Step,
+    format_kubectl,
+    list_explaining_holds,
+    make_operator_step,
+    make_pod_step,
+)
+from advisor.reasons.component import Stage
 from advisor.reasons.holds import Hold
 from advisor.reasons.ranking import find_best_hold
 from advisor.signals.objects.pod_history import follow_start, is_deleting
 from advisor.signals.objects.start_phases import ClusterTimes, find_present_wait
 
 _HEAD_CONDITION: Final = "HeadPodReady"
-_POD_FIX: Final = "Nothing states a reason. The Pod's Events and its log show how far it is."
+_DELETION_USUAL_SECONDS: Final = 60.0
+"""After the end of its grace period."""
+_SERVE_START_SECONDS: Final = 60.0
+"""By then a worker that does not start Ray fails its liveness probe, too."""
 
 
 def list_ray_pods(snapshot: Snapshot, cluster: ObjectId) -> list[ObjectChange]:
@@ -34,7 +46,7 @@ def list_cluster_steps(snapshot: Snapshot, cluster: ObjectChange) -> Iterator[St
     """Yield the steps of a RayCluster that exists and is not suspended."""
     subject = get_id(cluster)
     created = Step(LinkKind.CLUSTER, LinkState.DONE, "created", subject)
-    pods, holds = list_ray_pods(snapshot, subject), snapshot.list_holds(cluster)
+    pods, holds = list_ray_pods(snapshot, subject), list_explaining_holds(snapshot, cluster)
     own = [hold for hold in holds if hold.statement.about != _HEAD_CONDITION]
     if cluster.state is None and cluster.observed is None and not pods and not holds:
         yield created
@@ -45,7 +57,7 @@ def list_cluster_steps(snapshot: Snapshot, cluster: ObjectChange) -> Iterator[St
     else:
         steps = list(_list_steps_by_pods(snapshot, cluster, pods, own))
     is_complete = all(step.state is LinkState.DONE for step in steps)
-    lacks_state = is_complete and cluster.state != "ready"
+    lacks_state = is_complete and cluster.state != "ready" and all(pod.ready for pod in pods)
     unplaced = [] if any(step.holds is own for step in steps) else own
     if unplaced and (lacks_state or any(not hold.match.is_symptom for hold in unplaced)):
         yield replace(created, state=LinkState.WAITING, detail="the operator fails to reconcile it", holds=unplaced)
@@ -59,16 +71,52 @@ def list_cluster_steps(snapshot: Snapshot, cluster: ObjectChange) -> Iterator[St
 
 def _make_status_step(snapshot: Snapshot, cluster: ObjectChange, pods: Sequence[ObjectChange]) -> Step:
     """Return the step of a RayCluster whose Pods are ready while its state is not."""
-    leaving = next(filter(is_deleting, snapshot.get_pods(get_id(cluster))), None)
+    if leaving := _find_leaving_step(snapshot, cluster, LinkKind.CLUSTER, ("head", "worker")):
+        return leaving
+    step = make_operator_step(snapshot, "all Pods are ready, but it has not written the state ready", cluster, *pods)
+    wanted, scaling = get_details(cluster).workers, get_details(cluster).scaling
+    workers = sum(pod.node_type == "worker" for pod in pods)
+    if wanted is None or workers <= wanted:
+        return step
+    detail = f"it has {workers} worker Pod{'s' * (workers > 1)}, and its spec asks for {wanted}"
+    if scaling is not None and not scaling.has_autoscaler:
+        return make_operator_step(
+            snapshot, f"it has not deleted surplus Pods: the RayCluster {detail[3:]}", cluster, *pods
+        )
+    fix = (
+        "KubeRay calls it ready only with exactly the desired Pods, and with autoscaling it leaves their removal to "
+        f"the autoscaler. Raise replicas, or delete a worker. Without autoscaling, `{ANALYZE_COMMAND}` shows more."
+    )
+    subject = get_id(cluster)
+    command = format_kubectl("describe", subject)
+    return replace(
+        step,
+        kind=LinkKind.WORKERS,
+        state=LinkState.WAITING,
+        detail=detail,
+        subject=subject,
+        holds=(),
+        fix=fix,
+        command=command,
+        looks_healthy=False,
+        owner=None,
+    )
+
+
+def _find_leaving_step(snapshot: Snapshot, cluster: ObjectChange, kind: LinkKind, roles: Sequence[str]) -> Step | None:
+    """Return the step of a Pod that is being deleted: KubeRay counts it until it is gone."""
+    pods = (pod for pod in snapshot.get_pods(get_id(cluster)) if pod.node_type in roles)
+    leaving = next(filter(is_deleting, pods), None)
     if leaving is None:
-        return make_operator_step(snapshot, "all Pods are ready, but it has not written the state ready", *pods)
+        return None
     return Step(
-        LinkKind.CLUSTER,
+        kind,
         LinkState.WAITING,
-        "not ready until an old Pod is deleted",
+        "KubeRay waits until an old Pod is deleted",
         get_id(leaving),
         since=leaving.statements[0].since,
-        usual_seconds=START_USUAL_SECONDS,
+        usual_seconds=_DELETION_USUAL_SECONDS,
+        message="; ".join(statement.text for statement in leaving.statements[1:2]),
         fix="Check the Pod's finalizers, and that its node is up.",
         command=format_kubectl("describe", get_id(leaving)),
     )
@@ -109,31 +157,76 @@ def _list_steps_by_pods(
     heads, workers = ([pod for pod in pods if pod.node_type == role] for role in ("head", "worker"))
     wanted = get_details(cluster).workers
     wanted = (cluster.desired or 0) if wanted is None else wanted
-    if heads:
+    loops = {hold.role: hold for hold in snapshot.list_holds(cluster) if hold.lost_pods}
+    if "head" in loops:
+        yield _make_loop_step(LinkKind.HEAD, loops["head"])
+    elif len(heads) > 1:
+        yield _make_extra_heads_step(cluster, heads)
+    elif heads:
         yield _make_pods_step(snapshot, LinkKind.HEAD, heads, "")
     else:
         yield _make_missing_step(snapshot, cluster, LinkKind.HEAD, "the head Pod", own)
+    if "worker" in loops:
+        yield _make_loop_step(LinkKind.WORKERS, loops["worker"])
+        return
     if workers:
-        count = f"{sum(bool(pod.ready) for pod in workers)} of {max(wanted, len(workers))} ready"
-        step = _make_pods_step(snapshot, LinkKind.WORKERS, workers, count)
+        step = _make_workers_step(snapshot, cluster, workers, wanted)
         if len(workers) >= wanted or step.state is not LinkState.DONE:
             yield step
-    if heads and len(workers) < wanted:
+    if len(heads) == 1 and len(workers) < wanted:
         missing = f"{wanted - len(workers)} of {wanted} worker Pods"
         yield _make_missing_step(snapshot, cluster, LinkKind.WORKERS, missing, own)
     elif wanted and not workers:
         yield Step(LinkKind.WORKERS, LinkState.NOT_REACHED, f"0 of {wanted} created")
 
 
+def _make_loop_step(kind: LinkKind, hold: Hold) -> Step:
+    return Step(kind, LinkState.WAITING, "replaced again and again", hold.subject, [hold])
+
+
+def _make_extra_heads_step(cluster: ObjectChange, heads: Sequence[ObjectChange]) -> Step:
+    return Step(
+        LinkKind.HEAD,
+        LinkState.BLOCKED,
+        f"it has {len(heads)} head Pods",
+        get_id(cluster),
+        message=", ".join(pod.name for pod in heads),
+        fix="Delete the extra head Pods: KubeRay does not, and creates no workers until then.",
+        command=format_kubectl("describe", get_id(heads[-1])),
+    )
+
+
+def _make_workers_step(snapshot: Snapshot, cluster: ObjectChange, workers: Sequence[ObjectChange], wanted: int) -> Step:
+    """Return the step of the workers that exist; for those of a RayService, KubeRay's probe also waits for Serve."""
+    count = f"{sum(bool(pod.ready) for pod in workers)} of {max(wanted, len(workers))} ready"
+    is_served = (cluster.owner or "").startswith("RayService/") and "Event" not in snapshot.unread
+    others = [pod for pod in workers if not (is_served and _awaits_replica(snapshot, pod))]
+    if len(others) < len(workers):
+        count += f"; {len(workers) - len(others)} running, and ready only with a Serve replica"
+    return _make_pods_step(snapshot, LinkKind.WORKERS, others, count)
+
+
+def _awaits_replica(snapshot: Snapshot, pod: ObjectChange) -> bool:
+    started = pod.pod_start.started if pod.pod_start else None
+    if pod.ready or pod.phase != "Running" or started is None or snapshot.now - started < _SERVE_START_SECONDS:
+        return False
+    has_ended = any(statement.exit_code is not None for statement in pod.statements)
+    return not has_ended and all(hold.match.stage is Stage.READINESS for hold in snapshot.list_holds(pod))
+
+
 def _make_missing_step(
     snapshot: Snapshot, cluster: ObjectChange, kind: LinkKind, missing: str, holds: Sequence[Hold]
 ) -> Step:
+    subject, details = get_id(cluster), get_details(cluster)
     if holds:
-        return Step(kind, LinkState.WAITING, f"{missing} cannot be created", get_id(cluster), holds)
-    if "Event" in snapshot.unread:
-        missing += ", or it was refused: Events were not read"
-    pods = snapshot.get_pods(get_id(cluster))
-    return make_operator_step(snapshot, f"it has not created {missing}", cluster, *pods)
+        return Step(kind, LinkState.WAITING, f"{missing} cannot be created", subject, holds)
+    if kind is LinkKind.HEAD and details.is_head_final and details.reached_at is not None:
+        detail = "the head Pod was lost, and an annotation keeps KubeRay from replacing it"
+        fix = "The Events say what removed the head. Submit the RayJob again."
+        return Step(kind, LinkState.BLOCKED, detail, subject, fix=fix, command=format_kubectl("describe", subject))
+    if leaving := _find_leaving_step(snapshot, cluster, kind, ("head" if kind is LinkKind.HEAD else "worker",)):
+        return leaving
+    return make_operator_step(snapshot, f"it has not created {missing}", cluster, *snapshot.get_pods(subject))
 
 
 def _make_pods_step(snapshot: Snapshot, kind: LinkKind, pods: Sequence[ObjectChange], count: str) -> Step:
@@ -143,20 +236,9 @@ def _make_pods_step(snapshot: Snapshot, kind: LinkKind, pods: Sequence[ObjectCha
         exits = [f"earlier, {hold.statement.text}" for hold in snapshot.list_holds(*pods)[:1]]
         subject = get_id(pods[0]) if len(pods) == 1 else None
         return Step(kind, LinkState.DONE, "; ".join((count or "ready", *exits)), subject)
-    holds = snapshot.list_holds(*unready)
-    best = find_best_hold(holds, snapshot.now)
+    best = find_best_hold(snapshot.list_holds(*unready), snapshot.now)
     pod = next(pod for pod in unready if best is None or pod.name == best.subject.name)
-    return Step(
-        kind,
-        LinkState.WAITING,
-        "; ".join(filter(None, (count, _describe_pod(pod, snapshot.now)))),
-        get_id(pod),
-        [hold for hold in holds if hold.subject.name == pod.name],
-        since=pod.created_at,
-        usual_seconds=START_USUAL_SECONDS,
-        fix=_POD_FIX,
-        command=format_kubectl("describe", get_id(pod)),
-    )
+    return make_pod_step(snapshot, kind, "; ".join(filter(None, (count, _describe_pod(pod, snapshot.now)))), pod)
 
 
 def _describe_pod(pod: ObjectChange, now: float) -> str:

@@ -110,6 +110,8 @@ def _judge(step: Step, now: float) -> Iterator[Step]:
         yield replace(step, holds=(), since=None)
     elif hold is not None and hold.is_unusual(now):
         yield replace(step, state=LinkState.BLOCKED)
+    elif hold is not None and hold.match.is_known and hold.statement.since is not None:
+        yield step  # a statement that is still young shows progress
     elif step.since is not None and now - step.since >= step.usual_seconds:
         yield replace(step, state=LinkState.BLOCKED)
     else:
@@ -121,10 +123,15 @@ def _mark(steps: Sequence[Step], now: float) -> Step | None:
 
     def rank(step: Step) -> tuple[bool, bool]:
         hold = find_best_hold(step.holds, now)
-        has_cause = hold is not None and hold.is_unusual(now) and not hold.match.is_symptom
+        has_cause = hold is not None and hold.is_unusual(now) and (bool(hold.lost_pods) or not hold.match.is_symptom)
         return not has_cause, step.state is not LinkState.FAILED
 
-    pending = [step for step in steps if step.state in (LinkState.WAITING, LinkState.BLOCKED, LinkState.FAILED)]
+    pending = [
+        step
+        for step in steps
+        if step.state in (LinkState.WAITING, LinkState.BLOCKED, LinkState.FAILED)
+        or (step.state is LinkState.UNKNOWN and step.fix)
+    ]
     return min(pending, key=rank, default=None)
 
 
@@ -132,7 +139,7 @@ def _get_state(top: ObjectChange, steps: Sequence[Step], marked: Step | None) ->
     if any(step.state is LinkState.FAILED for step in steps):
         return ChainState.FAILED
     if marked is not None:
-        return ChainState.BLOCKED if marked.state is LinkState.BLOCKED else ChainState.WAITING
+        return ChainState(marked.state.value)
     if top.state == "Complete":
         return ChainState.FINISHED
     return ChainState.READY if top.ready or top.state == "ready" else ChainState.UNKNOWN
@@ -147,7 +154,11 @@ def _list_unreached(top: ObjectChange, steps: Sequence[Step]) -> Iterator[Link]:
     """Yield the links after the last one that was reached; a RayCluster need not have workers."""
     order = (LinkKind.CLUSTER, LinkKind.HEAD, *_LAST_LINKS.get(top.kind, ()))
     reached = max((order.index(step.kind) for step in steps if step.kind in order), default=-1)
-    if steps[-1].kind is LinkKind.OBJECT or all(step.state is LinkState.DONE for step in steps):
+    if (
+        steps[-1].kind is LinkKind.OBJECT
+        or (top.state in FINISHED_STATES and steps[-1].kind is LinkKind.HEAD)
+        or all(step.state is LinkState.DONE for step in steps)
+    ):
         return
     is_unknown = all(step.state in (LinkState.DONE, LinkState.UNKNOWN) for step in steps)
     for kind in order[reached + 1 :]:
@@ -163,8 +174,9 @@ def _make_cause(step: Step, top: ObjectId, now: float) -> Cause:
             summary=step.detail,
             message=step.message if hold is None else hold.statement.text,
             since=format_instant(step.since) if step.since and step.kind is LinkKind.OPERATOR else None,
-            fix=_add_usual_time(step.fix, step.usual_seconds) if is_usual else step.fix,
+            fix=_add_usual_time(step.fix, step.usual_seconds) if is_usual and step.looks_healthy else step.fix,
             next_step=step.command,
+            owner=step.owner,
         )
     meaning, fix, command, owner = explain(hold, top)
     is_own = hold.match.is_vague or (not hold.match.pattern.meaning and (is_usual or step.kind is LinkKind.QUEUE))
@@ -174,7 +186,9 @@ def _make_cause(step: Step, top: ObjectId, now: float) -> Cause:
         reason=hold.match.kind,
         message=hold.statement.text,
         since=format_instant(min(hold.first, hold.get_last(now))),
-        fix=_add_usual_time(fix, hold.usual_seconds) if is_usual else fix,
+        fix=_add_usual_time(fix, hold.usual_seconds)
+        if is_usual and hold.match.is_known and step.looks_healthy
+        else fix,
         next_step=ANALYZE_COMMAND if step.kind is LinkKind.OPERATOR else command,
         owner=owner,
     )

@@ -3,6 +3,7 @@
 They follow ray-project/kuberay, ray-operator/controllers/ray: rayjob_controller.go and rayservice_controller.go.
 """
 
+import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
@@ -18,12 +19,18 @@ from advisor.reasons.chains.step import (
     Step,
     find_object_step,
     find_queue_step,
+    find_unknown_step,
     format_kubectl,
     get_last_change,
     is_suspended,
+    list_explaining_holds,
     make_operator_step,
+    make_pod_step,
 )
-from advisor.reasons.holds import FINISHED_STATES
+from advisor.reasons.component import Stage
+from advisor.reasons.explanation import explain
+from advisor.reasons.holds import FINISHED_STATES, Hold, list_holds
+from advisor.signals.objects.pod_history import is_deleting
 
 _OPERATOR_TURNS: Final = {
     "Suspended": "it has not resumed the RayJob",
@@ -46,7 +53,8 @@ def list_steps(snapshot: Snapshot, top: ObjectChange) -> list[Step]:
     if top.state in FINISHED_STATES:
         return list(_list_ended_steps(snapshot, top))
     steps = list(filter(None, [find_queue_step(snapshot, top)]))
-    if is_suspended(snapshot, top):
+    # Kueue suspends a RayService's RayCluster, and not the RayService itself.
+    if is_suspended(snapshot, top) or (top.kind == "RayService" and not top.ready and not _are_done(steps)):
         return steps
     if manager := get_details(top).other_manager:
         detail = f"spec.managedBy hands it to {manager}, so KubeRay in this cluster does not start it"
@@ -54,7 +62,10 @@ def list_steps(snapshot: Snapshot, top: ObjectChange) -> list[Step]:
     if top.kind == "RayCluster":
         return [*steps, *list_cluster_steps(snapshot, top)]
     if top.kind == "RayJob" and top.state in _OPERATOR_TURNS:
-        return [*steps, make_operator_step(snapshot, _OPERATOR_TURNS[top.state], top)]
+        return [*steps, _make_turn_step(snapshot, top, _OPERATOR_TURNS[top.state])]
+    has_unknown_state = any(name.startswith("state ") for name in get_details(top).unknown)
+    if has_unknown_state and (unknown := find_unknown_step(snapshot, top)):
+        return [*steps, unknown]
     steps += _list_owned_cluster_steps(snapshot, top)
     if top.kind == "RayJob":
         is_reached = top.ready or top.state not in (None, *_UNSUBMITTED_STATES) or _are_done(steps)
@@ -67,12 +78,24 @@ def _are_done(steps: Sequence[Step]) -> bool:
     return all(step.state is LinkState.DONE for step in steps)
 
 
+def _make_turn_step(snapshot: Snapshot, job: ObjectChange, detail: str) -> Step:
+    """Return the step of a RayJob between two attempts, which lasts until its RayCluster is gone."""
+    wanted = snapshot.get_cluster_id(job)
+    cluster = None if wanted is None else snapshot.get_object(wanted)
+    if cluster is not None and is_deleting(cluster) and (step := find_object_step(snapshot, cluster)):
+        return replace(step, kind=LinkKind.CLUSTER)
+    if job.state != "Suspended" and "RayCluster" in snapshot.unread:
+        return Step(LinkKind.CLUSTER, LinkState.UNKNOWN, "RayClusters were not read", wanted)
+    return make_operator_step(snapshot, detail, job)
+
+
 def _list_owned_cluster_steps(snapshot: Snapshot, top: ObjectChange) -> Iterator[Step]:
-    wanted, holds = snapshot.get_cluster_id(top), snapshot.list_holds(top)
+    wanted, holds = snapshot.get_cluster_id(top), list_explaining_holds(snapshot, top)
     cluster = None if wanted is None else snapshot.get_object(wanted)
     if cluster is not None:
         own = find_object_step(snapshot, cluster)
-        yield from filter(None, [find_queue_step(snapshot, cluster), own and replace(own, kind=LinkKind.CLUSTER)])
+        queue = find_queue_step(snapshot, cluster, is_admitted=snapshot.get_workload(top) is not None)
+        yield from filter(None, [queue, own and replace(own, kind=LinkKind.CLUSTER)])
         if own is None and not is_suspended(snapshot, cluster):
             yield from list_cluster_steps(snapshot, cluster)
     elif wanted is not None and "RayCluster" in snapshot.unread:
@@ -119,6 +142,9 @@ def _list_job_steps(snapshot: Snapshot, job: ObjectChange) -> Iterator[Step]:
         yield _make_submitter_step(snapshot, job)
         return
     yield Step(LinkKind.SUBMITTER, LinkState.DONE, "submitted")
+    if holds := [hold for hold in snapshot.list_holds(job) if hold.match.stage is Stage.CALL]:
+        yield Step(LinkKind.JOB, LinkState.WAITING, "its status cannot be read", get_id(job), holds)
+        return
     if details.work_state != "PENDING":
         state = LinkState.FAILED if details.work_state == "FAILED" else LinkState.DONE
         yield _make_job_step(snapshot, job, state)
@@ -138,13 +164,18 @@ def _list_job_steps(snapshot: Snapshot, job: ObjectChange) -> Iterator[Step]:
 def _make_job_step(snapshot: Snapshot, job: ObjectChange, state: LinkState) -> Step:
     details = get_details(job)
     detail = f"Ray reports {details.work_state}" if details.work_state else "Ray has the job"
-    fix, command = "Read the job's output, and correct the program.", _format_submitter_log(snapshot, job)
+    if state is LinkState.FAILED and details.work_state != "FAILED":
+        detail = "KubeRay reports that the job has failed"
+    # Ray's words for a command that ran and exited with an error (python/ray/dashboard/modules/job/job_supervisor.py).
+    has_exited = re.search("entrypoint command failed|due to an application error", details.work_message) is not None
+    fix = f"Read the job's output{', and correct the program' if has_exited else ': it says why'}."
+    command = _format_submitter_log(snapshot, job)
     return Step(LinkKind.JOB, state, detail, message=details.work_message, fix=fix, command=command)
 
 
 def _make_submitter_step(snapshot: Snapshot, job: ObjectChange) -> Step:
     """Return the step of a RayJob whose RayCluster was ready, and whose job Ray has not reported."""
-    mode, holds = get_details(job).submission_mode, snapshot.list_holds(job)
+    mode, holds = get_details(job).submission_mode, list_explaining_holds(snapshot, job)
     earlier = (job, *_get_cluster_objects(snapshot, job))
     if job.state == "Waiting":
         detail = "in InteractiveMode, KubeRay waits for you to submit the job"
@@ -184,9 +215,7 @@ def _follow_submitter_pod(snapshot: Snapshot, step: Step, pods: Sequence[ObjectC
         return make_operator_step(snapshot, "the submitter has finished, but it has not read the job's status", pod)
     if pod.phase != "Pending":
         return step
-    command = format_kubectl("describe", get_id(pod))
-    fix = "Nothing states a reason. The Pod's Events show how far it is."
-    return replace(step, detail="its Pod has not started", usual_seconds=START_USUAL_SECONDS, fix=fix, command=command)
+    return replace(make_pod_step(snapshot, step.kind, "its Pod has not started", pod), holds=holds)
 
 
 def _list_ended_steps(snapshot: Snapshot, job: ObjectChange) -> Iterator[Step]:
@@ -197,26 +226,31 @@ def _list_ended_steps(snapshot: Snapshot, job: ObjectChange) -> Iterator[Step]:
         yield _make_job_step(snapshot, job, LinkState.FAILED if has_failed else LinkState.DONE)
         return
     failed = replace(_make_job_step(snapshot, job, LinkState.FAILED), message=stated.text, since=stated.at)
-    if stated.reason == "AppFailed":
+    hold = next((hold for hold in list_holds(job) if hold.statement == stated), None)
+    if hold is None:
         yield failed
-    elif stated.reason == "SubmissionFailed":
-        yield replace(failed, kind=LinkKind.SUBMITTER, detail="the submitter failed", fix="Read the submitter's log.")
-    else:
+        return
+    meaning, fix, command, owner = explain(hold, get_id(job))
+    link = hold.match.pattern.link or (LinkKind.JOB if stated.reason == "AppFailed" else LinkKind.OBJECT)
+    if link is LinkKind.OBJECT:
         wanted = snapshot.get_cluster_id(job)
         if not job.ready and wanted is not None and (cluster := snapshot.get_object(wanted)) is not None:
             yield from list_cluster_steps(snapshot, cluster)
-        fix = "Remove the cause that the message names, or raise the time limit, and submit the RayJob again."
-        detail, command = f"KubeRay ended it: {stated.reason or 'Failed'}", format_kubectl("describe", get_id(job))
-        yield replace(failed, kind=LinkKind.OBJECT, detail=detail, subject=get_id(job), fix=fix, command=command)
+    detail = f"KubeRay ended it: {stated.reason or 'Failed'}" if hold.match.is_vague else meaning
+    command = failed.command if link is LinkKind.SUBMITTER else command
+    subject = get_id(job) if link is LinkKind.OBJECT else None
+    yield replace(failed, kind=link, detail=detail, subject=subject, fix=fix, command=command, owner=owner)
 
 
 def _make_serve_step(snapshot: Snapshot, service: ObjectChange) -> Step:
     details = get_details(service)
-    holds = snapshot.list_holds(service)
+    holds = [hold for hold in snapshot.list_holds(service) if hold.match.is_known or not service.ready]
     if details.is_upgrading and details.work_state != "DEPLOY_FAILED":  # then it is the earlier RayCluster's failure
         holds = [hold for hold in holds if hold.match.kind is not ReasonKind.SERVE_DEPLOY_FAILED]
     if service.ready and not details.is_upgrading and details.work_state in ("", "RUNNING") and not holds:
         return Step(LinkKind.SERVE, LinkState.DONE, "serving")
+    if details.work_state == "RUNNING" and details.traffic_percent is not None:
+        return _make_traffic_step(service, holds)
     if details.work_state == "RUNNING":
         detail = "its applications run, but get no traffic"
         fix = f"Check that a Pod with a Serve proxy is ready. If so, {_DASHBOARD}."
@@ -236,6 +270,23 @@ def _make_serve_step(snapshot: Snapshot, service: ObjectChange) -> Step:
         message=details.work_message,
         fix=fix,
         command=format_kubectl("describe", get_id(service)),
+    )
+
+
+def _make_traffic_step(service: ObjectChange, holds: Sequence[Hold]) -> Step:
+    """Return the step of an incremental upgrade, which moves a share of the traffic in each interval."""
+    details = get_details(service)
+    course = "is rolled back" if details.is_rolling_back else "is under way"
+    return Step(
+        LinkKind.SERVE,
+        LinkState.WAITING,
+        f"the upgrade {course}; the new RayCluster has {details.traffic_percent} % of the traffic",
+        holds=holds,
+        since=details.traffic_due_at or get_last_change(service),
+        usual_seconds=START_USUAL_SECONDS,
+        fix="Traffic moves once in each intervalSeconds. If it stops, check the Gateway and the HTTPRoute.",
+        command=format_kubectl("describe", get_id(service)),
+        looks_healthy=False,
     )
 
 

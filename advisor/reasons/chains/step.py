@@ -3,13 +3,15 @@
 import math
 import shlex
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final
 
 from advisor.model.chain import LinkKind, LinkState
+from advisor.model.formatting import format_names
 from advisor.model.inputs.source_data import ObjectChange
-from advisor.model.reason import WORKLOAD_KIND, ObjectId, ReasonKind, StatementSource
+from advisor.model.reason import WORKLOAD_KIND, ObjectId, Owner, ReasonKind, StatementSource
 from advisor.reasons.chains.snapshot import Snapshot, get_details, get_id
+from advisor.reasons.component import Stage
 from advisor.reasons.holds import Hold
 
 ANALYZE_COMMAND: Final = "kuberay-advisor analyze --kubernetes"
@@ -17,10 +19,14 @@ OPERATOR_USUAL_SECONDS: Final = 30.0
 """An operator that keeps up acts within a second or two; this is about the time that a restart takes."""
 START_USUAL_SECONDS: Final = 600.0
 """Large images, runtime environments and models take minutes, and nothing is stated meanwhile."""
+_MAX_NAMED: Final = 3
 _OPERATOR_FIX: Final = (
-    "The operator is down, behind, failing, or does not watch this namespace. The command below says which; it needs "
-    "rights in the operator's namespace, so you may have to pass this on to whoever runs it."
+    "It is the operator's turn, and nothing that was read says why it has not acted. The command below shows whether "
+    "it runs, keeps up and watches this namespace; it needs rights in the operator's namespace, so you may have to "
+    "pass this on to whoever runs it."
 )
+_OPERATOR_CHECK: Final = f"`{ANALYZE_COMMAND}` shows whether the operator runs and keeps up"
+_UNKNOWN_FIX: Final = f"That may be why, so look it up in your KubeRay's documentation. If not, {_OPERATOR_CHECK}."
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,6 +43,8 @@ class Step:
     message: str = ""
     fix: str = ""
     command: str = ""
+    looks_healthy: bool = True  # whether what was read is as in a healthy start, so that its wait may be called usual
+    owner: Owner | None = None
 
 
 def format_kubectl(verb: str, subject: ObjectId, options: str = "") -> str:
@@ -53,17 +61,74 @@ def get_last_change(*objects: ObjectChange) -> float | None:
 
 
 def make_operator_step(snapshot: Snapshot, detail: str, *objects: ObjectChange) -> Step:
-    """Return a step that has waited for the operator since the objects last changed."""
+    """Return a step that has waited for the operator since the objects last changed.
+
+    If they have something that is not understood, it is unknown whose turn it is.
+    """
+    since = get_last_change(*objects)
+    is_late = since is not None and snapshot.now - since >= OPERATOR_USUAL_SECONDS
+    if is_late and not snapshot.operator_holds and (unknown := find_unknown_step(snapshot, *objects)):
+        return replace(unknown, detail=f"{detail.replace('it has', 'KubeRay has', 1)}; {unknown.detail}")
     return Step(
         LinkKind.OPERATOR,
         LinkState.WAITING,
         detail,
         holds=snapshot.operator_holds,
-        since=get_last_change(*objects),
+        since=since,
         usual_seconds=OPERATOR_USUAL_SECONDS,
         fix=_OPERATOR_FIX,
         command=ANALYZE_COMMAND,
+        owner=Owner.PLATFORM,
     )
+
+
+def find_unknown_step(snapshot: Snapshot, *objects: ObjectChange) -> Step | None:
+    """Return a step that names the unknown fields, conditions and Events of an object, or that Events are unread."""
+    owners = [change for change in objects if change.kind != "Pod"]
+    for change in owners:
+        unknown = [hold.statement for hold in snapshot.list_holds(change) if not hold.match.is_known]
+        names = [*get_details(change).unknown, *(f"{stated.source} {stated.reason}" for stated in unknown)]
+        if names:
+            return Step(
+                LinkKind.OBJECT,
+                LinkState.UNKNOWN,
+                f"not understood: {format_names(list(dict.fromkeys(names)), _MAX_NAMED)}",
+                get_id(change),
+                message=unknown[-1].text if unknown else "",
+                fix=_UNKNOWN_FIX,
+                command=format_kubectl("describe", get_id(change)),
+            )
+    if not owners or "Event" not in snapshot.unread:
+        return None
+    subject = get_id(owners[0])
+    fix = f"Its Events say whether something was refused. If not, {_OPERATOR_CHECK}."
+    command = format_kubectl("describe", subject)
+    return Step(LinkKind.OBJECT, LinkState.UNKNOWN, "Events were not read", subject, fix=fix, command=command)
+
+
+def list_explaining_holds(snapshot: Snapshot, change: ObjectChange) -> list[Hold]:
+    """Return the holds of a Ray object that may explain a missing step: known ones, apart from its queue's."""
+    holds = snapshot.list_holds(change)
+    return [hold for hold in holds if hold.match.is_known and not hold.lost_pods and not _is_about_queue(hold)]
+
+
+def _is_about_queue(hold: Hold) -> bool:
+    return hold.match.stage is Stage.QUEUE and not hold.statement.subject
+
+
+def make_pod_step(snapshot: Snapshot, kind: LinkKind, detail: str, pod: ObjectChange) -> Step:
+    """Return the step of a Pod that is not ready; its wait is usual only if nothing shows or may hide a fault."""
+    subject, holds = get_id(pod), snapshot.list_holds(pod)
+    command = format_kubectl("describe", subject)
+    step = Step(kind, LinkState.WAITING, detail, subject, holds, pod.created_at, START_USUAL_SECONDS, command=command)
+    if ended := next((statement for statement in pod.statements if statement.exit_code is not None), None):
+        options = f"--container={ended.about} {'--previous' if ended.count else '--tail=50'}"
+        fix, command = "A container has ended: read its log.", format_kubectl("logs", subject, options)
+        return replace(step, message=ended.text, fix=fix, command=command, looks_healthy=False)
+    if "Event" in snapshot.unread:
+        return replace(step, fix="The Pod's Events, which were not read, may say why.", looks_healthy=False)
+    lead = "" if holds else "Nothing that was read states a reason. "
+    return replace(step, fix=f"{lead}The Pod's Events and its log show how far it is.")
 
 
 def is_suspended(snapshot: Snapshot, change: ObjectChange) -> bool:
@@ -73,28 +138,40 @@ def is_suspended(snapshot: Snapshot, change: ObjectChange) -> bool:
     return (change.state or "").lower() == "suspended" and not snapshot.get_pods(get_id(change))
 
 
-def find_queue_step(snapshot: Snapshot, change: ObjectChange) -> Step | None:
-    """Return the step of an object that is suspended, or has a Workload of Kueue."""
+def find_queue_step(snapshot: Snapshot, change: ObjectChange, *, is_admitted: bool = False) -> Step | None:
+    """Return the step of an object that is suspended, or has a Workload; ``is_admitted`` by its owner's Workload."""
     workload, queue = snapshot.get_workload(change), get_details(change).queue
     holds = snapshot.list_holds(workload) if workload else []
     if not holds and not is_suspended(snapshot, change):
         return Step(LinkKind.QUEUE, LinkState.DONE, "admitted", get_id(workload)) if workload else None
+    holds = holds or list(filter(_is_about_queue, snapshot.list_holds(change)))
     subject, usual_seconds = get_id(workload or change), OPERATOR_USUAL_SECONDS
     command = format_kubectl("describe", subject)
-    if holds:
+    if get_details(change).is_idle:
+        detail, usual_seconds, holds = "the autoscaler has suspended it, because it was idle", 0.0, []
+        fix = "Set spec.idleSuspend to false to resume it."
+    elif holds:
         detail, fix = "Kueue has not admitted it", ""
+    elif workload and get_details(workload).unknown:
+        detail = f"not understood in its Workload: {format_names(get_details(workload).unknown, _MAX_NAMED)}"
+        fix = "The Workload's conditions say how far it is."
     elif workload:
         detail = "Kueue has admitted it, but not resumed it" if get_details(workload).reached_at else "not admitted"
         fix = "Check that Kueue runs; the Workload's conditions say how far it is."
+    elif is_admitted:
+        detail = "the RayCluster is suspended, although its owner's Workload is admitted"
+        fix = "Find out who sets the RayCluster's spec.suspend; its managedFields name the writer."
     elif not queue:
-        detail, usual_seconds = "spec.suspend is true", 0.0
-        fix = "Set spec.suspend to false, unless a queue or a person has suspended it on purpose."
+        field = "spec.suspend or spec.rayClusterConfig.suspend" if change.kind == "RayService" else "spec.suspend"
+        detail, usual_seconds = f"{field} is true", 0.0
+        fix = f"Set {field} to false, unless a queue or a person has suspended it on purpose."
     elif WORKLOAD_KIND in snapshot.unread:
         detail, fix = f"suspended in the queue {queue}", "Its Workload, which was not read, says why it waits."
         command = shlex.join(("kubectl", "get", "workloads.kueue.x-k8s.io", f"--namespace={change.namespace}"))
     else:
         detail = f"suspended in the queue {queue}, and it has no Workload"
         fix = f"Check that Kueue runs, manages this namespace, and has its integration for {change.kind}s turned on."
+        fix = f"Its Events, which were not read, may say why. {fix}" if "Event" in snapshot.unread else fix
     return Step(
         LinkKind.QUEUE,
         LinkState.WAITING,
@@ -115,7 +192,8 @@ def find_object_step(snapshot: Snapshot, change: ObjectChange) -> Step | None:
     for statement in change.statements:
         if statement.source is StatementSource.FINALIZER:
             holds = [hold for hold in holds if hold.statement == statement]
-            return Step(LinkKind.OBJECT, LinkState.WAITING, "it is being deleted", subject, holds, command=command)
+            detail = f"it is being deleted{statement.message and f', and waits for the finalizer {statement.message}'}"
+            return Step(LinkKind.OBJECT, LinkState.WAITING, detail, subject, holds, command=command)
         if statement.reason == "InitializingTimeout":
             detail, fix = "KubeRay gave up its start", "Create the RayService again, and run why while it starts."
             return Step(

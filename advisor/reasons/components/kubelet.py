@@ -365,6 +365,23 @@ _PATTERNS: Final = {
         Pattern(Kind.PROBE_FAILS, r"Readiness probe (?:failed|errored)", usual_seconds=60.0, is_symptom=True),
         Pattern(Kind.PROBE_FAILS, on="event Unhealthy", usual_seconds=60.0, is_symptom=True),
     ),
+    "kubernetes/kubernetes pkg/kubelet/{status/generate.go,active_deadline.go}": (
+        Pattern(
+            Kind.CLUSTER_NOT_READY,
+            on=r"\w+ ReadinessGatesNotReady",
+            stage=Stage.READINESS,
+            usual_seconds=120.0,
+            meaning="a Pod's containers are ready, but its readiness gate is not",
+            fix="Check the controller that sets the gate's condition, often a load balancer's.",
+        ),
+        Pattern(
+            Kind.EVICTED,
+            r"Pod was active on the node longer than the specified deadline",
+            on="(?:status|event) DeadlineExceeded",
+            meaning="a Pod has passed its own activeDeadlineSeconds",
+            fix="Raise or remove activeDeadlineSeconds in the Pod template.",
+        ),
+    ),
     "kubernetes/kubernetes pkg/printers/internalversion/printers.go": (
         Pattern(
             Kind.PROBE_FAILS,

@@ -9,7 +9,7 @@ from advisor.reasons.component import Component, KindPage, Pattern, Stage
 from advisor.reasons.components.scheduler import SCHEDULED
 
 _ANY: Final = (
-    r"(?:QuotaReserved|Admitted|Evicted|Requeued|AdmissionCheck|BlockedOnPreemptionGates) .*"
+    r"(?:QuotaReserved|Admitted|Evicted|Requeued|AdmissionCheck|BlockedOnPreemptionGates) .*|status Deactivated"
     r"|event (?:Pending|Inadmissible|Stopped|Suspended|Preempted|Evicted\w*|AdmissionCheckRejected|SecondPassFailed"
     r"|NoMatchingFlavor|WaitingFor\w+|ExceedsMaxQuota|TopologyPlacementFailed|Misconfigured|AdmissionGated)"
 )

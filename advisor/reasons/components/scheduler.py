@@ -165,7 +165,15 @@ _PATTERNS: Final = {
             commands=("kubectl get nodes",),
         ),
     ),
-    "kubernetes/kubernetes pkg/controller/volume, pkg/controller/endpoint": (
+    "kubernetes/kubernetes pkg/controller/{job,volume,endpoint}": (
+        Pattern(
+            Kind.OTHER,
+            on="event BackoffLimitExceeded",
+            owner=Owner.WORKLOAD,
+            meaning="a Job's Pods have failed as often as it allows",
+            fix="Read the log of the Job's last Pod.",
+            commands=("kubectl logs {job} --namespace {namespace} --tail 50",),
+        ),
         Pattern(None, on=r"event FailedToUpdateEndpoint\w*", meaning="it does not keep a Pod from starting"),
         Pattern(Kind.VOLUME_FAILED, r"AttachVolume\.\w+ failed|Multi-Attach error for", detail=2, usual_seconds=90.0),
         Pattern(

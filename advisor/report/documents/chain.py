@@ -33,6 +33,8 @@ def describe_outcome(chain: Chain) -> str:
     cause = chain.cause
     if cause is None:
         return _VERBS[chain.state]
+    if chain.state is ChainState.UNKNOWN:
+        return f"{_VERBS[chain.state]}: {cause.summary}"
     if cause.link is LinkKind.OBJECT:
         return f"{'has failed' if chain.state is ChainState.FAILED else 'does not start'}: {cause.summary}"
     return f"{_VERBS[chain.state]} {_LINK_NAMES.get(cause.link, f'the {cause.link}')}: {cause.summary}"
@@ -105,7 +107,7 @@ def list_chain_sections(chain: Chain, now: float) -> Iterator[Section]:
 
 def _sort_pending(chain: Chain) -> list[Link]:
     """Return the blocked, failed and waiting links in that order, since a kind can occur twice."""
-    order = (LinkState.BLOCKED, LinkState.FAILED, LinkState.WAITING)
+    order = (LinkState.BLOCKED, LinkState.FAILED, LinkState.WAITING, LinkState.UNKNOWN)
     return [link for state in order for link in chain.links if link.state is state]
 
 

@@ -210,6 +210,7 @@ class Pseudonyms:
             work_state=details.work_state if _REASON.fullmatch(details.work_state) else "",
             scaling=details.scaling and msgspec.structs.replace(details.scaling, groups=self._groups(details.scaling)),
             work_message=self.text(details.work_message),
+            unknown=tuple(map(self.get, details.unknown)),
         )
 
     def _groups(self, scaling: Scaling) -> tuple[NodeGroup, ...]:

@@ -11,9 +11,11 @@ import msgspec
 
 from advisor.model.inputs.source_data import RayDetails
 from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, Statement, StatementSource
+from advisor.reasons.components import kueue
 from advisor.simulator.queueing.object_store import EventType, OwnerReference, WatchEvent
 from advisor.sources.kubernetes.api.reader import KubeError, Status
 from advisor.sources.kubernetes.kinds import KUBERAY_CONTROLLER, Kind, ObservedObject, Writer
+from advisor.sources.kubernetes.objects import unknown_fields
 from advisor.sources.kubernetes.objects.spec_checks import RaySpec, check_spec
 from advisor.sources.kubernetes.objects.statuses import (
     QUEUE_LABEL,
@@ -25,6 +27,8 @@ from advisor.sources.kubernetes.objects.statuses import (
 )
 
 _DIGEST_BYTES = 8
+_MAX_UNKNOWN = 5
+_FINAL_HEAD_ANNOTATION = "ray.io/disable-provisioned-head-restart"
 _NOTHING: Mapping[str, str] = MappingProxyType({})
 _TYPES = {"ADDED": EventType.ADDED, "MODIFIED": EventType.MODIFIED, "DELETED": EventType.DELETED}
 
@@ -64,10 +68,23 @@ class _Metadata(_OwnedMetadata, rename="camel"):
     finalizers: list[str] | None = None
 
 
+class _UpgradeOptions(msgspec.Struct, rename="camel"):
+    interval_seconds: int | None = None
+
+
+class _UpgradeStrategy(msgspec.Struct, rename="camel"):
+    cluster_upgrade_options: _UpgradeOptions | None = None
+
+
+class _RaySpec(RaySpec, rename="camel"):
+    idle_suspend: bool | None = None
+    upgrade_strategy: _UpgradeStrategy | None = None
+
+
 class _RayObject(msgspec.Struct):
     metadata: _Metadata
     status: RayStatus | None = None
-    spec: RaySpec | None = None
+    spec: _RaySpec | None = None
 
 
 class _Gate(msgspec.Struct):
@@ -88,7 +105,12 @@ class _Other(msgspec.Struct):
     metadata: _OwnedMetadata
 
 
+class _WorkloadSpec(msgspec.Struct):
+    active: bool | None = None
+
+
 class _Workload(_Other):
+    spec: _WorkloadSpec | None = None
     status: WorkloadStatus | None = None
 
 
@@ -204,7 +226,8 @@ class ObjectDecoder:
             listed = self._list.decode(body)
         except (msgspec.DecodeError, UnicodeDecodeError):
             return self._page_by_object(body)
-        objects = [obj for item in listed.items or () if (obj := self._make_observed(item)) is not None]
+        items = zip(listed.items or (), unknown_fields.find_in_page(self._kind.name, body), strict=False)
+        objects = [obj for item, unknown in items if (obj := self._make_observed(item, unknown)) is not None]
         return Page(objects, listed.metadata.resource_version, listed.metadata.next)
 
     def object(self, body: bytes | msgspec.Raw) -> ObservedObject | None:
@@ -214,7 +237,7 @@ class ObjectDecoder:
         except (msgspec.DecodeError, UnicodeDecodeError):
             self.skipped += 1
             return None
-        return self._make_observed(item)
+        return self._make_observed(item, unknown_fields.find_in_object(self._kind.name, body))
 
     def convert(self, document: Mapping[str, Any]) -> ObservedObject | None:
         """Convert a parsed object whose numbers may be texts; a msgspec.ValidationError if it is invalid."""
@@ -243,7 +266,7 @@ class ObjectDecoder:
         objects = [obj for item in listed.items or () if (obj := self.object(item)) is not None]
         return Page(objects, listed.metadata.resource_version, listed.metadata.next)
 
-    def _make_observed(self, item: _RayObject | _Pod | _Other) -> ObservedObject | None:
+    def _make_observed(self, item: _RayObject | _Pod | _Other, unknown: tuple[str, ...] = ()) -> ObservedObject | None:
         metadata = item.metadata
         owners = tuple(
             _owner(reference.kind, reference.name, reference.uid, reference.controller)
@@ -275,24 +298,34 @@ class ObjectDecoder:
             writers=writers,
             managed_by=item.spec.managed_by if isinstance(item, _RayObject) and item.spec else None,
             statements=(*_list_statements(item, writers), *_list_spec_statements(item, self._kind.name, writers)),
-            details=_read_details(item, writers),
+            details=_read_details(item, writers, unknown),
             **_read_status(item, self._kind.name),
         )
 
 
-def _read_details(item: _RayObject | _Pod | _Other, writers: tuple[Writer, ...]) -> RayDetails | None:
+def _read_details(
+    item: _RayObject | _Pod | _Other, writers: tuple[Writer, ...], unknown: tuple[str, ...]
+) -> RayDetails | None:
     if isinstance(item, _Workload):
-        return RayDetails(reached_at=(item.status or WorkloadStatus()).get_true_since("Admitted"))
+        status = item.status or WorkloadStatus()
+        return RayDetails(
+            reached_at=status.get_true_since("Admitted"), unknown=tuple(status.list_unknown(kueue.CONDITIONS))
+        )
     if not isinstance(item, _RayObject):
         return None
-    spec = item.spec or RaySpec()
+    spec = item.spec or _RaySpec()
     scaling, has_groups = spec.make_scaling(), spec.worker_group_specs is not None
     written_at = max((writer.time for writer in writers), default=None)
     last_managers = [writer.manager for writer in writers if writer.time == written_at]
+    upgrade = (spec.upgrade_strategy or _UpgradeStrategy()).cluster_upgrade_options or _UpgradeOptions()
+    details = (item.status or RayStatus()).make_details(upgrade.interval_seconds or 0)
     return msgspec.structs.replace(
-        (item.status or RayStatus()).make_details(),
+        details,
+        unknown=(*details.unknown, *unknown)[:_MAX_UNKNOWN],
+        is_idle=bool(spec.idle_suspend),
+        is_head_final=(item.metadata.annotations or {}).get(_FINAL_HEAD_ANNOTATION) == "true",
         is_cluster_selected=bool(spec.cluster_selector),
-        is_suspended=bool(spec.suspend or (spec.ray_cluster_config and spec.ray_cluster_config.suspend)),
+        is_suspended=bool(spec.suspend or spec.idle_suspend or (spec.ray_cluster_config or spec).suspend),
         queue=(item.metadata.labels or {}).get(QUEUE_LABEL, ""),
         other_manager="" if spec.managed_by == KUBERAY_CONTROLLER else spec.managed_by or "",
         submission_mode=_intern(spec.submission_mode or ""),
@@ -326,12 +359,14 @@ def _read_status(item: _RayObject | _Pod | _Other, kind: str) -> dict[str, Any]:
 
 
 def _list_statements(item: _RayObject | _Pod | _Other, writers: tuple[Writer, ...]) -> Iterator[Statement]:
-    """Yield an object's statements; during deletion only Terminating, since its containers are killed."""
+    """Yield an object's statements; during deletion only Terminating and why, since its containers are killed."""
     metadata = item.metadata
     if metadata.deletion_timestamp is not None:
         finalizers = ", ".join(metadata.finalizers or ()) if isinstance(metadata, _Metadata) else ""
         since = to_timestamp(metadata.deletion_timestamp)
         yield Statement(source=StatementSource.FINALIZER, reason="Terminating", message=finalizers, since=since)
+        if isinstance(item, _Pod) and item.status:
+            yield from map(_share_message, item.status.list_conditions({"DisruptionTarget": "True"}))
         return
     match item:
         case _Pod(status=PodStatus() as pod):
@@ -346,6 +381,8 @@ def _list_statements(item: _RayObject | _Pod | _Other, writers: tuple[Writer, ..
             yield from ray.list_statements(metadata.labels or {}, last_write)
         case _Workload(status=WorkloadStatus() as workload):
             yield from workload.list_statements()
+            if item.spec and item.spec.active is False and not workload.get_condition("Finished", "True"):
+                yield Statement(source=StatementSource.STATUS, reason="Deactivated", message="spec.active is false")
         case _KubeEvent():
             yield item.as_statement()
 

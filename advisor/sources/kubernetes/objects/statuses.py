@@ -1,6 +1,6 @@
 """Status fields of Pods, Ray objects and Kueue's Workloads, and the statements in them."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from datetime import datetime
 from functools import lru_cache
 from typing import Final
@@ -10,21 +10,17 @@ import msgspec
 from advisor.model.inputs.source_data import RayDetails
 from advisor.model.reason import Statement, StatementSource
 from advisor.model.start import PodStart
+from advisor.reasons.components import kueue, raycluster, rayjob, rayservice
 
 MAX_MESSAGE_CHARACTERS: Final = 4096
 """Longer messages are cut: a Serve application's can hold a whole log."""
+_MAX_NAME_CHARACTERS: Final = 100
 _USUAL_WAITS: Final = frozenset({"", "ContainerCreating", "PodInitializing"})
 _WAITS_FOR_HEAD: Final = "wait-gcs-ready"
 """The init container that KubeRay adds to worker Pods."""
-_BAD_CONDITIONS: Final = frozenset(
-    {
-        ("PodScheduled", "False"),
-        ("HeadPodReady", "False"),
-        ("ReplicaFailure", "True"),
-        ("QuotaReserved", "False"),
-        ("Admitted", "False"),
-    }
-)
+_POD_CONDITIONS: Final = {"PodScheduled": "False", "DisruptionTarget": "True"}
+_RAY_CONDITIONS: Final = {**raycluster.CONDITIONS, **rayservice.CONDITIONS}
+_ERROR_STATES: Final = ("failed", "Failed", "ValidationFailed", "WaitFor")
 QUEUE_LABEL: Final = "kueue.x-k8s.io/queue-name"
 
 
@@ -74,10 +70,17 @@ class _Conditions(msgspec.Struct, rename="camel"):
         times = [condition.last_transition_time for condition in self.conditions or ()]
         return max((created, *filter(None, times))) if any(times) else None
 
-    def _list_bad_conditions(self) -> Iterator[Statement]:
+    def list_conditions(self, stating: Mapping[str, str]) -> Iterator[Statement]:
+        """Yield the conditions that have the status in which their type is a statement."""
         for condition in self.conditions or ():
-            if (condition.type, condition.status) in _BAD_CONDITIONS:
+            if condition.status and stating.get(condition.type) == condition.status:
                 yield condition.as_statement()
+
+    def list_unknown(self, known: Collection[str]) -> Iterator[str]:
+        """Yield the other conditions in words."""
+        for condition in self.conditions or ():
+            if condition.type and condition.type not in known:
+                yield f"condition {condition.type}={condition.status}"[:_MAX_NAME_CHARACTERS]
 
 
 class _Run(msgspec.Struct, rename="camel"):
@@ -168,7 +171,9 @@ class PodStatus(_Conditions, rename="camel"):
             yield Statement(
                 source=StatementSource.STATUS, reason=self.reason, message=cut_message(self.message), since=since
             )
-        yield from self._list_bad_conditions()
+        yield from self.list_conditions(_POD_CONDITIONS)
+        if unready is not None and unready.reason == "ReadinessGatesNotReady":
+            yield unready.as_statement()
         for container in (*(self.init_container_statuses or ()), *(self.container_statuses or ())):
             if (statement := container.as_statement(since)) is not None:
                 yield statement
@@ -190,6 +195,11 @@ class _Deployment(msgspec.Struct):
 class _Application(_Deployment, rename="camel"):
     serve_deployment_statuses: dict[str, _Deployment] | None = None
 
+    def join_messages(self) -> str:
+        """Return its message, followed by those of its deployments."""
+        parts = (self, *(self.serve_deployment_statuses or {}).values())
+        return ": ".join(part.message for part in parts if part.message)
+
 
 class _JobInfo(msgspec.Struct, rename="camel"):
     start_time: datetime | None = None
@@ -198,14 +208,15 @@ class _JobInfo(msgspec.Struct, rename="camel"):
 class _ServeStatus(msgspec.Struct, rename="camel"):
     application_statuses: dict[str, _Application] | None = None
     ray_cluster_name: str = ""
+    traffic_routed_percent: int | None = None
+    last_traffic_migrated_time: datetime | None = None
 
     def get_work(self) -> tuple[str, str]:
         """Return status and message of the first application that does not run; "RUNNING" if all do."""
         applications = self.application_statuses or {}
         for name, application in applications.items():
             if application.status != "RUNNING":
-                parts = (application, *(application.serve_deployment_statuses or {}).values())
-                return application.status, ": ".join((name, *(part.message for part in parts if part.message)))
+                return application.status, ": ".join(filter(None, (name, application.join_messages())))
         return "RUNNING" if applications else "", ""
 
 
@@ -228,6 +239,7 @@ class RayStatus(_Conditions, rename="camel"):
     ray_job_info: _JobInfo | None = None
     ray_cluster_status: _Conditions | None = None
     last_update_time: datetime | None = None
+    job_status_check_failure_start_time: datetime | None = None
     state_transition_times: dict[str, datetime | None] | None = None
 
     @property
@@ -245,17 +257,31 @@ class RayStatus(_Conditions, rename="camel"):
         began = (self.state_transition_times or {}).get(self.state or "")
         return began or super().get_state_since(created) or self.last_update_time
 
-    def make_details(self) -> RayDetails:
+    def _list_serves(self) -> list[_ServeStatus]:
+        """Return the statuses of a RayService's RayClusters; first the one that is to have the traffic."""
+        serves = list(filter(None, (self.pending_service_status, self.active_service_status)))
+        return serves[::-1] if self.get_condition("RollbackInProgress", "True") else serves
+
+    def make_details(self, traffic_interval_seconds: int = 0) -> RayDetails:
         """Return the details that come from the status."""
-        statuses = (self.pending_service_status, self.active_service_status)
-        if serves := [serve for serve in statuses if serve and serve.ray_cluster_name]:
+        if serves := [serve for serve in self._list_serves() if serve.ray_cluster_name]:
             cluster, (state, message) = serves[0].ray_cluster_name, serves[0].get_work()
         else:
             cluster, state = self.ray_cluster_name, self.job_status
             message = self.message if state in ("PENDING", "FAILED") else ""
         reached = (self.ray_job_info or _JobInfo()).start_time or (self.state_transition_times or {}).get("ready")
         by_condition = self.get_true_since("RayClusterProvisioned") or self.get_true_since("Ready")
+        pending = self.pending_service_status if len(serves) > 1 else None
+        moved = [to_timestamp(serve.last_traffic_migrated_time) for serve in serves] if pending else []
+        moved_at = max(filter(None, moved), default=None)
+        job_state = self.job_deployment_status or ""
+        is_state_known = not job_state or job_state in rayjob.STATES or job_state.startswith(_ERROR_STATES)
+        unknown_state = () if is_state_known else (f"state {job_state}"[:_MAX_NAME_CHARACTERS],)
         return RayDetails(
+            is_rolling_back=bool(self.get_condition("RollbackInProgress", "True")),
+            traffic_percent=pending.traffic_routed_percent if pending else None,
+            traffic_due_at=moved_at and moved_at + traffic_interval_seconds,
+            unknown=(*unknown_state, *self.list_unknown(_RAY_CONDITIONS)),
             cluster=cluster,
             is_upgrading=len(serves) > 1,
             work_state=state,
@@ -267,7 +293,7 @@ class RayStatus(_Conditions, rename="camel"):
     def list_statements(self, labels: dict[str, str], last_write: float | None) -> Iterator[Statement]:
         """Yield what blocks the object, or why it failed; its state is at least as old as ``last_write``."""
         source = StatementSource.STATUS
-        if (self.any_state or "").startswith(("failed", "Failed", "ValidationFailed", "WaitFor")):
+        if (self.any_state or "").startswith(_ERROR_STATES):
             # Before KubeRay 1.2 a RayCluster's reason is the error of its last reconcile; before 1.1 the other kinds
             # have a state for each step that can fail.
             reason, message = cut_message(self.reason or self.any_state or ""), cut_message(self.message)
@@ -275,14 +301,16 @@ class RayStatus(_Conditions, rename="camel"):
             yield Statement(source=source, reason=reason, message=message, since=at or last_write, at=at)
         elif (self.any_state or "").lower() == "suspended" and (queue := labels.get(QUEUE_LABEL)):
             yield Statement(source=source, reason="Suspended", message=f"{QUEUE_LABEL}={queue}", since=last_write)
-        yield from self._list_bad_conditions()
-        if (unready := self.get_condition("Ready", "False")) is not None:
-            yield unready.as_statement()
-        for serve in filter(None, (self.pending_service_status, self.active_service_status)):
+        elif self.any_state == "Running" and (since := to_timestamp(self.job_status_check_failure_start_time)):
+            message = "status.jobStatusCheckFailureStartTime is set"
+            yield Statement(source=source, reason="JobStatusCheckFailing", message=message, since=since)
+        yield from self.list_conditions(_RAY_CONDITIONS)
+        for place, serve in enumerate(serve for serve in self._list_serves() if serve.application_statuses):
             for name, application in (serve.application_statuses or {}).items():
-                if application.status == "DEPLOY_FAILED":
-                    message = cut_message(application.message)
-                    yield Statement(source=source, about=name, reason=application.status, message=message)
+                has_failed, message = application.status == "DEPLOY_FAILED", cut_message(application.join_messages())
+                if has_failed or (application.status != "RUNNING" and message and not place):
+                    since = None if has_failed else last_write
+                    yield Statement(source=source, about=name, reason=application.status, message=message, since=since)
 
 
 class _AdmissionCheck(msgspec.Struct, rename="camel"):
@@ -298,12 +326,22 @@ class WorkloadStatus(_Conditions, rename="camel"):
     admission_checks: list[_AdmissionCheck] | None = None
 
     def list_statements(self) -> Iterator[Statement]:
-        """Yield why the Workload is not admitted."""
-        if self.get_condition("Finished", "True") or self.get_condition("Admitted", "True"):
+        """Yield why the Workload is not admitted, or loses its admission."""
+        if self.get_condition("Finished", "True"):
             return
-        yield from self._list_bad_conditions()
+        stating = dict(kueue.CONDITIONS)
+        if self.get_condition("Requeued", "True") and not self.get_condition("Admitted", "True"):
+            # Evicted stays true until the next admission, also after a reactivation.
+            evicted = self.get_condition("Evicted", "True")
+            stating["Evicted"] = "True" if evicted and evicted.reason == "Preempted" else ""
+        if self.get_condition("Admitted", "True"):
+            yield from self.list_conditions({"Evicted": "True"})
+            return
+        yield from self.list_conditions(stating)
         for check in self.admission_checks or ():
-            if check.state != "Ready":
+            # Checks are pending from the start, but only run once quota is reserved.
+            is_unreached = check.state == "Pending" and self.get_condition("QuotaReserved", "False")
+            if check.state != "Ready" and not is_unreached:
                 message = f"admission check {check.name}: {check.message}"
                 yield _Condition(
                     "AdmissionCheck", "False", check.last_transition_time, check.state, message

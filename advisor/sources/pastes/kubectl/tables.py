@@ -146,7 +146,7 @@ def _get_pod_statement(row: re.Match[str], *, is_ready: bool) -> Statement | Non
     if status == "Running":
         is_recent = not is_ready if restarted is None else restarted > -_RECENT_SECONDS
         is_frequent = restarts >= _MANY_RESTARTS and (restarted or 0.0) > -_DAY_SECONDS
-        if (restarts > 1 and is_recent) or (is_frequent and names.is_operator(row["name"])):
+        if (restarts > is_ready and is_recent) or (is_frequent and names.is_operator(row["name"])):
             message = f"Running after {counted}"
             source, reason = StatementSource.CONTAINER, "Restarting" if is_recent else ""
             return Statement(source=source, reason=reason, message=message, at=restarted, count=restarts)
