@@ -86,3 +86,10 @@ def test_lines_that_were_not_understood_are_counted_and_nothing_is_called_harmle
     pasted = read(f"{EXAMPLES['control flow and a deleted object'].text}\nIt hangs.\n\nFooError: no bar\n")
     assert '2 lines were not understood, such as "FooError: no bar"' in [note.message for note in pasted.notes]
     assert "harmless" not in pasted.all_clear
+
+
+@pytest.mark.parametrize(("pods", "is_quoted"), [([HEAD], True), ([HEAD, "other-head-x7k2p"], False)])
+def test_message_alone_belongs_to_the_only_pod_with_that_status(pods, is_quoted):
+    rows = "".join(f"{pod}  0/1  CreateContainerConfigError  0  9m\n" for pod in pods)
+    (reason,) = read(f'{rows}\nError: secret "hub" not found').reasons
+    assert ("hub" in reason.message) is is_quoted

@@ -22,7 +22,7 @@ _LASTING_SECONDS: Final = 360.0
 """Longer than the time limits of 300 s with which several bugs were fixed."""
 _MANY_SUSPENDED: Final = 20
 _VERSION: Final = re.compile(
-    r"(?:kuberay/operator:|kuberay-operator[-:/]|kuberay_version=|kuberay-version\"?: +\"?"
+    r"(?:kuberay/operator:|kuberay-operator(?:[-:/]| --version[ =])|kuberay_version=|kuberay-version\"?: +\"?"
     r"|(?i:kuberay(?:[ -]operator)?(?: version| chart)?(?: is|:)? ))v?([01]\.\d{1,2}(?:\.\d{1,2})?)(?![.\d]*\d)"
 )
 _POD_GROUP: Final = re.compile(r"ray-(.+)-pg")

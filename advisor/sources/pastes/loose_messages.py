@@ -5,9 +5,11 @@ from collections.abc import Collection, Iterator, Sequence
 from itertools import groupby
 from typing import Final
 
+from msgspec.structs import replace
+
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import OPERATOR_KIND, ObjectId, ReasonKind, Statement, StatementSource
-from advisor.reasons.matching import Match, find_quoted_message
+from advisor.reasons.matching import Match, find_quoted_message, match_statement
 from advisor.sources.kubernetes.objects.statuses import cut_message
 from advisor.sources.pastes import names
 from advisor.sources.pastes.kubectl.pod_rows import FAILURES
@@ -63,6 +65,21 @@ def list_loose_messages(
         yield ObjectChange(t=now, event="EXISTING", statements=(statement,), **subject._asdict())
 
 
+def add_loose_messages(changes: list[ObjectChange], lines: Sequence[tuple[str, ObjectId]]) -> None:
+    """Give a Pod of which only a status was pasted the message of that kind, if no other Pod could be meant."""
+    bare: dict[ReasonKind, list[int]] = {}
+    for index, change in enumerate(changes):
+        if len(change.statements) == 1 and (stated := change.statements[0]).reason in FAILURES and not stated.message:
+            if match := match_statement(stated):
+                bare.setdefault(match.kind, []).append(index)
+    for loose in list_loose_messages(lines, 0.0) if bare else ():
+        for quoted in loose.statements:
+            match = match_statement(quoted) if quoted.source is StatementSource.LOG else None
+            own = bare.pop(match.kind, []) if match else []
+            if len(own) == 1 and loose.name in ("", (pod := changes[own[0]]).name):
+                changes[own[0]] = replace(pod, statements=(replace(pod.statements[0], message=quoted.message),))
+
+
 def describe_unread(lines: Sequence[tuple[str, ObjectId]]) -> tuple[int, str]:
     """Return the number of lines with words, and the last one that sounds like an error, if there is one."""
     texts = [line.strip() for line, _ in lines if any(map(str.isalpha, line))]
@@ -87,7 +104,7 @@ def _list_texts(lines: Sequence[tuple[str, ObjectId]]) -> Iterator[tuple[str, Ob
     """Yield each line with the following ones that continue it."""
     for (has_text, subject), paragraph in groupby(lines, key=lambda line: (bool(line[0].strip()), line[1])):
         pieces: list[str] = []
-        for line, _ in paragraph if has_text else ():
+        for line in (text.removeprefix("# ") for text, _ in paragraph if has_text):  # as manuals print output
             if pieces and (not _continues(pieces[-1].rstrip(), line) or len(pieces) >= _MAX_WRAPPED_LINES):
                 yield _join(pieces), subject
                 pieces = []

@@ -22,7 +22,7 @@ from advisor.sources.logs.log_excerpt import LogExcerpt, summarise_log
 from advisor.sources.pastes.kubectl.blocks import KubectlOutput
 from advisor.sources.pastes.log_errors import ROUTINE, LogErrors
 from advisor.sources.pastes.log_lines import STAMP
-from advisor.sources.pastes.loose_messages import describe_unread, list_loose_messages
+from advisor.sources.pastes.loose_messages import add_loose_messages, describe_unread, list_loose_messages
 from advisor.sources.pastes.objects import Snapshot, make_snapshot
 from advisor.sources.pastes.reason_times import add_logged_times, add_stated_times
 from advisor.sources.pastes.splitter import FIRST_BYTES, LAST_BYTES, Splitter
@@ -122,6 +122,7 @@ class PasteReader:
     def finish(self) -> Pasted:
         """Return what the files state."""
         snapshot = make_snapshot(self._output.objects, self._output.events, self._saved_at)
+        add_loose_messages(snapshot.changes, self._output.other_lines)
         reasons = [*self._reasons, *_judge(snapshot)]
         if pasted.lacks_cause(reasons):
             pods = {view.subject.name for view in self._output.objects if view.subject.kind == "Pod"}

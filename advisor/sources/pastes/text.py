@@ -16,6 +16,7 @@ _PREFIX: Final = re.compile(
     rf"(?:[^\t]{{1,80}}\t[^\t]{{1,80}}\t)?\d{{4}}-\d\d-\d\dT{_CLOCK}(?: \d\d[OE]\+?)?(?: |$)"  # CI, kubectl
     rf"|(?:\[(?:\d{{4}}-\d\d-\d\d[T ])?{_CLOCK}\]|(?:\d{{4}}[-/]\d\d[-/]\d\d )?\d\d:\d\d:\d\d)(?: |$)"
     rf"|[A-Z][a-z]{{2}} [ \d]\d {_CLOCK}(?: \S+ [\w.-]+(?:\[\d+\])?:)?(?: |$)"  # syslog, ts
+    r"|[A-Z][a-z]{2}, [A-Z][a-z]{2} \d\d? \d{4} [\d:]{7,8} [ap]m(?: \|)?(?: |$)"  # Rancher
     r"|[\w.-]+-\d+ +\|(?: |$)|E {3,}(?=\S)|(?:ADDED|MODIFIED|DELETED|EVENT) +(?=\S+  )"  # Compose, pytest, watches
 )
 """What a program writes before each line that it passes on."""
