@@ -87,7 +87,7 @@ def make_store_spec(
 
 
 def _read_scrapes(paths: Sequence[Path]) -> tuple[SavedScrapes, ...]:
-    return tuple(saved for path in paths for saved in scrape.read(InputFile(path, path.parent)).scrapes)
+    return tuple(saved for path in paths for saved in scrape.read(InputFile(path)).scrapes)
 
 
 # From advisor.signals.samples.series_names.

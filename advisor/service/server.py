@@ -32,7 +32,7 @@ from advisor.service.store.errors import StoreReadError, StoreWriteError
 from advisor.service.store.store import Store
 from advisor.service.web import api, mcp_endpoint, metrics, pages
 from advisor.service.web.page_layout import HEALTH_ISSUES, make_error_response
-from advisor.service.web.security import Access, protect, serve_below_prefix
+from advisor.service.web.security import AccessPolicy, protect, serve_below_prefix
 from advisor.service.webhook import Webhook, WebhookSettings, make_webhooks
 from advisor.sources.metrics.scraping import Clock
 
@@ -264,11 +264,11 @@ def _whatifs(settings: WhatIfSettings) -> WhatIfRunner | None:
     return WhatIfRunner(rules, limits, per_minute=settings.per_minute)
 
 
-def _make_access(config: Config, host: str) -> Access:
+def _make_access(config: Config, host: str) -> AccessPolicy:
     """Return who may send requests; the token file is read for each one."""
     login = config.login
     file = login.token_file
-    return Access(
+    return AccessPolicy(
         hosts=(*config.listen.allowed_hosts, host),
         token=(lambda: None) if file is None else (lambda: _read_token(file)),
         user_header=login.proxy_header or "",
@@ -302,12 +302,12 @@ def _create_server(app: Any, host: str, port: int) -> Any:
         raise OutputError(f"cannot listen on this address: {reason}", where=f"{host}:{port}", hint=hint) from error
 
 
-def create_app(service: Service, access: Access | Callable[[], Access]) -> Flask:
+def create_app(service: Service, access: AccessPolicy | Callable[[], AccessPolicy]) -> Flask:
     """Create the application; `access`, if a function, is called for each request."""
     app = Flask("advisor.service.web", static_folder=None, template_folder=None)
     app.extensions[HEALTH_ISSUES] = service.health_issues
     app.config["MAX_CONTENT_LENGTH"] = _MAX_BODY_BYTES
-    get_access = (lambda: access) if isinstance(access, Access) else access
+    get_access = (lambda: access) if isinstance(access, AccessPolicy) else access
     protect(app, get_access)
     application: Any = serve_below_prefix(app.wsgi_app, get_access)
     app.wsgi_app = application  # type: ignore[method-assign]

@@ -14,7 +14,7 @@ from functools import partial
 from advisor.model.inputs.source_data import Selection
 from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser, UnusableExpositionError
 from advisor.sources.metrics.scraping import Clock
-from advisor.sources.net.endpoint import OPENMETRICS, Access, Endpoint, ScrapeFailedError, fetch
+from advisor.sources.net.endpoint import OPENMETRICS, Endpoint, ScrapeAccess, ScrapeFailedError, fetch
 
 _QUOTA_PERIOD_SECONDS = 0.1
 """Period in which Linux enforces a CPU limit."""
@@ -241,7 +241,7 @@ class Scraper:
         began, cpu_began = self._clock.monotonic(), time.thread_time()
         exposition, kind, error = None, "", ""
         try:
-            kind = fetch(self._endpoint, Access(), _TIMEOUT_SECONDS, response.receive)
+            kind = fetch(self._endpoint, ScrapeAccess(), _TIMEOUT_SECONDS, response.receive)
         except (ScrapeFailedError, UnusableExpositionError) as failure:
             error = str(failure)
         seconds = self._clock.monotonic() - began

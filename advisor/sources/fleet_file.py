@@ -18,8 +18,7 @@ from advisor.model.inputs.source_data import Setup
 from advisor.sources.files.profiles import check_profile, make_profile_absolute
 from advisor.sources.forms import FileSpec
 from advisor.sources.metrics.scraping import ScrapePlan, distinguish_endpoints
-from advisor.sources.net.endpoint import Access as ScrapeAccess
-from advisor.sources.net.endpoint import Endpoint
+from advisor.sources.net.endpoint import Endpoint, ScrapeAccess
 from advisor.sources.net.tls import tls_context
 from advisor.sources.prometheus.http.authentication import Access, Address
 from advisor.sources.prometheus.promql import Matcher

@@ -14,7 +14,7 @@ from advisor.model.inputs.source_data import Setup
 from advisor.signals.samples.series_names import SELECTION
 from advisor.sources.forms import FileSpec, open_files
 from advisor.sources.metrics.scraping import ScrapePlan, ScrapeSource, distinguish_endpoints
-from advisor.sources.net.endpoint import Access
+from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.pseudonyms import Pseudonyms
 from advisor.sources.recordings.recording import RecordingSource
 from tests.cli.live_cluster import get_notes, serve_cluster
@@ -100,7 +100,7 @@ def test_file_of_the_server_alone_is_rejected():
 
 def test_scraping_the_server_alone_fails():
     with serving(answer(read_server_scrapes("slow-webhook")[0])) as server:
-        source = ScrapeSource([server.endpoint], Access(), ScrapePlan(10.0, 5.0), clock=FastClock())
+        source = ScrapeSource([server.endpoint], ScrapeAccess(), ScrapePlan(10.0, 5.0), clock=FastClock())
         with pytest.raises(InputNotFoundError, match="API server") as raised:
             source.series(SELECTION)
     assert "port-forward" in raised.value.hint
@@ -112,7 +112,7 @@ def test_scraped_server_adds_only_its_selected_request_series():
         serving(answer(read_server_scrapes("slow-webhook")[0])) as server,
     ):
         endpoints = distinguish_endpoints([operator.endpoint, server.endpoint])
-        store = ScrapeSource(endpoints, Access(), ScrapePlan(10.0, 5.0), clock=FastClock()).series(SELECTION)
+        store = ScrapeSource(endpoints, ScrapeAccess(), ScrapePlan(10.0, 5.0), clock=FastClock()).series(SELECTION)
     assert [series.labels["controller"] for series in store.get("workqueue_depth")] == ["raycluster"]
     resources = {series.labels["resource"] for series in store.get("apiserver_request_duration_seconds_count")}
     assert resources == {"leases", "pods", "rayclusters", "services"}

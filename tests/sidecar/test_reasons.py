@@ -22,7 +22,7 @@ from advisor.sidecar.shadow.observer import ObserverSettings
 from advisor.simulator.queueing.informer import Change, ChangeType
 from advisor.sources.kubernetes.kinds import ObservedObject
 from advisor.sources.metrics.exposition_parser import Exposition, Sample
-from advisor.sources.net.endpoint import Access
+from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.sidecar import SidecarSource, parse_sidecar_url
 from tests.kubernetes.fake_api_server import ApiServer, owned_by, raw, served, write_kubeconfig
 from tests.ports import free_port
@@ -150,7 +150,7 @@ def list_blocked(address):
 
 
 def analyse_sidecar(address):
-    with SidecarSource(parse_sidecar_url(address), Access()) as source:
+    with SidecarSource(parse_sidecar_url(address), ScrapeAccess()) as source:
         return analyse(source, Options()), source.setup()
 
 

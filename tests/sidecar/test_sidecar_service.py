@@ -18,7 +18,7 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from advisor.analysis import Options, analyse
 from advisor.signals.samples.series_names import SELECTION
-from advisor.sources.net.endpoint import Access
+from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.sidecar import SidecarSource
 from advisor.sources.recordings.sidecar import parse_sidecar_url as parsed
 from tests.kubernetes.fake_api_server import ApiServer, owned_by, raw, served, write_kubeconfig
@@ -102,7 +102,7 @@ class TestBesideAnOperator:
             with sidecar("--operator-metrics", metrics, "--kubeconfig", str(kubeconfig)) as (address, _):
 
                 def list_sandboxes() -> list[float | None]:
-                    with SidecarSource(parsed(address), Access()) as source:
+                    with SidecarSource(parsed(address), ScrapeAccess()) as source:
                         source.series(SELECTION)
                         return [change.pod_start.sandbox for change in source.changes()]
 
@@ -145,7 +145,7 @@ class TestBesideAnOperator:
                 assert busy is not None
                 assert 0.1 < busy < HANG_SECONDS
                 until(lambda: (value(address, "kuberay_advisor_sidecar_scrapes_total", outcome="ok") or 0) >= 3)
-                with SidecarSource(parsed(address), Access()) as source:
+                with SidecarSource(parsed(address), ScrapeAccess()) as source:
                     report = analyse(source, Options())
                     changes = [(change.kind, change.event) for change in source.changes()]
                 assert report.findings

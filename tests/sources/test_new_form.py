@@ -12,17 +12,17 @@ import advisor
 FORM = """
 from advisor.model.inputs.facts import Facts, ProcessFacts
 from advisor.model.inputs.source_data import ReadNote
-from advisor.sources.forms import log
 from advisor.sources.forms.contents import Contents
 
 def recognise(file):
     return file.head.startswith("TRIAL")
 
 def read(file):
-    _, restarts, message, *lines = file.head.splitlines()
-    return log.read(file.extract(line.encode() for line in lines)) + Contents(
+    restarts = file.head.splitlines()[1]
+    return Contents(
+        logs=(file.path,),
         facts=((file.path.name, Facts(process=ProcessFacts(restarts=int(restarts)))),),
-        pastes=(file.extract([message.encode()]).path,),
+        pastes=(file.path,),
         notes=(ReadNote(where=file.path.name, message="a trial"),),
     )
 """

@@ -19,7 +19,7 @@ from advisor.sources.metrics.scraping import (
     SilentReporter,
     distinguish_endpoints,
 )
-from advisor.sources.net.endpoint import Access, Endpoint
+from advisor.sources.net.endpoint import Endpoint, ScrapeAccess
 from advisor.sources.recordings.recording import RecordingSource
 from tests.messages import Mentions
 from tests.sources.servers import (
@@ -83,7 +83,7 @@ def make_source(
     *servers: Server, plan: ScrapePlan = QUICK, clock: Clock | None = None, reporter: RecordedProgress | None = None
 ) -> ScrapeSource:
     endpoints = distinguish_endpoints([server.endpoint for server in servers])
-    return ScrapeSource(endpoints, Access(), plan, reporter=reporter, clock=clock)
+    return ScrapeSource(endpoints, ScrapeAccess(), plan, reporter=reporter, clock=clock)
 
 
 def get_sample_times(store: SeriesStore) -> dict[str, list[float]]:
@@ -199,7 +199,7 @@ class TestReplicas:
 def make_scraping(fetch: Fetch, clock: Clock) -> Scraping:
     """Build a scraping run with a custom fetch function."""
     endpoints = [Endpoint.parse("http://a")]
-    return Scraping(endpoints, Access(), QUICK, None, reporter=SilentReporter(), clock=clock, fetch=fetch)
+    return Scraping(endpoints, ScrapeAccess(), QUICK, None, reporter=SilentReporter(), clock=clock, fetch=fetch)
 
 
 class TestFailures:

@@ -5,7 +5,7 @@ import pytest
 
 from advisor.errors import InputNotFoundError
 from advisor.sources.net import endpoint as endpoint_module
-from advisor.sources.net.endpoint import Access, Endpoint, ScrapeFailedError, fetch
+from advisor.sources.net.endpoint import Endpoint, ScrapeAccess, ScrapeFailedError, fetch
 from advisor.sources.net.tls import tls_context
 from tests.messages import Mentions
 from tests.sources.servers import TLS, Behaviour, Handler, Server, answer, hang, send, serving
@@ -13,9 +13,9 @@ from tests.sources.servers import TLS, Behaviour, Handler, Server, answer, hang,
 BODY = b"a 1\n" * 1000
 
 
-def get(server: Server, access: Access | None = None, seconds: float = 5.0) -> bytes:
+def get(server: Server, access: ScrapeAccess | None = None, seconds: float = 5.0) -> bytes:
     pieces: list[bytes] = []
-    fetch(server.endpoint, access or Access(), seconds, pieces.append)
+    fetch(server.endpoint, access or ScrapeAccess(), seconds, pieces.append)
     return b"".join(pieces)
 
 
@@ -124,7 +124,7 @@ class TestAnswers:
 
     def test_unknown_host_fails_the_scrape(self) -> None:
         with pytest.raises(ScrapeFailedError, match=r"."):
-            fetch(Endpoint.parse("http://kuberay.invalid"), Access(), 5.0, print)
+            fetch(Endpoint.parse("http://kuberay.invalid"), ScrapeAccess(), 5.0, print)
 
 
 class TestBounds:
@@ -158,7 +158,7 @@ class TestBounds:
             received += len(piece)
 
         with serving(behave) as server, pytest.raises(ScrapeFailedError, match="larger than 1 MiB"):
-            fetch(server.endpoint, Access(), 5.0, receive)
+            fetch(server.endpoint, ScrapeAccess(), 5.0, receive)
         assert received <= 1 << 20
 
 
@@ -171,7 +171,7 @@ class TestRedirects:
                 send(handler, BODY)
 
         with serving(behave) as server:
-            assert get(server, Access({"X-Scope": "a"})) == BODY
+            assert get(server, ScrapeAccess({"X-Scope": "a"})) == BODY
         assert [request.path for request in server.requests] == ["/metrics", "/real?x=1"]
         assert server.requests[1].headers["X-Scope"] == "a"
 
@@ -198,7 +198,7 @@ class TestRedirects:
 class TestAccess:
     def test_headers_and_fresh_token_are_sent_with_each_request(self, tmp_path: Path) -> None:
         token = tmp_path / "token"
-        access = Access(dict([Access.header("X-Scope: a b")]), token)
+        access = ScrapeAccess(dict([ScrapeAccess.header("X-Scope: a b")]), token)
         with serving(answer(BODY)) as server:
             for text in ("first", "second"):
                 token.write_text(f"{text}\n", encoding="utf-8")
@@ -211,32 +211,32 @@ class TestAccess:
         token = tmp_path / "token"
         token.write_text(text, encoding="utf-8")
         with pytest.raises(ScrapeFailedError, match="holds no token"):
-            Access(token_file=token).all_headers()
+            ScrapeAccess(token_file=token).all_headers()
 
     def test_missing_token_file_fails_the_scrape(self, tmp_path: Path) -> None:
         with pytest.raises(ScrapeFailedError, match="No such file"):
-            Access(token_file=tmp_path / "token").all_headers()
+            ScrapeAccess(token_file=tmp_path / "token").all_headers()
 
     @pytest.mark.parametrize("text", ["", "a", "a b: c", ": c", "a: b\r\nc: d", "a: ä"])
     def test_invalid_header_is_refused(self, text: str) -> None:
         with pytest.raises(ValueError, match="expected 'Name: value'"):
-            Access.header(text)
+            ScrapeAccess.header(text)
 
 
 class TestTls:
     def test_unknown_ca_is_refused(self) -> None:
-        access = Access(tls=tls_context(None, insecure=False))
+        access = ScrapeAccess(tls=tls_context(None, insecure=False))
         with serving(answer(BODY), tls=True) as server, pytest.raises(ScrapeFailedError, match="not trusted"):
             get(server, access)
         assert server.requests == []
 
     def test_custom_ca_is_trusted(self) -> None:
         with serving(answer(BODY), tls=True) as server:
-            assert get(server, Access(tls=tls_context(TLS / "cert.pem", insecure=False))) == BODY
+            assert get(server, ScrapeAccess(tls=tls_context(TLS / "cert.pem", insecure=False))) == BODY
 
     def test_insecure_skips_verification(self) -> None:
         with serving(answer(BODY), tls=True) as server:
-            assert get(server, Access(tls=tls_context(None, insecure=True))) == BODY
+            assert get(server, ScrapeAccess(tls=tls_context(None, insecure=True))) == BODY
 
     @pytest.mark.parametrize("content", [None, b"", b"no certificate"])
     def test_ca_file_without_certificate_is_an_error(self, content: bytes | None, tmp_path: Path) -> None:

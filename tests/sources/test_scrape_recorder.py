@@ -23,7 +23,7 @@ from advisor.sources.metrics.scraping import (
     SilentReporter,
     distinguish_endpoints,
 )
-from advisor.sources.net.endpoint import Access
+from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.pseudonyms import Pseudonyms
 from advisor.sources.recordings.recorder import Recorder, RecordingDetails
 from advisor.sources.recordings.recording import RecordingSource
@@ -54,7 +54,7 @@ def record(
     recorder = Recorder(folder, beside, pseudonyms)
     endpoints = distinguish_endpoints([server.endpoint for server in servers])
     selection = None if all_series else SELECTION
-    scraping = Scraping(endpoints, Access(), plan, selection, reporter=SilentReporter(), clock=FastClock())
+    scraping = Scraping(endpoints, ScrapeAccess(), plan, selection, reporter=SilentReporter(), clock=FastClock())
     return recorder, recorder.record(scraping, plan)
 
 
@@ -71,7 +71,7 @@ def test_a_recording_gives_the_same_figures_as_the_live_scrape(tmp_path: Path) -
     with serving(sequence(bodies)) as first, serving(sequence(bodies)) as second:
         record(tmp_path / "out", first, beside=RecordingDetails())
         # One address, so that all but the port is the same.
-        source = ScrapeSource([second.endpoint], Access(), PLAN, clock=FastClock())
+        source = ScrapeSource([second.endpoint], ScrapeAccess(), PLAN, clock=FastClock())
         live = make_report(load_source(source), Options())
     recorded = analyse_recording(tmp_path / "out")
     assert get_figures(recorded) == get_figures(live)

@@ -12,7 +12,7 @@ from advisor.errors import InputFormatError, InputNotFoundError
 from advisor.model.inputs.source_data import Selection, Series, Setup
 from advisor.signals.samples.series_names import SELECTION
 from advisor.sources.metrics.openmetrics_writer import series_lines
-from advisor.sources.net.endpoint import Access
+from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.recording import RecordingSource
 from advisor.sources.recordings.sidecar import JSON_LINES, JSON_OBJECT, SidecarSource, parse_sidecar_url
 from tests.messages import Mentions
@@ -54,7 +54,7 @@ def serve_files(held: dict[str, bytes], prefix: str = "") -> Behaviour:
 @contextmanager
 def open_source(held: dict[str, bytes]) -> Iterator[SidecarSource]:
     """Yield a source backed by a fake sidecar with these files."""
-    with serving(serve_files(held)) as server, SidecarSource(parse_sidecar_url(root(server)), Access()) as source:
+    with serving(serve_files(held)) as server, SidecarSource(parse_sidecar_url(root(server)), ScrapeAccess()) as source:
         yield source
 
 
@@ -106,19 +106,19 @@ class TestReading:
     def test_origin_names_the_sidecar(self) -> None:
         with (
             serving(serve_files({"metrics.om": TINY})) as server,
-            SidecarSource(parse_sidecar_url(server.url), Access()) as source,
+            SidecarSource(parse_sidecar_url(server.url), ScrapeAccess()) as source,
         ):
             assert source.series(DEPTH).origin == f"sidecar {server.endpoint.instance}"
 
     def test_path_prefix_is_kept(self) -> None:
         with serving(serve_files({"metrics.om": TINY}, "/proxy")) as server:
-            with SidecarSource(parse_sidecar_url(f"{root(server)}/proxy"), Access()) as source:
+            with SidecarSource(parse_sidecar_url(f"{root(server)}/proxy"), ScrapeAccess()) as source:
                 assert source.series(DEPTH).sample_count() == 1
             assert {handler.path.rpartition("/")[0] for handler in server.requests} == {"/proxy/v1/recording"}
 
     def test_headers_are_sent(self) -> None:
         with serving(serve_files({"metrics.om": TINY})) as server:
-            with SidecarSource(parse_sidecar_url(server.url), Access({"X-Scope": "a"})) as source:
+            with SidecarSource(parse_sidecar_url(server.url), ScrapeAccess({"X-Scope": "a"})) as source:
                 source.series(DEPTH)
             assert [handler.headers["X-Scope"] for handler in server.requests] == ["a"] * 4
 
@@ -143,7 +143,7 @@ class TestProblems:
     def test_missing_sidecar_error_names_url_and_curl_command(self) -> None:
         with (
             serving(serve_files({})) as server,
-            SidecarSource(parse_sidecar_url(server.url), Access()) as source,
+            SidecarSource(parse_sidecar_url(server.url), ScrapeAccess()) as source,
             pytest.raises(InputNotFoundError) as caught,
         ):
             source.series(DEPTH)
@@ -153,7 +153,7 @@ class TestProblems:
     def test_html_page_is_not_a_recording(self) -> None:
         with (
             serving(lambda handler: send(handler, b"<html>", kind="text/html")) as server,
-            SidecarSource(parse_sidecar_url(server.url), Access()) as source,
+            SidecarSource(parse_sidecar_url(server.url), ScrapeAccess()) as source,
             pytest.raises(InputNotFoundError, match=r"HTML page.*application/openmetrics-text"),
         ):
             source.series(DEPTH)

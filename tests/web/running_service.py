@@ -16,7 +16,7 @@ from advisor.service.state.object_index import ObjectIndex
 from advisor.service.state.paste_runner import PasteRunner
 from advisor.service.state.service_state import HealthIssue, RunState, ScrapeState, Service
 from advisor.service.store.store import Store
-from advisor.service.web.security import Access
+from advisor.service.web.security import AccessPolicy
 from tests.analysis.report_examples import example
 
 NOW = 1_796_000_000.0
@@ -51,7 +51,7 @@ def failure(error: str = "connection refused", where: str = "http://store:9090")
 class World:
     """An in-memory store, and the web application that serves it."""
 
-    access: Access = field(default_factory=Access)
+    access: AccessPolicy = field(default_factory=AccessPolicy)
     targets: Sequence[RunState] = ()
     store: Store = field(default_factory=lambda: Store.open(None, now=NOW))
     now: float = NOW

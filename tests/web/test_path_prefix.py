@@ -11,7 +11,7 @@ from urllib.parse import urljoin, urlsplit
 import pytest
 
 from advisor.service.configuration.settings import load_config
-from advisor.service.web.security import Access
+from advisor.service.web.security import AccessPolicy
 from tests.served import get
 from tests.sources.servers import Server, send, serving
 from tests.support import HANG_SECONDS
@@ -68,6 +68,6 @@ def test_every_link_works_behind_an_ingress(tmp_path: Path, trusted: str) -> Non
 
 @pytest.mark.parametrize("prefix", ["//evil.example", "/a/../b", "javascript:x", "/a b", "/<script>", "/a, /b"])
 def test_invalid_prefix_is_ignored_even_from_trusted_proxy(prefix: str) -> None:
-    world = World(access=Access(proxies=["127.0.0.1"]))
+    world = World(access=AccessPolicy(proxies=["127.0.0.1"]))
     world.analysed("one", NOW - 60.0)
     assert prefix not in world.client().get("/", headers={"X-Forwarded-Prefix": prefix}).text

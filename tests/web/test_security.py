@@ -3,7 +3,7 @@ from http import HTTPStatus
 
 import pytest
 
-from advisor.service.web.security import Access
+from advisor.service.web.security import AccessPolicy
 from tests.web.running_service import World
 
 PATHS = ["/", "/data", "/findings", "/api/v1/operators", "/metrics", "/nowhere", "/api/v1/nowhere"]
@@ -38,12 +38,12 @@ def test_every_response_has_security_headers(path: str) -> None:
 )
 def test_unknown_host_header_is_refused(host: str, status: int) -> None:
     """This prevents DNS rebinding."""
-    client = World(access=Access(hosts=["advisor.example", "*.ray.example", "fd00::7", "[fd00::8]"])).client()
+    client = World(access=AccessPolicy(hosts=["advisor.example", "*.ray.example", "fd00::7", "[fd00::8]"])).client()
     assert client.get("/", headers={"Host": host}).status_code == status
 
 
 class TestToken:
-    ACCESS = Access(token=lambda: "s3cret")
+    ACCESS = AccessPolicy(token=lambda: "s3cret")
 
     @pytest.mark.parametrize(
         ("header", "status"),
@@ -71,13 +71,13 @@ class TestToken:
         assert World(access=self.ACCESS).client().get(path).status_code in (200, 503)
 
     def test_proxy_user_header_is_required(self) -> None:
-        client = World(access=Access(user_header="X-Forwarded-User", proxies=["127.0.0.0/8"])).client()
+        client = World(access=AccessPolicy(user_header="X-Forwarded-User", proxies=["127.0.0.0/8"])).client()
         assert client.get("/").status_code == HTTPStatus.UNAUTHORIZED
         assert client.get("/", headers={"X-Forwarded-User": "ann"}).status_code == HTTPStatus.OK
 
     @pytest.mark.parametrize("address", ["10.0.0.9", "no address", ""])
     def test_user_header_from_untrusted_address_is_ignored(self, address: str) -> None:
-        client = World(access=Access(user_header="X-Forwarded-User", proxies=["127.0.0.1"])).client()
+        client = World(access=AccessPolicy(user_header="X-Forwarded-User", proxies=["127.0.0.1"])).client()
         answer = client.get("/", headers={"X-Forwarded-User": "ann"}, environ_base={"REMOTE_ADDR": address})
         assert answer.status_code == HTTPStatus.UNAUTHORIZED
 

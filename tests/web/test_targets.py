@@ -37,7 +37,7 @@ from advisor.service.scheduling.targets import (
 )
 from advisor.service.store.errors import StoreWriteError
 from advisor.sources.metrics.exposition_parser import Exposition
-from advisor.sources.net.endpoint import Access
+from advisor.sources.net.endpoint import ScrapeAccess
 from tests.analysis.report_examples import AFTER
 from tests.sources.prometheus import stores
 from tests.sources.servers import Server, answer, hang, sequence, serving, snapshots
@@ -227,7 +227,7 @@ def test_analysis_reads_scrapes_from_the_history() -> None:
 
 
 def make_scraper(server: Server, keeper: MemoryHistory) -> BackgroundScraper:
-    return BackgroundScraper("eu", server.endpoint, Access(), 1.0, history=keeper)
+    return BackgroundScraper("eu", server.endpoint, ScrapeAccess(), 1.0, history=keeper)
 
 
 def test_failed_scrapes_are_counted_and_shown_in_health() -> None:

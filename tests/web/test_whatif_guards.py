@@ -8,7 +8,7 @@ import pytest
 from advisor.analysis.whatif.job_queue import JobQueueRules
 from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode
-from advisor.service.web.security import Access
+from advisor.service.web.security import AccessPolicy
 from tests.messages import Mentions
 from tests.support import HANG_SECONDS, until
 from tests.web.running_service import NOW
@@ -73,7 +73,7 @@ class TestRateLimit:
 
     def test_rate_limit_is_per_user_behind_a_proxy(self) -> None:
         whatifs, _ = make_fake_runner(JobQueueRules(), ManualClock(), per_minute=1)
-        world = WhatIfWorld(whatifs=whatifs, access=Access(user_header="X-User", proxies=["127.0.0.1"]))
+        world = WhatIfWorld(whatifs=whatifs, access=AccessPolicy(user_header="X-User", proxies=["127.0.0.1"]))
         world.watched()
         client = world.client()
         found = [

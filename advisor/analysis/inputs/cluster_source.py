@@ -18,7 +18,7 @@ from advisor.sources.files.profiles import select_profile
 from advisor.sources.kubernetes.api.client import ClientSettings, connect
 from advisor.sources.kubernetes.operators import find_operator
 from advisor.sources.metrics.scraping import Reporter, ScrapePlan
-from advisor.sources.recordings.live_recording import LiveRecording, Snapshot
+from advisor.sources.recordings.live_recording import LiveRecording, PartialRecording
 from advisor.sources.recordings.recorder import Recorder, RecordingDetails, ScrapingRun
 from advisor.sources.recordings.recording import RecordingSource
 from advisor.sources.specs import KubernetesSpec
@@ -68,7 +68,7 @@ def load_cluster(
     """Observe the operator, and load what was recorded; ``answer`` may end the observation after its first seconds."""
     early: list[LoadedInput] = []
 
-    def on_snapshot(snapshot: Snapshot) -> bool:
+    def on_snapshot(snapshot: PartialRecording) -> bool:
         assert answer is not None
         try:
             with _record(spec, snapshot, lambda: snapshot.details) as source:

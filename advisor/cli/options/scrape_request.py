@@ -7,7 +7,7 @@ import click
 
 from advisor.sources.fleet_file import scrape_plan
 from advisor.sources.metrics.scraping import distinguish_endpoints
-from advisor.sources.net.endpoint import Access, Endpoint, ScrapeFailedError
+from advisor.sources.net.endpoint import Endpoint, ScrapeAccess, ScrapeFailedError
 from advisor.sources.net.http_url import suggest_url
 from advisor.sources.specs import ScrapeSpec
 
@@ -32,8 +32,8 @@ def check_access(
 ) -> dict[str, Any]:
     """Check the options for credentials, and return them as fields of a specification."""
     try:
-        parsed = dict(map(Access.header, headers))
-        Access(parsed, bearer_token_file).all_headers()
+        parsed = dict(map(ScrapeAccess.header, headers))
+        ScrapeAccess(parsed, bearer_token_file).all_headers()
     except ValueError as error:
         raise click.UsageError(f"--header: {error}.") from None
     except ScrapeFailedError as error:

@@ -10,7 +10,7 @@ from advisor.errors import SettingsError, nearest
 from advisor.model.inputs.source_data import Setup
 from advisor.sources.files.profiles import make_profile_absolute
 from advisor.sources.fleet_file import FleetEntry, Name, check_entry, file_stem, resolve_files
-from advisor.sources.net.endpoint import Access
+from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.sidecar import parse_sidecar_url
 from advisor.sources.specs import PrometheusSpec, ScrapeSpec, SidecarSpec, SourceSpec, Text
 from advisor.sources.text.log_time import parse_duration
@@ -173,7 +173,7 @@ def _check_sidecar(spec: SidecarSpec) -> None:
     checks: dict[str, Callable[[], object]] = {
         "url": lambda: parse_sidecar_url(spec.url),
         "interval": check_interval,
-        "headers": lambda: [Access.header(f"{name}: {value}") for name, value in spec.headers.items()],
+        "headers": lambda: [ScrapeAccess.header(f"{name}: {value}") for name, value in spec.headers.items()],
     }
     for key, check in checks.items():
         try:

@@ -9,10 +9,10 @@ from mcp.client.streamable_http import streamable_http_client
 
 from advisor.service.mcp.answer_text import DATA_NOTICE, MESSAGE_BYTES, quote
 from advisor.service.mcp.operators import WAIT_SECONDS, ToolCallError
-from advisor.sources.net.endpoint import Access, ScrapeFailedError
+from advisor.sources.net.endpoint import ScrapeAccess, ScrapeFailedError
 
 
-def call_service(url: str, access: Access, name: str, arguments: Mapping[str, object]) -> str:
+def call_service(url: str, access: ScrapeAccess, name: str, arguments: Mapping[str, object]) -> str:
     """Return the answer of the service's MCP endpoint; a ToolCallError if there is none."""
     try:
         result = anyio.run(_call, url, access, name, arguments)
@@ -30,7 +30,7 @@ def call_service(url: str, access: Access, name: str, arguments: Mapping[str, ob
     return text
 
 
-async def _call(url: str, access: Access, name: str, arguments: Mapping[str, object]) -> types.CallToolResult:
+async def _call(url: str, access: ScrapeAccess, name: str, arguments: Mapping[str, object]) -> types.CallToolResult:
     async with (
         httpx2.AsyncClient(
             headers=access.all_headers(),

@@ -11,7 +11,7 @@ from advisor.service.state.service_state import ScrapeState
 from advisor.signals.samples.series_names import SELECTION
 from advisor.sources.metrics.exposition_parser import ExpositionParser, UnusableExpositionError
 from advisor.sources.metrics.scraping import Clock
-from advisor.sources.net.endpoint import OPENMETRICS, Access, Endpoint, ScrapeFailedError, fetch
+from advisor.sources.net.endpoint import OPENMETRICS, Endpoint, ScrapeAccess, ScrapeFailedError, fetch
 
 _LOG: Final = logging.getLogger("advisor.web.scrapes")
 _MAX_SCRAPE_SECONDS: Final = 10.0
@@ -36,7 +36,7 @@ class BackgroundScraper:
         self,
         operator: str,
         endpoint: Endpoint,
-        access: Access,
+        access: ScrapeAccess,
         interval_seconds: float,
         *,
         history: SampleHistory,

@@ -34,7 +34,7 @@ _READ: Final = frozenset({"GET", "HEAD", "OPTIONS"})
 
 
 @dataclass(frozen=True, slots=True)
-class Access:
+class AccessPolicy:
     """Who may send requests.
 
     `hosts` are allowed host names besides loopback ("*." for subdomains), which protects against DNS rebinding. `token`
@@ -53,7 +53,7 @@ _PREFIX: Final = re.compile(r"(?:/[A-Za-z0-9_~-][A-Za-z0-9._~-]*)+")
 _Wsgi = Callable[[dict[str, Any], Any], Iterable[bytes]]
 
 
-def serve_below_prefix(application: _Wsgi, access: Callable[[], Access]) -> _Wsgi:
+def serve_below_prefix(application: _Wsgi, access: Callable[[], AccessPolicy]) -> _Wsgi:
     """Let all links begin with the path prefix that a trusted proxy removed."""
 
     def serve(environ: dict[str, Any], start: Any) -> Iterable[bytes]:
@@ -65,7 +65,7 @@ def serve_below_prefix(application: _Wsgi, access: Callable[[], Access]) -> _Wsg
     return serve
 
 
-def protect(app: Flask, access: Callable[[], Access]) -> None:
+def protect(app: Flask, access: Callable[[], AccessPolicy]) -> None:
     """Check every request and add security headers; `access` is called each time."""
 
     @app.before_request
@@ -112,13 +112,13 @@ def _is_known(host: str, hosts: Collection[str]) -> bool:
     return host in hosts or any(pattern.startswith("*.") and host.endswith(pattern[1:]) for pattern in hosts)
 
 
-def _get_user(access: Access) -> str | None:
+def _get_user(access: AccessPolicy) -> str | None:
     """Return the user that a trusted proxy names."""
     user = request.headers.get(access.user_header) if access.user_header else None
     return user if _is_proxy(request.remote_addr or "", access) else None
 
 
-def _is_proxy(sender: str, access: Access) -> bool:
+def _is_proxy(sender: str, access: AccessPolicy) -> bool:
     try:
         address = ip_address(sender)
     except ValueError:
@@ -126,7 +126,7 @@ def _is_proxy(sender: str, access: Access) -> bool:
     return any(address in ip_network(proxy, strict=False) for proxy in access.proxies)
 
 
-def _has_token(access: Access) -> bool:
+def _has_token(access: AccessPolicy) -> bool:
     """Return whether the request has the token, as bearer token or as password, or needs none."""
     token = access.token()
     if token is None:

@@ -5,7 +5,7 @@ reconciles or constant writes occupies one worker, and more workers do not help.
 hot-key (docs/findings), over the last minute.
 """
 
-from collections import OrderedDict, defaultdict
+from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
@@ -15,14 +15,12 @@ from advisor.diagnosis.thresholds import Thresholds
 from advisor.knowledge.logs import LOGGERS
 from advisor.sidecar.keys.top_key_tracker import AgingTop
 from advisor.sidecar.views import HotKey, Reconcile
-from advisor.sources.kubernetes.kinds import ObservedObject, Writer
+from advisor.sources.kubernetes.kinds import ObservedObject, list_last_managers
 
 _NANOSECONDS = 1e9
 _PANE_SECONDS = 2.5
 _KIND_OF = {spec.controller: spec.key_field for spec in LOGGERS}
 _KINDS = frozenset(_KIND_OF.values())
-_REMEMBERED_OBJECTS = 1024
-"""Number of recently updated objects whose last writers are kept."""
 
 
 class HotKeyRules(msgspec.Struct, frozen=True, kw_only=True):
@@ -200,8 +198,7 @@ class HotKeys:
 class _Writers:
     """Counts the updates of objects by field manager.
 
-    The time of a manager has a resolution of one second. An update that changes no such time is divided among the
-    managers that wrote last.
+    An update is divided among the managers that may have made it.
     """
 
     _SHARES = 120
@@ -210,18 +207,13 @@ class _Writers:
     def __init__(self, seconds: float) -> None:
         self._seconds = seconds
         self._by_manager = AgingTop(seconds=seconds, pane_seconds=_PANE_SECONDS, capacity=64)
-        self._last: OrderedDict[str, tuple[Writer, ...]] = OrderedDict()
 
     def add(self, now: float, observed: ObservedObject) -> None:
         """Count an update of an object."""
         name = f"{observed.kind} {observed.key}"
-        managers = self._managers(self._last.pop(name, ()), observed.writers)
+        managers = list_last_managers(observed.writers)
         for manager in managers:
             self._by_manager.add(now, f"{name} {manager}", self._SHARES // len(managers))
-        if observed.writers:
-            self._last[name] = observed.writers
-            if len(self._last) > _REMEMBERED_OBJECTS:
-                self._last.popitem(last=False)
 
     def find(self, kind: str, key: str, now: float) -> str:
         """Return the manager that writes to an object most, "" if unknown."""
@@ -229,11 +221,3 @@ class _Writers:
         prefix = f"{kind} {key} "
         managers = [(-parts, text.removeprefix(prefix)) for text, parts in sums.items() if text.startswith(prefix)]
         return min(managers, default=(0, ""))[1]
-
-    @staticmethod
-    def _managers(before: tuple[Writer, ...], after: tuple[Writer, ...]) -> list[str]:
-        """Return the managers that may have made an update."""
-        known = {writer.manager: writer.time for writer in before}
-        newest = max((writer.time for writer in after), default=0.0)
-        moved = {writer.manager for writer in after if before and writer.time > known.get(writer.manager, 0.0)}
-        return sorted(moved or {writer.manager for writer in after if writer.time == newest})

@@ -88,7 +88,7 @@ def _make_input_file(spec: FileSpec, scratch: Path) -> InputFile:
     is_stdin = str(spec.path) in ("-", "/dev/stdin")
     try:
         if spec.is_stored or not (is_stdin or spec.path.exists()):
-            return InputFile(spec.path, scratch)
+            return InputFile(spec.path)
         copy = Path(mkdtemp(dir=scratch)) / ("standard input" if is_stdin else spec.path.name)
         with nullcontext(sys.stdin.buffer) if is_stdin else spec.path.open("rb") as pipe:
             copy_stream(pipe, copy)
@@ -96,4 +96,4 @@ def _make_input_file(spec: FileSpec, scratch: Path) -> InputFile:
         raise InputNotFoundError(
             f"cannot be accessed: {error.strerror}", where=str(spec.path), hint="check the path and its permissions"
         ) from error
-    return InputFile(copy, scratch)
+    return InputFile(copy)

@@ -1,10 +1,8 @@
 """Input and result of a file form."""
 
-from collections.abc import Iterable
 from dataclasses import dataclass, fields
 from functools import cached_property
 from pathlib import Path
-from tempfile import mkdtemp
 from typing import TYPE_CHECKING, Protocol
 
 from advisor.errors import AdvisorError
@@ -18,22 +16,14 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class InputFile:
-    """A file or folder that can be read several times; ``scratch`` is a folder that lasts until the input is loaded."""
+    """A file or folder that can be read several times."""
 
     path: Path
-    scratch: Path
 
     @cached_property
     def head(self) -> str:
         """The first 256 KiB, unpacked and decoded; "" for a folder."""
         return LineReader(self.path).read_head().decode("utf-8", "replace") if self.path.is_file() else ""
-
-    def extract(self, lines: Iterable[bytes]) -> "InputFile":
-        """Return a temporary file of the same name with these lines, for another form to read."""
-        path = Path(mkdtemp(dir=self.scratch)) / self.path.name
-        with path.open("wb") as file:
-            file.writelines(line + b"\n" for line in lines)
-        return InputFile(path, self.scratch)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -122,6 +122,12 @@ class Writer:
     time: float
 
 
+def list_last_managers(writers: tuple[Writer, ...]) -> list[str]:
+    """Return the managers that may have made the last write, since their times are whole seconds."""
+    newest = max((writer.time for writer in writers), default=None)
+    return [writer.manager for writer in writers if writer.time == newest]
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ObservedObject:
     """One version of an object; implements `queueing.object_store.ObjectMeta`."""

@@ -21,7 +21,7 @@ from advisor.sources.metrics.api_server_metrics import (
     keep_server_series,
 )
 from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser, UnusableExpositionError
-from advisor.sources.net.endpoint import OPENMETRICS, Access, Endpoint, ScrapeFailedError, fetch
+from advisor.sources.net.endpoint import OPENMETRICS, Endpoint, ScrapeAccess, ScrapeFailedError, fetch
 from advisor.sources.net.interruption import first_signal
 
 MAX_SCRAPES = 50_000
@@ -162,7 +162,7 @@ class _Stop:
 
 
 _Take = Callable[[float, Exposition], None]
-Fetch = Callable[[Endpoint, Access, float, Callable[[bytes], object]], str]
+Fetch = Callable[[Endpoint, ScrapeAccess, float, Callable[[bytes], object]], str]
 """Reads an endpoint within some seconds: passes on its body in pieces, and returns its content type."""
 
 
@@ -172,7 +172,7 @@ class Scraping:
     def __init__(
         self,
         endpoints: Sequence[Endpoint],
-        access: Access,
+        access: ScrapeAccess,
         plan: ScrapePlan,
         selection: Selection | None,
         *,
@@ -339,7 +339,7 @@ class ScrapeSource:
     def __init__(
         self,
         endpoints: Sequence[Endpoint],
-        access: Access,
+        access: ScrapeAccess,
         plan: ScrapePlan,
         *,
         reporter: Reporter | None = None,

@@ -86,7 +86,7 @@ class Endpoint:
 
 
 @dataclass(frozen=True)
-class Access:
+class ScrapeAccess:
     """Headers, token and TLS settings; the token is read for each scrape, as mounted tokens are rotated."""
 
     headers: dict[str, str] = field(default_factory=dict)
@@ -122,7 +122,7 @@ def _token(path: Path) -> str:
 
 def fetch(
     endpoint: Endpoint,
-    access: Access,
+    access: ScrapeAccess,
     seconds: float,
     receive: Callable[[bytes], object],
     types: Collection[str] = _TYPES,
@@ -146,7 +146,7 @@ def fetch(
 
 def _get(
     endpoint: Endpoint,
-    access: Access,
+    access: ScrapeAccess,
     deadline: Deadline,
     receive: Callable[[bytes], object],
     types: Collection[str],

@@ -37,7 +37,7 @@ _Take = Callable[[float, Exposition], None]
 
 
 @dataclass(frozen=True, slots=True)
-class Snapshot:
+class PartialRecording:
     """The observation so far, for a `Recorder`; it is complete if no first request is still open."""
 
     details: RecordingDetails
@@ -124,7 +124,7 @@ class LiveRecording:
         self._delivered: SimpleQueue[Scrape] = SimpleQueue()
         self._server_scrapes: SimpleQueue[tuple[float, Exposition]] = SimpleQueue()
         self._interrupted = threading.Event()
-        self.on_snapshot: Callable[[Snapshot], bool] | None = None
+        self.on_snapshot: Callable[[PartialRecording], bool] | None = None
 
     @property
     def details(self) -> RecordingDetails:
@@ -252,10 +252,10 @@ class LiveRecording:
         has_pods = all(observer.log.has_past and observer.has_first_scrapes for observer in observers)
         return has_pods and self._objects.has_objects and self._objects.has_events
 
-    def _take_snapshot(self, schedule: ScrapeSchedule, scrapes: _Scrapes, *, is_complete: bool) -> Snapshot:
+    def _take_snapshot(self, schedule: ScrapeSchedule, scrapes: _Scrapes, *, is_complete: bool) -> PartialRecording:
         outcome = self._save(schedule, scrapes)
         limits = () if scrapes.has_metrics else ((outcome.end, self._make_limits()),)
-        return Snapshot(self.details, outcome, (*(scrapes.kept or ()), *limits), is_complete)
+        return PartialRecording(self.details, outcome, (*(scrapes.kept or ()), *limits), is_complete)
 
     def _make_limits(self) -> Exposition:
         """Return the limits for an observation without metrics, in which not even one scrape may have ended."""

@@ -12,7 +12,7 @@ from typing import Final, Self
 
 from advisor.errors import InputNotFoundError
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, ReadNote, Selection, SeriesStore, Setup
-from advisor.sources.net.endpoint import OPENMETRICS, Access, Endpoint, ScrapeFailedError, fetch
+from advisor.sources.net.endpoint import OPENMETRICS, Endpoint, ScrapeAccess, ScrapeFailedError, fetch
 from advisor.sources.net.http_url import HttpUrl
 from advisor.sources.recordings.recording import RecordingSource
 
@@ -52,7 +52,7 @@ class SidecarSource:
 
     kind = "sidecar"
 
-    def __init__(self, sidecar: Endpoint, access: Access) -> None:
+    def __init__(self, sidecar: Endpoint, access: ScrapeAccess) -> None:
         self._sidecar = sidecar
         self._access = access
         self._cleaning = ExitStack()

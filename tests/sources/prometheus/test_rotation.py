@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from advisor.errors import StoreAccessError
-from advisor.sources.net.endpoint import Access as ScrapeAccess
+from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.prometheus.client import PrometheusClient
 from advisor.sources.prometheus.http.authentication import Access
 from advisor.sources.prometheus.http.limits import Limits

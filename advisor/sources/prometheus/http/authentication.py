@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from advisor.errors import SettingsError
-from advisor.sources.net.endpoint import Access as ScrapeAccess
+from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.net.http_url import HttpUrl, suggest_url
 from advisor.sources.prometheus.http.secret import Secret
 
