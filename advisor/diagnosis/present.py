@@ -65,7 +65,7 @@ def judge_present(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis, reasons:
     lasting = _find_lasting(verdict, last, tail)
     ongoing = [reason for reason in reasons if reason.is_ongoing]
     if any(is_cause(finding) for finding in lasting):
-        ongoing = [reason for reason in ongoing if not reason.is_vague]
+        ongoing = [reason for reason in ongoing if not (reason.is_vague or reason.kind.may_follow_from_load)]
     findings = _join(verdict, lasting)
     if ongoing:
         return _add_reasons(verdict, last, findings, ongoing)
@@ -108,6 +108,7 @@ def _judge_without_times(verdict: Diagnosis, reasons: Sequence[Reason]) -> Prese
     """Let pasted reasons lead; vague ones and those that are over only if the figures show no cause."""
     has_cause = any(is_cause(finding) for finding in verdict.findings) or verdict.case.shows_delay
     ongoing = [reason for reason in reasons if reason.is_ongoing and not (has_cause and reason.is_vague)]
+    ongoing = [reason for reason in ongoing if not (has_cause and reason.kind.may_follow_from_load)]
     if ongoing:
         # Both follow from the same lines, and one loss does not show that the operator keeps losing the lease.
         is_lost = any(reason.kind is ReasonKind.LEASE_LOST for reason in ongoing)

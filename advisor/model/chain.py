@@ -24,6 +24,9 @@ class LinkKind(enum.StrEnum):
     SUBMITTER = "submitter"
     JOB = "job"
     SERVE = "serve"
+    DEMAND = "demand"
+    AUTOSCALER = "autoscaler"
+    CLEANUP = "cleanup"
 
 
 class LinkState(enum.StrEnum):

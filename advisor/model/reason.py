@@ -56,12 +56,21 @@ class ReasonKind(enum.StrEnum):
     PROBE_FAILS = "probe-fails"
     WAITS_FOR_HEAD = "waits-for-head"
     EVICTED = "evicted"
+    RAY_ERROR = "ray-error"
+    DEMAND_UNMET = "demand-unmet"
+    AUTOSCALER_WAITS = "autoscaler-waits"
+    AUTOSCALER_FAILS = "autoscaler-fails"
     OTHER = "other"
 
     @property
     def is_vague(self) -> bool:
         """Whether the kind by itself names no cause."""
         return self in (ReasonKind.CLUSTER_NOT_READY, ReasonKind.OTHER)
+
+    @property
+    def may_follow_from_load(self) -> bool:
+        """Whether a slow operator can cause it, so that its settings may help."""
+        return self is ReasonKind.AUTOSCALER_WAITS
 
 
 class StatementSource(enum.StrEnum):
@@ -114,8 +123,11 @@ class Statement(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     @property
     def text(self) -> str:
         """The statement as one text, with its message unchanged."""
-        if self.source is StatementSource.SPEC:  # its reason is only the name of a check
+        if self.source in (StatementSource.SPEC, StatementSource.RAY):  # the reason is only our name for it
             return self.message
+        if self.source is StatementSource.CONTAINER_LOG:
+            state = msgspec.structs.replace(self, source=StatementSource.CONTAINER, reason="", message="")
+            return self.message if self.exit_code is None else f"{state.text}\n{self.message}"
         is_repeated = self.message.startswith(f"{self.reason}\n")  # KubeRay joins its errors with newlines
         text = self.message if is_repeated else ": ".join(filter(None, (self.reason, self.message)))
         if self.exit_code is not None:

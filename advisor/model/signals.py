@@ -180,6 +180,7 @@ class DemandSignals(msgspec.Struct, frozen=True, kw_only=True):
     clusters_pending: Signal = _unstated(Unit.COUNT)
     pods_pending: Signal = _unstated(Unit.COUNT)
     pending_seconds: Signal = _unstated(Unit.SECONDS)  # for how long the oldest of them has been pending
+    scale_up_wait_seconds_max: Signal = _unstated(Unit.SECONDS)  # from a request for more workers to their Pods
 
 
 class ExternalSignals(msgspec.Struct, frozen=True, kw_only=True):

@@ -65,9 +65,10 @@ class Blocked:
         statement = self.hold.statement
         # A crashed container is in turn waiting and running; how it ended stays.
         text = statement.text if statement.exit_code is None else statement.exit_reason
+        text = statement.message if statement.source is StatementSource.CONTAINER_LOG else text
         for name in sorted({self.hold.subject.name, self.top.name, self.top.namespace}, key=len, reverse=True):
             text = re.sub(rf"\b{re.escape(name)}\b[\w-]*", "", text) if name and name in text else text
-        return _VARYING.sub("", text), statement.exit_code, bool(self.hold.lost_pods)
+        return _VARYING.sub("", text), statement.exit_code, bool(self.hold.lost_pods), self.hold.match.pattern.meaning
 
 
 def group_reasons(found: Iterable[Blocked]) -> tuple[Reason, ...]:

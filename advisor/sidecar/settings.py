@@ -95,6 +95,8 @@ class Settings:
     """Port to listen on; 0 for a free one."""
     most_series: int = 500
     """Limit of the series in ``/metrics``."""
+    ray_logs: bool = False
+    """Whether to read the logs of Ray's failing containers and autoscalers."""
 
     def __post_init__(self) -> None:
         """Reject invalid and contradicting settings."""
@@ -111,6 +113,8 @@ class Settings:
             raise ValueError("several logs are set: use only one of --log-file, --log-stdin and --log-pod")
         if self.from_start and not any(logs):
             raise ValueError("--from-start needs a log: add --log-file, --log-stdin or --log-pod")
+        if self.ray_logs and not self.watch:
+            raise ValueError("--ray-logs needs the objects: remove --no-watch")
 
     def pacing(self) -> PacingRules:
         """Return the limits of the scrape interval."""

@@ -164,6 +164,7 @@ def _make_reason_watcher(settings: Settings, data: CollectedData, log: OperatorL
         (data.add_reason_change,) if log is None else (data.add_reason_change, log.read_previous),
         namespaces=settings.namespaces if settings.watch else None,
         operator=operator,
+        ray_logs=data.ray_logs if settings.ray_logs else None,
     )
 
 

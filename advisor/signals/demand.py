@@ -86,6 +86,9 @@ class DemandSeries:
         # Figures that only a facts file can contain.
         for name in ("resync_seconds", "items_in_burst", "api_calls_per_item"):
             signals[name] = make.missing(unit_of(name))
+        if (wait := self._timeline.find_longest_scale_up_seconds(window)) is not None:
+            text = "longest time from a request for more workers until their Pods existed"
+            signals["scale_up_wait_seconds_max"] = make.make(wait, Unit.SECONDS, text)
         finished = [start for start in self.starts(window) if start.is_ready]
         return DemandSignals(
             objects=self._objects(counts),

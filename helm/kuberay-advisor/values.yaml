@@ -340,6 +340,11 @@ watcher:
     # Whether to watch them, which needs list and watch, cluster-wide or in operator.watchNamespaces. Without it, waits by priority and the
     # reasons of stuck objects are unknown.
     enabled: true
+  # The logs of Ray's failing containers and autoscalers, which are users' data.
+  rayLogs:
+    # Whether to read their ends, which needs get on pods/log wherever Ray objects are watched. Only the lines that state an error are kept,
+    # with secrets masked, and all who read reports see them. Without it, a reason says that a container exits, but not why.
+    enabled: false
   # Time between scrapes of the operator.
   scrapeInterval: 5s
   # Requests per second to the API server, for each kind of object.

@@ -18,6 +18,8 @@ NOT_IN_VALUES: Final = ("enabled",)
 """Top-level keys that the chart does not use itself: parent charts disable it with ``enabled``."""
 _PARTIAL: Final = frozenset({"config", "resources", "strategy"})
 """Mappings in which keys are optional."""
+_OPTIONAL: Final = frozenset({"rayLogs"})
+"""Keys that the templates do without, since `helm upgrade --reuse-values` of an earlier release lacks them."""
 
 
 def section(**properties: Shape) -> Shape:
@@ -181,7 +183,7 @@ _READ_RULE: Final = section(
 
 
 def schema(values: list[Value]) -> Shape:
-    """Return the whole schema. Descriptions come from the comments; all keys are required."""
+    """Return the whole schema. Descriptions come from the comments; keys are required."""
     # A copy, since schemas of values are shared.
     whole: Shape = _ordered(section(**_top()))
     defaults = {value.path[0]: value.value for value in values if len(value.path) == 1}
@@ -195,7 +197,7 @@ def schema(values: list[Value]) -> Shape:
 
 def _require(shape: Shape, defaults: Mapping[str, Any]) -> None:
     """Make keys required: Helm removes values that a user sets to null, and the templates need every key."""
-    shape["required"] = list(defaults)
+    shape["required"] = [key for key in defaults if key not in _OPTIONAL]
     for key, value in defaults.items():
         inner = shape["properties"][key]
         if isinstance(value, dict) and "properties" in inner and key not in _PARTIAL:
@@ -348,6 +350,7 @@ def _watcher() -> Shape:
         listenAddress=_LISTEN_AT,
         log=section(enabled=BOOLEAN),
         watch=section(enabled=BOOLEAN),
+        rayLogs=section(enabled=BOOLEAN),
         scrapeInterval=DURATION,
         qps=number(10_000),
         burst=count(1, 10_000),

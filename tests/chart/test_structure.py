@@ -282,6 +282,9 @@ _SIDECAR: Final = {"watcher.enabled": False, "sidecar.enabled": True, "sidecar.r
         ({}, {("ClusterRole", ""): _WATCH, ("Role", "ray"): _LOG}),
         ({"operator.namespace": "kuberay"}, {("ClusterRole", ""): _WATCH, ("Role", "kuberay"): _LOG}),
         ({"rbac.clusterWide": False}, {("Role", "ray"): _LOG}),
+        ({"watcher.rayLogs.enabled": True}, {("ClusterRole", ""): [*_WATCH, _LOG[-1]], ("Role", "ray"): _LOG}),
+        ({"watcher.rayLogs.enabled": True, "watcher.watch.enabled": False}, {("Role", "ray"): _LOG}),
+        ({"watcher.rayLogs": None}, {("ClusterRole", ""): _WATCH, ("Role", "ray"): _LOG}),
         ({"watcher.watch.enabled": False}, {("Role", "ray"): _LOG}),
         ({"watcher.log.enabled": False}, {("ClusterRole", ""): _WATCH}),
         (

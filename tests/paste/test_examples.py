@@ -66,7 +66,9 @@ def test_lines_wrapped_by_an_editor_keep_their_message(name):
     assert read(wrapped).reasons[0].message == read(text).reasons[0].message
 
 
-@pytest.mark.parametrize("name", [name for name, (_, _, cluster) in live.EXAMPLES.items() if not cluster.records])
+@pytest.mark.parametrize(
+    "name", [name for name, (_, _, cluster) in live.EXAMPLES.items() if cluster.bodies and not cluster.records]
+)
 @pytest.mark.parametrize("dump", [yaml.safe_dump, json.dumps, lambda tree: json.dumps(tree, indent=4)])
 def test_pasted_list_has_the_reason_of_the_live_objects(name, dump):
     kind, message, cluster = live.EXAMPLES[name]

@@ -21,7 +21,7 @@ def test_demands_are_read_under_each_heading(heading):
 def test_real_status_has_tasks_and_placement_groups(shared):
     found = read((shared / "files" / "ray" / "status.log").read_text())
     assert len(found[RayReason.DEMAND].message.splitlines()) == 2
-    assert found[RayReason.USAGE].message == "0.0/1.0 CPU"
+    assert found[RayReason.USAGE].message == "0.0/1.0 CPU, 0B/22.47GiB memory"
 
 
 def test_demand_is_as_old_as_the_first_status_that_has_had_it_since():

@@ -3,8 +3,11 @@
 import json
 from itertools import count
 
+from msgspec.structs import replace
+
 from advisor.model.formatting import format_instant
 from advisor.model.inputs.source_data import LogRecord, Subject
+from advisor.model.reason import Statement, StatementSource
 from advisor.reasons.judge import Judge
 from advisor.simulator.queueing.informer import Change, ChangeType
 from advisor.sources.kubernetes.kinds import KINDS, OPERATOR_PODS, WARNING_EVENTS, WORKLOADS, as_object_change
@@ -96,6 +99,13 @@ class Cluster:
     def put(self, body, age=5):
         old = self._known.get((body["kind"], body["metadata"]["name"]))
         return self._add(age, Change(ChangeType.UPDATE if old else ChangeType.CREATE, old, decode(body)))
+
+    def add_statement(self, source, reason, message, age=200):
+        """Add what Ray has stated for a while to the last object; the objects' bodies then do not show all."""
+        self.bodies = ()
+        stated = Statement(source=StatementSource(source), reason=reason, message=message, since=NOW - age)
+        self.changes[-1] = replace(self.changes[-1], statements=(*self.changes[-1].statements, stated))
+        return self
 
     def delete(self, kind, name, age=5):
         return self._add(age, Change(ChangeType.DELETE, self._known[kind, name], None))

@@ -265,6 +265,30 @@ EXAMPLES = {
         "leader election lost",
         crashing_operator().log_error(200, "problem running manager", "leader election lost"),
     ),
+    "error in the log of an unready head": (
+        "ray-error",
+        "No module named 'private'",
+        Cluster(DEMO, pod(container(running(290)))).add_statement(
+            "container-log", "", "ImportError: No module named 'private'"
+        ),
+    ),
+    "no group fits": (
+        "demand-unmet",
+        "{'private': 1.0}",
+        Cluster(DEMO).add_statement(
+            "ray", "Unfulfilled", "No available node types can fulfill resource request {'private': 1.0}"
+        ),
+    ),
+    "autoscaler waits": (
+        "autoscaler-waits",
+        "remove worker private-1",
+        Cluster(DEMO).add_statement("ray", "Removal", "Waiting for operator to remove worker private-1."),
+    ),
+    "autoscaler fails": (
+        "autoscaler-fails",
+        "KeyError",
+        Cluster(DEMO).add_statement("ray", "RoundFailed", "KeyError: 'private'"),
+    ),
     "operator crashes": ("operator-crashes", "5 restarts", crashing_operator()),
     "operator out of memory": (
         "operator-oom-killed",

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from advisor.diagnosis.engine import diagnose
-from advisor.model.inputs.source_data import LogRecord, ObjectChange, Subject
+from advisor.model.inputs.source_data import LogRecord, ObjectChange, RayDetails, Subject
 from advisor.model.reason import Statement, StatementSource
 from advisor.model.signal import Window
 from advisor.model.start import PodStart, StartPhase
@@ -388,3 +388,24 @@ def test_any_changes_give_consistent_times_and_counts(changes):
     unready = found.find_unready(WINDOW.end)
     assert found.count_stuck(WINDOW.end) <= unready.count <= unready.total
     assert all(group.describe_wait() and group.seconds >= group.pod_seconds >= 0.0 for group in unready.groups)
+
+
+@pytest.mark.parametrize(
+    ("later", "seconds"),
+    [
+        ([(1012.0, "w-1"), (1040.0, "w-2")], 30.0),
+        ([(1009.9, "w-1"), (1009.9, "w-2")], 0.0),  # the watch of Pods was faster
+        ([(1012.0, "w-1"), (1020.0, 1)], 10.0),
+        ([(1012.0, "w-1")], 190.0),
+    ],
+)
+def test_scale_up_lasts_until_its_pods_exist_or_are_no_longer_wanted(later, seconds):
+    def make_change(time, step):
+        if isinstance(step, str):
+            return ObjectChange(t=time, event="ADDED", kind="Pod", namespace="team", name=step, cluster="a")
+        event = "MODIFIED" if step else "EXISTING"
+        return replace(cluster(time, event, state="ready"), details=RayDetails(workers=step))
+
+    changes = [make_change(*step) for step in sorted([(1000.0, 0), (1010.0, 2), *later], key=lambda step: step[0])]
+    assert make_demand(changes).scale_up_wait_seconds_max.value == seconds
+    assert make_demand(changes[:1]).scale_up_wait_seconds_max.value is None

@@ -10,11 +10,16 @@ from random import Random
 from tempfile import TemporaryDirectory
 
 from advisor.errors import InputError
+from advisor.model.inputs.ray_state import NodeGroup
 from advisor.model.inputs.source_data import Selection
+from advisor.reasons.chains.demand import count_bundles, list_shortfalls, parse_requests
 from advisor.signals.samples.series_names import SELECTION
 from advisor.sources.files.facts import read_facts
 from advisor.sources.files.workload_file import read_workload
 from advisor.sources.fleet_file import read_fleet
+from advisor.sources.logs.ray.autoscaler_state import list_autoscaler_statements
+from advisor.sources.logs.ray.error_lines import find_error, shorten_message
+from advisor.sources.logs.ray.log_lines import parse_lines
 from advisor.sources.metrics.exposition_parser import ExpositionParser, UnusableExpositionError
 from advisor.sources.metrics.pasted_metrics import has_sample_times, read_pasted_metrics
 from advisor.sources.pastes.reader import PasteReader
@@ -118,9 +123,21 @@ def read_paste(path: Path) -> None:
     reader.finish()
 
 
+def read_ray_text(path: Path) -> None:
+    """Read a file as a container's log, a status message and the state of a scale-up."""
+    text = path.read_bytes().decode("utf-8", "replace")
+    lines = parse_lines(text.split("\n"))
+    find_error(lines, has_failed=True)
+    shorten_message(text)
+    group = NodeGroup(name="gpu", resources=(("CPU", 1.0), ("GPU", 0.0)))
+    for statement in list_autoscaler_statements(lines):
+        for request in parse_requests(statement.message):
+            str(request), list_shortfalls(group, request, ()), count_bundles(group, request, 2)
+
+
 READERS: tuple[Callable[[Path], object], ...] = (
     *(read_facts, read_fleet, read_workload),
-    *(read_recording, read_folder, read_paste, read_scrape, read_pasted),
+    *(read_recording, read_folder, read_paste, read_scrape, read_pasted, read_ray_text),
 )
 
 
@@ -129,6 +146,7 @@ def main() -> None:
     folder, seed, rounds = Path(sys.argv[1]), int(sys.argv[2]), int(sys.argv[3])
     samples = [path.read_bytes() for path in sorted(folder.rglob("*")) if path.is_file()]
     samples += (Path(__file__).parents[1] / "paste" / "examples.txt").read_bytes().split(b"\n=== ")[::2]
+    samples += [path.read_bytes()[-8000:] for path in sorted(folder.parent.glob("field/ray/*/*.[lt][ox][gt]"))][::3]
     with TemporaryDirectory() as scratch:
         path = Path(scratch) / "sample"
         for number in range(seed, seed + rounds):

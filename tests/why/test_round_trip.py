@@ -24,6 +24,7 @@ def test_why_names_the_link_of_the_case(name, namespace, capsys):
     live = json.loads((folder / "why.json").read_bytes())
     namespace.put(*json.loads(gzip.decompress((folder / "objects.json.gz").read_bytes()))).set_time(live["time"] + 2)
     replayed = read_json(capsys, "why", case.ray_object, "-n", NAMESPACE, "--kubeconfig", namespace.kubeconfig)
+    replayed["notes"] = [note for note in replayed["notes"] if note["where"] != "Ray's dashboard"]  # not recorded
     assert check_why(case, live) == check_why(case, replayed) == []
 
 

@@ -52,6 +52,7 @@ _option = functools.partial(click.option, show_default=True)
 )
 @_option("--from-start", is_flag=True, help="Also read the existing lines of the log.")
 @_option("--watch/--no-watch", default=True, help="Watch Ray objects, their Pods and Events, for queues and reasons.")
+@_option("--ray-logs", is_flag=True, help="Quote errors from the logs of Ray's failing containers and autoscalers.")
 @_option("--namespace", multiple=True, metavar="NAME", help="Watch this namespace only; may be repeated.")
 @_option("--kubeconfig", type=_FILE, metavar="FILE", help="How to reach the API server from outside a Pod.")
 @_option(
@@ -151,6 +152,7 @@ def _settings(requested: dict[str, Any]) -> "Settings":
         operator_pod=None if requested["operator_pod"] is None else LogPod.parse(requested["operator_pod"]),
         from_start=requested["from_start"],
         watch=requested["watch"],
+        ray_logs=requested["ray_logs"],
         namespaces=requested["namespace"],
         kubeconfig=requested["kubeconfig"],
         qps=requested["qps"],

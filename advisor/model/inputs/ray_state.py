@@ -10,8 +10,9 @@ AUTOSCALER_CONTAINER: Final = "autoscaler"
 
 
 class RayReason(enum.StrEnum):
-    """The ``reason`` of a statement by Ray's autoscaler; its message has Ray's own lines."""
+    """The ``reason`` of a statement by Ray; its message has Ray's own lines."""
 
+    EXITED = "Exited"  # the error is from the log of a container that has exited
     STATUS = "Status"  # a status with its demands was read, so what it lacks does not exist
     USAGE = "Usage"
     DEMAND = "Demand"
@@ -25,6 +26,8 @@ class RayReason(enum.StrEnum):
     ROUND_FAILED = "RoundFailed"
     IDLE = "Idle"
     IDLE_TIME = "IdleTime"
+    JOB_ENDED = "JobEnded"  # by the submitter
+    REPLACED = "Replaced"  # KubeRay's Events about the RayClusters that it has created for a RayService
 
 
 class NodeGroup(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):

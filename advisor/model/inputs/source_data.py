@@ -179,6 +179,7 @@ class RayDetails(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     written_by: str = ""  # the field manager of that last write; "" if several wrote in that second
     reached_at: float | None = None
     cluster_ready_at: float | None = None  # from a RayJob's copy of its RayCluster's status, which outlives that
+    ended_at: float | None = None  # of a RayJob's job
     scaling: Scaling | None = None  # of a RayCluster
     is_idle: bool = False  # suspended by the autoscaler
     is_head_final: bool = False  # KubeRay does not replace the head once the RayCluster was ready

@@ -11,6 +11,7 @@ from advisor.model.formatting import format_age, format_instant
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import RAY_KINDS, WORKLOAD_KIND, ObjectId, SpecCheck, StatementSource
 from advisor.reasons.chains.owner_steps import list_steps
+from advisor.reasons.chains.running_steps import add_running_steps
 from advisor.reasons.chains.snapshot import Snapshot, get_id
 from advisor.reasons.chains.start_times import split_start
 from advisor.reasons.chains.step import ANALYZE_COMMAND, Step
@@ -20,13 +21,14 @@ from advisor.reasons.judge import Judge
 from advisor.reasons.ranking import find_best_hold
 
 MAX_REPORT_CHAINS: Final = 20
+_TIMED_LINKS: Final = (LinkKind.OPERATOR, LinkKind.DEMAND, LinkKind.AUTOSCALER, LinkKind.CLEANUP)
 _LAST_LINKS: Final = {"RayJob": (LinkKind.SUBMITTER, LinkKind.JOB), "RayService": (LinkKind.SERVE,)}
 
 
 def make_chain(snapshot: Snapshot, top: ObjectChange) -> Chain:
     """Return the chain of one Ray object."""
     now = snapshot.now
-    listed = (*_list_spec_steps(snapshot, top), *list_steps(snapshot, top))
+    listed = (*_list_spec_steps(snapshot, top), *add_running_steps(snapshot, top, list_steps(snapshot, top)))
     steps = [judged for step in listed for judged in _judge(step, now)]
     marked = _mark(steps, now)
     state = _get_state(top, steps, marked)
@@ -124,6 +126,7 @@ def _mark(steps: Sequence[Step], now: float) -> Step | None:
     def rank(step: Step) -> tuple[bool, bool]:
         hold = find_best_hold(step.holds, now)
         has_cause = hold is not None and hold.is_unusual(now) and (bool(hold.lost_pods) or not hold.match.is_symptom)
+        has_cause |= step.reason is not None and step.state is LinkState.BLOCKED
         return not has_cause, step.state is not LinkState.FAILED
 
     pending = [
@@ -172,8 +175,9 @@ def _make_cause(step: Step, top: ObjectId, now: float) -> Cause:
         return Cause(
             link=step.kind,
             summary=step.detail,
+            reason=step.reason,
             message=step.message if hold is None else hold.statement.text,
-            since=format_instant(step.since) if step.since and step.kind is LinkKind.OPERATOR else None,
+            since=format_instant(step.since) if step.since and step.kind in _TIMED_LINKS else None,
             fix=_add_usual_time(step.fix, step.usual_seconds) if is_usual and step.looks_healthy else step.fix,
             next_step=step.command,
             owner=step.owner,

@@ -84,6 +84,7 @@ def _is_state(hold: Hold) -> bool:
     is_suspension = hold.statement.source is StatementSource.STATUS and hold.statement.reason == "Suspended"
     return (
         is_suspension
+        or hold.statement.source is StatementSource.RAY  # the steps of a scale-up compare it with the spec
         or hold.usual_seconds == ONLY_IF_PASTED
         or (hold.match.kind is ReasonKind.CLUSTER_NOT_READY and hold.match.is_vague)
     )

@@ -45,6 +45,7 @@ class Step:
     command: str = ""
     looks_healthy: bool = True  # whether what was read is as in a healthy start, so that its wait may be called usual
     owner: Owner | None = None
+    reason: ReasonKind | None = None  # if it follows from several statements, and not from one hold
 
 
 def format_kubectl(verb: str, subject: ObjectId, options: str = "") -> str:

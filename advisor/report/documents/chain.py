@@ -20,7 +20,9 @@ _VERBS: Final = {
     ChainState.FINISHED: "has finished",
     ChainState.UNKNOWN: "is not ready, and what was read does not show why",
 }
+_PARTIAL: Final = " as far as Kubernetes shows; Ray's own state was not read"
 _LINK_NAMES: Final = {
+    LinkKind.CLEANUP: "its end",
     LinkKind.OBJECT: "the object itself",
     LinkKind.CLUSTER: "its RayCluster",
     LinkKind.QUEUE: "admission",
@@ -32,7 +34,10 @@ def describe_outcome(chain: Chain) -> str:
     """Describe an object's state, as the part of a sentence after its name."""
     cause = chain.cause
     if cause is None:
-        return _VERBS[chain.state]
+        is_partial = any((link.kind, link.state) == (LinkKind.DEMAND, LinkState.UNKNOWN) for link in chain.links)
+        return f"{_VERBS[chain.state]}{_PARTIAL if is_partial and chain.state is ChainState.READY else ''}"
+    if cause.link is LinkKind.DEMAND:
+        return f"{'is blocked' if chain.state is ChainState.BLOCKED else 'waits'} within Ray: {cause.summary}"
     if chain.state is ChainState.UNKNOWN:
         return f"{_VERBS[chain.state]}: {cause.summary}"
     if cause.link is LinkKind.OBJECT:
@@ -117,7 +122,7 @@ def _list_cause_blocks(chain: Chain, now: float) -> Iterator[Block]:
         return
     since = "" if cause.since is None else format_since(cause.since, now)
     if cause.reason is not None:
-        yield Paragraph((Span("Reason: ", "strong"), f"{cause.reason}, {since}"))
+        yield Paragraph((Span("Reason: ", "strong"), ", ".join(filter(None, (cause.reason, since)))))
     elif since:
         yield Paragraph((Span("No change ", "strong"), since))
     yield Code(cause.message, "text")

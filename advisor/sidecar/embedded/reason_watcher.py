@@ -1,5 +1,6 @@
 """Watches further sources of reasons: Warning Events, Kueue's Workloads and the operator's Pods."""
 
+import logging
 import threading
 import time
 from collections.abc import Callable, Sequence
@@ -19,8 +20,10 @@ from advisor.sources.kubernetes.informer import Listener, Reflector, SharedInfor
 from advisor.sources.kubernetes.kinds import OPERATOR_PODS, WARNING_EVENTS, WORKLOADS, ObservedObject, Selection
 from advisor.sources.kubernetes.objects.warning_events import WarningEvents
 from advisor.sources.kubernetes.pod_log import OPERATOR_SELECTORS
+from advisor.sources.kubernetes.ray_log_watch import RayLogWatch
 from advisor.sources.net.backoff import Backoff
 
+_LOGGER = logging.getLogger("advisor.sidecar")
 _FIRST_PAUSE_SECONDS: Final = 2.0
 _LONGEST_PAUSE_SECONDS: Final = 600.0
 """Most clusters have no Kueue, so it is looked for rarely."""
@@ -81,6 +84,7 @@ class ReasonWatcher:
         connect: creates the client; called again after a failure.
         namespaces: those of the Ray objects, empty for all; None if Ray objects are not watched.
         operator: the operator's Pods, with their namespace; None if they are unknown.
+        ray_logs: None if the logs of Ray's containers must not be read.
     """
 
     name = "reasons"
@@ -93,12 +97,14 @@ class ReasonWatcher:
         *,
         namespaces: Sequence[str] | None,
         operator: LogPod | None,
+        ray_logs: RayLogWatch | None = None,
     ) -> None:
         self._connect = connect
         self._events = events
         self._listeners = listeners
         self._scopes = [] if namespaces is None else list_scopes(namespaces)
         self._operator = operator
+        self._ray_logs = ray_logs
         self._client: KubeClient | None = None
 
     def run(self, stop: threading.Event) -> None:
@@ -108,6 +114,8 @@ class ReasonWatcher:
         pause = partial(self._pause_events, stop)
         for scope in self._list_event_scopes():
             runs.append(Reflector(client, Selection(WARNING_EVENTS, scope), self._events, pause, by_page=True).run)
+        if self._ray_logs is not None:
+            runs.append(partial(self._read_ray_logs, self._ray_logs, client, stop))
         for run in runs:
             threading.Thread(target=run, name="watch-reasons", daemon=True).start()
         for selection in [] if self._operator is None else _select_pods(self._operator):
@@ -120,6 +128,12 @@ class ReasonWatcher:
     def requests(self) -> RequestCounts | None:
         """Return the client's request counts, None before the first connection."""
         return None if self._client is None else self._client.counts()
+
+    @staticmethod
+    def _read_ray_logs(logs: RayLogWatch, client: KubeClient, stop: threading.Event) -> None:
+        # The first lists of objects usually arrive meanwhile.
+        if not stop.wait(_FIRST_PAUSE_SECONDS):
+            logs.run(client, stop.wait, lambda note: _LOGGER.warning("%s: %s", note.where, note.message))
 
     def _list_event_scopes(self) -> list[str]:
         if self._operator is None or "" in self._scopes:

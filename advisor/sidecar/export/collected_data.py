@@ -5,7 +5,7 @@ import threading
 from collections.abc import Callable, Collection, Iterable
 
 from advisor.model.inputs.source_data import LogRecord, Series, Setup
-from advisor.model.reason import OPERATOR_KIND
+from advisor.model.reason import OPERATOR_KIND, Statement
 from advisor.sidecar.export.metrics_collector import SidecarView
 from advisor.sidecar.export.object_ring import RECORDED_KINDS, ObjectRing
 from advisor.sidecar.export.server import HeldData
@@ -17,6 +17,7 @@ from advisor.sidecar.shadow.observer import Observer, ObserverSettings
 from advisor.simulator.queueing.informer import Change, ChangeType
 from advisor.sources.kubernetes.kinds import ObservedObject, StartLookup, as_object_change
 from advisor.sources.kubernetes.objects.warning_events import WarningEvents
+from advisor.sources.kubernetes.ray_log_watch import RayLogWatch
 from advisor.sources.metrics.exposition_parser import Exposition
 
 
@@ -30,6 +31,7 @@ class CollectedData:
 
     Attributes:
         events: receives the Warning Events.
+        ray_logs: reads the logs of Ray's containers, if it is run.
     """
 
     def __init__(
@@ -50,6 +52,7 @@ class CollectedData:
         self.key_state = KeyState(since)
         self.observer = Observer(settings, synced_kinds, self.key_state)
         self._ring, self._peaks, self._records, self._objects = Ring(bounds), Peaks(), RecordRing(), ObjectRing()
+        self.ray_logs = RayLogWatch(self._objects.list_objects, self._add_event)
 
     def add_scrape(self, time: float, exposition: Exposition) -> None:
         """Add a scrape of the operator."""
@@ -87,8 +90,11 @@ class CollectedData:
             if (observed := self._objects.get(kind, key)) is not None:
                 self._count_blocked(time, Change(ChangeType.UPDATE, observed, observed))
 
+    def _get_statements(self, observed: ObservedObject) -> tuple[Statement, ...]:
+        return self.events.get_statements(observed) + self.ray_logs.get_statements(observed)
+
     def _count_blocked(self, time: float, change: Change[ObservedObject]) -> None:
-        object_change = as_object_change(time, change, get_events=self.events.get_statements)
+        object_change = as_object_change(time, change, get_events=self._get_statements)
         if object_change is not None and object_change.kind in RECORDED_KINDS:
             self._blocked.add_change(object_change)
 
@@ -111,7 +117,7 @@ class CollectedData:
         return HeldData(
             series=lambda: self._list_series(get_outage_time()),
             log=lambda: self._records.records(self._get_start()),
-            changes=lambda: self._objects.changes(self._get_start(), get_pod_start, self.events.get_statements),
+            changes=lambda: self._objects.changes(self._get_start(), get_pod_start, self._get_statements),
             setup=lambda: self._make_setup(get_outage_time()),
             interval_seconds=interval_seconds,
         )

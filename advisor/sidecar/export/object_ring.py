@@ -89,6 +89,11 @@ class ObjectRing:
             entry = self._latest.get((kind, namespace), {}).get(name)
         return None if entry is None else entry.observed
 
+    def list_objects(self) -> list[ObservedObject]:
+        """Return the current version of every object."""
+        with self._lock:
+            return [entry.observed for by_name in self._latest.values() for entry in by_name.values()]
+
     def changes(
         self, since: float = -math.inf, get_start: StartLookup | None = None, get_events: EventLookup | None = None
     ) -> Iterator[ObjectChange]:

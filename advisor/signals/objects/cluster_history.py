@@ -15,7 +15,7 @@ from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import groupby
-from operator import attrgetter
+from operator import attrgetter, itemgetter
 from typing import NamedTuple
 
 from advisor.model.inputs.source_data import ObjectChange
@@ -60,6 +60,7 @@ class ClusterHistory:
     ended: float | None = None  # when its deletion began
     deleted: float | None = None
     statuses: list[_Status] = field(default_factory=list)
+    wanted_workers: list[tuple[float, int]] = field(default_factory=list)  # each change of the spec's number
     # These follow from `replay`; a span that has not ended has an infinite end.
     pods: Sequence[PodHistory] = ()
     first_ready: float | None = None
@@ -76,6 +77,9 @@ class ClusterHistory:
             self.deleted = change.t
         if self.ended is None and is_deleting(change):
             self.ended = change.t
+        wanted = change.details.workers if change.details else None
+        if wanted is not None and (not self.wanted_workers or self.wanted_workers[-1][1] != wanted):
+            self.wanted_workers.append((change.t, wanted))
         generation = change.generation or 0
         is_behind = change.observed is not None and change.observed < generation
         status = _Status(change.t, change.state, change.desired, change.ready_workers or 0, generation, is_behind)
@@ -103,6 +107,23 @@ class ClusterHistory:
         """Return the number of workers that its status asked for at a time."""
         known = bisect_right(self.statuses, time, key=attrgetter("time"))
         return (self.statuses[known - 1].desired or 0) if known else 0
+
+    def list_scale_ups(self) -> Iterator[tuple[float, float]]:
+        """Yield when more workers were requested, and when their Pods existed or were no longer wanted."""
+        if not self.has_all_pods or len(self.wanted_workers) < 2:
+            return
+        steps: list[tuple[float, int, int | None]] = [(time, 0, wanted) for time, wanted in self.wanted_workers]
+        for pod in self.pods:
+            steps += [] if pod.is_head or pod.left <= pod.seen else [(pod.seen, 1, None), (pod.left, -1, None)]
+        present, wanted, requests = 0, math.inf, list[tuple[float, float]]()
+        for time, change, stated in sorted(steps, key=itemgetter(0)):
+            present += change
+            if stated is not None:
+                requests += [(time, stated)] if stated > wanted and not self.is_suspended_at(time) else []
+                wanted = stated
+            yield from ((start, min(time, self.ended or time)) for start, n in requests if not present < n <= wanted)
+            requests = [(start, n) for start, n in requests if present < n <= wanted]
+        yield from ((start, self.ended or math.inf) for start, _ in requests)
 
     def find_admission(self, time: float) -> float | None:
         """Return its last resumption up to ``time``; ``time`` if it is suspended then, None if it never was."""

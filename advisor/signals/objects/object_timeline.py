@@ -33,6 +33,8 @@ class _Index(NamedTuple):
     appeared: list[float]  # sorted times of RayClusters
     deleted: list[float]
     usual_start_seconds: float
+    scale_ups: list[tuple[float, float]]
+    scale_up_index: IntervalIndex
 
 
 class ObjectTimeline:
@@ -102,6 +104,7 @@ class ObjectTimeline:
             clusters = self._every_cluster
             starts = sorted(seconds for cluster in clusters if (seconds := cluster.get_running_start_seconds()))
             usual = starts[int(_USUAL_START_QUANTILE * len(starts))] if starts else 0.0
+            scale_ups = [span for cluster in clusters for span in cluster.list_scale_ups()]
             self._index = _Index(
                 clusters=IntervalIndex(cluster.changing_times() for cluster in clusters),
                 pods=IntervalIndex((pod.seen, pod.pending_until) for pod in self._every_pod),
@@ -112,6 +115,8 @@ class ObjectTimeline:
                 appeared=sorted(cluster.seen for cluster in clusters),
                 deleted=sorted(cluster.deleted for cluster in clusters if cluster.deleted is not None),
                 usual_start_seconds=max(MIN_USUAL_START_SECONDS, usual),
+                scale_ups=scale_ups,
+                scale_up_index=IntervalIndex(scale_ups),
             )
         return self._index
 
@@ -148,6 +153,13 @@ class ObjectTimeline:
             for cluster in self._clusters_near(window)
             if cluster.created is not None and cluster.first_ready is not None and cluster.first_ready in window
         )
+
+    def find_longest_scale_up_seconds(self, window: Window) -> float | None:
+        """Return the longest wait from a request for workers to their Pods, up to the window's end."""
+        index = self._indexed()
+        spans = (index.scale_ups[row] for row in index.scale_up_index.rows_near(window))
+        waits = (min(end, window.end) - start for start, end in spans if start <= window.end and end >= window.start)
+        return max(waits, default=None)
 
     def starts(self, window: Window, log: LogDigest | None = None) -> list[ClusterStart]:
         """Return the start of each new RayCluster that was not ready yet at some time in the window.

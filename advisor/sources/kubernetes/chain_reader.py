@@ -1,4 +1,4 @@
-"""Reads what the chains of one namespace need, in at most three rounds of parallel requests."""
+"""Reads what the chains of one namespace need, in a few rounds of parallel requests."""
 
 import re
 import shlex
@@ -38,6 +38,7 @@ from advisor.sources.kubernetes.kinds import (
 from advisor.sources.kubernetes.objects.decoding import ObjectDecoder
 from advisor.sources.kubernetes.objects.image_pulls import ImagePulls
 from advisor.sources.kubernetes.objects.warning_events import WarningEvents
+from advisor.sources.kubernetes.ray_snapshot import RaySnapshot
 
 _TIMEOUT_SECONDS: Final = 10.0
 _MAX_PARALLEL: Final = 16
@@ -122,10 +123,11 @@ class _Reader:
         events = [self._start(kind, is_whole=not query.name) for kind in kinds]
         tops, others = self._read_named() if query.name else self._read_namespace()
         objects = [*tops, *others]
+        ray = RaySnapshot(self._client, self._pool, list({(obj.kind, obj.name): obj for obj in objects}.values()))
         workloads = self._pool.submit(self._fetch_workloads, objects)
         event_requests = [self._complete_events(request, objects) for request in events]
         warnings, *pulls = (self._collect(requests) for requests in event_requests)
-        objects += self._collect([workloads])
+        objects = [*ray.collect(warnings), *self._collect([workloads])]
         now = self._client.now()
         snapshot = _make_snapshot(objects, warnings, pulls[0] if pulls else [], now, self._unread)
         if query.name:
@@ -134,7 +136,10 @@ class _Reader:
         else:
             count = sum(top.kind in query.kinds for top in snapshot.list_top_objects())
             chains = tuple(chain for chain in list_unready_chains(snapshot) if query.matches(chain))
-        notes, bugs = tuple(self._notes.values()), find_known_bugs(list_object_signs(snapshot.objects, now))
+        is_explained = query.name and all(chain.cause and chain.cause.reason for chain in chains)
+        ray_notes = ray.error_notes | ({} if is_explained else ray.state_notes)
+        notes = (*self._notes.values(), *(note for _, note in sorted(ray_notes.items(), reverse=True)))
+        bugs = find_known_bugs(list_object_signs(snapshot.objects, now))
         return ChainReport(
             namespace=query.namespace, time=now, object_count=count, chains=chains, notes=notes, known_bugs=bugs
         )
@@ -152,7 +157,7 @@ class _Reader:
             if _NAME.fullmatch(cluster):
                 requests.append(self._start(replace(PODS, selector=f"{PODS.selector}={cluster}")))
                 requests += [] if top.kind == "RayCluster" else [self._start(KINDS["RayCluster"], name=cluster)]
-            if _awaits_submitter(top):
+            if _has_submitter(top):
                 requests.append(self._start(replace(PODS, selector=f"{_JOB_LABEL}={top.name}")))
         return tops, self._collect(requests)
 
@@ -162,7 +167,7 @@ class _Reader:
         requests = [self._start(KINDS[kind]) for kind in sorted({*self._query.kinds, "RayCluster"})]
         tops = self._collect(requests)
         _raise_unless_read(request.result() for request in requests if request.result().kind.name in self._query.kinds)
-        if any(map(_awaits_submitter, tops)):
+        if any(map(_has_submitter, tops)):
             pods.append(self._start(_SUBMITTERS))
         return tops, self._collect(pods)
 
@@ -253,8 +258,8 @@ def _raise_unless_read(results: Iterable[_Result]) -> None:
         raise error
 
 
-def _awaits_submitter(top: ObservedObject) -> bool:
-    return top.kind == "RayJob" and not top.ready and top.state not in (None, "Initializing", "Suspended", "Failed")
+def _has_submitter(top: ObservedObject) -> bool:
+    return top.kind == "RayJob" and top.state not in (None, "Initializing", "Suspended", "Complete")
 
 
 def _rank_pod(pod: ObservedObject) -> tuple[bool, bool, float]:

@@ -70,10 +70,13 @@ class RayLogWatch:
             suspect.make_statement(reading.error) for suspect, reading in readings if reading and reading.error
         )
 
-    def run(self, client: KubeClient, wait: Wait) -> None:
-        """Read until ``wait`` returns True."""
+    def run(self, client: KubeClient, wait: Wait, on_note: Callable[[ReadNote], None] = lambda _note: None) -> None:
+        """Read until ``wait`` returns True; ``on_note`` is called when logs cannot be read any more."""
         while True:
+            had_note = self.note is not None
             self.read_round(client)
+            if self.note is not None and not had_note:
+                on_note(self.note)
             if wait(_ROUND_SECONDS):
                 return
 
@@ -81,8 +84,8 @@ class RayLogWatch:
         """Read the logs that were read longest ago, or never."""
         self._now = client.now()
         due = time.monotonic() - _REFRESH_SECONDS
-        self._refused_at = {namespace: at for namespace, at in self._refused_at.items() if at > due}
         self.note = self.note if self._refused_at else None
+        self._refused_at = {namespace: at for namespace, at in self._refused_at.items() if at > due}
         objects = [obj for obj in self._list_objects() if obj.namespace not in self._refused_at]
         self._read_errors(client, [obj for obj in objects if obj.kind == PODS.name], due)
         self._read_autoscalers(client, objects)

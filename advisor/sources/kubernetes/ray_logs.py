@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 import msgspec
 
-from advisor.model.inputs.ray_state import AUTOSCALER_CONTAINER
+from advisor.model.inputs.ray_state import AUTOSCALER_CONTAINER, RayReason
 from advisor.model.reason import Statement, StatementSource
 from advisor.sources.kubernetes.api.client import KubeClient
 from advisor.sources.kubernetes.api.permissions import format_rule
@@ -42,7 +42,8 @@ class Suspect(NamedTuple):
 
     def make_statement(self, error: str) -> Statement:
         """Return the error of its log as a statement, with the times and the exit of the container."""
-        return msgspec.structs.replace(self.state, source=StatementSource.CONTAINER_LOG, reason="", message=error)
+        reason = "" if self.state.exit_code is None else RayReason.EXITED.value
+        return msgspec.structs.replace(self.state, source=StatementSource.CONTAINER_LOG, reason=reason, message=error)
 
 
 def list_suspects(pod: ObservedObject, now: float) -> Iterator[Suspect]:
@@ -52,7 +53,9 @@ def list_suspects(pod: ObservedObject, now: float) -> Iterator[Suspect]:
     states = [state for state in pod.statements if state.source is StatementSource.CONTAINER]
     for state in states:
         is_waiting = state.reason == "Running" and now - (state.since or now) >= _UNREADY_SECONDS
-        if is_waiting or (state.exit_code is not None and state.exit_reason not in ("OOMKilled", "StartError")):
+        has_exited = state.exit_code is not None and state.exit_reason not in ("OOMKilled", "StartError")
+        # A worker that the autoscaler has drained exits once.
+        if is_waiting or (has_exited and (state.reason or state.count > 1 or _get_role(pod) != "worker")):
             yield Suspect(pod, state)
     started = pod.pod_start.started if pod.pod_start else None
     if not states and pod.phase == "Running" and started is not None and now - started >= _UNREADY_SECONDS:

@@ -24,6 +24,7 @@ from advisor.sources.pastes.log_errors import ROUTINE, LogErrors
 from advisor.sources.pastes.log_lines import STAMP
 from advisor.sources.pastes.loose_messages import add_loose_messages, describe_unread, list_loose_messages
 from advisor.sources.pastes.objects import Snapshot, make_snapshot
+from advisor.sources.pastes.ray_texts import RayText, add_ray_texts, list_ray_texts
 from advisor.sources.pastes.reason_times import add_logged_times, add_stated_times
 from advisor.sources.pastes.splitter import FIRST_BYTES, LAST_BYTES, Splitter
 from advisor.sources.pastes.text import clean_line
@@ -63,6 +64,7 @@ class PasteReader:
     def __init__(self) -> None:
         self._output = KubectlOutput()
         self._reasons: list[Reason] = []
+        self._ray_texts: list[RayText] = []
         self._notes: list[ReadNote] = []
         self._names: list[str] = []
         self._unread_names: list[str] = []  # of files with lines of no known form
@@ -92,7 +94,9 @@ class PasteReader:
         errors = LogErrors(tracker, _find_first_time(cleaned) or _find_first_time(head) or self._saved_at)
         excerpt = summarise_log(errors.scan(EnvelopeRemover().remove(entries)), errors.add_record)
         others = output.other_lines[other_lines:]
-        has_objects = len(output.objects) + len(output.events) > parts
+        ray_texts = list(list_ray_texts(others, output.containers))
+        self._ray_texts += ray_texts
+        has_objects = len(output.objects) + len(output.events) > parts or bool(ray_texts)
         self._last_lines.append("\n".join(clean_line(line[:_MAX_SIGN_BYTES]) for line in last_lines))
         is_known = (
             errors.entries or has_objects or excerpt.facts != Facts() or find_known_bugs({"": self._last_lines[-1]})
@@ -123,8 +127,9 @@ class PasteReader:
         """Return what the files state."""
         snapshot = make_snapshot(self._output.objects, self._output.events, self._saved_at)
         add_loose_messages(snapshot.changes, self._output.other_lines)
+        add_ray_texts(snapshot, self._ray_texts)
         reasons = [*self._reasons, *_judge(snapshot)]
-        if pasted.lacks_cause(reasons):
+        if pasted.lacks_cause([reason for reason in reasons if reason.kind is not ReasonKind.RAY_ERROR]):
             pods = {view.subject.name for view in self._output.objects if view.subject.kind == "Pod"}
             loose = list(list_loose_messages(self._output.other_lines, snapshot.now, pods))
             reasons += _judge(Snapshot(snapshot.now, changes=loose))

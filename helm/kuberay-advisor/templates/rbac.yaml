@@ -23,11 +23,15 @@ objects, operatorRules in the operator's namespace, and logRules there too if th
   verbs: [list, watch]
 {{- end }}
 
-{{- define "kuberay-advisor.logRules" -}}
-{{ include "kuberay-advisor.operatorRules" . }}
+{{- define "kuberay-advisor.podLogRule" -}}
 - apiGroups: [""]
   resources: [pods/log]
   verbs: [get]
+{{- end }}
+
+{{- define "kuberay-advisor.logRules" -}}
+{{ include "kuberay-advisor.operatorRules" . }}
+{{ include "kuberay-advisor.podLogRule" . }}
 {{- end }}
 
 {{/* A role and its binding. Takes a dict: root, component, namespace ("" for the cluster), name, rules, account, accountNamespace, existing. */}}
@@ -78,6 +82,9 @@ subjects:
 {{- end }}
 {{- if include "kuberay-advisor.watches" . }}
 {{- $rules := include "kuberay-advisor.watchRules" . }}
+{{- if (.Values.watcher.rayLogs).enabled }}
+{{- $rules = printf "%s\n%s" $rules (include "kuberay-advisor.podLogRule" .) }}
+{{- end }}
 {{- with .Values.rbac.extraRules }}
 {{- $rules = printf "%s\n%s" $rules (toYaml .) }}
 {{- end }}

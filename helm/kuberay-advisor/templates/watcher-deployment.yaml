@@ -31,6 +31,9 @@ spec:
             {{- range .Values.operator.watchNamespaces }}
             - --namespace={{ . }}
             {{- end }}
+            {{- if ($watcher.rayLogs).enabled }}
+            - --ray-logs
+            {{- end }}
             {{- else }}
             - --no-watch
             {{- end }}

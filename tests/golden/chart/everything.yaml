@@ -395,6 +395,9 @@ rules:
   - apiGroups: [kueue.x-k8s.io]
     resources: [workloads]
     verbs: [list, watch]
+  - apiGroups: [""]
+    resources: [pods/log]
+    verbs: [get]
   - apiGroups:
     - ""
     resources:
@@ -844,6 +847,7 @@ spec:
             - --operator-cpu-limit=0.1
             - --scrape-interval=10s
             - --log-pod=ray-system/app.kubernetes.io/instance=kuberay,app.kubernetes.io/name=kuberay-operator
+            - --ray-logs
             - --qps=2.5
             - --burst=5
             - --keys=50

@@ -11,6 +11,7 @@ from advisor.model.inputs.source_data import RayDetails
 from advisor.model.reason import Statement, StatementSource
 from advisor.model.start import PodStart
 from advisor.reasons.components import kueue, raycluster, rayjob, rayservice
+from advisor.sources.logs.ray.error_lines import shorten_message
 
 MAX_MESSAGE_CHARACTERS: Final = 4096
 """Longer messages are cut: a Serve application's can hold a whole log."""
@@ -191,6 +192,9 @@ class _Deployment(msgspec.Struct):
     status: str = ""
     message: str = ""
 
+    def __post_init__(self) -> None:
+        self.message = shorten_message(self.message)
+
 
 class _Application(_Deployment, rename="camel"):
     serve_deployment_statuses: dict[str, _Deployment] | None = None
@@ -203,6 +207,7 @@ class _Application(_Deployment, rename="camel"):
 
 class _JobInfo(msgspec.Struct, rename="camel"):
     start_time: datetime | None = None
+    end_time: datetime | None = None
 
 
 class _ServeStatus(msgspec.Struct, rename="camel"):
@@ -241,6 +246,10 @@ class RayStatus(_Conditions, rename="camel"):
     last_update_time: datetime | None = None
     job_status_check_failure_start_time: datetime | None = None
     state_transition_times: dict[str, datetime | None] | None = None
+
+    def __post_init__(self) -> None:
+        """Drop the job's output from Ray's message."""
+        self.message = shorten_message(self.message) if self.job_status else self.message
 
     @property
     def any_state(self) -> str | None:
@@ -287,6 +296,7 @@ class RayStatus(_Conditions, rename="camel"):
             work_state=state,
             work_message=cut_message(message),
             reached_at=by_condition or to_timestamp(reached),
+            ended_at=to_timestamp((self.ray_job_info or _JobInfo()).end_time or self.end_time),
             cluster_ready_at=(self.ray_cluster_status or _Conditions()).get_true_since("RayClusterProvisioned"),
         )
 

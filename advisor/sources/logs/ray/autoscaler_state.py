@@ -19,9 +19,10 @@ _CURRENT_SECONDS: Final = 75.0
 """Version 1 repeats its events every 30 s; the other messages come in every round of 5 s."""
 _CURRENT_LINES: Final = 200
 _STATUS_START: Final = re.compile(r"=+ Autoscaler status: |Node status$")
-_HEADING: Final = re.compile(r"(?:[A-Z][\w ]{2,24}):$|Resources$|Node: ")
+_HEADING: Final = re.compile(r"(?:[A-Z][\w ]{2,24}):$|Resources$")
 _DEMAND: Final = re.compile(r"\{.*: \d+\+ pending (?:tasks/actors|placement groups)")
-_USAGE: Final = re.compile(r"[\d.]+/[\d.]+ (?:CPU|GPU|TPU)\b")
+_USAGE: Final = re.compile(r"[\d.]+(?:[KMGT]?i?B)?/[\d.]+(?:[KMGT]?i?B)? \S+")
+_JOB_END: Final = re.compile(r"Job '[^']+' (?:succeeded|failed|was stopped)$")
 _PENDING: Final = re.compile(r"[\w.-]+, \d+ launching|[\w .:-]{1,80}: [\w.-]+, \S")
 _NODES: Final = re.compile(r"\d+ [\w.-]+$")
 _NODE: Final = re.compile(r"Node: \S+ \((?!head-?group\))([\w.-]+)\)")
@@ -65,6 +66,8 @@ def list_autoscaler_statements(lines: Sequence[LogLine], now: float | None = Non
         if run:
             current = [text for index, text in found if index >= run[0] and _is_current(lines, index, end)]
             statements.append(_make_statement(reason, current[::-1], lines[run[0]], lines[run[-1]], len(run)))
+    ended = [line for line in lines if line.level and _JOB_END.match(line.text)][-1:]
+    statements += [_make_statement(RayReason.JOB_ENDED, [line.text], line, line) for line in ended]
     return [*statements, *_list_failure(lines, end), *_list_requests(lines)]
 
 
@@ -103,6 +106,8 @@ def _parse_status(lines: Sequence[LogLine]) -> dict[RayReason, list[str]]:
     heading = ""
     for line in lines:
         text = line.text
+        if text.startswith("Node: "):  # with --verbose, each node's usage follows that of the cluster
+            break
         if _HEADING.match(text):
             heading = text
         elif _DEMAND.match(text):
@@ -113,10 +118,10 @@ def _parse_status(lines: Sequence[LogLine]) -> dict[RayReason, list[str]]:
             found.setdefault(RayReason.PENDING_NODE, []).append(text)
         elif heading == "Idle:" and _NODES.match(text) and not re.search(" head-?group$", text):
             found.setdefault(RayReason.IDLE, []).append(text)
-        elif heading.endswith("Usage:") and _USAGE.match(text):
-            known = found.setdefault(RayReason.USAGE, [])
-            # With --verbose, each node's usage follows that of the cluster.
-            known += [] if any(other.split()[1] == text.split()[1] for other in known) else [text]
+        elif heading.endswith("Usage:") and (usage := _USAGE.match(text)):
+            found.setdefault(RayReason.USAGE, []).append(usage[0])
+    if RayReason.USAGE in found:
+        found[RayReason.USAGE] = [", ".join(text for text in found[RayReason.USAGE] if "object_store" not in text)]
     return found | ({RayReason.STATUS: []} if RayReason.DEMAND in found else {})
 
 
@@ -130,7 +135,10 @@ def _list_status(lines: Sequence[LogLine]) -> Iterator[Statement]:
         blocks.pop()
     last, parts = blocks[-1] if blocks else (LogLine(""), {})
     for reason, texts in parts.items():
-        keys = [[text.rpartition(":")[0] or text for text in other.get(reason, ())] for _, other in blocks]
+        keys = [
+            [text.partition("+ pending")[0].rstrip("0123456789") for text in other.get(reason, ())]
+            for _, other in blocks
+        ]
         begin = max((number for number, key in enumerate(keys, 1) if texts and keys[-1][0] not in key), default=0)
         yield _make_statement(reason, texts, blocks[begin][0], last)
     group, idle = "", []

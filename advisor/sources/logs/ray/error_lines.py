@@ -6,11 +6,13 @@ python/ray/dashboard/modules/job, src/ray/util/logging.h and src/ray/raylet.
 
 import re
 from collections.abc import Callable, Sequence
+from functools import lru_cache
 from typing import Final
 
 from advisor.sources.logs.ray.log_lines import LogLine, mask_secrets, parse_lines, quote_line
 
 MAX_QUOTED_LINES: Final = 3
+_MAX_MESSAGE_LINES: Final = 1000
 _NEAR_LINES: Final = 150
 """A native stack and a traceback fit between a failed check and the exception that it causes."""
 _RECOVERY: Final = re.compile(
@@ -85,11 +87,13 @@ def find_error(lines: Sequence[LogLine], *, has_failed: bool = False) -> list[Lo
     return [line._replace(text=text) for text, line in quoted.items()][:MAX_QUOTED_LINES]
 
 
+@lru_cache(maxsize=64)
 def shorten_message(message: str) -> str:
     """Return a status message of Ray without its logs and tracebacks: its first line, and those of the error."""
-    lines = parse_lines(message.splitlines())
-    if len(lines) <= MAX_QUOTED_LINES:
+    texts = message.rstrip().splitlines()
+    if len(texts) <= MAX_QUOTED_LINES:
         return mask_secrets(message)
+    lines = parse_lines(texts[:1] + texts[1:][-_MAX_MESSAGE_LINES:])
     first = quote_line(lines[0].text)
     errors = find_error(lines[1:], has_failed=True)
     rest = [line.text for line in errors] or [quote_line(line.text) for line in lines[1:] if line.text.strip()]

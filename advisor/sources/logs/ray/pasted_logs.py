@@ -4,31 +4,47 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
+from msgspec.structs import replace
+
 from advisor.model.inputs.ray_state import RayReason
 from advisor.model.reason import Statement, StatementSource
 from advisor.sources.logs.ray.autoscaler_state import list_autoscaler_statements
 from advisor.sources.logs.ray.error_lines import find_error
-from advisor.sources.logs.ray.log_lines import parse_lines
+from advisor.sources.logs.ray.log_lines import parse_lines, quote_line
 
 _MAX_LINES: Final = 5000
-_RAY: Final = re.compile(r"\b(?:[Rr]ay|raylet|GCS|gcs_server|[Aa]utoscaler|JobSupervisor|runtime_env)\b|ray[_:]")
+_RAY: Final = re.compile(r"\b(?:[Rr]ay|raylet|GCS|gcs_server|[Aa]utoscaler|JobSupervisor|runtime_env)\b|\bray[_:]")
+_CONTEXT: Final = (RayReason.USAGE, RayReason.STATUS, RayReason.REQUEST, RayReason.JOB_ENDED)
 
 
 def list_ray_statements(lines: Sequence[str], container: str = "", *, is_log: bool = False) -> list[Statement]:
     """Return what Ray states at the end of the lines; ``is_log`` if they are known to be a container's log.
 
-    The statements have Ray's own times, whose zone is unknown.
+    Ray's times have no zone, so ``since`` is in seconds after the statement was last made: 0 or less.
     """
     parsed = parse_lines(lines[-_MAX_LINES:])
-    statements = list_autoscaler_statements(parsed)
-    if any(statement.reason == RayReason.ROUND_FAILED for statement in statements):
-        return statements
-    is_ray = is_log or any(line.level or _RAY.search(line.text) for line in parsed)
-    errors = find_error(parsed) if is_ray else []
-    # Among other text only Ray's own prefix shows that a line is an error.
-    errors = errors or find_error([line for line in parsed if line.level], has_failed=not statements)
-    if errors:
-        message, at = "\n".join(line.text for line in errors), errors[-1].time
-        source = StatementSource.CONTAINER_LOG
-        statements.append(Statement(source=source, about=container, message=message, since=at, at=at))
+    stated = {statement.reason: statement for statement in list_autoscaler_statements(parsed)}
+    if RayReason.DEMAND in stated and RayReason.USAGE in stated:
+        demand = stated[RayReason.DEMAND]
+        stated[RayReason.DEMAND] = replace(
+            demand, message=f"{demand.message}\nUsage: {stated[RayReason.USAGE].message}"
+        )
+    statements = [_make_relative(statement) for reason, statement in stated.items() if reason not in _CONTEXT]
+    own = [line for line in parsed if line.level]
+    if RayReason.ROUND_FAILED not in stated:
+        errors = find_error(parsed) if is_log or own or any(_RAY.search(line.text) for line in parsed) else []
+        # Among other text only Ray's own prefix shows that a line is an error.
+        if errors := errors or find_error(own, has_failed=not statements):
+            message = "\n".join(line.text for line in errors)
+            statements.append(Statement(source=StatementSource.CONTAINER_LOG, about=container, message=message))
+    if not statements and (own or RayReason.STATUS in stated):
+        last = "(no resource demands)" if RayReason.STATUS in stated else quote_line(own[-1].text)
+        statements.append(Statement(source=StatementSource.RAY, reason=RayReason.STATUS.value, message=last))
     return statements
+
+
+def _make_relative(statement: Statement) -> Statement:
+    """Count its start from its end. A single line shows no duration, but a request is followed to the log's end."""
+    since, at = statement.since, statement.at
+    is_timed = since is not None and at is not None and (at > since or statement.reason == RayReason.NO_POD)
+    return replace(statement, since=min(0.0, (since or 0.0) - (at or 0.0)) if is_timed else None, at=None)

@@ -11,6 +11,7 @@ from typing import Final
 import msgspec
 
 from advisor.model.inputs.source_data import ReadNote
+from advisor.model.reason import Statement
 from advisor.simulator.queueing.informer import Change, ChangeType, InformerCache
 from advisor.simulator.queueing.object_store import WatchEvent
 from advisor.sources.kubernetes.api.client import KubeClient
@@ -28,10 +29,12 @@ from advisor.sources.kubernetes.kinds import (
 from advisor.sources.kubernetes.objects.image_pulls import ImagePulls
 from advisor.sources.kubernetes.objects.warning_events import WarningEvents
 from advisor.sources.kubernetes.operators import InstalledOperator
+from advisor.sources.kubernetes.ray_log_watch import RayLogWatch
 from advisor.sources.recordings.live.kind_watch import KindWatch, WatchTarget
 from advisor.sources.recordings.live.tasks import Tasks
 
 _RECORDED_KINDS: Final = ("RayService", "RayJob", "RayCluster", "Pod")
+_POLL_SECONDS: Final = 0.05
 _Changes = list[Change[ObservedObject]]
 
 
@@ -58,7 +61,7 @@ class _Cache:
 
 
 class ObjectChanges:
-    """Watches the operator's Pods and, for KubeRay, its objects, their Events and Kueue's Workloads.
+    """Watches the operator's Pods and, for KubeRay, its objects, their Events and logs, and Kueue's Workloads.
 
     Changes are held back until `release`, so that the first line of an object already has its Events.
     """
@@ -66,6 +69,7 @@ class ObjectChanges:
     def __init__(self, client: KubeClient, tasks: Tasks, operator: InstalledOperator, path: Path) -> None:
         self.path = path
         self._client = client
+        self._tasks = tasks
         self._lock = threading.RLock()
         self._start_time = client.now()
         self._held: list[tuple[float, Change[ObservedObject]]] | None = []
@@ -74,6 +78,7 @@ class ObjectChanges:
         self._pulls = ImagePulls(lambda at, key: self._write_again(at, PODS.name, key))
         self._pulls.is_readable = False
         self._warnings = WarningEvents(self._write_again)
+        self._logs = RayLogWatch(self._list_objects, self._write_again)
         own, watched = (operator.namespace,), operator.watched_namespaces
         watch = partial(KindWatch, client, tasks)
         target = partial(WatchTarget, namespaces=watched, fallback_namespaces=(*own, client.namespace))
@@ -99,6 +104,7 @@ class ObjectChanges:
         self.path.touch()
         for watch in (*self._object_watches, *self._event_watches):
             watch.start()
+        self._tasks.start(self._read_logs)
 
     @property
     def has_objects(self) -> bool:
@@ -107,8 +113,8 @@ class ObjectChanges:
 
     @property
     def has_events(self) -> bool:
-        """Whether each first list of Events has arrived or failed."""
-        return all(watch.is_settled for watch in self._event_watches)
+        """Whether each first list of Events, and the first logs of Ray, have arrived or failed."""
+        return self._logs.has_read and all(watch.is_settled for watch in self._event_watches)
 
     def get_operator_pods(self) -> list[ObservedObject]:
         """Return the operator's Pods as they are now."""
@@ -117,7 +123,8 @@ class ObjectChanges:
 
     def list_notes(self) -> list[ReadNote]:
         """Return what is missing so far."""
-        return [note for watch in (*self._object_watches, *self._event_watches) if (note := watch.make_note())]
+        notes = [watch.make_note() for watch in (*self._object_watches, *self._event_watches)]
+        return list(filter(None, (*notes, self._logs.note)))
 
     def release(self) -> None:
         """Write the changes that were held back, and from now on each one immediately."""
@@ -129,6 +136,19 @@ class ObjectChanges:
         """Copy the whole lines so far."""
         with self._lock:
             shutil.copyfile(self.path, path)
+
+    def _read_logs(self) -> None:
+        while not self.has_objects:
+            if self._tasks.wait(_POLL_SECONDS):
+                return
+        self._logs.run(self._client, self._tasks.wait)
+
+    def _list_objects(self) -> list[ObservedObject]:
+        with self._lock:
+            return [obj for cache in self._caches for obj in cache.objects.objects()]
+
+    def _get_statements(self, observed: ObservedObject) -> tuple[Statement, ...]:
+        return self._warnings.get_statements(observed) + self._logs.get_statements(observed)
 
     def _add_cache(self, caches: list[_Cache], namespaces: Collection[str]) -> _Cache:
         with self._lock:
@@ -147,7 +167,7 @@ class ObjectChanges:
     def _write(self, changes: Iterable[tuple[float, Change[ObservedObject]]]) -> None:
         with self.path.open("ab") as file:
             for at, change in changes:
-                line = as_object_change(at, change, self._pulls.get_start, get_events=self._warnings.get_statements)
+                line = as_object_change(at, change, self._pulls.get_start, get_events=self._get_statements)
                 file.write(msgspec.json.encode(line) + b"\n")
 
     def _write_again(self, _time: float, kind: str, key: str) -> None:

@@ -1,0 +1,123 @@
+"""Adds to the steps of a start what only Ray states, and what does not end after it."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Final
+
+from advisor.model.chain import LinkKind, LinkState
+from advisor.model.formatting import format_age
+from advisor.model.inputs.ray_state import RayReason
+from advisor.model.inputs.source_data import ObjectChange
+from advisor.model.reason import StatementSource
+from advisor.reasons.chains.demand import describe_totals
+from advisor.reasons.chains.scale_steps import ScaleUp, get_ray_statement
+from advisor.reasons.chains.snapshot import Snapshot, get_details, get_id
+from advisor.reasons.chains.step import Step, format_kubectl, make_operator_step
+from advisor.reasons.holds import FINISHED_STATES
+
+_ENDED_JOB_STATES: Final = ("SUCCEEDED", "FAILED", "STOPPED")
+_EXIT_USUAL_SECONDS: Final = 60.0
+_MIN_REPLACEMENTS: Final = 4
+_REPLACEMENT_SECONDS: Final = 900.0
+"""RayClusters that follow each other more slowly than this may be ordinary releases."""
+
+
+def add_running_steps(snapshot: Snapshot, top: ObjectChange, steps: Sequence[Step]) -> list[Step]:
+    """Return the steps of an object with those of its scale-up, and of its end."""
+    wanted = get_id(top) if top.kind == "RayCluster" else snapshot.get_cluster_id(top)
+    cluster = None if wanted is None else snapshot.get_object(wanted)
+    if top.state in FINISHED_STATES:
+        return [*_add_submitter_error(snapshot, top, steps), *_list_kept_cluster(snapshot, top, cluster)]
+    steps = [*_list_replacements(snapshot, top), *steps]
+    place = next(
+        (n for n, step in enumerate(steps, 1) if (step.kind, step.state) == (LinkKind.HEAD, LinkState.DONE)), 0
+    )
+    heads = [pod for pod in snapshot.get_pods(wanted) if pod.node_type == "head"] if wanted else []
+    if cluster is None or not place or not heads:
+        return steps
+    if ending := _find_ending_step(snapshot, top, cluster):
+        return [*steps, ending]
+    scale_up = ScaleUp(snapshot, top, cluster, heads[-1])
+    own, later = list(scale_up.list_steps()), steps[place:]
+    if all(step.state is LinkState.DONE for step in (*steps, *own)) and not get_ray_statement(
+        cluster, RayReason.STATUS
+    ):
+        own.insert(0, Step(LinkKind.DEMAND, LinkState.UNKNOWN, "whether Ray's work waits was not read"))
+    if any(step.kind is LinkKind.OPERATOR for step in own):
+        later = [step for step in later if step.kind is not LinkKind.OPERATOR]
+    elif get_ray_statement(cluster, RayReason.NO_POD):
+        later = [
+            replace(step, since=scale_up.requested_at) if step.kind is LinkKind.OPERATOR else step for step in later
+        ]
+    return [*steps[:place], *own, *later]
+
+
+def _add_submitter_error(snapshot: Snapshot, job: ObjectChange, steps: Sequence[Step]) -> list[Step]:
+    """Give a failed submission the error in the submitter's log."""
+    holds = snapshot.list_holds(*snapshot.get_pods(get_id(job)))
+    errors = [hold for hold in holds if hold.statement.source is StatementSource.CONTAINER_LOG]
+    return [replace(step, holds=errors) if errors and step.kind is LinkKind.SUBMITTER else step for step in steps]
+
+
+def _describe_held(snapshot: Snapshot, cluster: ObjectChange) -> str:
+    """Describe what a RayCluster's Pods hold; "" without any."""
+    scaling, pods = get_details(cluster).scaling, snapshot.get_pods(get_id(cluster))
+    count = sum(pod.phase == "Running" for pod in pods)
+    is_whole = scaling is not None and count == sum(group.pods for group in scaling.groups)
+    totals = describe_totals((group, group.pods) for group in scaling.groups) if scaling and is_whole else ""
+    return f"{count} Pod{'' if count == 1 else 's'}" + (f" with {totals}" if totals else "") if count else ""
+
+
+def _list_kept_cluster(snapshot: Snapshot, job: ObjectChange, cluster: ObjectChange | None) -> list[Step]:
+    """Return a step for the RayCluster of a RayJob that has ended, if it still runs."""
+    details = get_details(job)
+    if cluster is None or details.is_cluster_selected or not (held := _describe_held(snapshot, cluster)):
+        return []
+    age = "" if details.ended_at is None else f", {format_age(snapshot.now - details.ended_at)} after the job's end"
+    return [Step(LinkKind.CLEANUP, LinkState.DONE, f"still holds {held}{age}", get_id(cluster))]
+
+
+def _find_ending_step(snapshot: Snapshot, job: ObjectChange, cluster: ObjectChange) -> Step | None:
+    """Return the step of a RayJob that runs on although its job has ended.
+
+    KubeRay ends it only when the submitter has ended too; from 1.4 on after five minutes at the latest
+    (ray-project/kuberay, ray-operator/controllers/ray/rayjob_controller.go).
+    """
+    details, logged = get_details(job), get_ray_statement(cluster, RayReason.JOB_ENDED)
+    if job.state != "Running" or not (logged or details.work_state in _ENDED_JOB_STATES):
+        return None
+    held = "" if details.is_cluster_selected else _describe_held(snapshot, cluster)
+    idle = f", and its RayCluster holds {held}" if held else ""
+    operator = make_operator_step(snapshot, f"the job has ended, but the RayJob runs on{idle}", job)
+    if logged is not None and details.work_state not in _ENDED_JOB_STATES:
+        fix = "The operator is down or behind, or cannot reach Ray's dashboard; the command below says which."
+        return replace(operator, since=logged.at or operator.since, message=logged.message, fix=fix)
+    operator = replace(operator, since=details.ended_at or operator.since, usual_seconds=_EXIT_USUAL_SECONDS)
+    submitters = snapshot.get_pods(get_id(job))
+    if details.submission_mode in ("HTTPMode", "InteractiveMode") or (
+        submitters and submitters[-1].phase == "Succeeded"
+    ):
+        return operator
+    return replace(
+        operator,
+        kind=LinkKind.CLEANUP,
+        subject=get_id(submitters[-1]) if submitters else None,
+        holds=(),
+        fix="KubeRay waits until the submitter has ended. A sidecar in its Pod, or a `ray job logs` that hangs, "
+        "keeps it running; KubeRay 1.4 and later wait for five minutes at most.",
+        command=format_kubectl("describe", get_id(submitters[-1] if submitters else job)),
+    )
+
+
+def _list_replacements(snapshot: Snapshot, service: ObjectChange) -> list[Step]:
+    """Return a step for a RayService that creates one RayCluster after another."""
+    stated = get_ray_statement(service, RayReason.REPLACED)
+    if stated is None or stated.since is None or stated.at is None or stated.count < _MIN_REPLACEMENTS:
+        return []
+    pause = (stated.at - stated.since) / (stated.count - 1)
+    if pause > _REPLACEMENT_SECONDS or snapshot.now - stated.at > max(2.0 * pause, _EXIT_USUAL_SECONDS):
+        return []
+    detail = f"replaced again and again: {stated.count} RayClusters in {format_age(snapshot.now - stated.since)}"
+    fix = "Each change of rayClusterConfig starts a new one. Find out what writes it, such as a GitOps tool."
+    command = format_kubectl("get", get_id(service), "--output=yaml --show-managed-fields")
+    return [Step(LinkKind.CLUSTER, LinkState.BLOCKED, detail, message=stated.message, fix=fix, command=command)]

@@ -1,0 +1,207 @@
+"""The steps of a scale-up in a running RayCluster: Ray's demand, and its autoscaler.
+
+The steps that follow, from the operator's Pod to the ready worker, are those of any start.
+"""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import Final
+
+from advisor.model.chain import LinkKind, LinkState
+from advisor.model.formatting import format_age, format_names
+from advisor.model.inputs.ray_state import AUTOSCALER_CONTAINER, NodeGroup, RayReason, Scaling
+from advisor.model.inputs.source_data import ObjectChange
+from advisor.model.reason import Owner, ReasonKind, Statement, StatementSource
+from advisor.reasons.chains.demand import (
+    Request,
+    count_bundles,
+    describe_totals,
+    format_amount,
+    list_shortfalls,
+    parse_replica_requests,
+    parse_requests,
+)
+from advisor.reasons.chains.snapshot import Snapshot, get_details, get_id
+from advisor.reasons.chains.step import START_USUAL_SECONDS, Step, format_kubectl, make_operator_step
+from advisor.reasons.holds import list_holds
+from advisor.signals.objects.pod_history import is_deleting
+
+_REQUEST_USUAL_SECONDS: Final = 60.0
+"""The autoscaler decides every 5 s, but version 1 limits how many workers it has pending."""
+_MAX_NAMED: Final = 3
+_ENTRYPOINT: Final = "A job starts only when its entrypointNumCpus, entrypointNumGpus and entrypointResources are free."
+
+
+def get_ray_statement(change: ObjectChange, *reasons: RayReason) -> Statement | None:
+    """Return what Ray states about an object, for the first of the reasons that it has."""
+    stated = {stated.reason: stated for stated in change.statements if stated.source is StatementSource.RAY}
+    return next((stated[reason] for reason in reasons if reason in stated), None)
+
+
+class ScaleUp:
+    """What Ray asks of one RayCluster whose head is ready; ``top`` is the object that the user has created."""
+
+    def __init__(self, snapshot: Snapshot, top: ObjectChange, cluster: ObjectChange, head: ObjectChange) -> None:
+        self._snapshot = snapshot
+        self._cluster = cluster
+        self._head = head
+        self._scaling = get_details(cluster).scaling or Scaling()
+        self._pods = snapshot.get_pods(get_id(cluster))
+        self._demand = self._get(RayReason.DEMAND, RayReason.UNFULFILLED)
+        # The dashboard states no time, but the driver's output may.
+        timed = (self._get(reason) for reason in (RayReason.DEMAND, RayReason.UNFULFILLED))
+        self._since = min((stated.since for stated in timed if stated and stated.since), default=None)
+        self._is_job_pending = get_details(top).work_state == "PENDING"
+        self._lines = [] if self._demand is None else self._demand.message.splitlines()
+        self._requests = [(request, line) for line in self._lines for request in parse_requests(line)]
+        if top.kind == "RayService" and self._get(RayReason.STATUS) is None:
+            message = get_details(top).work_message
+            self._requests += [(request, message) for request in parse_replica_requests(message)]
+        ready = sum(pod.node_type == "worker" and bool(pod.ready) and not is_deleting(pod) for pod in self._pods)
+        self._starting = max(0, (get_details(cluster).workers or 0) - ready)
+
+    def _get(self, *reasons: RayReason) -> Statement | None:
+        return get_ray_statement(self._cluster, *reasons)
+
+    @property
+    def requested_at(self) -> float | None:
+        """When the autoscaler asked for the workers that have no Pod, if its log shows that."""
+        request = self._get(RayReason.NO_POD, RayReason.REQUEST)
+        return None if request is None else request.since
+
+    def list_steps(self) -> Iterator[Step]:
+        """Yield the steps about which Ray has stated something."""
+        demand = self._find_demand_step()
+        yield from filter(None, [demand])
+        is_its_turn = bool(self._requests) and demand is not None and demand.state is LinkState.DONE
+        yield from self._list_autoscaler_steps(is_its_turn=is_its_turn)
+
+    def _find_demand_step(self) -> Step | None:
+        subject = get_id(self._cluster)
+        if not self._requests or not self._scaling.groups:
+            if self._demand is not None:
+                return Step(LinkKind.DEMAND, LinkState.DONE, "work waits for resources")
+            is_read = self._get(RayReason.STATUS) is not None
+            return Step(LinkKind.DEMAND, LinkState.DONE, self._add_idle("nothing waits")) if is_read else None
+        steps = [replace(self._judge_request(request), message=line) for request, line in self._requests]
+        step = min(steps, key=lambda step: (step.state is not LinkState.BLOCKED, step.state is not LinkState.WAITING))
+        if self._is_job_pending and step.fix:
+            step = replace(step, fix=f"{step.fix} {_ENTRYPOINT}")
+        return replace(step, since=self._since, command=format_kubectl("describe", subject))
+
+    def _judge_request(self, request: Request) -> Step:
+        groups, has_autoscaler = self._scaling.groups, self._scaling.has_autoscaler
+        usage = self._get(RayReason.USAGE)
+        running = [part.rpartition(" ")[2] for part in usage.message.split(", ")] if usage else []
+        shortfalls = {group: list_shortfalls(group, request, running) for group in groups}
+        fitting = [group for group in groups if not shortfalls[group]]
+        blocked = Step(LinkKind.DEMAND, LinkState.BLOCKED, "", reason=ReasonKind.DEMAND_UNMET, owner=Owner.WORKLOAD)
+        if not fitting:
+            return _describe_misfit(blocked, request, shortfalls)
+        workers = [group for group in fitting if group is not groups[0]]
+        names = format_names([group.name for group in workers], _MAX_NAMED)
+        room = sum(count_bundles(group, request, group.max_pods if has_autoscaler else group.pods) for group in fitting)
+        if has_autoscaler:
+            limit = f"maxReplicas of the group {names} is reached" if workers else "only the head offers that"
+            fix = f"Raise maxReplicas of {names}" if workers else "Add a worker group that offers that"
+        else:
+            limit = "there is no autoscaler"
+            fix = f"Raise replicas of {names}" if workers else "Add a worker group that offers that"
+            fix += ", or set enableInTreeAutoscaling on a new RayCluster" if workers else ""
+        if room < request.bundles:
+            limit = f"maxReplicas of the group {names} is too low" if has_autoscaler and workers else limit
+            return replace(blocked, detail=f"{request} can never be placed: {limit}", fix=f"{fix}.")
+        can_grow = has_autoscaler and any(group.max_pods is None or group.pods < group.max_pods for group in workers)
+        if can_grow or (workers and self._starting):
+            return Step(LinkKind.DEMAND, LinkState.DONE, f"work waits for {request}")
+        fix = f"It goes on when running tasks or actors release their resources. If that is too slow: {fix}."
+        return replace(blocked, state=LinkState.WAITING, detail=f"work waits for {request}, and {limit}", fix=fix)
+
+    def _list_autoscaler_steps(self, *, is_its_turn: bool) -> Iterator[Step]:
+        command = format_kubectl("logs", get_id(self._head), f"--container={AUTOSCALER_CONTAINER} --tail=100")
+        step = Step(LinkKind.AUTOSCALER, LinkState.WAITING, "", command=command)
+        failure = self._get(RayReason.ROUND_FAILED)
+        doomed = {name for group in self._scaling.groups for name in group.to_delete}
+        left = [pod for pod in self._pods if pod.name in doomed]
+        if failure is not None:
+            holds = [hold for hold in list_holds(self._cluster) if hold.statement is failure]
+            detail = self._add_idle("its last round failed" if failure.count == 1 else "every round fails")
+            yield replace(step, detail=detail, subject=get_id(self._head), holds=holds)
+        elif left:
+            yield from self._list_removal_steps(step, left)
+        elif self._starting and self._scaling.has_autoscaler and (at := self.requested_at) is not None:
+            yield replace(
+                step, state=LinkState.DONE, detail=f"asked for workers {format_age(self._snapshot.now - at)} ago"
+            )
+        elif is_its_turn and not self._starting and self._scaling.has_autoscaler:
+            yield replace(
+                step,
+                detail="it has not asked for a worker",
+                since=self._since,
+                usual_seconds=_REQUEST_USUAL_SECONDS,
+                message="\n".join(self._lines[:_MAX_NAMED]),
+                fix="Its log says what it decides. Label selectors and upscalingMode can keep it from using a group.",
+            )
+
+    def _list_removal_steps(self, step: Step, pods: Sequence[ObjectChange]) -> Iterator[Step]:
+        """Yield who holds the workers that the autoscaler wants removed; it changes nothing else meanwhile."""
+        removal = self._get(RayReason.REMOVAL)
+        kept = [pod for pod in pods if not is_deleting(pod)]
+        if kept:
+            names = format_names([pod.name for pod in kept], _MAX_NAMED)
+            yield replace(step, state=LinkState.DONE, detail=self._add_idle("waits until workers are removed"))
+            operator = make_operator_step(
+                self._snapshot, f"it has not removed {names} for the autoscaler", self._cluster
+            )
+            yield replace(operator, since=removal.since, message=removal.message) if removal else operator
+        elif removal is not None:
+            yield replace(
+                step,
+                detail="it waits until a deleted worker is gone",
+                subject=get_id(pods[0]),
+                since=removal.since,
+                usual_seconds=START_USUAL_SECONDS,
+                message=removal.message,
+                fix="Check the Pod's finalizers, and that its node is up.",
+                command=format_kubectl("describe", get_id(pods[0])),
+            )
+
+    def _add_idle(self, detail: str) -> str:
+        """Add the idle workers: those that Ray names, or all if it uses no CPU and no accelerator."""
+        groups, idle, usage = self._scaling.groups[1:], self._get(RayReason.IDLE), self._get(RayReason.USAGE)
+        if idle is not None:
+            counts = {name: count for count, _, name in (line.partition(" ") for line in idle.message.splitlines())}
+            pods = [(group, int(counts[group.name][:9])) for group in groups if counts.get(group.name, "").isdecimal()]
+        else:
+            used = [part for part in usage.message.split(", ") if part.endswith("PU")] if usage else []
+            is_unused = bool(used) and not self._starting and all(part.startswith(("0/", "0.0/")) for part in used)
+            pods = [(group, group.pods) for group in groups if is_unused]
+        stated, count = idle or usage, sum(count for _, count in pods)
+        if stated is None or not count:
+            return detail
+        totals, seconds = describe_totals(pods), self._snapshot.now - (stated.since or self._snapshot.now)
+        amount = f"{count} worker{'' if count == 1 else 's'}" + (f" with {totals}" if totals else "")
+        return f"{detail}; {amount} idle" + (f" for at least {format_age(seconds)}" if seconds >= 10.0 else "")
+
+
+def _describe_misfit(step: Step, request: Request, shortfalls: dict[NodeGroup, list[str]]) -> Step:
+    """Name the resources that no group has enough of, and the group that comes nearest; a worker group if it can."""
+
+    def get_distance(group: NodeGroup) -> tuple[int, float]:
+        offered = dict(group.resources)
+        return len(shortfalls[group]), -sum(
+            offered.get(name, 0.0) / request.resources[name] for name in shortfalls[group]
+        )
+
+    groups = list(shortfalls)
+    nearest = min((*groups[1:], groups[0]), key=get_distance)
+    offered = dict(nearest.resources)
+    has = " and ".join(
+        format_amount(name, offered[name]) if offered.get(name) else f"no {name}" for name in shortfalls[nearest]
+    )
+    name = "the head" if nearest is groups[0] else f"the group {nearest.name}"
+    return replace(
+        step,
+        detail=f"no group offers {Request(request.resources)} in one Pod",
+        fix=f"The nearest is {name}, with {has}. Add a worker group that offers enough, or ask for less.",
+    )

@@ -1,0 +1,153 @@
+"""Reads what Ray states about a few objects at one time, with parallel requests."""
+
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import Executor, Future
+from dataclasses import replace
+from functools import partial
+from http import HTTPStatus
+from typing import Final
+
+from advisor.model.inputs.ray_state import RayReason, Scaling
+from advisor.model.inputs.source_data import ReadNote
+from advisor.model.reason import Statement, StatementSource
+from advisor.sources.kubernetes.api.client import KubeClient
+from advisor.sources.kubernetes.api.permissions import describe_failure
+from advisor.sources.kubernetes.api.reader import KubeError
+from advisor.sources.kubernetes.kinds import PODS, ObservedObject, get_cluster_key
+from advisor.sources.kubernetes.ray_logs import (
+    DASHBOARD_RULE,
+    LOG_RULE,
+    Suspect,
+    choose_suspects,
+    list_suspects,
+    read_autoscaler,
+    read_dashboard,
+    read_error,
+)
+
+_MAX_CLUSTERS: Final = 3
+_SIDECAR_SUBMITTER: Final = "ray-job-submitter"
+_LOGS, _DASHBOARD, _STATE = "Ray's logs", "Ray's dashboard", "Ray's state"
+
+
+class RaySnapshot:
+    """Adds to objects what their logs and Ray's dashboard state.
+
+    Attributes:
+        error_notes: why the logs of failing containers were not read.
+        state_notes: why the state of running RayClusters was not read.
+    """
+
+    def __init__(self, client: KubeClient, pool: Executor, objects: Sequence[ObservedObject]) -> None:
+        self._client = client
+        self._objects = objects
+        self.error_notes: dict[str, ReadNote] = {}
+        self.state_notes: dict[str, ReadNote] = {}
+        self._requests: list[tuple[ObservedObject, Future[list[Statement]]]] = [
+            (subject, pool.submit(read)) for subject, read in (*self._list_error_reads(), *self._list_state_reads())
+        ]
+
+    def collect(self, events: Sequence[ObservedObject]) -> list[ObservedObject]:
+        """Wait for the requests, and return all objects."""
+        found = {("RayService", name): {(stated.reason, ""): stated} for name, stated in _count_clusters(events)}
+        for subject, request in self._requests:
+            for statement in request.result():
+                found.setdefault((subject.kind, subject.name), {}).setdefault(
+                    (statement.reason, statement.about), statement
+                )
+        for statements in found.values():
+            if (RayReason.STATUS, "") in statements and (RayReason.DEMAND, "") not in statements:
+                statements.pop((RayReason.UNFULFILLED, ""), None)
+        return [
+            replace(obj, statements=(*obj.statements, *added.values()))
+            if (added := found.get((obj.kind, obj.name)))
+            else obj
+            for obj in self._objects
+        ]
+
+    def _list_error_reads(self) -> Iterator[tuple[ObservedObject, Callable[[], list[Statement]]]]:
+        # The status of a job that has failed in Ray has the end of its output.
+        failed = {obj.name for obj in self._objects if obj.details and obj.details.work_state == "FAILED"}
+        pods = (pod for pod in self._objects if pod.kind == PODS.name and _get_job(pod) not in failed)
+        now = self._client.now()
+        for suspect in choose_suspects(suspect for pod in pods for suspect in list_suspects(pod, now)):
+            yield suspect.pod, partial(self._read_error, suspect)
+
+    def _list_state_reads(self) -> Iterator[tuple[ObservedObject, Callable[[], list[Statement]]]]:
+        ready = [pod for pod in self._objects if pod.kind == PODS.name and pod.ready]
+        heads = {get_cluster_key(pod): pod for pod in ready if pod.labels.get("ray.io/node-type") == "head"}
+        submitters = {_get_job(pod): pod for pod in self._objects if pod.phase in ("Running", "Succeeded")}
+        jobs = {obj.details.cluster: obj for obj in self._objects if obj.kind == "RayJob" and obj.details}
+        ended = {name for name, job in jobs.items() if job.state in ("Complete", "Failed")}
+        clusters = [
+            obj for obj in self._objects if obj.kind == "RayCluster" and obj.key in heads and obj.name not in ended
+        ]
+        clusters.sort(key=lambda cluster: -(cluster.created or 0.0))
+        if len(clusters) > _MAX_CLUSTERS:
+            message = f"read for the newest {_MAX_CLUSTERS} of {len(clusters)} running RayClusters; name one to see it"
+            self.state_notes[_STATE] = ReadNote(where=_STATE, message=message)
+        for cluster in clusters[:_MAX_CLUSTERS]:
+            head, job = heads[cluster.key], jobs.get(cluster.name)
+            yield cluster, partial(self._read_cluster, head, (cluster.details and cluster.details.scaling) or Scaling())
+            if job is not None and job.details is not None and job.details.work_state == "RUNNING":
+                if job.details.submission_mode == "SidecarMode":
+                    yield cluster, partial(self._read_driver, head, _SIDECAR_SUBMITTER)
+                elif job.name in submitters:
+                    yield cluster, partial(self._read_driver, submitters[job.name], "")
+
+    def _read_error(self, suspect: Suspect) -> list[Statement]:
+        try:
+            error = read_error(self._client, suspect)
+        except KubeError as failure:
+            self.error_notes[_LOGS] = ReadNote(where=_LOGS, message=describe_failure(failure, LOG_RULE))
+            return []
+        return [suspect.make_statement(error)] if error else []
+
+    def _read_log(self, pod: ObservedObject, *container: str) -> list[Statement]:
+        try:
+            return read_autoscaler(self._client, pod, *container)
+        except KubeError as failure:
+            if failure.status not in (HTTPStatus.BAD_REQUEST, HTTPStatus.NOT_FOUND):
+                self.state_notes[_LOGS] = ReadNote(where=_LOGS, message=describe_failure(failure, LOG_RULE))
+            return []
+
+    def _read_driver(self, pod: ObservedObject, container: str) -> list[Statement]:
+        """Return the autoscaler's messages to a job, and its end; the rest of the output is the program's."""
+        relayed = (RayReason.UNFULFILLED, RayReason.JOB_ENDED)
+        return [statement for statement in self._read_log(pod, container) if statement.reason in relayed]
+
+    def _read_cluster(self, head: ObservedObject, scaling: Scaling) -> list[Statement]:
+        """Return the autoscaler's statements; only version 1 logs its status, so else the dashboard is asked."""
+        logged = self._read_log(head) if scaling.has_autoscaler else []
+        if any(statement.reason == RayReason.STATUS for statement in logged):
+            return logged
+        try:
+            status = read_dashboard(self._client, head, scaling.dashboard_port)
+        except KubeError as failure:
+            wants_token = failure.status == HTTPStatus.UNAUTHORIZED or "authentication token" in failure.message
+            message = "not read, since it wants a token" if wants_token else describe_failure(failure, DASHBOARD_RULE)
+            self.state_notes[_DASHBOARD] = ReadNote(where=_DASHBOARD, message=message)
+            return logged
+        return [*logged, *status]
+
+
+def _count_clusters(events: Sequence[ObservedObject]) -> Iterator[tuple[str, Statement]]:
+    """Yield the RayClusters created for each RayService as one statement; KubeRay has that Event from 1.3 on."""
+    created: dict[str, list[Statement]] = {}
+    for event in events:
+        if event.owners[0].kind == "RayService" and event.statements[0].reason == "CreatedRayCluster":
+            created.setdefault(event.owners[0].name, []).append(event.statements[0])
+    for name, statements in created.items():
+        last = max(statements, key=lambda stated: stated.at or 0.0)
+        since = min(filter(None, (stated.since for stated in statements)), default=None)
+        count, reason = sum(stated.count for stated in statements), RayReason.REPLACED.value
+        yield (
+            name,
+            Statement(
+                source=StatementSource.RAY, reason=reason, message=last.message, since=since, at=last.at, count=count
+            ),
+        )
+
+
+def _get_job(pod: ObservedObject) -> str | None:
+    return next((owner.name for owner in pod.owners if owner.kind == "Job"), None)

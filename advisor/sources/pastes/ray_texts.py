@@ -1,0 +1,62 @@
+"""Ray's own texts in a paste, and the objects that they are about."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from advisor.model.inputs.ray_state import RayReason
+from advisor.model.inputs.source_data import ObjectChange
+from advisor.model.reason import ObjectId, Statement, StatementSource
+from advisor.sources.logs.ray.pasted_logs import list_ray_statements
+from advisor.sources.pastes import names
+from advisor.sources.pastes.objects import Snapshot
+
+
+class RayText(NamedTuple):
+    """One statement of Ray; its subject has no name unless `kubectl logs` gave one."""
+
+    subject: ObjectId
+    statement: Statement
+
+
+def list_ray_texts(lines: Sequence[tuple[str, ObjectId]], containers: Mapping[ObjectId, str]) -> Iterator[RayText]:
+    """Yield what Ray states in the lines of one file; ``containers`` has the Pods whose logs they may be."""
+    parts: dict[ObjectId, list[str]] = {}
+    for line, subject in lines:
+        parts.setdefault(subject if subject in containers else ObjectId("", "", ""), []).append(line)
+    for subject, part in parts.items():
+        if not names.is_operator(subject.name):
+            for statement in list_ray_statements(part, containers.get(subject, ""), is_log=subject in containers):
+                cluster = ObjectId("RayCluster", subject.namespace, names.get_head_cluster(subject.name) or "")
+                yield RayText(cluster if statement.source is StatementSource.RAY else subject, statement)
+
+
+def add_ray_texts(snapshot: Snapshot, texts: Sequence[RayText]) -> None:
+    """Add each text to its object. One without a name is about the only RayCluster, or the only Pod that exits."""
+    changes = snapshot.changes
+    for subject, statement in texts:
+        is_error = statement.source is StatementSource.CONTAINER_LOG
+        own = [
+            index
+            for index, change in enumerate(changes)
+            if change.kind == (subject.kind or "Pod")
+            and (change.name == subject.name or not (subject.name or (is_error and _find_exit(change) is None)))
+        ]
+        if len(own) != 1:
+            changes.append(ObjectChange(t=snapshot.now, event="EXISTING", **subject._asdict()))
+        index = own[0] if len(own) == 1 else -1
+        added = replace(statement, since=None if statement.since is None else snapshot.now + statement.since)
+        if is_error and (ended := _find_exit(changes[index], statement.about)) is not None:
+            added = replace(ended, source=added.source, reason=RayReason.EXITED.value, message=added.message)
+        changes[index] = replace(changes[index], statements=(*changes[index].statements, added))
+
+
+def _find_exit(pod: ObjectChange, container: str = "") -> Statement | None:
+    """Return how a container of a Pod has ended, unless it was killed for its memory."""
+    for stated in pod.statements:
+        has_ended = stated.exit_code is not None or stated.reason in ("CrashLoopBackOff", "Error")
+        is_named = not container or stated.about in ("", container)
+        if stated.source is StatementSource.CONTAINER and has_ended and is_named and stated.exit_reason != "OOMKilled":
+            return stated
+    return None
