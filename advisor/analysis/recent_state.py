@@ -50,7 +50,7 @@ def list_periods(report: Report) -> tuple[FleetPeriod, ...]:
         for part in report.episodes[:-1]
         for first, window in [(part.findings[0], part.episode.window)]
         # A finding of a quiet episode may have begun at any time in it.
-        if is_cause(first) and part.episode.kind is not EpisodeKind.QUIET
+        if is_cause(first) and (part.episode.kind is not EpisodeKind.QUIET or part.episode.is_outage)
     ][-_MAX_PAST_PERIODS:]
     first = report.findings[0]
     if report.state.is_ongoing and is_cause(first):

@@ -81,7 +81,9 @@ def diagnose(case: Case) -> Diagnosis:
     A refusal is returned only with what explains it. ``healthy`` is returned only without any problem; without it and
     without a problem, keys wait for an unknown reason and the diagnosis is undecided.
     """
-    found = {rule.code: finding for rule in RULES if (finding := rule.examine(case)) is not None}
+    # Counters across an outage mix its waits into everything else.
+    rules = (rule_for(FindingCode.OPERATOR_FAILS),) if case.episode.is_outage else RULES
+    found = {rule.code: finding for rule in rules if (finding := rule.examine(case)) is not None}
     problem = any(is_cause(finding) for finding in found.values())
     if problem and not case.too_few_scrapes:
         found.pop(FindingCode.INSUFFICIENT_DATA, None)  # figures of the process alone are enough

@@ -33,6 +33,7 @@ class Episode(msgspec.Struct, frozen=True, omit_defaults=True):
     window: Window
     reason: str
     is_rollout: bool = False  # whether the operator started in it with changed settings
+    is_outage: bool = False  # whether the operator was down throughout
 
 
 class PriorityDepth(msgspec.Struct, frozen=True):

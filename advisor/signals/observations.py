@@ -14,7 +14,7 @@ from advisor.model.inputs.settings import Settings
 from advisor.model.inputs.source_data import PROGRAM_SERIES, SeriesStore, Setup
 from advisor.model.report import Timeline, TimelineSeries
 from advisor.model.signal import Quality, Signal, Unit, Window, unit_of
-from advisor.model.signals import UNSTATED, Episode
+from advisor.model.signals import UNSTATED, Episode, EpisodeKind
 from advisor.model.start import ClusterStart
 from advisor.signals.demand import DemandSeries, TraceBuilder
 from advisor.signals.episodes import CutRules, cut_episodes
@@ -34,6 +34,7 @@ from advisor.signals.objects.log_signals import (
 )
 from advisor.signals.objects.object_timeline import ObjectTimeline
 from advisor.signals.operator_signals import OperatorSignals
+from advisor.signals.outages import find_outages
 from advisor.signals.samples.binned_series import Intervals, round_value
 from advisor.signals.samples.curves import increase, merge_times
 from advisor.signals.samples.instances import LEASE, Instances, is_foreign
@@ -96,7 +97,13 @@ class Observations:
 
     def episodes(self, rules: CutRules) -> tuple[Episode, ...]:
         """Return the episodes of the whole observation."""
-        episodes = cut_episodes(self.controllers, self.scrapes, self.starts, rules)
+        episodes, first = list[Episode](), 0
+        for outage in find_outages(self.scrapes, self.usual_pause_seconds, self.starts, self._objects):
+            last = bisect_left(self.scrapes, outage.end)
+            episodes += cut_episodes(self.controllers, self.scrapes[first:last], self.starts, rules)
+            episodes.append(Episode(EpisodeKind.QUIET, outage, "the operator was down", is_outage=True))
+            first = last
+        episodes += cut_episodes(self.controllers, self.scrapes[first:], self.starts, rules)
         rollouts = [max(start, self.scrapes[0]) for start in self.rollouts]
         return tuple(
             msgspec.structs.replace(

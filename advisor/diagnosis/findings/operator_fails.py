@@ -2,8 +2,10 @@
 
 from advisor.diagnosis.candidates import LIKELY, REMOTE, Candidate
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.rule import Decision, Page, Rule
-from advisor.model.finding import FindingCode
+from advisor.diagnosis.impact import rate_blocked
+from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
+from advisor.model.finding import Finding, FindingCode
+from advisor.model.formatting import format_age
 
 _PAGE = Page(
     code=FindingCode.OPERATOR_FAILS,
@@ -15,7 +17,8 @@ _PAGE = Page(
     ),
     condition=(
         "The status of the operator's Pod or its log states a reason that lasts to the end of the data. A kill for "
-        "memory is `memory-limited`. Restarts without a stated reason make it a possible cause."
+        "memory is `memory-limited`. Restarts without a stated reason make it a possible cause. It was down if it was "
+        "not scraped for over 30 s in which RayClusters got no Pod, and then restarted or created Pods."
     ),
     refuted_by="A container that has run for two minutes since its last exit, without the error in its log.",
     what_to_do="Follow the reason in the report: it quotes the message and names the next step.",
@@ -29,6 +32,28 @@ _PAGE = Page(
 _BELOW_MEMORY = 0.45
 """Under load, memory is the commoner reason for restarts."""
 READ_PREVIOUS_LOG = "read why its last container ended: kubectl logs --previous POD, and give that log to analyze"
+
+
+def _examine(case: Case) -> Finding | None:
+    if not case.episode.is_outage:
+        return None
+    demand, seconds = case.signals.demand, case.signals.window.seconds
+    return finding(
+        case,
+        _PAGE,
+        title="The operator was down",
+        severity=rate_blocked(demand.unready_clusters_peak.or_else(0.0), seconds),
+        summary=f"For {format_age(seconds)} it answered no scrape and created no Pod, although RayClusters lacked some.",
+        shown=(
+            evidence("RayClusters that waited, peak", demand.unready_clusters_peak),
+            evidence("restarts", case.signals.process.restarts),
+        ),
+        checks=(check("Did only the scrapes fail?", "no Pod was created either"),),
+        next_steps=(
+            "find out why it was stopped: read the Events of its Deployment, and kubectl logs --previous of its Pod",
+        ),
+        lost_seconds=case.lost_seconds,
+    )
 
 
 def _suspect(case: Case) -> Candidate | None:
@@ -46,5 +71,12 @@ def _suspect(case: Case) -> Candidate | None:
 
 
 RULE = Rule(
-    _PAGE, charted=("reconciles_per_second",), excludes=(FindingCode.HEALTHY,), suspect=_suspect, causal_order=15
+    _PAGE,
+    _examine,
+    past_title="the operator was down",
+    has_unrelated_waits=True,
+    charted=("reconciles_per_second",),
+    excludes=(FindingCode.HEALTHY,),
+    suspect=_suspect,
+    causal_order=15,
 )
