@@ -1,4 +1,5 @@
 # Written by `make rules` from scripts/rules; change those. An example: copy route and inhibit_rules to your own file.
+# The first route sends a team the blocked objects of its namespace that are its own to fix; repeat it for each team.
 # A source that fires mutes its targets for the same operator, by cluster and namespace. Operator and sidecar have
 # different jobs, so job is not compared.
 # Alertmanager forgets sent notifications after --data.retention, 5 days by default, and sends them again, so a longer
@@ -9,6 +10,12 @@ route:
     - cluster
     - namespace
   routes:
+    - receiver: team-a
+      matchers:
+        - alertname=~"KubeRay.+"
+        - owner="workload"
+        - namespace="team-a"
+      repeat_interval: 24h
     - receiver: page
       matchers:
         - alertname=~"KubeRay.+"
@@ -160,6 +167,7 @@ inhibit_rules:
       - namespace
 receivers:
   - name: default
+  - name: team-a
   - name: page
   - name: ticket
   - name: digest

@@ -17,6 +17,7 @@ from advisor.analysis.engines.base import Engine, TaskOutcome, TaskTimeoutError
 from advisor.analysis.inputs.fleet_sources import get_observation_seconds, load_entry
 from advisor.analysis.inputs.loading import Progress, ignore_progress
 from advisor.analysis.options import Options
+from advisor.analysis.owners import count_blocked, get_platform_problem
 from advisor.analysis.pipeline import make_report
 from advisor.analysis.recent_state import get_ongoing_severity, get_recent_wait_seconds, list_periods
 from advisor.errors import AdvisorError, InputFormatError, InputNotFoundError, OutputError
@@ -104,6 +105,7 @@ def summarise_report(report: Report) -> FleetVerdict:
     first, advice = report.findings[0], report.advice
     wait = next((prediction for prediction in report.predictions if prediction.quantity == _PREDICTED_WAIT), None)
     waits = [figure.value for name, figure in report.figures.items() if name.endswith(_QUEUE_WAIT)]
+    platform = get_platform_problem(report)
     return FleetVerdict(
         version=report.settings.version,
         verdict=report.verdict,
@@ -134,6 +136,8 @@ def summarise_report(report: Report) -> FleetVerdict:
         periods=list_periods(report),
         upgrade=None if advice.upgrade is None else advice.upgrade.release,
         change=report.change,
+        platform_severity=Severity.INFO if platform is None else platform.finding.severity,
+        blocked=count_blocked(report),
     )
 
 

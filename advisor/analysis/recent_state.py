@@ -8,6 +8,7 @@ from advisor.model.finding import Severity
 from advisor.model.report import Report
 from advisor.model.results.fleet import FleetPeriod
 from advisor.model.signals import EpisodeKind
+from advisor.report.summary.headline import capitalise, get_leading_reason
 
 _WAIT: Final = "queue_wait_seconds_mean"
 _RECENT_SECONDS: Final = 300.0
@@ -55,5 +56,13 @@ def list_periods(report: Report) -> tuple[FleetPeriod, ...]:
     first = report.findings[0]
     if report.state.is_ongoing and is_cause(first):
         since = datetime.fromisoformat(report.state.since).timestamp()
-        periods.append(FleetPeriod(code=first.code, severity=get_ongoing_severity(report), since=since, until=None))
+        severity, reason = get_ongoing_severity(report), _name_reason(report)
+        periods.append(FleetPeriod(code=first.code, severity=severity, since=since, until=None, reason=reason))
     return tuple(periods)
+
+
+def _name_reason(report: Report) -> str:
+    """Say what the leading reason means, without the number of its objects, which varies; "" if none leads."""
+    if (reason := get_leading_reason(report)) is None:
+        return ""
+    return reason.summary if reason.is_operator else capitalise(reason.summary.partition(": ")[2])

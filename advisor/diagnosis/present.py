@@ -21,6 +21,7 @@ from advisor.model.formatting import format_instant
 from advisor.model.reason import Reason, ReasonKind, State
 from advisor.model.start import MIN_USUAL_START_SECONDS
 from advisor.reasons.kinds import PAGES
+from advisor.reasons.ranking import rate_reason
 
 
 @dataclass(frozen=True, slots=True)
@@ -159,9 +160,12 @@ def _add_reasons(verdict: Diagnosis, last: Diagnosis, found: Sequence[Finding], 
     """Let ongoing reasons lead, unless more objects wait for the operator now than the first one holds up."""
     reason, by_code = ongoing[0], {finding.code: finding for finding in found}
     stated: dict[FindingCode, Finding] = {}
-    for other in ongoing:
-        code = _get_code(other)
-        stated.setdefault(code, _make_finding(code, other, by_code.get(code)))
+    for code in dict.fromkeys(map(get_finding_code, ongoing)):
+        own = [other for other in ongoing if get_finding_code(other) is code]
+        # Failed reconciles also harm the objects that wait behind their retries.
+        is_retried = code is FindingCode.ERROR_RETRIES and code in by_code
+        severities = [*map(rate_reason, own), *([last.case.harm] if is_retried else [])]
+        stated[code] = _make_finding(code, own[0], by_code.get(code), min(severities, key=lambda found: found.rank))
     rest = [finding for finding in found if finding.code not in stated]
     is_lasting = bool(rest) and rest[0].until is None and (is_cause(rest[0]) or verdict.is_undecided)
     if is_lasting and not reason.is_operator and _count_waiting(last.case) > reason.object_count:
@@ -181,18 +185,18 @@ def _count_waiting(case: Case) -> float:
     return max((controller.backlog_peak.or_else(0.0) for controller in case.signals.controllers), default=0.0)
 
 
-def _get_code(reason: Reason) -> FindingCode:
+def get_finding_code(reason: Reason) -> FindingCode:
+    """Return the finding under which a reason is reported."""
     if not reason.is_operator:
         return PAGES[reason.kind].finding
     return FindingCode.MEMORY_LIMITED if reason.kind is ReasonKind.OPERATOR_OOM_KILLED else FindingCode.OPERATOR_FAILS
 
 
-def _make_finding(code: FindingCode, reason: Reason, computed: Finding | None) -> Finding:
-    """Return the finding of a reason; it replaces the one that the figures gave, and is at least as severe."""
-    is_critical = reason.is_operator or (computed is not None and computed.severity is Severity.CRITICAL)
+def _make_finding(code: FindingCode, reason: Reason, computed: Finding | None, severity: Severity) -> Finding:
+    """Return the finding of a reason; it replaces the one that the figures gave."""
     return Finding(
         code=code,
-        severity=Severity.CRITICAL if is_critical else Severity.WARNING,
+        severity=severity,
         confidence=Confidence.MEDIUM if reason.is_vague else Confidence.HIGH,
         title=rule_for(code).title,
         summary=f"{reason.summary}.",

@@ -1,10 +1,20 @@
 """The order of holds, and of reasons; nothing else ranks them."""
 
 from collections.abc import Iterable
+from datetime import datetime
+from typing import Final
 
-from advisor.model.reason import Reason
+from advisor.model.finding import Severity
+from advisor.model.reason import Owner, Reason, ReasonKind
 from advisor.reasons.holds import Hold
-from advisor.reasons.kinds import PAGES
+from advisor.reasons.kinds import PAGES, get_owner
+
+_OUTAGES: Final = frozenset(
+    {ReasonKind.WEBHOOK_UNREACHABLE, ReasonKind.API_UNREACHABLE, ReasonKind.RBAC_DENIED, ReasonKind.CRD_MISSING}
+)
+_CRITICAL_OBJECT_SECONDS: Final = 1500.0
+_MAX_COUNTED_SECONDS: Final = 300.0
+"""Five objects for five minutes are critical, or 25 for one. Fewer than five never are: time alone makes no outage."""
 
 
 def find_best_hold(holds: Iterable[Hold], now: float) -> Hold | None:
@@ -27,12 +37,28 @@ def rank_hold(hold: Hold, now: float) -> tuple[object, ...]:
     )
 
 
+def rate_blocked(object_count: float, seconds: float) -> Severity:
+    """Return the severity of objects of which the oldest has been blocked for `seconds`."""
+    is_critical = object_count * min(seconds, _MAX_COUNTED_SECONDS) >= _CRITICAL_OBJECT_SECONDS
+    return Severity.CRITICAL if is_critical else Severity.WARNING
+
+
+def rate_reason(reason: Reason) -> Severity:
+    """Return the severity of a reason. An outage blocks whatever comes next, and waiting in a queue is intended."""
+    if reason.is_operator or (reason.kind in _OUTAGES and get_owner(reason) is Owner.PLATFORM):
+        return Severity.CRITICAL
+    if reason.kind is ReasonKind.QUEUED:
+        return Severity.WARNING
+    seconds = (datetime.fromisoformat(reason.last_seen) - datetime.fromisoformat(reason.first_seen)).total_seconds()
+    return rate_blocked(reason.object_count, seconds)
+
+
 def rank_reason(reason: Reason, *, are_objects_linked: bool = True) -> tuple[object, ...]:
-    """Return the key that puts ongoing reasons first; of those the operator's, the specific, those of most objects.
+    """Return the key that puts ongoing reasons first; of those the operator's, the specific, the severe, the large.
 
     A paste seldom shows which objects belong together, so there a kind that often follows from another comes last.
     """
     page = PAGES[reason.kind]
     follows = page.is_consequence and not are_objects_linked
-    order = (not reason.is_ongoing, not reason.is_operator, reason.is_vague)
+    order = (not reason.is_ongoing, not reason.is_operator, reason.is_vague, rate_reason(reason).rank)
     return *order, follows, page.stage if follows else 0, -reason.object_count, page.is_consequence, page.stage

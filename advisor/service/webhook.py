@@ -15,6 +15,7 @@ from typing import Final
 
 import msgspec
 
+from advisor.model.reason import Owner
 from advisor.report.rendering.markup import printable
 from advisor.service.configuration.settings import NotificationSettings
 from advisor.service.state.notices import Notice, NoticeKind
@@ -59,12 +60,19 @@ def _slack_text(notice: Notice) -> str:
     lines = [
         f"{state} {_escape(notice.operator)}: {_escape(summary)}",
         notice.affected and f"Affected: {_escape(notice.affected)}",
+        _describe_owner(notice),
         *(f"Do: {_escape(step)}" for step in notice.next_step.splitlines()),
         # Neither shortened nor joined, since a patch must stay valid.
         *(_escape_markup(printable(line)) for line in notice.patch.splitlines()),
         _escape(notice.link),
     ]
     return "\n".join(filter(None, lines))
+
+
+def _describe_owner(notice: Notice) -> str:
+    if notice.owner is Owner.PLATFORM:
+        return "Owner: the platform"
+    return _escape(f"Owner: the workload's team{' in ' * bool(notice.namespaces)}{', '.join(notice.namespaces)}")
 
 
 def _escape(text: str) -> str:

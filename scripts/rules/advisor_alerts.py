@@ -93,6 +93,25 @@ _KEYS: Final = (
         ),
     ),
     Alert(
+        name="KubeRayNamespaceObjectsBlocked",
+        # `namespace` becomes that of the objects, which is what an AlertmanagerConfig of a team matches.
+        expr=(
+            "max by (cluster, namespace, job, operator, reason, owner) (label_replace(\n"
+            f'  kuberay_advisor_namespace_blocked_objects{{reason!="{ReasonKind.QUEUED}"}},\n'
+            '  "namespace", "$1", "object_namespace", "(.+)")) >= 1'
+        ),
+        hold="10m",
+        severity=Severity.WARNING,
+        summary="Ray objects of a namespace are held up for a reason that Kubernetes states.",
+        description=(
+            "Ray objects held up in {{ $labels.namespace }}: {{ $value }}; reason: {{ $labels.reason }}; owner: "
+            "{{ $labels.owner }}. `kubectl kuberay-advisor why --namespace {{ $labels.namespace }}` shows each with "
+            "its message and its fix."
+        ),
+        labels=("cluster", "namespace", "job", "operator", "reason", "owner"),
+        need="service",
+    ),
+    Alert(
         name="KubeRaySpecNotHandled",
         expr=f"max by ({_SIDECAR}) (kuberay_advisor_generation_lag_seconds) >= $seconds(10m)",
         hold="5m",

@@ -24,6 +24,7 @@ _SECONDS: Final = re.compile(r"\$seconds\((\d+[smhd])\)")
 _HEAD: Final = "# Written by `make rules` from scripts/rules; change those.\n"
 _EXAMPLE_HEAD: Final = """\
 # Written by `make rules` from scripts/rules; change those. An example: copy route and inhibit_rules to your own file.
+# The first route sends a team the blocked objects of its namespace that are its own to fix; repeat it for each team.
 # A source that fires mutes its targets for the same operator, by cluster and namespace. Operator and sidecar have
 # different jobs, so job is not compared.
 # Alertmanager forgets sent notifications after --data.retention, 5 days by default, and sends them again, so a longer
@@ -212,6 +213,11 @@ def example() -> str:
                 "group_by": ["cluster", "namespace"],
                 "routes": [
                     {
+                        "receiver": "team-a",
+                        "matchers": ['alertname=~"KubeRay.+"', 'owner="workload"', 'namespace="team-a"'],
+                        "repeat_interval": "24h",
+                    },
+                    {
                         "receiver": "page",
                         "matchers": ['alertname=~"KubeRay.+"', 'severity="critical"'],
                         "repeat_interval": "4h",
@@ -230,6 +236,6 @@ def example() -> str:
                 ],
             },
             "inhibit_rules": _inhibitions(),
-            "receivers": [{"name": name} for name in ("default", "page", "ticket", "digest")],
+            "receivers": [{"name": name} for name in ("default", "team-a", "page", "ticket", "digest")],
         }
     )

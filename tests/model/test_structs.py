@@ -31,7 +31,7 @@ from advisor.model.inputs.policy import Policy
 from advisor.model.inputs.ray_state import NodeGroup, Scaling
 from advisor.model.inputs.settings import Setting, Settings, SettingSource
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, RayDetails, ReadNote, Series, Setup, Subject
-from advisor.model.reason import KnownBug, Reason, ReasonKind, State, Statement, StatementSource
+from advisor.model.reason import KnownBug, Owner, Reason, ReasonKind, State, Statement, StatementSource
 from advisor.model.report import (
     EpisodeReport,
     Figure,
@@ -57,7 +57,7 @@ from advisor.model.results.comparison import (
     Side,
     Trend,
 )
-from advisor.model.results.fleet import FleetFinding, FleetForecast, FleetPeriod
+from advisor.model.results.fleet import BlockedObjects, FleetFinding, FleetForecast, FleetPeriod
 from advisor.model.results.gate import AllowedRange, AllowedRanges, CheckedFigure
 from advisor.model.signal import Quality, Signal, Unit, Window, measured, missing
 from advisor.model.signals import ApiServerSignals, Episode, EpisodeKind, Figures, KeyLoad, NamespaceLoad
@@ -243,6 +243,7 @@ EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
     CheckedFigure(name="makespan_seconds", least=None, most=9.0, value=8.0, unit="seconds", is_allowed=True),
     measured(1.5, Unit.SECONDS, origin="o", window=WINDOW, quality=Quality.LOWER_BOUND, low=1.0, high=2.0),
     missing(Unit.RATIO, "off"),
+    BlockedObjects(namespace="a", reason=ReasonKind.QUEUED, owner=Owner.WORKLOAD, count=2),
     WINDOW,
     SETTINGS,
     FINDING,

@@ -4,11 +4,12 @@ A server dies with the thread that started it, so start it from the main thread.
 """
 
 import gzip
+import json
 import shutil
 import signal
 import subprocess
 import tempfile
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Final
@@ -129,6 +130,24 @@ def running(tool: Tool, tsdb: Path, *, flags: Sequence[str] = ()) -> Iterator[st
         return _get(f"{address}/-/ready").is_success and str(tsdb) in _get(f"{address}/api/v1/status/flags").text
 
     with _listening(f"prometheus {tool.version}", command, is_ready) as address:
+        yield address
+
+
+@contextmanager
+def scraping_prometheus(folder: Path, config: Mapping[str, object]) -> Iterator[str]:
+    """Run the system's Prometheus with this configuration, and yield its address."""
+    program, file = find_tool("prometheus"), folder / "prometheus.yaml"
+    file.write_text(json.dumps(config))
+
+    def command(listen: str) -> Command:
+        return (
+            program,
+            f"--config.file={file}",
+            f"--storage.tsdb.path={folder / 'tsdb'}",
+            f"--web.listen-address={listen}",
+        )
+
+    with _listening("prometheus", command, lambda url: str(file) in _get(f"{url}/api/v1/status/flags").text) as address:
         yield address
 
 

@@ -235,6 +235,13 @@ CASES: Final[Mapping[str, Case]] = {
     "KubeRayObjectsBlocked": Case(
         {'kuberay_advisor_blocked_objects{kind="RayJob",reason="quota-exceeded"}': (None, 20)}, fires=11
     ),
+    "KubeRayNamespaceObjectsBlocked": Case(
+        {
+            "kuberay_advisor_namespace_blocked_objects"
+            '{operator="one",object_namespace="team-a",reason="image-pull-failed",owner="workload"}': (None, 2)
+        },
+        fires=11,
+    ),
     "KubeRaySpecNotHandled": Case(
         {'kuberay_advisor_generation_lag_seconds{controller="raycluster"}': (590, 610)}, fires=6
     ),

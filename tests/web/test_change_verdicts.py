@@ -54,6 +54,10 @@ def test_bad_change_and_going_back_each_end_in_their_notice(queue: QueueKind) ->
     assert "\nreconcileConcurrency: 8\n" in json.loads(make_slack_body([worse]))["text"]
     advice = next(report.advice for report in run.reports if report.change)
     assert {name: knob.value for name, knob in advice.knobs() if knob.moves} == {"concurrency": 8.0}
+    assert (
+        'timestamp_seconds{after="8",before="1",operator="prod",setting="concurrency"}'
+        in run.world.client().get("/metrics").text
+    )
     assert page(run.world, f"/changes/{NAME}").text == Mentions("1 -> 8 ... better ... 8 -> 1 ... worse")
 
 

@@ -173,14 +173,21 @@ def test_slack_message_escapes_names(url_file: Path) -> None:
     shown = "&lt;!channel&gt; &amp; &lt;http://evil|ok&gt; \ufffdCRITICAL"
     assert first == f"CRITICAL {shown}: Slow."
     assert len(second.removeprefix("Affected: ")) == 600
-    assert rest == ["RESOLVED us: All workers are busy. Now OK.", "Do: Look.", "Do: kubectl get pods", "http://a/b"]
+    assert rest == [
+        "Owner: the platform",
+        "RESOLVED us: All workers are busy. Now OK.",
+        "Owner: the platform",
+        "Do: Look.",
+        "Do: kubectl get pods",
+        "http://a/b",
+    ]
     assert body["mrkdwn"] is False
 
 
 def test_slack_message_is_capped_and_json_is_complete() -> None:
     notices = [notice(f"t{number}", NoticeKind.RESOLVED) for number in range(50)]
     lines = json.loads(make_slack_body(notices))["text"].splitlines()
-    assert (len(lines), lines[-1]) == (21, "and 30 more")
+    assert (len(lines), lines[-1]) == (41, "and 30 more")
     assert len(json.loads(make_json_body(notices))["notices"]) == 50
 
 

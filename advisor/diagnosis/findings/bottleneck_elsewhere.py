@@ -15,6 +15,7 @@ from advisor.model.finding import Check, Confidence, Evidence, Finding, FindingC
 from advisor.model.formatting import format_value
 from advisor.model.signal import Unit
 from advisor.model.start import OPERATOR_PHASES, START_PHASES, StartPhase, UnreadyClusters, UnreadyGroup
+from advisor.reasons.ranking import rate_blocked
 
 _PAGE = Page(
     code=FindingCode.BOTTLENECK_ELSEWHERE,
@@ -130,6 +131,9 @@ def _examine_timeline(case: Case) -> Finding | None:
     return finding(
         case,
         _PAGE,
+        severity=rate_blocked(
+            sum(group.count for group in stuck), max((group.seconds for group in stuck), default=0.0)
+        ),
         confidence=Confidence.HIGH if lacking.known else Confidence.MEDIUM,
         summary=f"{summary} The operator was idle." if case.idle else summary,
         shown=(

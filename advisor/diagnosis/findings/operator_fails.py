@@ -2,10 +2,10 @@
 
 from advisor.diagnosis.candidates import LIKELY, REMOTE, Candidate
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.impact import rate_blocked
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.model.finding import Finding, FindingCode
 from advisor.model.formatting import format_age
+from advisor.reasons.ranking import rate_blocked
 
 _PAGE = Page(
     code=FindingCode.OPERATOR_FAILS,
@@ -43,7 +43,7 @@ def _examine(case: Case) -> Finding | None:
         _PAGE,
         title="The operator was down",
         severity=rate_blocked(demand.unready_clusters_peak.or_else(0.0), seconds),
-        summary=f"For {format_age(seconds)} it answered no scrape and created no Pod, although RayClusters lacked some.",
+        summary=f"For {format_age(seconds)} it answered no scrape and created none of the missing Pods.",
         shown=(
             evidence("RayClusters that waited, peak", demand.unready_clusters_peak),
             evidence("restarts", case.signals.process.restarts),

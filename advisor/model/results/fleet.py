@@ -7,7 +7,7 @@ import msgspec
 from advisor.model.advice import KNOBS, Knob
 from advisor.model.finding import Confidence, FindingCode, Severity
 from advisor.model.inputs.change import CausingChange
-from advisor.model.reason import State
+from advisor.model.reason import Owner, ReasonKind, State
 
 SCHEMA: Final = "kuberay-advisor/fleet-result/v1"
 
@@ -32,6 +32,16 @@ class FleetPeriod(msgspec.Struct, frozen=True, kw_only=True):
     severity: Severity
     since: float
     until: float | None
+    reason: str = ""  # what a stated reason means, in words
+
+
+class BlockedObjects(msgspec.Struct, frozen=True, kw_only=True):
+    """The Ray objects of one namespace that one kind of reason holds up."""
+
+    namespace: str
+    reason: ReasonKind
+    owner: Owner
+    count: int
 
 
 class FleetForecast(msgspec.Struct, frozen=True, kw_only=True):
@@ -74,6 +84,8 @@ class FleetVerdict(msgspec.Struct, frozen=True, kw_only=True):
     periods: tuple[FleetPeriod, ...] = ()  # the last problems in order of time, and then the one that lasts
     upgrade: str | None = None  # the release that is advised because this one lacks a setting
     change: CausingChange | None = None  # the change that the first finding began with
+    platform_severity: Severity | None = None  # as `ongoing_severity`, without what the workloads' teams own
+    blocked: tuple[BlockedObjects, ...] = ()  # at the end of the data, the largest first; at most 200
 
     @property
     def is_over(self) -> bool:
@@ -84,6 +96,11 @@ class FleetVerdict(msgspec.Struct, frozen=True, kw_only=True):
     def severity_now(self) -> Severity:
         """The severity at the end of the data; older versions did not distinguish it."""
         return self.ongoing_severity or self.severity
+
+    @property
+    def platform_severity_now(self) -> Severity:
+        """The severity of the platform's problems at the end of the data; older versions knew no owners."""
+        return (self.ongoing_severity and self.platform_severity) or self.severity_now
 
     @property
     def queue_wait_seconds_now(self) -> float | None:

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Final
 
 from advisor.model.finding import Severity
+from advisor.model.reason import Owner
 from advisor.service.store.retention import DAY, HOUR, Retention
 from advisor.sources.text.log_time import parse_duration
 
@@ -162,6 +163,7 @@ def _file(name: str, about: str) -> SettingKey:
 
 
 _DEFAULT_RETENTION: Final = Retention()
+_OWNERS: Final = tuple(owner.value for owner in Owner)
 _SEVERITIES: Final = tuple(severity.value for severity in Severity)
 
 KEYS: Final = (
@@ -279,6 +281,12 @@ KEYS: Final = (
         (Severity.CRITICAL.value,),
         list_parser(f"a list of {', '.join(_SEVERITIES)}", text_parser("", f"({'|'.join(_SEVERITIES)})")),
         "severities of findings that need a notice",
+    ),
+    SettingKey(
+        "notify.owners",
+        _OWNERS,
+        list_parser(f"a list of {', '.join(_OWNERS)}", text_parser("", f"({'|'.join(_OWNERS)})")),
+        "whose problems need a notice: the platform's, the workloads', or both",
     ),
     _duration("notify.cooldown", 6 * HOUR, 1.0, 30 * DAY, "minimum time between two notices of the same new finding"),
 )

@@ -58,6 +58,8 @@ def _describe_verdict(verdict: FleetVerdict) -> Iterator[str]:
         yield f"{now} now, {verdict.severity} {verdict.finding} was over by {state.until}"
     elif state is not None and verdict.severity_now is not Severity.INFO:
         yield f"{now} {verdict.finding}, ongoing since {state.since}"
+        if verdict.platform_severity_now is Severity.INFO:
+            yield "the platform is OK, and the workload's team must fix it"
     else:
         yield f"{now} {verdict.finding}"
     if verdict.queue_wait_seconds_now is not None:

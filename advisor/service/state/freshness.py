@@ -73,6 +73,12 @@ def get_health(status: OperatorStatus, *, is_outdated: bool) -> Health:
     return Health.from_severity(None if row is None else row.verdict.severity_now)
 
 
+def get_platform_health(status: OperatorStatus, *, is_outdated: bool) -> Health:
+    """Return the present state without the problems that the workloads' teams own."""
+    row = None if is_outdated else status.report
+    return Health.from_severity(None if row is None else row.verdict.platform_severity_now)
+
+
 def get_health_by_operator(service: Service, statuses: Sequence[OperatorStatus]) -> dict[str, Health]:
     """Return the present state of each operator."""
     outdated = explain_outdated(service, statuses)

@@ -11,7 +11,6 @@ import msgspec
 from advisor.analysis.comparing.setting_changes import ChangeRules
 from advisor.analysis.fleet import summarise_report
 from advisor.analysis.inputs.rollouts import NO_HISTORY, SettingsHistory
-from advisor.model.finding import FindingCode
 from advisor.model.inputs.source_data import (
     PROGRAM_SERIES,
     LogRecord,
@@ -29,7 +28,7 @@ from advisor.report.rendering.markup import printable
 from advisor.service.state.change_log import Change, ChangeLog
 from advisor.service.state.freshness import Health, Outdated
 from advisor.service.state.notice_wording import describe_verdict
-from advisor.service.state.notices import Notice, Notifier, SentNotice
+from advisor.service.state.notices import Notice, Notifier, SentNotice, is_notice_key
 from advisor.service.store.errors import StoreReadError, StoreWriteError
 from advisor.service.store.store import Store
 from advisor.sources.metrics.exposition_parser import Exposition
@@ -221,18 +220,21 @@ class StoreSink:
 def _get_state(verdict: FleetVerdict) -> str:
     """Return the present state, with the finding of a problem."""
     health = Health.from_severity(verdict.severity_now)
-    return health.label if health is Health.OK else f"{health.label} ({verdict.finding.value})"
+    platform = Health.from_severity(verdict.platform_severity_now)
+    return (
+        health.label if health is Health.OK else f"{health.label} ({verdict.finding.value}; platform {platform.label})"
+    )
 
 
-_SENT: "msgspec.json.Decoder[dict[FindingCode, SentNotice]]" = msgspec.json.Decoder(dict[FindingCode, SentNotice])
+_SENT: "msgspec.json.Decoder[dict[str, SentNotice]]" = msgspec.json.Decoder(dict[str, SentNotice])
 
 
-def load_sent_notices(store: Store) -> dict[str, dict[FindingCode, SentNotice]]:
+def load_sent_notices(store: Store) -> dict[str, dict[str, SentNotice]]:
     """Load the sent notices for a notifier; unreadable ones are skipped."""
     known = {}
     for operator, data in store.get_sent_notices().items():
         try:
-            known[operator] = _SENT.decode(data)
+            known[operator] = {key: sent for key, sent in _SENT.decode(data).items() if is_notice_key(key)}
         except msgspec.MsgspecError as error:
             _LOG.warning("%s: its sent notices cannot be read, so some may be sent again: %s", operator, error)
     return known

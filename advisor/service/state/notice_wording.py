@@ -2,9 +2,8 @@
 
 from typing import NamedTuple
 
-from advisor.model.finding import Finding
+from advisor.analysis.owners import Problem
 from advisor.model.inputs.change import format_changed
-from advisor.model.reason import Reason
 from advisor.model.report import Report
 from advisor.report.reason_wording import name_objects
 from advisor.report.summary import make_summary
@@ -23,20 +22,25 @@ class NoticeText(NamedTuple):
     patch: str = ""  # goes back, after a change that did harm
 
 
-def describe_finding(report: Report, finding: Finding) -> NoticeText:
-    """Describe a finding, with the message of its stated reason; the first finding uses the report's summary."""
-    reason = _get_reason(report, finding)
+def is_leading(report: Report, problem: Problem) -> bool:
+    """Whether a report's headline is about a problem."""
+    first = report.findings[0]
+    return (problem.finding.code, problem.finding.summary) == (first.code, first.summary)
+
+
+def describe_problem(report: Report, problem: Problem) -> NoticeText:
+    """Describe a problem, with the message of its stated reason; the leading one uses the report's summary."""
+    finding, reason = problem.finding, next(iter(problem.reasons), None)
     message = "" if reason is None else reason.message
-    if finding is not report.findings[0]:
+    if not is_leading(report, problem):
         text = finding.summary if reason is not None else f"{capitalise(describe_cause(finding))}."
         affected = "" if reason is None else name_objects(reason)
         return NoticeText(_join(text, message), affected, _join(*list_steps(finding.next_steps)[:2]))
     summary = make_summary(report)
-    step, patch = (
-        _join(summary.next_step, summary.command),
-        format_patches(report.advice.patches if report.change else ()),
+    patch = format_patches(report.advice.patches if report.change else ())
+    return NoticeText(
+        _join(summary.headline, message), summary.affected, _join(summary.next_step, summary.command), patch
     )
-    return NoticeText(_join(summary.headline, message), summary.affected, step, patch)
 
 
 def describe_verdict(report: Report, change: Change) -> NoticeText:
@@ -54,16 +58,12 @@ def describe_end(report: Report) -> NoticeText:
     return NoticeText(f"Now {'OK' if summary.state == 'over' else summary.label}: {summary.headline}")
 
 
-def count_affected(report: Report, finding: Finding) -> int:
-    """Return how many objects a finding holds up: those of its stated reason, or else the peak backlog."""
-    if (reason := _get_reason(report, finding)) is not None:
-        return reason.object_count
+def count_affected(report: Report, problem: Problem) -> int:
+    """Return how many objects a problem holds up: those of its stated reasons, or else the peak backlog."""
+    if problem.reasons:
+        return sum(reason.object_count for reason in problem.reasons)
     depths = (figure.value for name, figure in report.figures.items() if name.endswith(".backlog_peak"))
     return round(max(depths, default=0.0))
-
-
-def _get_reason(report: Report, finding: Finding) -> Reason | None:
-    return next((reason for reason in report.reasons if finding.summary == f"{reason.summary}."), None)
 
 
 def _join(*lines: str) -> str:

@@ -13,9 +13,11 @@ from urllib.parse import quote
 import msgspec
 from msgspec.structs import replace
 
+from advisor.analysis.owners import Problem, count_by_namespace, list_problems
 from advisor.diagnosis.engine import rule_for
 from advisor.model.finding import Finding, FindingCode, Severity
 from advisor.model.inputs.change import format_changed
+from advisor.model.reason import Owner
 from advisor.model.report import Report
 from advisor.model.results.comparison import Outcome
 from advisor.service.state.change_log import Change
@@ -24,8 +26,9 @@ from advisor.service.state.notice_wording import (
     NoticeText,
     count_affected,
     describe_end,
-    describe_finding,
+    describe_problem,
     describe_verdict,
+    is_leading,
 )
 
 _LOST: Final = FindingCode.INSUFFICIENT_DATA
@@ -63,6 +66,8 @@ class Notice(msgspec.Struct, frozen=True, kw_only=True):
     link: str = ""
     patch: str = ""  # goes back, after a change that did harm
     outcome: Outcome | None = None  # only of a change
+    owner: Owner = Owner.PLATFORM
+    namespaces: tuple[str, ...] = ()  # of the blocked objects
 
 
 class SentNotice(msgspec.Struct, frozen=True, kw_only=True):
@@ -78,14 +83,16 @@ class SentNotice(msgspec.Struct, frozen=True, kw_only=True):
     title: str
     object_count: int | None = None
     ended_at: float | None = None
+    namespaces: tuple[str, ...] | None = None  # of the blocked objects; None in versions without owners
 
 
 @dataclass(frozen=True, slots=True)
 class NotifyRules:
-    """Severities that need a notice, and the minimum time between new notices."""
+    """Severities and owners that need a notice, and the minimum time between new notices."""
 
     severities: Collection[str] = (Severity.CRITICAL,)
     cooldown_seconds: float = 6 * 3600.0
+    owners: Collection[str] = tuple(Owner)
 
     def is_cooling(self, since: float | None, time: float) -> bool:
         """Whether the cool-down after a notice still lasts."""
@@ -97,32 +104,62 @@ _Step = tuple[SentNotice | None, NoticeKind | None]
 
 
 def decide_notices(
-    known: Mapping[FindingCode, SentNotice], operator: str, time: float, report: Report, rules: NotifyRules
-) -> tuple[dict[FindingCode, SentNotice], tuple[Notice, ...]]:
+    known: Mapping[str, SentNotice], operator: str, time: float, report: Report, rules: NotifyRules
+) -> tuple[dict[str, SentNotice], tuple[Notice, ...]]:
     """Return the state of notices after a report, and what to send. Too little data resolves nothing."""
-    findings = _by_code(report.findings)
-    if report.findings[0].code is not FindingCode.RESYNC_LOAD and any(
-        part.episode.is_rollout for part in report.episodes
-    ):
-        findings.pop(FindingCode.RESYNC_LOAD, None)  # whoever rolled it out knows, and the first finding is the news
+    problems = _by_key(report)
+    known = {_get_present_key(key, sent, problems): sent for key, sent in known.items()}
     lacks_data = any(finding.refuses or finding.code is FindingCode.INSUFFICIENT_DATA for finding in report.findings)
-    after: dict[FindingCode, SentNotice] = {}
+    after: dict[str, SentNotice] = {}
     notices: list[Notice] = []
-    for code in {**findings, **known}:
-        finding, sent = findings.get(code), _limit_times(known.get(code), time)
+    for key in {**problems, **known}:
+        problem, sent = problems.get(key), _limit_times(known.get(key), time)
+        code, owner = _split_key(key)
         kind = None
-        if finding is not None and finding.until is None:
-            sent, kind = _follow_ongoing(sent, finding, count_affected(report, finding), time, rules)
+        if owner not in rules.owners and code is not _LOST:
+            continue
+        if problem is not None and problem.reasons and problem.finding.severity not in rules.severities:
+            problem = None  # on a shared cluster some object is always blocked, which must not keep a notice open
+        if problem is not None and problem.finding.until is None:
+            sent, kind = _follow_ongoing(sent, problem.finding, count_affected(report, problem), time, rules)
         elif code is not _LOST and not lacks_data:
-            sent, kind = _follow_ended(sent, finding, time, rules)
+            sent, kind = _follow_ended(sent, None if problem is None else problem.finding, time, rules)
         if sent is None:
             continue
-        after[code] = sent
+        if problem is not None and problem.finding.until is None:
+            sent = replace(sent, namespaces=_list_namespaces(problem))
+        after[key] = sent
         if kind is not None:
-            is_displaced = kind is NoticeKind.RESOLVED and finding is not report.findings[0]
-            text = describe_end(report) if finding is None or is_displaced else describe_finding(report, finding)
-            notices.append(_make_notice(operator, kind, code, sent, text, time, report.verdict))
+            is_displaced = problem is None or (kind is NoticeKind.RESOLVED and not is_leading(report, problem))
+            text = describe_end(report) if problem is None or is_displaced else describe_problem(report, problem)
+            notices.append(replace(_make_notice(operator, kind, code, sent, text, time, report.verdict), owner=owner))
     return after, tuple(notices)
+
+
+def _make_key(code: FindingCode, owner: Owner) -> str:
+    """Return the key of a problem's notices; one team's lasting problem must not hide the platform's."""
+    return code if owner is Owner.PLATFORM else f"{code}/{owner}"
+
+
+def _split_key(key: str) -> tuple[FindingCode, Owner]:
+    code, _, owner = key.partition("/")
+    return FindingCode(code), Owner(owner or Owner.PLATFORM)
+
+
+def is_notice_key(key: str) -> bool:
+    """Whether a stored key names a finding and an owner of this version."""
+    return any(key == _make_key(code, owner) for code in FindingCode for owner in Owner)
+
+
+def _get_present_key(key: str, sent: SentNotice, problems: Mapping[str, Problem]) -> str:
+    """Give a notice of a version without owners to the team whose problem it was about."""
+    teams = f"{key}/{Owner.WORKLOAD}"
+    return teams if sent.namespaces is None and key not in problems and teams in problems else key
+
+
+def _list_namespaces(problem: Problem) -> tuple[str, ...]:
+    names = (name for reason in problem.reasons if not reason.is_operator for name in count_by_namespace(reason))
+    return tuple(dict.fromkeys(names))
 
 
 def _limit_times(sent: SentNotice | None, time: float) -> SentNotice | None:
@@ -177,17 +214,23 @@ def _make_notice(
         affected=text.affected,
         next_step=text.next_step,
         patch=text.patch,
+        namespaces=sent.namespaces or (),
     )
 
 
-def _by_code(findings: Iterable[Finding]) -> dict[FindingCode, Finding]:
-    """Return the findings that need attention by code, the most severe for each."""
-    by_code: dict[FindingCode, Finding] = {}
-    for finding in findings:
-        known = by_code.get(finding.code)
-        if rule_for(finding.code).needs_attention and (known is None or finding.severity.rank < known.severity.rank):
-            by_code[finding.code] = finding
-    return by_code
+def _by_key(report: Report) -> dict[str, Problem]:
+    """Return the problems that need attention, the most severe for each finding and owner."""
+    by_key: dict[str, Problem] = {}
+    has_rollout = any(part.episode.is_rollout for part in report.episodes)
+    for problem in list_problems(report):
+        finding = problem.finding
+        if has_rollout and finding.code is FindingCode.RESYNC_LOAD and finding is not report.findings[0]:
+            continue  # whoever rolled it out knows, and the first finding is the news
+        known = by_key.get(key := _make_key(finding.code, problem.owner))
+        is_worst = known is None or finding.severity.rank < known.finding.severity.rank
+        if rule_for(finding.code).needs_attention and is_worst:
+            by_key[key] = problem
+    return by_key
 
 
 @dataclass(slots=True)
@@ -195,7 +238,7 @@ class Notifier:
     """Decides notices and remembers sent ones by operator; links lead to `service_url`. Not thread-safe."""
 
     rules: NotifyRules
-    known: dict[str, dict[FindingCode, SentNotice]] = field(default_factory=dict)
+    known: dict[str, dict[str, SentNotice]] = field(default_factory=dict)
     service_url: str = ""
 
     def report(self, operator: str, time: float, report: Report) -> tuple[Notice, ...]:
@@ -206,7 +249,7 @@ class Notifier:
 
     def announce(self, operator: str, time: float, report: Report, change: Change) -> tuple[Notice, ...]:
         """Return the notice of a change's verdict, which `report` decided; it does not depend on a severity."""
-        if not self.rules.severities:
+        if not self.rules.severities or Owner.PLATFORM not in self.rules.owners:
             return ()
         first, severity = report.findings[0], Severity.INFO
         if change.outcome is Outcome.WORSE:
@@ -228,7 +271,7 @@ class Notifier:
         else:
             kind, text = None, NoticeText(f"{_LOST_TITLE}: {outdated.reason}", next_step=outdated.hint)
             is_known = sent is not None and (sent.is_open or self.rules.is_cooling(sent.sent_at, time))
-            if self.rules.severities and not is_known:
+            if self.rules.severities and Owner.PLATFORM in self.rules.owners and not is_known:
                 sent = SentNotice(sent_at=time, is_open=True, severity=Severity.CRITICAL, title=_LOST_TITLE)
                 kind = NoticeKind.LOST
         self._remember(operator, known if sent is None else {**known, _LOST: sent})
@@ -241,7 +284,7 @@ class Notifier:
         for operator in operators:
             self.known.pop(operator, None)
 
-    def _remember(self, operator: str, sent: dict[FindingCode, SentNotice]) -> None:
+    def _remember(self, operator: str, sent: dict[str, SentNotice]) -> None:
         if sent:
             self.known[operator] = sent
         else:

@@ -16,6 +16,7 @@ class Segment(NamedTuple):
     health: Health
     finding: str = ""
     report_id: int = 0
+    reason: str = ""  # what the stated reason of that finding means
 
 
 def make_segments(reports: Sequence[RecentVerdict], now: float, stale_seconds: float) -> list[Segment]:
@@ -32,12 +33,13 @@ def make_segments(reports: Sequence[RecentVerdict], now: float, stale_seconds: f
             start, end = max(previous, period.since), min(time, period.until or math.inf)
             # A load that goes on without waits moves the end of a problem that was already over.
             if start < end and (period.until is None or period.since >= ended):
-                _append(
-                    segments, Segment(start, end, Health.from_severity(period.severity), period.code, report.report_id)
-                )
+                health = Health.from_severity(period.severity)
+                _append(segments, Segment(start, end, health, period.code, report.report_id, period.reason))
                 _append(segments, Segment(end, time, Health.OK))
         health = Health.from_severity(report.severity)
-        about = (report.finding, report.report_id) if health in (Health.CRITICAL, Health.WARNING) else ("", 0)
+        reason = next((period.reason for period in report.periods if period.until is None), "")
+        is_problem = health in (Health.CRITICAL, Health.WARNING)
+        about = (report.finding, report.report_id, reason) if is_problem else ("", 0, "")
         _append(segments, Segment(time, min(now, time + stale_seconds), health, *about))
         previous = time
         ended = max((period.until or time for period in report.periods if health is Health.OK), default=-math.inf)
@@ -54,13 +56,17 @@ def mark_unknown(segments: Sequence[Segment], since: float) -> list[Segment]:
     return marked
 
 
+def _get_state(segment: Segment) -> tuple[Health, str, str]:
+    return segment.health, segment.finding, segment.reason
+
+
 def _append(segments: list[Segment], new: Segment) -> None:
     """Append a segment, replacing everything after its start; a gap before it is unknown."""
     while segments and segments[-1].start >= new.start:
         segments.pop()
     if segments and segments[-1].end < new.start:
         _append(segments, Segment(segments[-1].end, new.start, Health.UNKNOWN))
-    if segments and (segments[-1].health, segments[-1].finding) == (new.health, new.finding):
+    if segments and _get_state(segments[-1]) == _get_state(new):
         new = new._replace(start=segments.pop().start)
     elif segments:
         segments[-1] = segments[-1]._replace(end=new.start)

@@ -221,6 +221,19 @@ def add_changes(
     return ids[0]
 
 
+def get_last_changes(connection: sqlite3.Connection) -> list[ChangeRow]:
+    """Return the rows of each operator's last change, without their documents."""
+    rows = connection.execute(
+        "SELECT max(changes.id), name, time, setting, before, after FROM changes "
+        "JOIN operators ON operators.id = operator_id WHERE (operator_id, time) IN "
+        "(SELECT operator_id, time FROM changes WHERE id IN (SELECT max(id) FROM changes GROUP BY operator_id)) "
+        "GROUP BY name, setting"
+    )
+    return [
+        ChangeRow(row_id, name, time, setting, old, new, None, None) for row_id, name, time, setting, old, new in rows
+    ]
+
+
 def get_last_measured(connection: sqlite3.Connection) -> list[tuple[str, bytes]]:
     """Return each operator's name and last measured effect, without damaged ones."""
     rows = connection.execute(

@@ -207,6 +207,11 @@ class Store:
             between = RowFilter(since=since, before_id=before_id, limit=limit)
             return tables.changes(connection, operator, between, self.unreadable)
 
+    def get_last_changes(self) -> list[ChangeRow]:
+        """Return the rows of each operator's last change, without their documents."""
+        with self._connections.read() as connection:
+            return tables.get_last_changes(connection)
+
     def get_last_measured(self) -> list[tuple[str, bytes]]:
         """Return each operator's name and its last measured effect of a change."""
         with self._connections.read() as connection:

@@ -9,7 +9,7 @@ from flask import url_for
 from advisor.model.inputs.change import RELEASE
 from advisor.service.state.change_log import Change
 from advisor.service.state.change_wording import explain_verdict
-from advisor.service.state.freshness import Outdated, explain_outdated, get_health
+from advisor.service.state.freshness import Outdated, explain_outdated, get_health, get_platform_health
 from advisor.service.state.load_history import SPANS
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import OperatorStatus, ReportRow
@@ -34,6 +34,10 @@ def _make_status_values(status: OperatorStatus, outdated: Outdated | None) -> Ma
     return {
         "name": status.operator,
         "state": get_health(status, is_outdated=outdated is not None).value,
+        "platform_state": get_platform_health(status, is_outdated=outdated is not None).value,
+        "blocked": []
+        if outdated is not None or status.report is None
+        else msgspec.to_builtins(status.report.verdict.blocked),
         "outdated": None if outdated is None else f"{outdated}",
         "report": None if status.report is None else make_report_values(status.report),
         "failure": None if failure is None else {"time": failure.time, **msgspec.to_builtins(failure.failure)},
@@ -42,7 +46,9 @@ def _make_status_values(status: OperatorStatus, outdated: Outdated | None) -> Ma
 
 def make_report_values(row: ReportRow) -> Mapping[str, Any]:
     """Return a report's summary with the URL of the whole report."""
-    verdict = msgspec.to_builtins(row.verdict)
+    # Stored, `severity` also counts what is over, and would contradict the state beside it.
+    severities = {"severity": row.verdict.severity_now.value, "highest_severity": row.verdict.severity.value}
+    verdict = {**msgspec.to_builtins(row.verdict), **severities}
     return {"id": row.id, "time": row.time, "verdict": verdict, "report": url_for("api.report", number=row.id)}
 
 

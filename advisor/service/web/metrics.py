@@ -15,9 +15,10 @@ from advisor.analysis.comparing.setting_changes import error_ratio
 from advisor.model.advice import Direction
 from advisor.model.results.comparison import PredictionCheck, PredictionResult
 from advisor.model.results.fleet import FleetForecast, FleetVerdict
-from advisor.service.state.freshness import Health, get_health_by_operator
+from advisor.service.state.change_log import read_changed
+from advisor.service.state.freshness import Health, get_health_by_operator, get_platform_health
 from advisor.service.state.service_state import Service
-from advisor.service.store.records import ReportRow
+from advisor.service.store.records import ChangeRow, ReportRow
 
 _PLAIN: Final = "text/plain; charset=utf-8"
 _FAMILY: Final = re.compile(rb"(?P<head># HELP (?P<name>\S+).*\n# TYPE .*\n)(?P<lines>(?:[^#].*\n)*)")
@@ -48,9 +49,11 @@ def _families(service: Service, health: Mapping[str, Health]) -> Iterator[Metric
         for state in Health:
             states.add_metric((operator, state.value), int(state is present))
     yield states
+    yield _collect_platform_states(service, health)
     *advice, until, success = _collect_advice(())
     yield from advice
     yield _collect_prediction_errors(service.store.get_last_measured())
+    yield _collect_changes(service.store.get_last_changes())
     yield from (until, success)
     took = _gauge("kuberay_advisor_analysis_duration_seconds", "Duration of the last analysis.", "source")
     failing = _gauge(
@@ -69,6 +72,35 @@ def _families(service: Service, health: Mapping[str, Health]) -> Iterator[Metric
             took.add_metric(labels, target.last_duration_seconds)
     yield from (took, failing, errors)
     yield from _collect_scrapes(service)
+
+
+def _collect_platform_states(service: Service, health: Mapping[str, Health]) -> Metric:
+    about = "1 for the present state without the problems that the workloads' teams own, 0 for the others."
+    family = _gauge("kuberay_advisor_platform_state", about, "state")
+    for status in service.store.statuses():
+        present = get_platform_health(status, is_outdated=health.get(status.operator) is Health.UNKNOWN)
+        for state in Health:
+            family.add_metric((status.operator, state.value), int(state is present))
+    return family
+
+
+def _count_blocked(verdicts: list[tuple[str, FleetVerdict]]) -> Metric:
+    about = "Ray objects that a stated reason holds up now."
+    family = _gauge("kuberay_advisor_namespace_blocked_objects", about, "object_namespace", "reason", "owner")
+    for operator, verdict in verdicts:
+        for group in verdict.blocked:
+            family.add_metric((operator, group.namespace, group.reason.value, group.owner.value), group.count)
+    return family
+
+
+def _collect_changes(rows: Sequence[ChangeRow]) -> Metric:
+    about = "Time at which the last change of settings was seen."
+    family = _gauge("kuberay_advisor_change_timestamp_seconds", about, "setting", "before", "after")
+    for row in rows:
+        for changed in read_changed([row]):
+            values = (value if isinstance(value, str) else f"{value:.15g}" for value in (changed.before, changed.after))
+            family.add_metric((row.operator, changed.setting, *values), row.time)
+    return family
 
 
 def _collect_scrapes(service: Service) -> Iterator[Metric]:
@@ -91,6 +123,7 @@ def _collect_advice(rows: Sequence[ReportRow], *, is_outdated: bool = False) -> 
     verdicts = [(row.operator, row.verdict) for row in rows]
     yield from _advice(verdicts)
     yield from _findings([] if is_outdated else verdicts)
+    yield _count_blocked([] if is_outdated else verdicts)
     yield _forecasts(verdicts)
     until = _gauge("kuberay_advisor_data_until_timestamp_seconds", "Time of the newest data in the last report.")
     success = _gauge("kuberay_advisor_analysis_last_success_timestamp_seconds", "Time of the last successful analysis.")

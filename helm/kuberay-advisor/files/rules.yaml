@@ -573,6 +573,18 @@ groups:
             {{- else if eq $labels.reason "other" }}An error of no known kind is reported. The message was not understood, so no fix is known; the command shows what else is stated.
             {{- end }}
           runbook_url: '@RUNBOOKS@/alerts.md#kuberayobjectsblocked'
+      - alert: KubeRayNamespaceObjectsBlocked
+        expr: |-
+          max by (cluster, namespace, job, operator, reason, owner) (label_replace(
+            kuberay_advisor_namespace_blocked_objects{reason!="queued"},
+            "namespace", "$1", "object_namespace", "(.+)")) >= 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: Ray objects of a namespace are held up for a reason that Kubernetes states.
+          description: 'Ray objects held up in {{ $labels.namespace }}: {{ $value }}; reason: {{ $labels.reason }}; owner: {{ $labels.owner }}. `kubectl kuberay-advisor why --namespace {{ $labels.namespace }}` shows each with its message and its fix.'
+          runbook_url: '@RUNBOOKS@/alerts.md#kuberaynamespaceobjectsblocked'
       - alert: KubeRaySpecNotHandled
         expr: max by (cluster, namespace, job, controller) (kuberay_advisor_generation_lag_seconds) >= 600
         for: 5m

@@ -13,7 +13,7 @@ from advisor.model.finding import Severity
 from advisor.report.rendering.html_document import Section, wide_table
 from advisor.report.rendering.html_renderer import render_block
 from advisor.report.rendering.markup import Child, Markup, blocks, element
-from advisor.service.state.freshness import Health, explain_outdated, get_data_age_seconds, get_health
+from advisor.service.state.freshness import Health, explain_outdated, get_data_age_seconds, get_platform_health
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import OperatorStatus
 from advisor.service.web.json_values import make_status_list
@@ -41,13 +41,13 @@ def _sort_key(
         return (status.operator,)
     if status.report is None:
         # An operator of unknown state may have problems, so it ranks as a warning.
-        return (-float(Severity.WARNING.rank), 0.0) if column == "severity" else None
+        return (-float(Severity.WARNING.rank), -float(Severity.WARNING.rank), 0.0) if column == "severity" else None
     verdict = status.report.verdict
     value: float | str | None
     match column:
         case "severity":
-            rank = min(verdict.severity_now.rank, (Severity.WARNING if is_outdated else Severity.INFO).rank)
-            return (-float(rank), verdict.lost_seconds)
+            rank = min(verdict.platform_severity_now.rank, (Severity.WARNING if is_outdated else Severity.INFO).rank)
+            return (-float(rank), -float(verdict.severity_now.rank), verdict.lost_seconds)
         case "finding":
             value = verdict.finding.value
         case "do":
@@ -72,7 +72,7 @@ def _get_rise(waits: Sequence[float | None]) -> float | None:
 TREND: Final = "trend"
 COLUMNS: Final = (
     Column("name", "operator"),
-    Column("severity", "state", is_descending=True),
+    Column("severity", "platform", is_descending=True),
     Column("finding", "finding"),
     Column("do", "next step", is_descending=True),
     Column("since", "history", is_descending=True),
@@ -130,8 +130,9 @@ _ROWS: Final = 100
 _FILTERS: Final = {state: Severity.INFO.value if state is Health.OK else state.value for state in Health}
 """Values of the URL parameter ``severity``."""
 _MEANING: Final = (
-    "State and queue wait are those of now; unknown means that there are no current data. Queue wait is the mean time "
-    "that an object waits before the operator works on it. History and trend show the last reports."
+    "Platform is the present state without what the workloads' teams must fix; unknown means that there are no current "
+    "data. Queue wait is the mean time that an object waits before the operator works on it. History and trend show "
+    "the last reports, with the problems of every owner."
 )
 
 
@@ -173,14 +174,19 @@ def _fleet(service: Service, rows: FleetRows) -> View:
     query, now = _FleetQuery(), service.clock()
     statuses = service.store.statuses()
     outdated = explain_outdated(service, statuses)
-    health = {status.operator: get_health(status, is_outdated=status.operator in outdated) for status in statuses}
+    health = {
+        status.operator: get_platform_health(status, is_outdated=status.operator in outdated) for status in statuses
+    }
     matching = [status for status in statuses if query.matches(status, health[status.operator])]
     page = get_page(len(matching), query.page, _ROWS)
     compared = rows.get_trends(matching) if query.order.column.name in (TREND, "since") else {}
     shown = sort_statuses(matching, query.order, now, compared, outdated)[page.first - 1 : page.last]
     counts = Counter(health.values())
     by_state = ", ".join(f"{counts[state]} {state.label}" for state in Health if counts[state])
-    summary = element("p", f"{len(statuses)} in total: {by_state or 'none has been analysed yet'}")
+    rows_now = (status.report for status in statuses if status.report is not None and status.operator not in outdated)
+    blocked = sum(group.count for row in rows_now for group in row.verdict.blocked)
+    link = element("a", f"Blocked Ray objects: {blocked:,}", href=url_for("pages.objects")) if blocked else None
+    summary = element("p", f"{len(statuses)} in total: {by_state or 'none has been analysed yet'}", link and ". ", link)
     header = element("header", element("h1", "Operators"), summary)
     is_part = shown and (page.count > 1 or len(matching) < len(statuses))
     counted = element("p", _count(page, len(matching), len(statuses)), class_="about") if is_part else None
@@ -243,7 +249,7 @@ def _search(query: _FleetQuery) -> Markup:
         element(
             "label", "operator, finding or Ray object", element("input", type="search", name="q", value=query.text)
         ),
-        element("label", "state", element("select", blocks(options), name="severity")),
+        element("label", "platform", element("select", blocks(options), name="severity")),
         element("input", type="hidden", name="sort", value=query.sort) if query.sort else None,
         element("button", "Filter"),
         class_="search",

@@ -9,14 +9,21 @@ from msgspec.structs import replace
 from werkzeug.exceptions import NotFound
 
 from advisor.model.formatting import format_age
+from advisor.model.results.fleet import FleetVerdict
 from advisor.model.signal import Window
 from advisor.report.documents.report import make_report_document
 from advisor.report.rendering.html_document import Section, wide_table
-from advisor.report.rendering.html_renderer import render_header, render_line, render_sections
+from advisor.report.rendering.html_renderer import render_block, render_header, render_line, render_sections
 from advisor.report.rendering.markup import Markup, blocks, element, wrap_name
 from advisor.report.report_wording import format_utc
 from advisor.service.state.change_log import list_changes
-from advisor.service.state.freshness import Health, Outdated, explain_outdated, get_data_age_seconds, get_health
+from advisor.service.state.freshness import (
+    Health,
+    Outdated,
+    explain_outdated,
+    get_data_age_seconds,
+    get_platform_health,
+)
 from advisor.service.state.service_state import Service
 from advisor.service.state.state_history import make_segments, mark_unknown
 from advisor.service.store.errors import StoreReadError
@@ -31,6 +38,7 @@ from advisor.service.web.pages.components import (
     link_report,
     make_health_badge,
 )
+from advisor.service.web.pages.parts.blocked import list_blocked
 from advisor.service.web.pages.parts.state_timeline import draw_timeline
 from advisor.service.web.request_args import MAX_DIGITS, abort_unknown_report, get_status_or_404
 
@@ -55,6 +63,8 @@ def make_report_cache(service: Service) -> "Draw":
         document = make_report_document(report)
         # Only ongoing findings have a colour.
         headline = replace(document.headline, tone="") if row.verdict.is_over else document.headline
+        if row.verdict.platform_severity_now is not row.verdict.severity_now:
+            headline = replace(headline, badge=f"workloads: {headline.badge}")
         outdated = replace(headline, tone="", badge=f"last known: {headline.badge}")
         header, outdated_header = (render_header(replace(document, headline=head)) for head in (headline, outdated))
         return RenderedReport(header, outdated_header, tuple(render_sections(document)))
@@ -100,13 +110,17 @@ def _operator(service: Service, draw: Draw, name: str) -> View:
         age = format_age(get_data_age_seconds(status, service.clock()) or 0.0)
         text = f"The operator's current state is unknown. The data of this report are {age} old: {outdated}."
         notes.insert(0, element("p", text, class_="notice", role="alert"))
-    health = get_health(status, is_outdated=outdated is not None)
-    badge = make_health_badge(health) if outdated is not None or row.verdict.is_over else None
+    badge = make_health_badge(get_platform_health(status, is_outdated=outdated is not None))
     ago = f" analysed {format_age(service.clock() - row.time)} ago"
-    title = element("p", element("strong", wrap_name(name)), " ", badge, ago, class_="source")
+    title = element("p", element("strong", wrap_name(name)), ", platform ", badge, ago, class_="source")
     state = element("div", title, *notes, role="region", aria_label="State of the operator")
     header = blocks([state, rendered.header if outdated is None else rendered.outdated_header])
-    sections = [*rendered.sections[:1], *history, *rendered.sections[1:], *earlier]
+    blocked = (
+        []
+        if outdated or not row.verdict.blocked
+        else [Section("blocked", "Blocked objects", render_block(*list_blocked(name, row.verdict)))]
+    )
+    sections = [*rendered.sections[:1], *blocked, *history, *rendered.sections[1:], *earlier]
 
     def data() -> Mapping[str, object]:
         return {**make_status_values(service, status), "document": service.report(row)}
@@ -157,7 +171,7 @@ def _earlier_reports(service: Service, row: ReportRow | None) -> Iterator[Sectio
         (
             link_report(earlier),
             Health.from_severity(earlier.verdict.severity_now).label,
-            f"{earlier.verdict.finding}{' (over)' if earlier.verdict.is_over else ''}",
+            _describe_finding(earlier.verdict),
             ", ".join(format_setting_changes(earlier.verdict)) or "keep all",
             format_seconds(earlier.verdict.queue_wait_seconds_now),
         )
@@ -168,6 +182,12 @@ def _earlier_reports(service: Service, row: ReportRow | None) -> Iterator[Sectio
     compare = element("p", "Compare with ", Markup(", ".join(map(render_line, links)))) if links else None
     fold = element("details", element("summary", f"The last {len(reports)} reports"), table, class_="appendix")
     yield Section("history", "Earlier reports", blocks([compare, fold]))
+
+
+def _describe_finding(verdict: FleetVerdict) -> str:
+    """Name a report's finding, with its stated reason."""
+    reason = next((period.reason for period in verdict.periods if period.reason), "")
+    return f"{verdict.finding}{' (over)' if verdict.is_over else ''}{reason and ': '}{reason}"
 
 
 def _report(service: Service, draw: Draw, number: int) -> View:

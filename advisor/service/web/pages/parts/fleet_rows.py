@@ -5,16 +5,21 @@ from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
 from flask import request, url_for
+from msgspec.structs import replace
 
+from advisor.analysis.owners import get_platform_problem
 from advisor.model.finding import Severity
 from advisor.model.formatting import UNKNOWN, format_age
+from advisor.report.rendering.html_renderer import render_line
 from advisor.report.rendering.markup import Child, Markup, element, join, wrap_name
 from advisor.report.summary import Summary, make_summary
-from advisor.service.state.freshness import Health, Outdated, get_data_age_seconds, get_health
+from advisor.service.state.freshness import Health, Outdated, get_data_age_seconds, get_platform_health
+from advisor.service.state.notice_wording import describe_problem, is_leading
 from advisor.service.state.service_state import Service
 from advisor.service.state.state_history import make_segments, mark_unknown
 from advisor.service.store.records import OperatorStatus, RecentVerdict, ReportRow
 from advisor.service.web.pages.components import format_seconds, format_setting_changes, make_health_badge
+from advisor.service.web.pages.parts.blocked import link_blocked
 from advisor.service.web.pages.parts.state_timeline import draw_small_timeline
 
 _TREND_REPORTS: Final = 24
@@ -103,7 +108,13 @@ class FleetRows:
 
     def _summarise(self, row: ReportRow) -> Summary | None:
         report = self._service.readable_report(row)
-        return None if report is None else make_summary(report)
+        if report is None:
+            return None
+        summary, problem = make_summary(report), get_platform_problem(report)
+        if problem is None or is_leading(report, problem):
+            return summary
+        text = describe_problem(report, problem)
+        return replace(summary, headline=text.summary.partition("\n")[0], next_step=text.next_step.partition("\n")[0])
 
     def _render(
         self, status: OperatorStatus, row: ReportRow, trend: Trend, now: float, outdated: Outdated | None
@@ -121,12 +132,14 @@ class FleetRows:
         elif verdict.severity is not Severity.INFO and (summary := self._get_summary(row)) is not None:
             finding = join([summary.headline, _note(f"was {verdict.severity}: " if verdict.is_over else None, code)])
             step = summary.next_step
+        if outdated is None and verdict.blocked:
+            finding = join([finding, _note(render_line(link_blocked(status.operator, verdict)))])
         age: Child = format_age(age_seconds)
         if status.failure is not None and outdated is None:
             age = element("span", f"{age}; the last analysis failed", class_="stale")
         return [
             _link_operator(request.root_path, status.operator),
-            make_health_badge(get_health(status, is_outdated=outdated is not None)),
+            make_health_badge(get_platform_health(status, is_outdated=outdated is not None)),
             finding,
             step,
             join([draw_small_timeline(segments), _note(f"last {format_age(now - segments[0].start)}")]),

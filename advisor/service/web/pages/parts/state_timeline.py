@@ -108,7 +108,7 @@ def _list_states(segments: Sequence[Segment], window: Window) -> Iterator[_Event
         what: Child = "No data"
         if segment.finding:
             address = url_for("pages.report", number=segment.report_id)
-            what = element("a", titles.get(segment.finding, segment.finding), href=address)
+            what = element("a", segment.reason or titles.get(segment.finding, segment.finding), href=address)
         length = format_age(segment.end - segment.start)
         when = f", {length} so far" if is_ongoing else f", for {length}"
         yield segment.start, (make_health_badge(segment.health), " ", what, when)

@@ -1,0 +1,87 @@
+"""Whose problem a report's findings are: the platform's, or that of the teams that own the Ray objects."""
+
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from advisor.analysis.recent_state import get_recent_wait_seconds
+from advisor.diagnosis.engine import rule_for
+from advisor.diagnosis.present import get_finding_code
+from advisor.diagnosis.thresholds import Thresholds
+from advisor.model.finding import Finding, FindingCode, Severity
+from advisor.model.reason import Owner, Reason
+from advisor.model.report import Report
+from advisor.model.results.fleet import BlockedObjects
+from advisor.reasons.kinds import get_owner
+from advisor.reasons.ranking import rate_reason
+
+_MAX_BLOCKED_ROWS: Final = 200
+
+
+class Problem(NamedTuple):
+    """A finding, or the part of a stated one that has one owner, with its reasons in rank order."""
+
+    finding: Finding
+    owner: Owner
+    reasons: tuple[Reason, ...] = ()
+
+
+def list_problems(report: Report) -> Iterator[Problem]:
+    """Yield the findings by owner. What nothing attributes to a team is the platform's."""
+    ongoing = [reason for reason in report.reasons if reason.is_ongoing]
+    for finding in report.findings:
+        reasons = [reason for reason in ongoing if finding.is_stated and get_finding_code(reason) is finding.code]
+        if reasons:
+            yield from _divide(report, finding, reasons)
+        elif finding.is_stated and report.reasons:
+            yield Problem(finding, get_owner(report.reasons[0]), report.reasons[:1])
+        elif ongoing and finding.until is None and rule_for(finding.code).lists_unready_clusters:
+            yield Problem(finding, get_owner(ongoing[0]))  # the same objects, as the figures show them
+        else:
+            yield Problem(finding, Owner.PLATFORM)
+
+
+def _divide(report: Report, finding: Finding, reasons: list[Reason]) -> Iterator[Problem]:
+    wait_seconds = get_recent_wait_seconds(report) or 0.0
+    if finding.code is FindingCode.ERROR_RETRIES and wait_seconds >= Thresholds().wait_target_seconds:
+        yield Problem(finding, Owner.PLATFORM, tuple(reasons))  # the retries delay every other team as well
+        return
+    for owner in dict.fromkeys(map(get_owner, reasons)):
+        own = tuple(reason for reason in reasons if get_owner(reason) is owner)
+        if len(own) == len(reasons):
+            yield Problem(finding, owner, own)
+            continue
+        severity, first = min(map(rate_reason, own), key=lambda severity: severity.rank), own[0]
+        part = replace(finding, severity=severity, summary=f"{first.summary}.", next_steps=(first.fix, first.next_step))
+        yield Problem(part, owner, own)
+
+
+def get_platform_problem(report: Report) -> Problem | None:
+    """Return the platform's most severe ongoing problem; None if it has none."""
+    problems = (
+        problem
+        for problem in list_problems(report)
+        if problem.owner is Owner.PLATFORM
+        and problem.finding.until is None
+        and problem.finding.severity is not Severity.INFO
+    )
+    return min(problems, key=lambda problem: problem.finding.severity.rank, default=None)
+
+
+def count_by_namespace(reason: Reason) -> Mapping[str, int]:
+    """Return a reason's objects by namespace; reports of earlier versions name only the first few."""
+    names = (name.partition(" ")[2] for name in reason.objects if "/" in name)
+    return reason.namespaces or Counter(name.partition("/")[0] for name in names)
+
+
+def count_blocked(report: Report) -> tuple[BlockedObjects, ...]:
+    """Count the Ray objects that are blocked at the end of the data, the largest group first."""
+    counts = Counter[BlockedObjects]()
+    for reason in report.reasons:
+        for namespace, count in (
+            count_by_namespace(reason).items() if reason.is_ongoing and not reason.is_operator else ()
+        ):
+            counts[BlockedObjects(namespace=namespace, reason=reason.kind, owner=get_owner(reason), count=0)] += count
+    return tuple(replace(group, count=count) for group, count in counts.most_common(_MAX_BLOCKED_ROWS))
