@@ -19,6 +19,8 @@ _OOM_SECONDS: Final = 600.0
 """How long an OOM kill counts as ongoing: the kubelet resets its back-off after this time."""
 _CRASH_SECONDS: Final = 120.0
 """The same for other repeated exits of a container that runs again."""
+_RAY_SECONDS: Final = 120.0
+"""The same for a line of Ray's autoscaler, whose log is read only now and then."""
 _OF_OPERATOR: Final = {
     ReasonKind.CONTAINER_OOM_KILLED: ReasonKind.OPERATOR_OOM_KILLED,
     ReasonKind.CONTAINER_CRASHES: ReasonKind.OPERATOR_CRASHES,
@@ -147,6 +149,8 @@ def _is_gone(change: ObjectChange, statement: Statement) -> bool:
 
 def _get_expiry(change: ObjectChange, statement: Statement, match: Match) -> float:
     at = statement.at or change.t
+    if statement.source is StatementSource.RAY and statement.at is not None:
+        return at + _RAY_SECONDS
     if statement.source is StatementSource.STATUS and change.state in FINISHED_STATES:
         return statement.since or at
     if match.stage is Stage.REMOVAL and (_is_gone(change, statement) or _is_deleting(change)):

@@ -15,6 +15,7 @@ HINT = "2026-12-26 11:49:08,047\tINFO scripts.py:1173 -- If connection to the da
 CHECK = (
     "[2024-05-02 10:00:00,001 C 7 7] (gcs_server) redis_context.cc:73:  Check failed: _s.ok() Bad status: RedisError\n"
 )
+NO_DASHBOARD = "2026-12-26 11:49:01,000\tERROR services.py:1 -- Failed to start the dashboard\n"
 MISMATCH = (
     "RuntimeError: Version mismatch: The cluster was started with:\n    Ray: 2.9.0\n    Python: 3.8.18\n"
     "This process on node 10.0.0.1 was started with:\n    Ray: 2.44.1\n    Python: 3.9.1\n"
@@ -60,9 +61,16 @@ def test_real_logs_give_one_line(shared, name, start, prefix):
         ),
         (MISMATCH, [" ".join(MISMATCH.split())]),
         (f"KeyError: 'a'\nException ignored in: <function close>\n{TRACEBACK}TypeError: late", ["KeyError: 'a'"]),
+        (
+            f"{NO_DASHBOARD}{TRACEBACK}OSError: no port\n{STARTED}",
+            ["Failed to start the dashboard", "OSError: no port"],
+        ),
+        ('{"severity":"ERROR","source_type":"GCS","message":"The node\\nis gone"}', ["The node is gone"]),
+        (f"gcs_server.out:{CHECK}", ["Check failed: _s.ok() Bad status: RedisError"]),
+        ("ERROR 2025-04-20 13:53:52,475 controller 616 -- Replica failed", ["Replica failed"]),
         ("exec /bin/bash: exec format error", ["exec /bin/bash: exec format error"]),
         ("loading\nerror: cannot open config\nbye", ["error: cannot open config"]),
-        (f"{TRACEBACK}OSError: no dashboard\n{STARTED}{HINT}", []),
+        (f"{TRACEBACK}OSError: try again\n{STARTED}{HINT}", []),
         (f"/bin/bash: line 1: ulimit: open files: cannot modify limit: Operation not permitted\n{HINT}", []),
         ("main.py:3: UserWarning: old\nDeprecationWarning: older", []),
         ("unable to retrieve container logs for containerd://272f", []),

@@ -71,6 +71,25 @@ def test_forbidden_log_leaves_the_reason_and_names_the_rule(namespace):
     assert ["pods/log" in note.message for note in report.notes] == [True]
 
 
+def test_old_role_leaves_a_running_job_ready_and_names_one_rule(namespace):
+    namespace.put(job("Running", "RUNNING"), scaled(owner="RayJob/train"), head()).forbid("log", "proxy")
+    report = namespace.read("train")
+    assert (report.chains[0].state, get_link(report.chains[0], "demand").state) == ("ready", "unknown")
+    assert ['["pods/log", "pods/proxy"]' in note.message for note in report.notes] == [True]
+
+
+def test_logs_of_other_jobs_are_not_read(namespace):
+    other = submitter(ended(50), "Failed", name="backup-abcde")
+    other["metadata"] |= {"labels": {"job-name": "backup"}, "ownerReferences": [{"kind": "Job", "name": "backup"}]}
+    namespace.put(job("Running"), other).read()
+    assert list_log_requests(namespace) == []
+
+
+def test_one_failed_round_of_the_autoscaler_blocks_nothing(namespace):
+    write_log(namespace, HEAD, (40, failed_round(NOW - 40)), (2, "Fetched pod data"))
+    assert namespace.explain(scaled(), head()).state == "ready"
+
+
 def test_thousand_crashing_pods_cost_a_handful_of_logs(namespace):
     pods = [
         crashing(f"demo-worker-{number}", cluster=f"c-{number % 100}", owner=f"RayCluster/c-{number % 100}")

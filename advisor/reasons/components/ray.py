@@ -61,9 +61,15 @@ _ERRORS: Final = {
             "Check that Redis runs, and its address and password in gcsFaultToleranceOptions or RAY_REDIS_ADDRESS.",
         ),
         _Error(
-            r"(?:Failed|Unable) to connect to GCS|GCS is not backed by a DB|Did GCS start successfully"
+            r"Failed to connect to GCS within|GCS is not backed by a DB",
+            "the GCS on Ray's head has stopped answering, or was restarted",
+            f"Check whether the head restarted, or lacks memory or CPU; gcs_server.out in its {_RAY_LOGS} says more.",
+            is_about_head=True,
+        ),
+        _Error(
+            r"(?:Failed|Unable) to connect to GCS|Did GCS start successfully"
             r"|Failed to get cluster ID from GCS|Timed out while waiting for GCS",
-            "Ray cannot reach the GCS on its head, or the head has restarted",
+            "Ray cannot reach the GCS on its head",
             "Look at the head first. If it is healthy, check DNS, network policies and meshes for its port 6379.",
             is_about_head=True,
         ),
@@ -74,13 +80,23 @@ _ERRORS: Final = {
             is_about_head=True,
         ),
         _Error(
+            r"Failed to start (?:the|a) dashboard|dashboard dependencies failed|--include-dashboard is not supported",
+            "Ray's dashboard has not started, so the head takes no jobs and no Serve applications",
+            f"The image needs ray[default]. If it has that, dashboard.log in {_RAY_LOGS} says why.",
+        ),
+        _Error(
+            r"No available agent to submit job",
+            "Ray's dashboard finds no agent that could start the job",
+            f"Read dashboard_agent.log in the head's {_RAY_LOGS}, and check that its port 52365 is free.",
+        ),
+        _Error(
             r"\[exit code=-9\]",
             "one of Ray's processes was killed",
             "Mostly the kernel does that for lack of memory: compare the container's memory use with its limit.",
         ),
         _Error(
-            r"The raylet exited immediately|current node timed out during startup|Failed to start (?:GCS|a dashboard)"
-            r"|Some Ray subprocesses exited",
+            r"The raylet exited immediately|current node timed out during startup|Failed to start GCS"
+            r"|Some Ray subprocesses exited|have not registered with GCS",
             "one of Ray's processes fails",
             f"Its own log in {_RAY_LOGS} says why; mount a volume at /tmp/ray to keep that after a restart.",
         ),
@@ -268,6 +284,12 @@ _AUTOSCALER: Final = (
         on="ray Demand",
         meaning="Ray's work waits for {resource}, which none of its running nodes has",
         is_symptom=True,
+    ),
+    _make_pasted(
+        Kind.DEMAND_UNMET,
+        "for each replica",
+        on="ray Demand",
+        meaning="Serve's replicas wait for resources, or for their runtime environment",
     ),
     _make_pasted(Kind.DEMAND_UNMET, on="ray Demand", is_symptom=True),
     Pattern(

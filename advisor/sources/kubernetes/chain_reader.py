@@ -137,8 +137,7 @@ class _Reader:
             count = sum(top.kind in query.kinds for top in snapshot.list_top_objects())
             chains = tuple(chain for chain in list_unready_chains(snapshot) if query.matches(chain))
         is_explained = query.name and all(chain.cause and chain.cause.reason for chain in chains)
-        ray_notes = ray.error_notes | ({} if is_explained else ray.state_notes)
-        notes = (*self._notes.values(), *(note for _, note in sorted(ray_notes.items(), reverse=True)))
+        notes = (*self._notes.values(), *ray.list_notes(needs_state=not is_explained))
         bugs = find_known_bugs(list_object_signs(snapshot.objects, now))
         return ChainReport(
             namespace=query.namespace, time=now, object_count=count, chains=chains, notes=notes, known_bugs=bugs

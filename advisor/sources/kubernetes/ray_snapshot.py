@@ -31,18 +31,13 @@ _LOGS, _DASHBOARD, _STATE = "Ray's logs", "Ray's dashboard", "Ray's state"
 
 
 class RaySnapshot:
-    """Adds to objects what their logs and Ray's dashboard state.
-
-    Attributes:
-        error_notes: why the logs of failing containers were not read.
-        state_notes: why the state of running RayClusters was not read.
-    """
+    """Adds to objects what their logs and Ray's dashboard state."""
 
     def __init__(self, client: KubeClient, pool: Executor, objects: Sequence[ObservedObject]) -> None:
         self._client = client
         self._objects = objects
-        self.error_notes: dict[str, ReadNote] = {}
-        self.state_notes: dict[str, ReadNote] = {}
+        self._error_notes: dict[str, ReadNote] = {}
+        self._state_notes: dict[str, ReadNote] = {}
         self._requests: list[tuple[ObservedObject, Future[list[Statement]]]] = [
             (subject, pool.submit(read)) for subject, read in (*self._list_error_reads(), *self._list_state_reads())
         ]
@@ -65,10 +60,26 @@ class RaySnapshot:
             for obj in self._objects
         ]
 
+    def list_notes(self, *, needs_state: bool) -> list[ReadNote]:
+        """Return what could not be read; the state of running RayClusters only if it is needed."""
+        notes = self._error_notes | (self._state_notes if needs_state else {})
+        if all(
+            name in notes and rule in notes[name].message
+            for name, rule in ((_LOGS, LOG_RULE), (_DASHBOARD, DASHBOARD_RULE))
+        ):
+            message = notes.pop(_LOGS).message.replace('"pods/log"', '"pods/log", "pods/proxy"')
+            notes[_DASHBOARD] = ReadNote(where="Ray's logs and dashboard", message=message)
+        return [notes[name] for name in (_LOGS, _DASHBOARD, _STATE) if name in notes]
+
     def _list_error_reads(self) -> Iterator[tuple[ObservedObject, Callable[[], list[Statement]]]]:
         # The status of a job that has failed in Ray has the end of its output.
-        failed = {obj.name for obj in self._objects if obj.details and obj.details.work_state == "FAILED"}
-        pods = (pod for pod in self._objects if pod.kind == PODS.name and _get_job(pod) not in failed)
+        jobs = {obj.name: obj.details for obj in self._objects if obj.kind == "RayJob" and obj.details}
+        submitted = {name for name, details in jobs.items() if details.work_state != "FAILED"}
+        pods = (
+            pod
+            for pod in self._objects
+            if pod.kind == PODS.name and (get_cluster_key(pod) or _get_job(pod) in submitted)
+        )
         now = self._client.now()
         for suspect in choose_suspects(suspect for pod in pods for suspect in list_suspects(pod, now)):
             yield suspect.pod, partial(self._read_error, suspect)
@@ -85,7 +96,7 @@ class RaySnapshot:
         clusters.sort(key=lambda cluster: -(cluster.created or 0.0))
         if len(clusters) > _MAX_CLUSTERS:
             message = f"read for the newest {_MAX_CLUSTERS} of {len(clusters)} running RayClusters; name one to see it"
-            self.state_notes[_STATE] = ReadNote(where=_STATE, message=message)
+            self._state_notes[_STATE] = ReadNote(where=_STATE, message=message)
         for cluster in clusters[:_MAX_CLUSTERS]:
             head, job = heads[cluster.key], jobs.get(cluster.name)
             yield cluster, partial(self._read_cluster, head, (cluster.details and cluster.details.scaling) or Scaling())
@@ -99,7 +110,7 @@ class RaySnapshot:
         try:
             error = read_error(self._client, suspect)
         except KubeError as failure:
-            self.error_notes[_LOGS] = ReadNote(where=_LOGS, message=describe_failure(failure, LOG_RULE))
+            self._error_notes[_LOGS] = ReadNote(where=_LOGS, message=describe_failure(failure, LOG_RULE))
             return []
         return [suspect.make_statement(error)] if error else []
 
@@ -108,7 +119,7 @@ class RaySnapshot:
             return read_autoscaler(self._client, pod, *container)
         except KubeError as failure:
             if failure.status not in (HTTPStatus.BAD_REQUEST, HTTPStatus.NOT_FOUND):
-                self.state_notes[_LOGS] = ReadNote(where=_LOGS, message=describe_failure(failure, LOG_RULE))
+                self._state_notes[_LOGS] = ReadNote(where=_LOGS, message=describe_failure(failure, LOG_RULE))
             return []
 
     def _read_driver(self, pod: ObservedObject, container: str) -> list[Statement]:
@@ -126,7 +137,7 @@ class RaySnapshot:
         except KubeError as failure:
             wants_token = failure.status == HTTPStatus.UNAUTHORIZED or "authentication token" in failure.message
             message = "not read, since it wants a token" if wants_token else describe_failure(failure, DASHBOARD_RULE)
-            self.state_notes[_DASHBOARD] = ReadNote(where=_DASHBOARD, message=message)
+            self._state_notes[_DASHBOARD] = ReadNote(where=_DASHBOARD, message=message)
             return logged
         return [*logged, *status]
 

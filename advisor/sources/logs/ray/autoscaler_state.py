@@ -17,11 +17,12 @@ from advisor.sources.logs.ray.log_lines import LogLine, quote_line
 _MAX_LISTED: Final = 8
 _CURRENT_SECONDS: Final = 75.0
 """Version 1 repeats its events every 30 s; the other messages come in every round of 5 s."""
+_ROUNDS_SECONDS: Final = 15.0
 _CURRENT_LINES: Final = 200
 _STATUS_START: Final = re.compile(r"=+ Autoscaler status: |Node status$")
 _HEADING: Final = re.compile(r"(?:[A-Z][\w ]{2,24}):$|Resources$")
 _DEMAND: Final = re.compile(r"\{.*: \d+\+ pending (?:tasks/actors|placement groups)")
-_USAGE: Final = re.compile(r"[\d.]+(?:[KMGT]?i?B)?/[\d.]+(?:[KMGT]?i?B)? \S+")
+_USAGE: Final = re.compile(r"[\d.]+(?:[KMGT]?i?B)?/[\d.]+(?: ?[KMGT]?i?B)? \S+")
 _JOB_END: Final = re.compile(r"Job '[^']+' (?:succeeded|failed|was stopped)$")
 _PENDING: Final = re.compile(r"[\w.-]+, \d+ launching|[\w .:-]{1,80}: [\w.-]+, \S")
 _NODES: Final = re.compile(r"\d+ [\w.-]+$")
@@ -33,6 +34,10 @@ _REPEATED: Final = {
         r"The autoscaler could not find a node type to satisfy the request.*?(?=\. Please specify|$)|"
         r"The following resource request cannot be scheduled right now.*?(?=\. This is likely|$)"
     ),
+    RayReason.DEMAND: re.compile(
+        r"Resources required for each replica: .*?(?=\. Use `|$)|cannot be scheduled right now\. It requires \{.*?\}|"
+        r"There are tasks with infeasible resource requests|Waiting for creating a placement group of specs.*"
+    ),
     RayReason.AT_MAXIMUM: re.compile(r"Autoscaler attempted to create more than maxReplicas pods of type.*"),
     RayReason.REMOVAL: re.compile(r"Waiting for operator to remove worker .*|There are workers to be deleted from.*"),
 }
@@ -42,7 +47,8 @@ _FAILED_ROUND: Final = re.compile(
     r"Error in monitor loop|Monitor: Execution exception|Error (?:launching|terminating) nodes|"
     r"The autoscaler failed with"
 )
-_INVALID_TRANSITION: Final = "Invalid status transition from"
+_ROUND_TRACEBACK: Final = re.compile(r"Invalid status transition from|File \".*, in update_autoscaling_state$")
+"""Shows a failed round if the log's own line about it is missing."""
 _INSTANCE: Final = re.compile(r"(?:New|Update) instance (?:(\w+)->)?(\w+) \(id=([\w-]+), type=([\w.-]*)[^)]*\):? ?(.*)")
 _REQUEST: Final = re.compile(r"Adding \d+ node\(s\) of type [\w.-]+|StandardAutoscaler: Queue \d+ new nodes for launch")
 _WAITING_STATES: Final = {
@@ -61,9 +67,10 @@ def list_autoscaler_statements(lines: Sequence[LogLine], now: float | None = Non
     )
     for reason, pattern in _REPEATED.items():
         found = [(index, match[0]) for index, line in enumerate(lines) if (match := pattern.search(line.text))]
-        is_over = is_satisfied and reason is RayReason.UNFULFILLED and found and found[-1][0] < _find_status(lines)[-1]
+        is_over = is_satisfied and reason is not RayReason.REMOVAL and found and found[-1][0] < _find_status(lines)[-1]
+        is_over = is_over or any(statement.reason == reason for statement in statements)
         run = [] if is_over else _keep_last_run(lines, [index for index, _ in found], end)
-        if run:
+        if run and not (reason is RayReason.REMOVAL and _has_gone_on(lines, run)):
             current = [text for index, text in found if index >= run[0] and _is_current(lines, index, end)]
             statements.append(_make_statement(reason, current[::-1], lines[run[0]], lines[run[-1]], len(run)))
     ended = [line for line in lines if line.level and _JOB_END.match(line.text)][-1:]
@@ -92,6 +99,12 @@ def _keep_last_run(lines: Sequence[LogLine], indexes: Sequence[int], end: float)
     times = [lines[index].time for index in indexes]
     gaps = (number for number, (a, b) in enumerate(pairwise(times), 1) if a and b and b - a > _CURRENT_SECONDS)
     return indexes[max(gaps, default=0) :]
+
+
+def _has_gone_on(lines: Sequence[LogLine], run: Sequence[int]) -> bool:
+    """Whether the log has had further rounds without a message that comes in each round."""
+    before, last, end = lines[run[-2:][0]].time, lines[run[-1]].time, lines[-1].time
+    return before is not None and last is not None and (end or last) - last > max(_ROUNDS_SECONDS, 2 * (last - before))
 
 
 def _find_status(lines: Sequence[LogLine]) -> list[int]:
@@ -154,8 +167,9 @@ def _list_status(lines: Sequence[LogLine]) -> Iterator[Statement]:
 def _list_failure(lines: Sequence[LogLine], end: float) -> Iterator[Statement]:
     """Yield the error of an autoscaler whose last rounds have failed."""
     failed = [index for index, line in enumerate(lines) if _FAILED_ROUND.match(line.text)]
-    failed = failed or [index for index, line in enumerate(lines) if _INVALID_TRANSITION in line.text][-1:]
-    if run := _keep_last_run(lines, failed, end):
+    failed = failed or [index for index, line in enumerate(lines) if _ROUND_TRACEBACK.search(line.text)][-1:]
+    run = _keep_last_run(lines, failed, end)
+    if run and not _has_gone_on(lines, run):
         errors = [line.text for line in find_error(lines[max(0, run[-1] - _CURRENT_LINES) :], has_failed=True)]
         texts = errors or [lines[run[-1]].text]
         yield _make_statement(RayReason.ROUND_FAILED, texts, lines[run[0]], lines[run[-1]], len(run))

@@ -7,23 +7,32 @@ python/ray/dashboard/modules/job, src/ray/util/logging.h and src/ray/raylet.
 import re
 from collections.abc import Callable, Sequence
 from functools import lru_cache
+from itertools import takewhile
 from typing import Final
 
-from advisor.sources.logs.ray.log_lines import LogLine, mask_secrets, parse_lines, quote_line
+from advisor.sources.logs.ray.log_lines import MAX_QUOTED_CHARACTERS, LogLine, mask_secrets, parse_lines, quote_line
 
 MAX_QUOTED_LINES: Final = 3
-_MAX_MESSAGE_LINES: Final = 1000
+_MAX_CHARACTERS_OF_THREE: Final = 230
+_MAX_MESSAGE_LINES: Final = 64
+"""Ray adds up to 50 lines of pip's output to an exception."""
 _NEAR_LINES: Final = 150
 """A native stack and a traceback fit between a failed check and the exception that it causes."""
 _RECOVERY: Final = re.compile(
-    r"Ray runtime started\.|GCS is ready\.|The Ray head is ready\.|Job '[^']*' (?:succeeded|submitted successfully)"
+    r"Ray runtime started\.|GCS is ready\.|The Ray head is ready\.|Connected to Ray cluster|"
+    r"Job '[^']*' (?:succeeded|submitted successfully)"
 )
 _NATIVE_ERROR: Final = re.compile(
     r"Check failed: |^what\(\): |Could not establish connection to Redis|Failed to connect to Redis|"
     r"Redis connection failed|Failed to connect to GCS within|Unable to connect to GCS|The raylet exited immediately|"
     r"has been marked dead because|mistakenly been marked as dead|GCS is not backed by a DB|"
+    r"Timed out while waiting for GCS|have not registered with GCS|Failed to get cluster ID from GCS|"
     r"Failed to start the grpc server|^<jemalloc>: Unsupported|^Fatal Python error: "
 )
+_NO_DASHBOARD: Final = re.compile(
+    r"Failed to start the dashboard|Ray dashboard dependencies failed|--include-dashboard is not supported"
+)
+"""Ray starts nevertheless, but takes no jobs."""
 _CHECK_PREAMBLE: Final = re.compile(r"An unexpected system state has occurred\..{0,250}?(?=Check failed: )")
 _EXCEPTION: Final = re.compile(r"(?:\w+\.){0,12}(?:_?[A-Z]\w*Error|(?:[A-Z]\w*)?Exception)(?:\(\w+\))?(?::|$)")
 _ANY_CLASS: Final = re.compile(r"(?:\w+\.){0,12}(?!\w*Warning\b)[A-Za-z_]\w*(?:: |$)")
@@ -66,6 +75,16 @@ def find_error(lines: Sequence[LogLine], *, has_failed: bool = False) -> list[Lo
 
     If the container ``has_failed``, any last line that calls itself an error will do.
     """
+    errors = _find_last_error(lines, has_failed=has_failed)
+    start = None if errors else _find_last(lines, lambda index: bool(_NO_DASHBOARD.match(lines[index].text)))
+    if start is None:
+        return errors
+    following = takewhile(lambda line: not _RECOVERY.search(line.text), lines[start + 1 :])
+    first = lines[start]._replace(text=quote_line(lines[start].text))
+    return [first, *_find_last_error(list(following), has_failed=False)][:MAX_QUOTED_LINES]
+
+
+def _find_last_error(lines: Sequence[LogLine], *, has_failed: bool) -> list[LogLine]:
     recovered = _find_last(lines, lambda index: bool(_RECOVERY.search(lines[index].text)))
     lines = [line._replace(text=line.text.strip()) for line in lines[0 if recovered is None else recovered + 1 :]]
     lines = _drop_ignored([line for line in lines if not _NO_ERROR.match(line.text)])
@@ -84,7 +103,8 @@ def find_error(lines: Sequence[LogLine], *, has_failed: bool = False) -> list[Lo
         for index in sorted(set(found))
         for line in _complete(lines, index)
     }
-    return [line._replace(text=text) for text, line in quoted.items()][:MAX_QUOTED_LINES]
+    limit = MAX_QUOTED_CHARACTERS if len(quoted) < MAX_QUOTED_LINES else _MAX_CHARACTERS_OF_THREE
+    return [line._replace(text=quote_line(text, limit)) for text, line in quoted.items()][:MAX_QUOTED_LINES]
 
 
 @lru_cache(maxsize=64)
@@ -140,7 +160,7 @@ def _complete(lines: Sequence[LogLine], index: int) -> list[LogLine]:
     details = [other for other in following if _DETAIL.match(other.text)][:2]
     if _EXIT.match(line.text):
         return [line._replace(text=" ".join(other.text for other in (line, *details)))]
-    is_open = line.text.endswith(":") and not details
+    is_open = line.text.endswith(":") and not details and "Traceback" not in line.text
     return [
         line,
         *(other for other in following[:is_open] if not other.level and not _FRAME.match(other.text)),

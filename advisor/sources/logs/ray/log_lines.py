@@ -6,8 +6,11 @@ and python/ray/_private/worker.py (print_worker_logs).
 
 import re
 from collections.abc import Iterable
+from contextlib import suppress
 from datetime import UTC, datetime
 from typing import Final, NamedTuple
+
+import msgspec
 
 MAX_QUOTED_CHARACTERS: Final = 360
 _MAX_LINE_CHARACTERS: Final = 4000
@@ -24,10 +27,28 @@ _RELAY: Final = re.compile(
     r"\s*\((?:(?:autoscaler|scheduler) \+[\dhms]+|raylet[^()]{0,40}|[^()]{0,99}pid=[^()]{0,60})\) "
 )
 """The prefix of what a driver prints for another process."""
-_LEVEL: Final = "DEBUG|VINFO|INFO|SUCC|WARNING|WARN|ERROR|ERR|PANIC|CRITICAL"
-_PYTHON: Final = re.compile(rf"\s*({_STAMP})\s+(?:- )?({_LEVEL})\s+(?:\S+:\d+ --|-)(?: |$)")
-_NATIVE: Final = re.compile(rf"\s*\[({_STAMP}) ([DIWECF]) \d+ \d+\] (?:\(\w+\) )?\S+:\d+: *")
-_LEVELS: Final = {"ERROR": "E", "ERR": "E", "PANIC": "E", "CRITICAL": "E", "F": "C", "SUCC": "I", "VINFO": "I"}
+_LEVEL: Final = "DEBUG|VINFO|INFO|SUCC|WARNING|WARN|ERROR|ERR|PANIC|CRITICAL|FATAL"
+_FORMATS: Final = tuple(
+    re.compile(rf"\s*(?:\S{{1,200}}?:)??{prefix}")  # grep puts a file's name first
+    for prefix in (
+        rf"(?:(?P<time>{_STAMP})\s+)?(?P<level>{_LEVEL})\s+\S+\.py:\d+ --(?: |$)",
+        rf"\[(?P<time>{_STAMP}) (?P<level>[DIWECF]) \d+ \d+\] (?:\(\w+\) )?\S+:\d+: *",
+        rf"(?P<time>{_STAMP}) - (?P<level>{_LEVEL}) -(?: |$)",
+        rf"(?P<level>{_LEVEL}) (?P<time>{_STAMP}) (?:controller|proxy|serve) \S+ (?:\S+:\d+ -|--) ",
+    )
+)
+"""Ray's Python, its C++, the autoscaler's second handler, and Serve."""
+_HAS_LEVEL: Final = re.compile(rf"{_LEVEL}| [DIWECF] \d")
+_LEVELS: Final = {
+    "ERROR": "E",
+    "ERR": "E",
+    "PANIC": "E",
+    "CRITICAL": "E",
+    "FATAL": "C",
+    "F": "C",
+    "SUCC": "I",
+    "VINFO": "I",
+}
 _SENSITIVE_NAME: Final = (
     r"(?:token|secret|credentials?|signature|\bsig|(?:api|access|secret|private|account)[_-]?key(?:_id)?)"
 )
@@ -58,7 +79,6 @@ class LogLine(NamedTuple):
     text: str
     level: str = ""
     time: float | None = None
-    is_relayed: bool = False
 
 
 def parse_lines(lines: Iterable[str]) -> list[LogLine]:
@@ -66,19 +86,43 @@ def parse_lines(lines: Iterable[str]) -> list[LogLine]:
     parsed: list[LogLine] = []
     time, has_kubelet_times = None, False
     for line in lines:
-        text, level = _CONTROL.sub("", line[:_MAX_LINE_CHARACTERS]).rstrip(), ""
+        text = _CONTROL.sub("", line[:_MAX_LINE_CHARACTERS]).rstrip()
         if container := _CONTAINER.match(text):
             text = text[container.end() :]
         if kubelet := _KUBELET.match(text):
             text, time, has_kubelet_times = text[kubelet.end() :], _parse_time(kubelet[1]) or time, True
         if relay := _RELAY.match(text):
             text = text[relay.end() :]
-        if prefix := _PYTHON.match(text) or _NATIVE.match(text):
-            text, level = text[prefix.end() :], _LEVELS.get(prefix[2], prefix[2][0])
-            time = time if has_kubelet_times else _parse_time(prefix[1]) or time
-        is_untimed = relay is not None and prefix is None and not has_kubelet_times  # it may be much later
-        parsed.append(LogLine(text, level, None if is_untimed else time, relay is not None))
+        text, level, stamp = _split_prefix(text) if _HAS_LEVEL.search(text) else (text, "", "")
+        time = time if has_kubelet_times or not stamp else _parse_time(stamp) or time
+        is_untimed = relay is not None and not stamp and not has_kubelet_times  # it may be much later
+        parsed.append(LogLine(text, _LEVELS.get(level, level[:1]), None if is_untimed else time))
     return parsed
+
+
+class _Entry(msgspec.Struct):
+    """A line of Ray's logs or events as JSON."""
+
+    message: str
+    levelname: str = ""
+    asctime: str = ""
+    severity: str = ""
+    source_type: str = ""
+
+
+def _split_prefix(text: str) -> tuple[str, str, str]:
+    """Return a line's message, level and timestamp; "" for what it lacks."""
+    if text.lstrip().startswith('{"'):
+        with suppress(msgspec.DecodeError, RecursionError, UnicodeError):
+            entry = msgspec.json.decode(text, type=_Entry)
+            if entry.levelname or entry.source_type:
+                return (
+                    _CONTROL.sub("", " ".join(entry.message.split())),
+                    entry.levelname or entry.severity,
+                    entry.asctime,
+                )
+    prefix = next(filter(None, (pattern.match(text) for pattern in _FORMATS)), None)
+    return (text, "", "") if prefix is None else (text[prefix.end() :], prefix["level"], prefix["time"] or "")
 
 
 def _parse_time(stamp: str) -> float | None:
@@ -94,7 +138,7 @@ def mask_secrets(text: str) -> str:
     return _SECRETS.sub(lambda secret: secret[secret.lastindex or 0] + _MASK, text)
 
 
-def quote_line(text: str) -> str:
+def quote_line(text: str, limit: int = MAX_QUOTED_CHARACTERS) -> str:
     """Return a line as it may be kept: masked, and cut to a few lines of a terminal."""
     text = mask_secrets(" ".join(text.split()))
-    return text if len(text) <= MAX_QUOTED_CHARACTERS else f"{text[: MAX_QUOTED_CHARACTERS - 4]} ..."
+    return text if len(text) <= limit else f"{text[: limit - 4]} ..."

@@ -13,7 +13,11 @@ from advisor.sources.logs.ray.error_lines import find_error
 from advisor.sources.logs.ray.log_lines import parse_lines, quote_line
 
 _MAX_LINES: Final = 5000
-_RAY: Final = re.compile(r"\b(?:[Rr]ay|raylet|GCS|gcs_server|[Aa]utoscaler|JobSupervisor|runtime_env)\b|\bray[_:]")
+_RAY: Final = re.compile(
+    r"\b(?:[Rr]ay|raylet|GCS|gcs_server|[Aa]utoscaler|JobSupervisor|runtime_env|dashboard_sdk)\b|\bray[_:]"
+)
+_CODE: Final = re.compile(r"(?:^|^[^`]* `)((?:\w+\.){0,12}[A-Z]\w*Error: [^`]*[^` ])`(?:[ ,.][^`]*)?$")
+"""An exception that is quoted within a sentence."""
 _CONTEXT: Final = (RayReason.USAGE, RayReason.STATUS, RayReason.REQUEST, RayReason.JOB_ENDED)
 
 
@@ -22,7 +26,7 @@ def list_ray_statements(lines: Sequence[str], container: str = "", *, is_log: bo
 
     Ray's times have no zone, so ``since`` is in seconds after the statement was last made: 0 or less.
     """
-    parsed = parse_lines(lines[-_MAX_LINES:])
+    parsed = parse_lines(part for line in lines[-_MAX_LINES:] for part in _CODE.findall(line)[:1] or [line])
     stated = {statement.reason: statement for statement in list_autoscaler_statements(parsed)}
     if RayReason.DEMAND in stated and RayReason.USAGE in stated:
         demand = stated[RayReason.DEMAND]
@@ -32,7 +36,7 @@ def list_ray_statements(lines: Sequence[str], container: str = "", *, is_log: bo
     statements = [_make_relative(statement) for reason, statement in stated.items() if reason not in _CONTEXT]
     own = [line for line in parsed if line.level]
     if RayReason.ROUND_FAILED not in stated:
-        errors = find_error(parsed) if is_log or own or any(_RAY.search(line.text) for line in parsed) else []
+        errors = find_error(parsed) if is_log or own or any(map(_RAY.search, lines[-_MAX_LINES:])) else []
         # Among other text only Ray's own prefix shows that a line is an error.
         if errors := errors or find_error(own, has_failed=not statements):
             message = "\n".join(line.text for line in errors)
