@@ -269,6 +269,7 @@ def test_folder_of_a_chart_stands_for_its_values():
     [
         (pin("Application", "1.1.0"), "args"),
         (pin("Application", "1.2.2"), "args/0"),
+        ({"a.sh": "helm install a r/kuberay-operator --version 1.1.0 --set watchNamespace={a}"}, "args/0"),
         ({"values.yaml": "image: {tag: v1.1.0}\nbatchScheduler: {enabled: true}\n"}, "args/0"),
     ],
 )
@@ -286,6 +287,8 @@ INSTALLERS = {
     "crossplane.yaml": "kind: Release\nspec:\n  chart:\n    name: kuberay-operator\n    version: @\n",
     "ci.yaml": "env:\n  V: @\njobs:\n- run: helm install ray kuberay/kuberay-operator --version ${V}\n",
     "Makefile": "V ?= @\nup:\n\t$(HELM) upgrade -i ray kuberay/kuberay-operator --version=$(V)\n",
+    "list.py": 'run([\n        "kuberay/kuberay-operator",\n        "--version",\n        "@",\n])\n',
+    "two.sh": "helm install a r/ray-cluster -n kuberay-operator\nhelm install b r/kuberay-operator --version @",
     "up.sh": "helm install ray kuberay-operator-@.tgz\n",
     "main.py": 'def up():\n    Release(\n        chart="kuberay-operator",\n        version="@",\n    )\n',
     "main.go": '&Args{\n\tChart: pulumi.String("kuberay-operator"),\n\tVersion: pulumi.String("@"),\n}\n',
@@ -297,9 +300,40 @@ INSTALLERS = {
 def test_file_of_another_tool_gets_the_value_to_add_if_its_chart_reads_it(name):
     error = refuse_files({name: INSTALLERS[name].replace("@", "1.6.0")})
     assert "not edited" in error.message
-    assert error.hint.startswith("add there:")
     assert error.hint.endswith(("reconcileConcurrency: 4", "--set reconcileConcurrency=4"))
     assert "chart 1.3.2 does not read" in refuse_files({name: INSTALLERS[name].replace("@", "1.3.2")}).message
+
+
+@pytest.mark.parametrize("text", ["kubectl create -k URL\n", "up() {\n  a: b: kubectl create -k URL\n}\n"])
+def test_script_that_applies_the_remote_base_gets_the_flag(text):
+    error = refuse_files({"up.sh": text.replace("URL", "example.com/kuberay/ray-operator/config/default?ref=v1.2.2")})
+    assert "not edited" in error.message
+    assert error.hint.endswith("--reconcile-concurrency=4")
+
+
+@pytest.mark.parametrize(
+    ("variable", "name", "text", "is_found"),
+    [
+        ("RAY_CHART", "infra/versions.env", "export RAY_CHART=1.3.0\n", True),
+        ("RAY_CHART", "a.env", "RAY_CHART=1.3.0\nRAY_CHART=1.6.0\n", False),
+        ("VERSION", "a.env", "VERSION=1.3.0\n", False),
+    ],
+)
+def test_variable_named_after_ray_is_looked_up_in_the_repository(variable, name, text, is_found):
+    script = f'helm install a r/kuberay-operator --version "${{{variable}}}" -f "$HERE/../v.yaml"\n'
+    files = {"v.yaml": VALUES, "bin/up.sh": script, name: text}
+    assert refuse_files(files).where == f"{name}: {variable}" if is_found else patch_files(files)[0]
+
+
+def test_version_in_a_manual_counts_only_without_a_running_operator():
+    files = {"v.yaml": VALUES, "README.md": "helm install a r/kuberay-operator --version 1.3.0 -f v.yaml\n"}
+    assert refuse_files(files).where == "README.md, line 1"
+    assert patch_files(files, "1.7.0")[0]
+
+
+def test_release_that_depends_on_the_operator_is_no_installer():
+    text = "kind: HelmRelease\nspec:\n  dependsOn:\n  - name: kuberay-operator\n  chart: {spec: {chart: ray-cluster}}\n"
+    assert "no settings" in refuse_files({"cluster.yaml": text}).message
 
 
 def test_rendered_object_of_the_chart_is_no_installer():

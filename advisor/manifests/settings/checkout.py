@@ -2,8 +2,9 @@
 
 import math
 import posixpath
+import re
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
@@ -13,9 +14,11 @@ from advisor.manifests.inject.options import parse_cores
 from advisor.manifests.settings.files import Files
 from advisor.manifests.settings.helm.gitops import YAML_SUFFIXES, list_releases
 from advisor.manifests.settings.helm.mention import find_mention, make_unedited_release
+from advisor.manifests.settings.helm.pin_variables import resolve_pin
+from advisor.manifests.settings.helm.refusal import refuse_kubectl_install
 from advisor.manifests.settings.helm.release import Release
 from advisor.manifests.settings.helm.terraform import list_terraform_releases
-from advisor.manifests.settings.helm.terraform_variables import TERRAFORM_SUFFIXES, resolve_template_pin
+from advisor.manifests.settings.helm.terraform_variables import TERRAFORM_SUFFIXES
 from advisor.manifests.settings.helm.values import find_values_release, is_template
 from advisor.manifests.settings.installers import add_installer
 from advisor.manifests.settings.kustomization import find_kustomization_slot, find_release_slot
@@ -34,6 +37,8 @@ from advisor.model.inputs.placement import UNKNOWN_PLACEMENT, Placement
 
 _FindSlot = Callable[[str], Slot]
 """Returns the slot of a setting in the files as they are now."""
+_REMOTE_BASE: Final = re.compile(r"/kuberay(?:\.git)?/+(?:ray-operator/config/default|manifests/base)")
+"""What a script gives to ``kubectl create -k``."""
 _FOLDER_ENTRIES: Final = (*KUSTOMIZATION_NAMES, "Chart.yaml", "helmfile.yaml", "helmfile.yaml.gotmpl")
 
 
@@ -119,6 +124,8 @@ def _recognise(files: Files, name: str, request: PatchRequest) -> _FindSlot:
     operators = _list_operators(files, name, request)
     if not operators and (mention := find_mention(name, files.read(name) or "", is_strict=False)):
         operators = [_find_in_release(files, name, request, make_unedited_release(name, mention, request))]
+    if not operators and _REMOTE_BASE.search(files.read(name) or ""):
+        return partial(refuse_kubectl_install, name, request)
     if not operators:
         raise NothingToAnalyseError(
             "has no settings of a KubeRay operator",
@@ -132,8 +139,7 @@ def _recognise(files: Files, name: str, request: PatchRequest) -> _FindSlot:
 
 
 def _find_in_release(files: Files, name: str, request: PatchRequest, release: Release) -> _FindSlot:
-    chart = replace(release.chart, pin=resolve_template_pin(files, name, release.chart.pin))
-    return partial(find_release_slot, replace(release, chart=chart), files, request=request)
+    return partial(find_release_slot, resolve_pin(files, name, release), files, request=request)
 
 
 def _list_operators(files: Files, name: str, request: PatchRequest) -> list[_FindSlot]:
@@ -146,6 +152,8 @@ def _list_operators(files: Files, name: str, request: PatchRequest) -> list[_Fin
     except InputFormatError:
         # Broken YAML keeps its error, unless it is a template.
         mention = find_mention(name, text, is_strict=False)
+        if mention is None and not name.endswith(YAML_SUFFIXES) and _REMOTE_BASE.search(text):
+            return []
         if not is_template(name, text) and (mention is None or name.endswith(YAML_SUFFIXES)):
             raise
         return [in_release(make_unedited_release(name, mention, request))]

@@ -15,8 +15,9 @@ MAX_SEARCHED_FILES: Final = 200
 """Limit for each folder, in a search for files that refer to another file."""
 REPOSITORY_DEPTH: Final = 8
 """Folders between a file and the root of its repository, to which Argo CD's and Flux's paths are relative."""
-_MAX_SEARCHED_ENTRIES: Final = 20_000
-_NO_SOURCE_FOLDER: Final = re.compile(r"\.(?!github$).*|node_modules|site-packages|.*\.(?:ya?ml|json|md|py|go|tf|sh)")
+_MAX_SEARCHED_ENTRIES: Final = 50_000
+_FOREIGN: Final = re.compile(r"\.(?!github$).*|node_modules|site-packages")
+"""Folders with what tools have fetched."""
 
 
 @dataclass(slots=True)
@@ -44,6 +45,7 @@ class Files:
         self._originals: dict[str, str | None] = {}
         self._yaml_files: dict[str, YamlFile] = {}
         self._text_files: dict[str, TextFile] = {}
+        self._searches: dict[tuple[str, tuple[str, ...], tuple[str, ...]], list[str]] = {}
 
     @property
     def changed_texts(self) -> dict[str, str]:
@@ -92,21 +94,24 @@ class Files:
         for name in names[:MAX_SEARCHED_FILES]:
             path, text = self.normalise(posixpath.join(folder, name)), None
             with suppress(InputError):
-                text = self.read(path)
+                text = self._originals.get(path) or self._read_text(path)
             if text is not None and all(word in text for word in words):
                 yield path
 
-    def search_below(self, root: str, suffixes: tuple[str, ...], *words: str) -> Iterator[str]:
+    def search_below(self, root: str, suffixes: tuple[str, ...], *words: str) -> list[str]:
         """Search a folder and those below it, the nearest first; other repositories are left out."""
-        folders = [root]
+        if (root, suffixes, words) in self._searches:
+            return self._searches[root, suffixes, words]
+        found = self._searches[root, suffixes, words] = []
+        folders, count = [root], 0
         for folder in folders:
             names = sorted(self._list_folder(folder))
-            if not names or (folder != root and ".git" in names):
+            if count > _MAX_SEARCHED_ENTRIES or not names or (folder != root and ".git" in names):
                 continue
-            yield from self.search(folder, suffixes, *words)
-            if len(folders) < _MAX_SEARCHED_ENTRIES:
-                inner = (name for name in names if not _NO_SOURCE_FOLDER.fullmatch(name))
-                folders += (posixpath.normpath(posixpath.join(folder, name)) for name in inner)
+            count += len(names)
+            found += self.search(folder, suffixes, *words)
+            folders += (self.normalise(posixpath.join(folder, name)) for name in names if not _FOREIGN.fullmatch(name))
+        return found
 
     def find_root(self, path: str) -> str:
         """Return the root of a file's Git repository; without one, the working folder or the folder above the file."""

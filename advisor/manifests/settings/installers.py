@@ -11,9 +11,10 @@ from advisor.errors import AdvisorError
 from advisor.manifests.settings.files import Files, resolve_path
 from advisor.manifests.settings.helm.gitops import YAML_SUFFIXES, list_releases
 from advisor.manifests.settings.helm.mention import find_mention
+from advisor.manifests.settings.helm.pin_variables import resolve_pin
 from advisor.manifests.settings.helm.release import ChartSource, Release, YamlLayer
 from advisor.manifests.settings.helm.terraform import list_terraform_releases
-from advisor.manifests.settings.helm.terraform_variables import TERRAFORM_SUFFIXES, resolve_template_pin
+from advisor.manifests.settings.helm.terraform_variables import TERRAFORM_SUFFIXES
 from advisor.manifests.settings.kustomize_build import KUSTOMIZATION_NAMES, BuiltOperator, is_kustomization
 from advisor.manifests.settings.manifests import list_objects
 from advisor.manifests.settings.request import PatchRequest, choose_oldest
@@ -22,7 +23,7 @@ from advisor.manifests.settings.yaml_file import YamlFile
 _SUFFIXES: Final = (
     *YAML_SUFFIXES,
     *TERRAFORM_SUFFIXES,
-    *".sh .mk .py .ts .go .hcl .gotmpl .j2 .jsonnet Makefile justfile Justfile Tiltfile".split(),
+    *".md .sh .mk .py .ts .go .hcl .gotmpl .j2 .jsonnet Makefile justfile Justfile Tiltfile".split(),
 )
 _PLACEHOLDER: Final = re.compile(r"\{\{.*?\}\}|\$\{.*?\}|\$\(.*?\)|\$\w+")
 _PATH: Final = re.compile(r"[\w*./-]+\.ya?ml\b")
@@ -33,20 +34,20 @@ def add_installer(files: Files, values: YamlFile, release: Release, request: Pat
     if release.chart.pin or release.chart.templates:
         return release
     users: list[Release] = []
-    near = (name for folder in files.list_folders_above(values.name, 2) for name in files.search(folder, _SUFFIXES))
-    for name in dict.fromkeys((*near, *files.search_below(files.find_root(values.name), _SUFFIXES))):
-        if "ray" not in (files.read(name) or "") and posixpath.basename(name) not in KUSTOMIZATION_NAMES:
-            continue
+    root, above = files.find_root(values.name), posixpath.join(posixpath.dirname(values.name), "..")
+    names = [*files.search_below(root, _SUFFIXES, "ray"), *files.search_below(root, KUSTOMIZATION_NAMES, "Generator")]
+    if len(list(files.list_folders_above(values.name, 2))) > 1:  # without Git, it may be above the root
+        names += files.search(above, _SUFFIXES, "ray")
+    for name in dict.fromkeys(names):
         found: list[Release] = []
         with suppress(AdvisorError):
             found = list(_list_users(files, name, values, request))
         mention = None if found or name == values.name else find_mention(name, files.read(name) or "")
         if mention is not None and mention.pin is not None and _names_file(files, mention.text, name, values):
-            found = [replace(release, chart=ChartSource(mention.pin))]
-        users += (
-            replace(user, chart=replace(user.chart, pin=resolve_template_pin(files, name, user.chart.pin)))
-            for user in found
-        )
+            pin = replace(mention.pin, is_default=name.endswith(".md"))  # a manual may be outdated
+            found = [replace(release, chart=ChartSource(pin))]
+        users += (resolve_pin(files, name, user) for user in found)
+    users = [user for user in users if not (user.chart.pin and user.chart.pin.is_default)] or users
     if not users:
         return release
     oldest = choose_oldest([user.chart.pin for user in users])

@@ -30,7 +30,7 @@ _ARGUMENT_VALUES: Final = (
     *("logging.fileName", "logging.stdoutEncoder", "logging.fileEncoder"),
 )
 """The only values that give arguments in a chart without feature gates (templates/deployment.yaml of 1.1)."""
-_UNSET: Final[tuple[object, ...]] = (None, False, "false", "", [])
+_UNSET: Final[tuple[object, ...]] = (None, False, "false", "False", "", [], "[]")
 _GATES_BEFORE_FLAGS: Final = re.compile(r"(?s)featureGates.*--enable-leader-election")
 
 

@@ -2,13 +2,13 @@
 
 import re
 from dataclasses import dataclass
-from typing import Final
+from typing import Final, NoReturn
 
 from advisor.diagnosis.advice.patches import format_helm_values
 from advisor.knowledge.charts import CHART, FIRST_CHART_WITH_VALUES
 from advisor.knowledge.defaults import FLAGS
 from advisor.manifests.settings.helm.refusal import list_advised_values, make_template_error
-from advisor.manifests.settings.helm.release import ChartSource, Release, ValuePath
+from advisor.manifests.settings.helm.release import ChartSource, NamedLayer, Release
 from advisor.manifests.settings.request import PatchRequest, Pin
 from advisor.manifests.settings.slots import Slot
 
@@ -21,13 +21,13 @@ _INSTALLS: Final = re.compile(
 _COMMAND: Final = re.compile(r"(?:\bhelm\b|HELM[)}]?)[\s\"',].*\b(?:install|upgrade|template)\b", re.DOTALL)
 _NO_EVIDENCE: Final = re.compile(r"\s*(?:#|//)|.*(?:helm\.sh/|kubernetes\.io/)")
 """Comments, and the labels that a rendered chart has."""
+_NAMESPACE: Final = re.compile(rf"(?: -n|namespace)[\"']?[ =:,]+[\"']?{CHART}")
+_VALUE_PAIR: Final = re.compile(r"([\w.]+)[\"']? *[:=] *[\"']?([^\s\"',]+)")
 _VERSION: Final = re.compile(
     r"(?<![\w.])(?:(?:\w*chart_?)?version|targetRevision)[\"']?(?:\s*[:=(,]\s*|\s+)(?:[\w.]+\()?"
     r"(?:[\"'](?!\{\{)([^\"'\n]+)|[\"']?(\{\{.*?\}\}|\$\(\w+\)|[^\s\"',;)]+))",
     re.IGNORECASE,
 )
-_VARIABLE: Final = re.compile(r"[$({ ]*([A-Za-z_]\w*)[)} ]*")
-_DEFAULT: Final = re.compile(r"(?:\$\{\w+:?[-=]|\{\{.*default\W+)(v?\d[\w.-]*)")
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,19 +41,23 @@ class Mention:
 
 def find_mention(name: str, text: str, *, is_strict: bool = True) -> Mention | None:
     """Return where a text installs the chart; unless ``is_strict``, its name in a text about Helm is enough."""
-    lines = ["" if _NO_EVIDENCE.match(line) else line for line in text.splitlines()]
+    lines = ["" if _NO_EVIDENCE.match(line) else _NAMESPACE.sub("", line) for line in text.splitlines()]
     named = [number for number, line in enumerate(lines) if CHART in line and re.search(_NAME, line)]
     commands = [number for number in named if _COMMAND.search("".join(lines[n] for n in _list_command(lines, number)))]
     found = commands or [number for number in named if _INSTALLS.search(lines[number])]
-    if not (found or is_strict) and re.search("(?i)helm|chart", "".join(lines)):
-        found = named
-    if not found:
+    if found:
+        return _read_mention(name, lines, found[0], is_command=bool(commands))
+    if is_strict or not re.search("(?i)helm|chart", "".join(lines)):
         return None
-    start = found[0]
-    block = _list_command(lines, start) if commands else _list_mapping(lines, start)
-    own = [number for number in block if commands or _get_column(lines[number]) == _get_column(lines[start])]
-    pin = _read_pin(name, lines, [start, *own])
-    return Mention(start + 1, "\n".join(lines[number] for number in block), pin)
+    # YAML also names the operator where it only depends on it.
+    mentions = (_read_mention(name, lines, number, is_command=False) for number in named)
+    return next((mention for mention in mentions if mention.pin or not name.endswith((".yaml", ".yml"))), None)
+
+
+def _read_mention(name: str, lines: list[str], start: int, *, is_command: bool) -> Mention:
+    block = _list_command(lines, start) if is_command else _list_mapping(lines, start)
+    own = [number for number in block if is_command or _get_column(lines[number]) == _get_column(lines[start])]
+    return Mention(start + 1, "\n".join(lines[number] for number in block), _read_pin(name, lines, [start, *own]))
 
 
 def _get_column(line: str) -> int:
@@ -83,18 +87,13 @@ def _list_mapping(lines: list[str], start: int) -> range:
 
 
 def _read_pin(name: str, lines: list[str], numbers: list[int]) -> Pin | None:
-    """Return the first version in some lines; a variable counts if the file gives it a single value."""
+    """Return the first version in some lines, which may be a variable."""
     if (archive := re.search(_NAME, lines[numbers[0]])) and archive[1]:
         return Pin(archive[1], f"{name}, line {numbers[0] + 1}")
     for number in numbers:
-        if match := _VERSION.search(lines[number]):
-            text, where = (match[1] or match[2]).strip(), f"{name}, line {number + 1}"
-            if variable := _VARIABLE.fullmatch(text):
-                assignment = rf"(?m)^\W*(?:\w+ )?{variable[1]}\s*(?::|[:?]?=)\s*[\"']?([^\s\"';]+)"
-                values = set(re.findall(assignment, "\n".join(lines))) - {text}
-                text = values.pop() if len(values) == 1 else text
-            default = _DEFAULT.match(text)
-            return Pin(default[1], where, is_default=True) if default else Pin(text, where)
+        is_split = lines[number].rstrip("\"', \\").endswith("--version")  # its value is in the next line
+        if match := _VERSION.search(" ".join(line.rstrip("\\") for line in lines[number : number + 1 + is_split])):
+            return Pin((match[1] or match[2]).strip(), f"{name}, line {number + 1}")
     return None
 
 
@@ -103,12 +102,14 @@ def make_unedited_release(name: str, mention: Mention | None, request: PatchRequ
     where = name if mention is None else f"{name}: values of the release in line {mention.line}"
     pin = None if mention is None else mention.pin
 
-    def refuse(_: ValuePath) -> Slot:
+    def refuse(_: object) -> NoReturn:
         values = list_advised_values(request)
         is_command = mention is not None and _COMMAND.search(mention.text)
         options = " ".join(f"--set {path}={text}" for path, text in values.items())
-        is_certain = (pin is not None and pin.version is not None) or not request.values.keys() & FLAGS.keys()
-        condition = "" if is_certain else f", if the chart is {FIRST_CHART_WITH_VALUES.series} or later"
+        has_flags = request.values.keys() & FLAGS.keys()
+        condition = f", with chart {FIRST_CHART_WITH_VALUES.series} or later" if has_flags else ""
         raise make_template_error(where, options if is_command else format_helm_values(values), condition)
 
-    return Release(name, ChartSource(pin), (), refuse)
+    pairs = _VALUE_PAIR.findall("" if mention is None else mention.text)
+    values = NamedLayer({key: Slot(where, text, refuse) for key, text in pairs})
+    return Release(name, ChartSource(pin), (values,), refuse)

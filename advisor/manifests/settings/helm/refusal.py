@@ -4,6 +4,7 @@ import json
 import shlex
 from collections.abc import Iterator
 from textwrap import indent
+from typing import NoReturn
 
 from advisor.diagnosis.advice.patches import format_helm_values, list_argument_operations
 from advisor.errors import SettingsError
@@ -13,6 +14,7 @@ from advisor.manifests.settings.helm.chart import VALUE_NAMES, Chart
 from advisor.manifests.settings.helm.release import Release, ValuePath
 from advisor.manifests.settings.request import PatchRequest
 
+_NOT_EDITED = "this form is not edited, so nothing was written"
 _ARGUMENT_LIST = "$argList := list"
 
 
@@ -72,23 +74,30 @@ def _format_kubectl_patch(release: Release, chart: Chart, flags: list[tuple[str,
 
 def make_unseen_base_error(where: str, request: PatchRequest) -> SettingsError:
     """Return the error for a remote base of which no patch can be shown to apply."""
-    lines = (
-        f"{FLAGS[name]}={text}" if name in FLAGS else f"{VALUE_NAMES[name]}: {text}"
-        for name, text in request.values.items()
-    )
-    block = _format_block("\n".join(lines))
     return SettingsError(
         "the container's name and arguments in this base are not known, so nothing was written",
         where=where,
         hint="analyse the running operator with --kubernetes, or pin a release of KubeRay 0.3 or later. Or patch the "
-        f"container that kustomize build shows with:{block}",
+        f"container that kustomize build shows with:{_format_container_values(request)}",
     )
+
+
+def refuse_kubectl_install(where: str, request: PatchRequest, _setting: str) -> NoReturn:
+    """Raise the error for a script that applies KubeRay's own kustomization."""
+    hint = "name a kustomization with that address among its resources, or add to the operator's container:"
+    raise SettingsError(_NOT_EDITED, where=where, hint=hint + _format_container_values(request))
+
+
+def _format_container_values(request: PatchRequest) -> str:
+    items = request.values.items()
+    lines = (f"{FLAGS[name]}={text}" if name in FLAGS else f"{VALUE_NAMES[name]}: {text}" for name, text in items)
+    return _format_block("\n".join(lines))
 
 
 def make_template_error(where: str, text: str, condition: str = "") -> SettingsError:
     """Return the error for a file that only its own tool can evaluate, with the text to add."""
     hint = f"add there{condition}:{_format_block(text)}"
-    return SettingsError("this form is not edited, so nothing was written", where=where, hint=hint)
+    return SettingsError(_NOT_EDITED, where=where, hint=hint)
 
 
 def _format_block(text: str) -> str:
