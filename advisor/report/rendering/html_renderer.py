@@ -2,6 +2,7 @@
 
 import html
 from collections.abc import Iterable, Iterator
+from functools import lru_cache
 from typing import cast
 
 from advisor.report import document_model as model
@@ -10,6 +11,7 @@ from advisor.report.rendering.html_document import Section, page, style_text, wi
 from advisor.report.rendering.markup import Markup, blocks, bullets, element, join, wrap_name
 
 _WORD_CLASSES = {"info": "word trend-better", "critical": "word trend-worse"}
+_CACHED_LINKS = 4096
 
 
 def render_page(document: Document) -> str:
@@ -96,18 +98,24 @@ def _table(table: model.Table) -> Markup:
 
 
 def _span(span: Span) -> str:
-    href = f"#{span.link}" if span.link else span.href
+    if span.link:
+        return element("a", span.text, href=f"#{span.link}")
+    return _link(span) if span.href else _style(span)
+
+
+@lru_cache(_CACHED_LINKS)
+def _link(span: Span) -> str:
     if span.style == "name":
-        return element("a" if href else "span", wrap_name(span.text), href=href or None, class_="long")
-    if href:
-        return element("a", span.text if span.link else _style(span), href=href)
-    return _style(span)
+        return element("a", wrap_name(span.text), href=span.href, class_="long")
+    return element("a", _style(span), href=span.href)
 
 
 def _style(span: Span) -> str:
     anchor = span.anchor or None
     if span.instant:
         return element("time", span.text, datetime=span.instant)
+    if span.style == "name":
+        return element("span", wrap_name(span.text), class_="long")
     if span.style in ("code", "command"):
         return element("code", wrap_name(span.text), id=anchor)
     if span.style == "strong":

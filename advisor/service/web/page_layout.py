@@ -18,9 +18,8 @@ from flask import Response, abort, current_app, request, url_for
 from advisor.report.document_model import Block, Document, Headline, Paragraph, Section, Span
 from advisor.report.rendering import html_document
 from advisor.report.rendering.html_document import page, served_page, style_text
-from advisor.report.rendering.html_renderer import render_block, render_header, render_line, render_sections
+from advisor.report.rendering.html_renderer import render_block, render_header, render_sections
 from advisor.report.rendering.markdown_renderer import render_markdown_page
-from advisor.report.rendering.markdown_text import markup_to_markdown
 from advisor.report.rendering.markup import Markup, blocks, element
 from advisor.report.report_wording import format_utc
 
@@ -74,33 +73,14 @@ class View:
     """
 
     title: str
-    headline: Headline = Headline()  # noqa: RUF009 - it is frozen
-    header: Markup | None = None
-    sections: Sequence[Section | html_document.Section]
+    headline: Headline
+    sections: Sequence[Section]
     above: Sequence[Block] = ()
     data: object = field(default=None, compare=False)
     operator: str = ""
     skip: str = "Skip to the content"
     status: HTTPStatus = HTTPStatus.OK
     refresh_seconds: int = 0
-
-
-def make_time_element(unix_seconds: float) -> Markup:
-    """Render a time."""
-    return render_line(make_time_span(unix_seconds))
-
-
-def _render_parts(view: View) -> tuple[Markup, list[html_document.Section]]:
-    """Render what precedes the sections, and the sections."""
-    header = view.header or render_header(Document(view.headline, ()))
-    sections = [
-        rendered
-        for section in view.sections
-        for rendered in (
-            render_sections(Document(view.headline, [section])) if isinstance(section, Section) else [section]
-        )
-    ]
-    return blocks([render_block(*_alerts(), *view.above), header]), sections
 
 
 def make_time_span(unix_seconds: float, href: str = "") -> Span:
@@ -154,6 +134,17 @@ def render_view(view: View) -> Response:
         response.add_etag()
         response.make_conditional(request)
     return response
+
+
+def is_export() -> bool:
+    """Return whether the request asks for the page as a file."""
+    return _EXPORT in request.args
+
+
+def _render_parts(view: View) -> tuple[Markup, list[html_document.Section]]:
+    """Render what precedes the sections, and the sections."""
+    document = Document(view.headline, view.sections)
+    return blocks([render_block(*_alerts(), *view.above), render_header(document)]), render_sections(document)
 
 
 def asset_address(name: str) -> str:
@@ -249,13 +240,8 @@ def _html(view: View) -> str:
 
 
 def _markdown(view: View) -> str:
-    root = request.host_url.rstrip("/")
-    if view.header is None:
-        document = Document(view.headline, [section for section in view.sections if isinstance(section, Section)])
-        return f"{render_markdown_page(document, [*_alerts(), *view.above], root)}\nFrom <{_get_absolute_url()}>\n"
-    header, sections = _render_parts(view)
-    parts = [blocks([element("h2", section.title), section.content]) for section in sections]
-    return markup_to_markdown(blocks([header, *parts]), root=root, origin=_get_absolute_url())
+    document, root = Document(view.headline, view.sections), request.host_url.rstrip("/")
+    return f"{render_markdown_page(document, [*_alerts(), *view.above], root)}\nFrom <{_get_absolute_url()}>\n"
 
 
 def _json(view: View) -> bytes:

@@ -26,8 +26,6 @@ from advisor.report.document_model import (
 )
 from advisor.report.documents.comparison import make_load_table, make_outcome_badge
 from advisor.report.documents.comparison_wording import format_figure, make_lists, unchecked_lines
-from advisor.report.rendering.html_renderer import render_line
-from advisor.report.rendering.markup import Markup
 from advisor.report.report_wording import format_utc
 from advisor.report.summary.entries import make_patch_code
 from advisor.service.state.change_log import Change, list_changes
@@ -67,11 +65,6 @@ def make_verdict_span(change: Change) -> Span:
     if change.outcome is None:
         return Span(VERDICTS[None], "stale")
     return Span(VERDICTS[change.outcome], "badge", make_outcome_badge(change.outcome).tone)
-
-
-def describe_outcome(change: Change) -> Markup:
-    """Render the verdict in one or two words."""
-    return render_line(make_verdict_span(change))
 
 
 def _changes(service: Service, name: str) -> View:

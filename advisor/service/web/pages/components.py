@@ -14,12 +14,12 @@ from advisor.model.signal import Unit
 from advisor.report import document_model as model
 from advisor.report.charts import Chart, Line, draw_figure
 from advisor.report.document_model import Block, Headline, Html, Paragraph, Span
-from advisor.report.rendering.markup import Markup, blocks, element
+from advisor.report.rendering.markup import blocks, element
 from advisor.service.state.freshness import Health
 from advisor.service.state.load_history import SPANS
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import FailureRow, ReportRow
-from advisor.service.web.page_layout import make_time_element, make_time_span
+from advisor.service.web.page_layout import make_time_span
 from advisor.service.web.request_args import abort_unknown_operator, get_time_range
 
 
@@ -28,14 +28,9 @@ def format_setting_changes(verdict: FleetVerdict) -> Iterator[str]:
     return (format_setting_change(name, knob.current, knob.value) for name, knob in verdict.knobs() if knob.moves)
 
 
-def make_health_badge(health: Health) -> Markup:
-    """Render an operator's state."""
-    return element("span", health.label, class_=f"badge {'info' if health is Health.OK else health.value}")
-
-
-def link_report(row: ReportRow) -> Markup:
-    """Link a report by its time."""
-    return element("a", make_time_element(row.time), href=url_for("pages.report", number=row.id))
+def make_health_badge(health: Health) -> Span:
+    """Return an operator's state as a badge."""
+    return Span(health.label, "badge", "info" if health is Health.OK else health.value)
 
 
 def make_report_link(row: ReportRow) -> Span:
@@ -48,20 +43,12 @@ def make_finding_link(code: FindingCode) -> Span:
     return Span(code.value, href=url_for("pages.finding", code=code.value))
 
 
-def explain_failure(row: FailureRow) -> Iterator[Block]:
+def describe_failure(row: FailureRow) -> Iterator[Block]:
     """Explain why the last analysis failed, and what to do."""
     failure = row.failure
     what = f": {failure.error}{f' ({failure.where})' if failure.where else ''}"
     yield Paragraph(("The last analysis failed at ", make_time_span(row.time), what), style="stale")
     yield Paragraph(failure.hint, is_note=True)
-
-
-def describe_failure(row: FailureRow) -> Markup:
-    """Explain why the last analysis failed, and what to do."""
-    failure = row.failure
-    parts = (make_time_element(row.time), f": {failure.error}", f" ({failure.where})" if failure.where else None)
-    hint = element("p", failure.hint, class_="about") if failure.hint else None
-    return blocks([element("p", "The last analysis failed at ", *parts, class_="stale"), hint])
 
 
 _STYLES: Final = ("first", "second", "third", "fourth")

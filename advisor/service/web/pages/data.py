@@ -24,7 +24,7 @@ from advisor.report.report_wording import group_missing_figures
 from advisor.service.state.service_state import RunState, Service
 from advisor.service.store.records import OperatorStatus
 from advisor.service.web.page_layout import View, make_time_span, render_view
-from advisor.service.web.pages.components import explain_failure, format_seconds
+from advisor.service.web.pages.components import describe_failure, format_seconds
 from advisor.service.web.request_args import abort_unknown_operator
 
 _SOURCE_HEADS: Final = ("operator", "source", "next analysis", "duration", "consecutive failures", "last error")
@@ -125,7 +125,7 @@ def _freshness(service: Service, status: OperatorStatus) -> list[Block]:
                     Paragraph("The data are out of date: check the last error and the data source.", style="stale")
                 )
     if status.failure is not None:
-        parts += explain_failure(status.failure)
+        parts += describe_failure(status.failure)
     return parts
 
 

@@ -10,9 +10,8 @@ from urllib.parse import urlencode
 from flask import Blueprint, abort, request, url_for
 
 from advisor.model.finding import Severity
-from advisor.report.rendering.html_document import Section, wide_table
-from advisor.report.rendering.html_renderer import render_block
-from advisor.report.rendering.markup import Child, Markup, blocks, element
+from advisor.report.document_model import Block, Headline, Html, Paragraph, Row, Section, Span, Table
+from advisor.report.rendering.markup import Markup, blocks, element
 from advisor.service.state.freshness import Health, explain_outdated, get_data_age_seconds, get_platform_health
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import OperatorStatus
@@ -185,36 +184,33 @@ def _fleet(service: Service, rows: FleetRows) -> View:
     by_state = ", ".join(f"{counts[state]} {state.label}" for state in Health if counts[state])
     rows_now = (status.report for status in statuses if status.report is not None and status.operator not in outdated)
     blocked = sum(group.count for row in rows_now for group in row.verdict.blocked)
-    link = element("a", f"Blocked Ray objects: {blocked:,}", href=url_for("pages.objects")) if blocked else None
-    summary = element("p", f"{len(statuses)} in total: {by_state or 'none has been analysed yet'}", link and ". ", link)
-    header = element("header", element("h1", "Operators"), summary)
+    link = (". ", Span(f"Blocked Ray objects: {blocked:,}", href=url_for("pages.objects"))) if blocked else ()
+    summary = Paragraph((f"{len(statuses)} in total: {by_state or 'none has been analysed yet'}", *link))
     is_part = shown and (page.count > 1 or len(matching) < len(statuses))
-    counted = element("p", _count(page, len(matching), len(statuses)), class_="about") if is_part else None
-    content = _content(query, rows.render(shown, outdated))
-    parts = [_search(query), counted, content, _pages(query, page) if shown else None]
+    counted = Paragraph(_count(page, len(matching), len(statuses)) if is_part else "", is_note=True)
+    parts = [Html(_search(query)), counted, *_content(query, rows.render(shown, outdated)), Html(_pages(query, page))]
     title = "Worst first" if query.order == Order() else f"By {query.order.column.head}"
-    sections = [Section("operators", title, blocks(parts))]
-    if query.text and (objects := render_block(*list_matches(service, query.text))):
-        sections.insert(len(shown), Section("objects", "Ray objects", objects))
+    sections = [Section(title, parts, "operators")]
+    if query.text:  # first if no operator matches
+        sections.insert(len(shown), Section("Ray objects", list(list_matches(service, query.text)), "objects"))
 
     def data() -> Mapping[str, object]:
         totals = {"count": len(statuses), "fitting": len(matching), "page": page.number, "pages": page.count}
         return {**totals, "operators": make_status_list(service, shown)}
 
-    return View(title="Operators", header=header, sections=sections, data=data)
+    return View(title="Operators", headline=Headline("Operators", blocks=[summary]), sections=sections, data=data)
 
 
-def _content(query: _FleetQuery, rows: Sequence[Sequence[Child]]) -> Markup:
+def _content(query: _FleetQuery, rows: Sequence[Row]) -> list[Block]:
     if rows:
-        heads = [element("a", column.head, href=query.address(sort=query.order.get_next(column))) for column in COLUMNS]
-        place = COLUMNS.index(query.order.column)
-        sorts = {place: "descending" if query.order.is_descending else "ascending"}
-        table = element("div", wide_table("Operators", heads, rows, numbers=(5,), sorts=sorts), class_="operators")
-        return blocks([table, element("p", _MEANING, class_="about")])
+        heads = [Span(column.head, href=query.address(sort=query.order.get_next(column))) for column in COLUMNS]
+        order = COLUMNS.index(query.order.column), "descending" if query.order.is_descending else "ascending"
+        table = Table("Operators", heads, rows, numbers=(5,), sorted_by=order, style="operators")
+        return [table, Paragraph(_MEANING, is_note=True)]
     if query.text or query.severity:
-        return element("p", "No operator matches the filter.", class_="empty")
+        return [Paragraph("No operator matches the filter.", style="empty")]
     text = "No operator has been analysed yet. The first reports take about a minute; the page Data shows the progress."
-    return element("p", text, class_="empty")
+    return [Paragraph(text, style="empty")]
 
 
 def _count(page: Page, matching: int, total: int) -> str:
@@ -223,10 +219,10 @@ def _count(page: Page, matching: int, total: int) -> str:
     return f"{which}{f' matching, {total} in total' if matching < total else ''}"
 
 
-def _pages(query: _FleetQuery, page: Page) -> Markup | None:
+def _pages(query: _FleetQuery, page: Page) -> str:
     """Return links to the other pages of the list."""
     if page.count == 1:
-        return None
+        return ""
     links = [
         element(
             "a",

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterator, Mapping
 from functools import lru_cache
-from typing import Final, NamedTuple
+from typing import Final
 
 from flask import Blueprint, url_for
 from msgspec.structs import replace
@@ -11,10 +11,21 @@ from werkzeug.exceptions import NotFound
 from advisor.model.formatting import format_age
 from advisor.model.results.fleet import FleetVerdict
 from advisor.model.signal import Window
+from advisor.report.document_model import (
+    Block,
+    Document,
+    Fold,
+    Headline,
+    Html,
+    Paragraph,
+    Region,
+    Row,
+    Section,
+    Span,
+    Table,
+)
 from advisor.report.documents.report import make_report_document
-from advisor.report.rendering.html_document import Section, wide_table
-from advisor.report.rendering.html_renderer import render_block, render_header, render_line, render_sections
-from advisor.report.rendering.markup import Markup, blocks, element, wrap_name
+from advisor.report.rendering.html_renderer import render_sections
 from advisor.report.report_wording import format_utc
 from advisor.service.state.change_log import list_changes
 from advisor.service.state.freshness import (
@@ -29,14 +40,14 @@ from advisor.service.state.state_history import make_segments, mark_unknown
 from advisor.service.store.errors import StoreReadError
 from advisor.service.store.records import OperatorStatus, ReportRow
 from advisor.service.web.json_values import make_report_values, make_status_values
-from advisor.service.web.page_layout import View, make_time_element, render_view
+from advisor.service.web.page_layout import View, is_export, make_time_span, render_view
 from advisor.service.web.pages.compare import earlier_links
 from advisor.service.web.pages.components import (
     describe_failure,
     format_seconds,
     format_setting_changes,
-    link_report,
     make_health_badge,
+    make_report_link,
 )
 from advisor.service.web.pages.parts.blocked import list_blocked
 from advisor.service.web.pages.parts.state_timeline import draw_timeline
@@ -46,35 +57,29 @@ _CACHED_REPORTS: Final = 256
 """Each takes about 60 kB."""
 
 
-class RenderedReport(NamedTuple):
-    """A report's header and sections as HTML; the second header is for an operator whose state is unknown."""
-
-    header: Markup
-    outdated_header: Markup
-    sections: tuple[Section, ...]
-
-
 def make_report_cache(service: Service) -> "Draw":
-    """Return a cached function that renders a report, or aborts with 404 if it is gone."""
+    """Return a function that gives a report's parts, or aborts with 404 if it is gone; for pages, as cached HTML."""
 
-    @lru_cache(_CACHED_REPORTS)
-    def draw(row: ReportRow) -> RenderedReport:
-        report = service.report(row) or abort_unknown_report(row.id)
-        document = make_report_document(report)
+    def build(row: ReportRow) -> Document:
+        document = make_report_document(service.report(row) or abort_unknown_report(row.id))
         # Only ongoing findings have a colour.
         headline = replace(document.headline, tone="") if row.verdict.is_over else document.headline
         if row.verdict.platform_severity_now is not row.verdict.severity_now:
             headline = replace(headline, badge=f"workloads: {headline.badge}")
-        outdated = replace(headline, tone="", badge=f"last known: {headline.badge}")
-        header, outdated_header = (render_header(replace(document, headline=head)) for head in (headline, outdated))
-        return RenderedReport(header, outdated_header, tuple(render_sections(document)))
+        return replace(document, headline=headline)
 
-    return draw
+    @lru_cache(_CACHED_REPORTS)
+    def render(row: ReportRow) -> Document:
+        document = build(row)
+        sections = [Section(title, [Html(content)], name) for name, title, content in render_sections(document)]
+        return replace(document, sections=sections)
+
+    return lambda row: build(row) if is_export() else render(row)
 
 
 _REPORTS: Final = 50
 """Number of reports in the history on an operator's page."""
-Draw = Callable[[ReportRow], RenderedReport]
+Draw = Callable[[ReportRow], Document]
 _CHANGES: Final = 10
 _TIMELINE_SECONDS: Final = 86_400.0
 _TIMELINE_REPORTS: Final = 1500
@@ -94,41 +99,34 @@ def _operator(service: Service, draw: Draw, name: str) -> View:
     row = status.report
     # Rendered first, because an unreadable report adds a problem.
     rendered = None if row is None else _readable(service, draw, row)
-    issues = [
-        element("p", f"{issue.text}.", class_="stale") for issue in service.health_issues() if issue.operator == name
-    ]
+    issues = [Paragraph(f"{issue.text}.", style="stale") for issue in service.health_issues() if issue.operator == name]
     outdated = explain_outdated(service, (status,)).get(name)
     history, earlier = list(_history(service, status, outdated)), list(_earlier_reports(service, row))
     if row is None or rendered is None:
-        header = element("header", blocks([element("h1", wrap_name(name)), *issues]))
-        sections = [Section("data", "No report to show", _failure(status)), *history, *earlier]
-        return View(
-            title=name, header=header, sections=sections, data=make_status_values(service, status), operator=name
-        )
-    notes = [*([_failure(status)] if status.failure is not None else []), *issues]
+        sections = [Section("No report to show", _failure(status), "data"), *history, *earlier]
+        values = make_status_values(service, status)
+        return View(title=name, headline=Headline(name, blocks=issues), sections=sections, data=values, operator=name)
+    notes = [*(_failure(status) if status.failure is not None else []), *issues]
+    headline = rendered.headline
     if outdated is not None:
         age = format_age(get_data_age_seconds(status, service.clock()) or 0.0)
         text = f"The operator's current state is unknown. The data of this report are {age} old: {outdated}."
-        notes.insert(0, element("p", text, class_="notice", role="alert"))
+        notes.insert(0, Paragraph(text, style="notice", role="alert"))
+        headline = replace(headline, tone="", badge=f"last known: {headline.badge}")
     badge = make_health_badge(get_platform_health(status, is_outdated=outdated is not None))
     ago = f" analysed {format_age(service.clock() - row.time)} ago"
-    title = element("p", element("strong", wrap_name(name)), ", platform ", badge, ago, class_="source")
-    state = element("div", title, *notes, role="region", aria_label="State of the operator")
-    header = blocks([state, rendered.header if outdated is None else rendered.outdated_header])
-    blocked = (
-        []
-        if outdated or not row.verdict.blocked
-        else [Section("blocked", "Blocked objects", render_block(*list_blocked(name, row.verdict)))]
-    )
-    sections = [*rendered.sections[:1], *blocked, *history, *rendered.sections[1:], *earlier]
+    title = Paragraph((Span(name, "strong"), ", platform ", badge, ago), style="source")
+    state = Region("State of the operator", [title, *notes])
+    blocked = Section("Blocked objects", [] if outdated else list_blocked(name, row.verdict), "blocked")
+    sections = [*rendered.sections[:1], blocked, *history, *rendered.sections[1:], *earlier]
 
     def data() -> Mapping[str, object]:
         return {**make_status_values(service, status), "document": service.report(row)}
 
-    return View(title=name, header=header, sections=sections, skip=_SKIP, data=data, operator=name)
+    return View(title=name, above=[state], headline=headline, sections=sections, skip=_SKIP, data=data, operator=name)
 
 
-def _readable(service: Service, draw: Draw, row: ReportRow) -> RenderedReport | None:
+def _readable(service: Service, draw: Draw, row: ReportRow) -> Document | None:
     try:
         return draw(row)
     except StoreReadError as error:
@@ -138,15 +136,15 @@ def _readable(service: Service, draw: Draw, row: ReportRow) -> RenderedReport | 
     return None
 
 
-def _failure(status: OperatorStatus) -> Markup:
+def _failure(status: OperatorStatus) -> list[Block]:
     if status.failure is None:
         text = (
             "It has not been analysed yet. The first report takes about a minute."
             if status.report is None
             else "Its last report cannot be read; the next analysis replaces it."
         )
-        return element("p", text, class_="empty")
-    return describe_failure(status.failure)
+        return [Paragraph(text, style="empty")]
+    return list(describe_failure(status.failure))
 
 
 def _history(service: Service, status: OperatorStatus, outdated: Outdated | None) -> Iterator[Section]:
@@ -160,28 +158,28 @@ def _history(service: Service, status: OperatorStatus, outdated: Outdated | None
         return
     window = Window(max(segments[0].start, now - _TIMELINE_SECONDS), now)
     changes = list_changes(service.store, name, now, service.change_rules(), limit=_CHANGES)
-    yield Section("states", "History", draw_timeline(name, segments, changes, window))
+    yield Section("History", draw_timeline(name, segments, changes, window), "states")
 
 
 def _earlier_reports(service: Service, row: ReportRow | None) -> Iterator[Section]:
     reports = [] if row is None else service.store.reports(row.operator, limit=_REPORTS)
     if row is None or len(reports) <= 1:
         return
-    rows = (
+    rows: list[Row] = [
         (
-            link_report(earlier),
+            make_report_link(earlier),
             Health.from_severity(earlier.verdict.severity_now).label,
             _describe_finding(earlier.verdict),
             ", ".join(format_setting_changes(earlier.verdict)) or "keep all",
             format_seconds(earlier.verdict.queue_wait_seconds_now),
         )
         for earlier in reports
-    )
-    table = wide_table("Earlier reports", ("time", "state", "finding", "advice", "queue wait"), rows, numbers=(4,))
-    links = earlier_links(service, row)
-    compare = element("p", "Compare with ", Markup(", ".join(map(render_line, links)))) if links else None
-    fold = element("details", element("summary", f"The last {len(reports)} reports"), table, class_="appendix")
-    yield Section("history", "Earlier reports", blocks([compare, fold]))
+    ]
+    table = Table("Earlier reports", ("time", "state", "finding", "advice", "queue wait"), rows, numbers=(4,))
+    links = [part for link in earlier_links(service, row) for part in (", ", link)][1:]
+    compare = Paragraph(("Compare with ", *links) if links else "")
+    fold = Fold(f"The last {len(reports)} reports", [table], is_appendix=True)
+    yield Section("Earlier reports", [compare, fold], "history")
 
 
 def _describe_finding(verdict: FleetVerdict) -> str:
@@ -193,12 +191,12 @@ def _describe_finding(verdict: FleetVerdict) -> str:
 def _report(service: Service, draw: Draw, number: int) -> View:
     row = (number < 10**MAX_DIGITS and service.store.row(number)) or abort_unknown_report(number)
     rendered = draw(row)
-    link = element("a", wrap_name(row.operator), href=url_for("pages.operator", name=row.operator))
-    title = element("p", "A report of ", link, " as of ", make_time_element(row.time), ".", class_="source")
-    header = blocks([element("div", title, role="region", aria_label="Age of this report"), rendered.header])
+    link = Span(row.operator, href=url_for("pages.operator", name=row.operator))
+    title = Paragraph(("A report of ", link, " as of ", make_time_span(row.time), "."), style="source")
     return View(
         title=f"{row.operator} at {format_utc(row.time)}",
-        header=header,
+        above=[Region("Age of this report", [title])],
+        headline=rendered.headline,
         sections=rendered.sections,
         skip=_SKIP,
         data=lambda: {**make_report_values(row), "document": service.report(row)},

@@ -1,7 +1,7 @@
 """Rows of the list of operators."""
 
 from collections.abc import Iterable, Mapping, Sequence
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Any, Final, NamedTuple
 
 from flask import request, url_for
@@ -10,13 +10,13 @@ from msgspec.structs import replace
 from advisor.analysis.owners import get_platform_problem
 from advisor.model.finding import Severity
 from advisor.model.formatting import UNKNOWN, format_age
-from advisor.report.rendering.html_renderer import render_line
-from advisor.report.rendering.markup import Child, Markup, element, join, wrap_name
+from advisor.report.document_model import Chart, Line, Row, Span
+from advisor.report.rendering.markup import Markup, element, join
 from advisor.report.summary import Summary, make_summary
 from advisor.service.state.freshness import Health, Outdated, get_data_age_seconds, get_platform_health
 from advisor.service.state.notice_wording import describe_problem, is_leading
 from advisor.service.state.service_state import Service
-from advisor.service.state.state_history import make_segments, mark_unknown
+from advisor.service.state.state_history import Segment, make_segments, mark_unknown
 from advisor.service.store.records import OperatorStatus, RecentVerdict, ReportRow
 from advisor.service.web.pages.components import format_seconds, format_setting_changes, make_health_badge
 from advisor.service.web.pages.parts.blocked import link_blocked
@@ -91,7 +91,7 @@ class FleetRows:
             self._trends = known if len(known) <= _MAX_TRENDS else drawn
         return {name: known[name] for name in newest}
 
-    def render(self, statuses: Sequence[OperatorStatus], outdated: Mapping[str, Outdated]) -> list[list[Child]]:
+    def render(self, statuses: Sequence[OperatorStatus], outdated: Mapping[str, Outdated]) -> list[Row]:
         """Return the cells of each operator."""
         trends, now = self.get_trends(statuses), self._service.clock()
         return [
@@ -118,57 +118,62 @@ class FleetRows:
 
     def _render(
         self, status: OperatorStatus, row: ReportRow, trend: Trend, now: float, outdated: Outdated | None
-    ) -> list[Child]:
+    ) -> Row:
         verdict, age_seconds = row.verdict, get_data_age_seconds(status, now) or 0.0
-        code = _link(request.root_path, verdict.finding.value, "pages.finding", code=verdict.finding.value)
+        code = _link(request.root_path, Span(verdict.finding.value), "pages.finding", code=verdict.finding.value)
         segments = make_segments(trend.reports, now, self._service.stale_after())
-        finding: Child = code
-        step: Child = ", ".join(format_setting_changes(verdict)) or "nothing"
+        finding: tuple[str | Span, ...] = (code,)
+        step: Line = ", ".join(format_setting_changes(verdict)) or "nothing"
         if outdated is not None:
             segments = mark_unknown(segments, now - age_seconds)
-            before = ("was OK",) if verdict.severity_now is Severity.INFO else (f"was {verdict.severity_now}: ", code)
-            finding = join([element("span", outdated.reason, class_="stale"), _note(*before)])
+            was_ok = verdict.severity_now is Severity.INFO
+            before = _note(Span("was OK")) if was_ok else _note(code, f"was {verdict.severity_now}: ")
+            finding = (Span(outdated.reason, "stale"), *before)
             step = _link_source(status.operator)
         elif verdict.severity is not Severity.INFO and (summary := self._get_summary(row)) is not None:
-            finding = join([summary.headline, _note(f"was {verdict.severity}: " if verdict.is_over else None, code)])
+            finding = (summary.headline, *_note(code, f"was {verdict.severity}: " if verdict.is_over else ""))
             step = summary.next_step
         if outdated is None and verdict.blocked:
-            finding = join([finding, _note(render_line(link_blocked(status.operator, verdict)))])
-        age: Child = format_age(age_seconds)
+            finding += _note(link_blocked(status.operator, verdict))
+        age: Line = format_age(age_seconds)
         if status.failure is not None and outdated is None:
-            age = element("span", f"{age}; the last analysis failed", class_="stale")
+            age = Span(f"{age}; the last analysis failed", "stale")
         return [
-            _link_operator(request.root_path, status.operator),
+            _link_operator(status.operator),
             make_health_badge(get_platform_health(status, is_outdated=outdated is not None)),
             finding,
             step,
-            join([draw_small_timeline(segments), _note(f"last {format_age(now - segments[0].start)}")]),
+            Chart(partial(_draw_history, segments, now)),
             UNKNOWN if outdated else format_seconds(verdict.queue_wait_seconds_now),
-            trend.line,
+            Chart(lambda: trend.line),
             age,
         ]
 
 
-def _render_without_report(status: OperatorStatus) -> list[Child]:
-    name = _link_operator(request.root_path, status.operator)
+def _render_without_report(status: OperatorStatus) -> Row:
+    name = _link_operator(status.operator)
     why = "not analysed yet" if status.failure is None else status.failure.failure.error
     return [name, make_health_badge(Health.UNKNOWN), why, _link_source(status.operator), "", UNKNOWN, "", UNKNOWN]
 
 
-def _note(*parts: Child) -> Markup:
-    return join([" ", element("span", *parts, class_="note")])
+def _draw_history(segments: Sequence[Segment], now: float) -> Markup:
+    note = element("span", f"last {format_age(now - segments[0].start)}", class_="note")
+    return join([draw_small_timeline(segments), " ", note])
+
+
+def _note(span: Span, prefix: str = "") -> tuple[str, Span]:
+    return " ", replace(span, text=prefix + span.text, style="note")
 
 
 @lru_cache(_CACHE_SIZE)
-def _link_operator(_root: str, name: str) -> Markup:
-    """Link an operator; cached per path prefix, because `url_for` is slow."""
-    return element("a", wrap_name(name), href=url_for("pages.operator", name=name), class_="long")
+def _link(_root: str, span: Span, endpoint: str, **values: Any) -> Span:
+    """Link a page; cached per path prefix, because `url_for` is slow."""
+    return replace(span, href=url_for(endpoint, **values))
 
 
-@lru_cache(_CACHE_SIZE)
-def _link(_root: str, text: str, endpoint: str, **values: Any) -> Markup:
-    return element("a", text, href=url_for(endpoint, **values))
+def _link_operator(name: str) -> Span:
+    return _link(request.root_path, Span(name, "name"), "pages.operator", name=name)
 
 
-def _link_source(name: str) -> Markup:
-    return _link(request.root_path, "check the source", "pages.operator_data", name=name)
+def _link_source(name: str) -> Span:
+    return _link(request.root_path, Span("check the source"), "pages.operator_data", name=name)

@@ -8,14 +8,15 @@ from flask import url_for
 from advisor.diagnosis.findings import RULES
 from advisor.model.formatting import format_age
 from advisor.model.signal import Window
-from advisor.report.rendering.markup import Child, Markup, blocks, element
+from advisor.report.document_model import Block, Bullets, Fold, Html, Span
+from advisor.report.rendering.markup import Markup, blocks, element
 from advisor.report.report_wording import format_utc
 from advisor.report.summary.headline import capitalise
 from advisor.service.state.change_log import Change
 from advisor.service.state.freshness import Health
 from advisor.service.state.state_history import Segment
-from advisor.service.web.page_layout import make_time_element
-from advisor.service.web.pages.changes import describe_change, describe_outcome
+from advisor.service.web.page_layout import make_time_span
+from advisor.service.web.pages.changes import describe_change, make_verdict_span
 from advisor.service.web.pages.components import make_health_badge
 
 _HEIGHT_PERCENT: Final = {Health.CRITICAL: 100, Health.WARNING: 68, Health.UNKNOWN: 14, Health.OK: 36}
@@ -37,7 +38,7 @@ def draw_small_timeline(segments: Sequence[Segment]) -> Markup:
     return element("svg", *bars, class_="timeline small", role="img", aria_label=_describe(segments, window))
 
 
-def draw_timeline(operator: str, segments: Sequence[Segment], changes: Sequence[Change], window: Window) -> Markup:
+def draw_timeline(operator: str, segments: Sequence[Segment], changes: Sequence[Change], window: Window) -> list[Block]:
     """Draw the states and changes of settings in a window that ends now, and list them below, the newest first."""
     shown = [segment for segment in segments if segment.end >= window.start]
     marks = (_draw_mark(change, window) for change in changes if change.time in window)
@@ -46,12 +47,9 @@ def draw_timeline(operator: str, segments: Sequence[Segment], changes: Sequence[
     ages = (f"{format_age(window.seconds)} ago", f"{format_age(window.seconds / 2)} ago", "now")
     axis = element("p", blocks(element("span", age) for age in ages), class_="timeline-axis")
     events = sorted((*_list_states(shown, window), *_list_changes(operator, changes)), key=lambda event: -event[0])
-    items = [element("li", make_time_element(time), " ", element("span", *parts)) for time, parts in events]
-    lists = [element("ul", blocks(items[:_MAX_EVENTS]), class_="events") if items else None]
-    if folded := items[_MAX_EVENTS : _MAX_EVENTS + _MAX_FOLDED_EVENTS]:
-        more = element("ul", blocks(folded), class_="events")
-        lists.append(element("details", element("summary", f"{len(folded)} earlier"), more))
-    return blocks([picture, axis, *lists])
+    items = [(make_time_span(time), " ", *parts) for time, parts in events[: _MAX_EVENTS + _MAX_FOLDED_EVENTS]]
+    newest, folded = (Bullets(part, style="events") for part in (items[:_MAX_EVENTS], items[_MAX_EVENTS:]))
+    return [Html(blocks([picture, axis])), newest, Fold(f"{len(folded.items)} earlier", [folded])]
 
 
 def _get_percent(time: float, window: Window) -> float:
@@ -96,7 +94,7 @@ def _describe(segments: Sequence[Segment], window: Window) -> str:
     return f"states of the last {format_age(window.seconds)}: {', '.join(parts)}"
 
 
-_Event = tuple[float, tuple[Child, ...]]
+_Event = tuple[float, tuple[str | Span, ...]]
 
 
 def _list_states(segments: Sequence[Segment], window: Window) -> Iterator[_Event]:
@@ -105,10 +103,10 @@ def _list_states(segments: Sequence[Segment], window: Window) -> Iterator[_Event
             continue
         is_ongoing = segment.end >= window.end
         titles = _TITLES if is_ongoing else _PAST_TITLES
-        what: Child = "No data"
+        what = Span("No data")
         if segment.finding:
             address = url_for("pages.report", number=segment.report_id)
-            what = element("a", segment.reason or titles.get(segment.finding, segment.finding), href=address)
+            what = Span(segment.reason or titles.get(segment.finding, segment.finding), href=address)
         length = format_age(segment.end - segment.start)
         when = f", {length} so far" if is_ongoing else f", for {length}"
         yield segment.start, (make_health_badge(segment.health), " ", what, when)
@@ -117,5 +115,5 @@ def _list_states(segments: Sequence[Segment], window: Window) -> Iterator[_Event
 def _list_changes(operator: str, changes: Sequence[Change]) -> Iterator[_Event]:
     address = url_for("pages.changes", name=operator)
     for change in changes:
-        link = element("a", describe_change(change), href=address)
-        yield change.time, ("\N{BLACK DIAMOND} Settings changed: ", link, " ", describe_outcome(change))
+        link = Span(describe_change(change), href=address)
+        yield change.time, ("\N{BLACK DIAMOND} Settings changed: ", link, " ", make_verdict_span(change))

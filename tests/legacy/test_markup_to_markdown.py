@@ -1,7 +1,7 @@
 import pytest
 
+from advisor._legacy.markup_markdown import markup_to_markdown
 from advisor.report.rendering.html_document import wide_table
-from advisor.report.rendering.markdown_text import markup_to_markdown
 from advisor.report.rendering.markup import Markup, blocks, element
 
 
