@@ -102,10 +102,12 @@ def _is_deleting(change: ObjectChange) -> bool:
 
 
 def _list_pod_statements(pod: ObjectChange) -> Iterator[_Pair]:
-    """Yield a Pod's statements; of one that is being deleted only why, since its containers are killed."""
+    """Yield a Pod's statements; of one that is evicted or being deleted only why, since its containers are killed."""
     if pod.phase != "Succeeded" and pod.statements:
-        is_deleting = _is_deleting(pod)
-        yield from (pair for pair in _list_standing(pod) if not is_deleting or pair[1].stage is Stage.REMOVAL)
+        pairs = _list_standing(pod)
+        removals = [pair for pair in pairs if pair[1].stage is Stage.REMOVAL]
+        is_removed = _is_deleting(pod) or any(pair[0].source is not StatementSource.EVENT for pair in removals)
+        yield from removals if is_removed else pairs
 
 
 def _list_ray_statements(change: ObjectChange) -> Iterator[_Pair]:

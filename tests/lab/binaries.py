@@ -104,6 +104,11 @@ MODULES: Final = (
         {"stages": ("sigs.k8s.io/kwok", "kustomize/stage/*/fast/*.yaml")},
     ),
     Module(
+        "kueue",
+        {"kueue": "sigs.k8s.io/kueue/cmd/kueue"},
+        {"kueue-crds": ("sigs.k8s.io/kueue", "config/components/crd/bases/*.yaml")},
+    ),
+    Module(
         "helm",
         {"helm": "helm.sh/helm/v4/cmd/helm"},
         {},
@@ -210,8 +215,13 @@ def build_module(module: Module, say: Callable[[str], None], cache: Path, *, com
 
 def find_operator_source(version: KubeRayRelease) -> Path:
     """The folder of a KubeRay release's source in Go's module cache."""
-    module = next(module for module in MODULES if module.name == f"operator-{version}")
-    return Path(json.loads(_go(module, "mod", "download", "-json", _RAY_OPERATOR))["Dir"])
+    return find_source(f"operator-{version}", _RAY_OPERATOR)
+
+
+def find_source(name: str, dependency: str) -> Path:
+    """The folder of a module's dependency in Go's module cache."""
+    module = next(module for module in MODULES if module.name == name)
+    return Path(json.loads(_go(module, "mod", "download", "-json", dependency))["Dir"])
 
 
 def _make_module(module: Module, place: Path, say: Callable[[str], None], *, compiles: bool) -> None:

@@ -101,7 +101,9 @@ def _list_owned_cluster_steps(snapshot: Snapshot, top: ObjectChange) -> Iterator
     elif wanted is not None and "RayCluster" in snapshot.unread:
         yield Step(LinkKind.CLUSTER, LinkState.UNKNOWN, "RayClusters were not read", wanted)
         if list_ray_pods(snapshot, wanted):
-            stand_in = ObjectChange(t=top.t, event="EXISTING", state="ready", **wanted._asdict())
+            stand_in = ObjectChange(
+                t=top.t, event="EXISTING", state="ready", owner=f"{top.kind}/{top.name}", **wanted._asdict()
+            )
             yield from list(list_cluster_steps(snapshot, stand_in))[1:]
     elif wanted is not None and get_details(top).is_cluster_selected:
         detail = "the RayCluster that spec.clusterSelector names does not exist"
@@ -200,6 +202,11 @@ def _make_submitter_step(snapshot: Snapshot, job: ObjectChange) -> Step:
 
 
 def _follow_submitter_pod(snapshot: Snapshot, step: Step, pods: Sequence[ObjectChange]) -> Step:
+    if not pods and "Pod" in snapshot.unread:
+        # Only its status would show whether the Pod has passed the step of an Event.
+        about_pods = [hold for hold in step.holds if hold.statement.subject.startswith("Pod/")]
+        holds = [hold for hold in step.holds if hold not in about_pods]
+        return replace(step, holds=holds, message=about_pods[-1].statement.text if about_pods else "")
     if not pods:
         if step.subject is None or "Job" in snapshot.unread:
             return step

@@ -10,7 +10,7 @@ from advisor.reasons.components.scheduler import SCHEDULED
 
 _ANY: Final = (
     r"(?:QuotaReserved|Admitted|Evicted|Requeued|AdmissionCheck|BlockedOnPreemptionGates) .*|status Deactivated"
-    r"|event (?:Pending|Inadmissible|Stopped|Suspended|Preempted|Evicted\w*|AdmissionCheckRejected|SecondPassFailed"
+    r"|event (?:Pending|Inadmissible|Stopped|Suspended|EvictedDueTo\w+|AdmissionCheckRejected|SecondPassFailed"
     r"|NoMatchingFlavor|WaitingFor\w+|ExceedsMaxQuota|TopologyPlacementFailed|Misconfigured|AdmissionGated)"
 )
 """Its messages hold users' names and plug-ins' errors, so no other component's text may match them."""
@@ -129,6 +129,7 @@ _PATTERNS: Final = {
         ),
         _make_wait(
             r"Preempted to accommodate a ",
+            on=f"{_ANY}|event Preempted",
             detail=4,
             meaning="Kueue preempted it for another Workload",
             fix="It is queued again. To keep it running, give it a higher priority, or stay within the nominal quota.",

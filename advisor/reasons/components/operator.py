@@ -104,6 +104,13 @@ _PATTERNS: Final = {
             on="log ",
             meaning="the object was deleted, or is not in the cache yet",
         ),
+        Pattern(
+            None,
+            on=r"event (?:(?:Created|Updated|Deleted|Finished)\w*|Started|SuspendedRayCronJob|BatchSchedulerCleanedUp"
+            r"|MTLSPKIReady|MTLSCertificatesUpdated)",
+            is_fallback=True,
+            meaning="a step that has succeeded",
+        ),
         Pattern(Kind.INVALID_SPEC, on=r"event (?:InvalidRay\w+|RayConfigError)|\w+ ValidationFailed", detail=2),
         Pattern(Kind.INVALID_SPEC, r"ValidationFailed|should have at least one container"),
         Pattern(
