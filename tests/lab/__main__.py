@@ -190,12 +190,11 @@ def smoke(out: Path) -> None:
 @_out
 @click.option("--shared", type=click.Path(path_type=Path), default=Path("tests/shared"), show_default=True)
 def report(out: Path, shared: Path) -> None:
-    """Write the tables of docs/validation/lab.md from the recordings of earlier runs."""
+    """Print the verdicts on the recordings of earlier runs."""
     runs = read_runs(out)
     if not runs:
         raise LabError(f"no runs in {out}; run: make lab-test")
-    rewrite(_DOCUMENT, tables(runs, shared_recordings(shared)))
-    click.echo(f"written: {_DOCUMENT}")
+    click.echo(tables(runs, shared_recordings(shared)), nl=False)
 
 
 if __name__ == "__main__":

@@ -1,6 +1,5 @@
 """Verdicts, advice and forecasts on the releases before 1.6: ``python -m tests.lab.older_releases``."""
 
-import datetime as dt
 import os
 import signal
 import subprocess
@@ -110,12 +109,11 @@ def format_row(trial: Trial) -> str:
 
 def format_results(trials: Sequence[Trial], failures: Sequence[str]) -> str:
     """Return the totals and the table; ``failures`` are scenarios that aborted."""
-    days = sorted({dt.datetime.fromtimestamp(trial.run.measured["load_start"], dt.UTC).date() for trial in trials})
     right = sum(not any(trial.list_faults()) for trial in trials)
     forecasts = [trial for trial in trials if trial.forecast and trial.advised_run]
     inside = sum(trial.is_inside for trial in forecasts)
     lines = (
-        f"One run each, on {' and '.join(map(str, days))} with {os.cpu_count()} cores.",
+        f"One run each, on {os.cpu_count()} cores.",
         f"Right: {right} of {len(trials)}. Results inside the forecast's interval: {inside} of {len(forecasts)}.",
         *(f"Not completed: {name}." for name in failures),
         "",

@@ -235,7 +235,8 @@ class TestReports:
             rewrite(path, text)
             assert path.read_text(encoding="utf-8") == f"{before}{text}{after}"
 
-    def test_page_has_each_mark_once_in_order(self) -> None:
+    @pytest.mark.parametrize("section", ["one step", "older releases"])
+    def test_page_has_each_mark_once_in_order(self, section: str) -> None:
         text = (ROOT / "docs" / "validation" / "lab.md").read_text(encoding="utf-8")
-        assert text.count("<!-- runs: begin -->\n") == text.count("<!-- runs: end -->\n") == 1
-        assert text.index("<!-- runs: begin -->") < text.index("<!-- runs: end -->")
+        assert text.count(f"<!-- {section}: begin -->\n") == text.count(f"<!-- {section}: end -->\n") == 1
+        assert text.index(f"<!-- {section}: begin -->") < text.index(f"<!-- {section}: end -->")
