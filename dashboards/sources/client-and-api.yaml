@@ -3,7 +3,7 @@
     title: KubeRay / Client and API
     time: {from: now-1h, to: now}
     refresh: 1m
-    templates: [variables, operator-variable, address-variable]
+    templates: [variables, operator-variable, operator-variable, address-variable]
     rows:
       - row:
           title: Every release

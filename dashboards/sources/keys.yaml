@@ -3,7 +3,7 @@
     title: KubeRay / Keys
     time: {from: now-1h, to: now}
     refresh: 1m
-    templates: [variables, sidecar-variable, address-variable]
+    templates: [variables, sidecar-variable, operator-variable, address-variable]
     rows:
       - row:
           title: Keys that take the workers

@@ -411,6 +411,81 @@
           title: What the advisor says
           collapse: true
           panels:
+            - state-timeline:
+                title: Platform state
+                height: 5
+                description: >-
+                  The state without what the workloads' teams must fix. Unknown means that there are no current data.
+                worry: It is warning or critical; Findings says why. If it is unknown, see the service's page /data.
+                finding: workers-saturated
+                unit: none
+                states:
+                  - {value: 0, text: OK, colour: green}
+                  - {value: 1, text: unknown, colour: blue}
+                  - {value: 2, text: warning, colour: orange}
+                  - {value: 3, text: critical, colour: red}
+                no_data: No operator has a state. {needs_service}
+                targets:
+                  - prometheus-target:
+                      expr: >-
+                        max by (operator) (3 * kuberay_advisor_platform_state{{{adv}, state="critical"}}
+                        or 2 * kuberay_advisor_platform_state{{{adv}, state="warning"}}
+                        or kuberay_advisor_platform_state{{{adv}, state="unknown"}})
+                      legendFormat: '{{{{operator}}}}'
+            - state-timeline:
+                title: State with workloads
+                height: 5
+                description: >-
+                  The state with the problems of every owner, such as one team's wrong image or quota.
+                worry: It is worse than the platform's state; Blocked objects names the namespace.
+                finding: bottleneck-elsewhere
+                unit: none
+                states:
+                  - {value: 0, text: OK, colour: green}
+                  - {value: 1, text: unknown, colour: blue}
+                  - {value: 2, text: warning, colour: orange}
+                  - {value: 3, text: critical, colour: red}
+                no_data: No operator has a state. {needs_service}
+                targets:
+                  - prometheus-target:
+                      expr: >-
+                        max by (operator) (3 * kuberay_advisor_operator_state{{{adv}, state="critical"}}
+                        or 2 * kuberay_advisor_operator_state{{{adv}, state="warning"}}
+                        or kuberay_advisor_operator_state{{{adv}, state="unknown"}})
+                      legendFormat: '{{{{operator}}}}'
+            - table-panel:
+                title: Blocked objects
+                height: 7
+                description: >-
+                  Ray objects that are blocked now, by their namespace and reason, and who must fix it. Click a
+                  namespace to see its objects. The service needs a sidecar to know them.
+                worry: The owner is the platform, or one reason appears in many namespaces.
+                finding: bottleneck-elsewhere
+                unit: none
+                no_data: No blocked object is known. {needs_service}
+                sort: Objects
+                columns: {operator: Operator, object_namespace: Namespace, reason: Reason, owner: Owner, Value: Objects}
+                overrides:
+                  Namespace:
+                    links: [{title: Its objects, url: '${{advisor}}/objects?namespace=${{__value.raw}}', targetBlank: true}]
+                targets:
+                  - prometheus-target:
+                      expr: max by (operator, object_namespace, reason, owner) (kuberay_advisor_namespace_blocked_objects{{{adv}}})
+                      format: table
+                      instant: true
+            - timeseries:
+                title: Blocked objects over time
+                height: 7
+                description: The ten namespaces and reasons with most blocked Ray objects at each time.
+                worry: Many curves begin together, which points to the platform rather than to a team.
+                finding: bottleneck-elsewhere
+                unit: none
+                min: 0
+                no_data: No blocked object is known. {needs_service}
+                targets:
+                  - prometheus-target:
+                      expr: topk(10, max by (operator, object_namespace, reason) (kuberay_advisor_namespace_blocked_objects{{{adv}}}))
+                      legendFormat: '{{{{operator}}}} {{{{object_namespace}}}} {{{{reason}}}}'
             - table-panel:
                 title: Findings
                 span: 6

@@ -3,7 +3,7 @@
     title: KubeRay / Queue and priorities
     time: {from: now-1h, to: now}
     refresh: 1m
-    templates: [variables, sidecar-variable, address-variable]
+    templates: [variables, sidecar-variable, operator-variable, address-variable]
     rows:
       - row:
           title: The operator's own figures

@@ -114,10 +114,27 @@ def complete(built: Json, name: str, *, shows_cluster: bool = False, reads_nativ
         "refresh": built["refresh"],
         "time": built["time"],
         "timepicker": {},
-        "annotations": {"list": []},
+        "annotations": {"list": [_changes()]},
         "links": [_dropdown()],
         "templating": {"list": variables},
         "panels": list(_panels(built["rows"])),
+    }
+
+
+def _changes() -> Json:
+    """Return the annotation of changed settings; the query's value is their time in milliseconds."""
+    series = 'kuberay_advisor_change_timestamp_seconds{operator=~"$operator"}'
+    return {
+        "name": "Changes of settings",
+        "datasource": _SOURCE,
+        "enable": True,
+        "iconColor": "purple",
+        "expr": f"1000 * max by (operator, setting, before, after) ({series})",
+        "step": "60s",
+        "useValueForTime": True,
+        "titleFormat": "{{setting}} from {{before}} to {{after}}",
+        "textFormat": "{{operator}}",
+        "tagKeys": "setting",
     }
 
 

@@ -55,7 +55,7 @@ which lacks the functions for native histograms, pass `--classic-histograms`.
 
 Panels sum over an operator's replicas, leaving out standbys where they would count twice. Rates use `$__rate_interval`,
 so set the scrape interval in the data source. Thresholds are the advisor's default [settings](settings.md). Each panel
-links to its finding, at the address in "Advisor at".
+links to its finding, at the address in "Advisor at". Purple marks show when the service saw a change of settings.
 
 ## Testing
 

@@ -9,9 +9,11 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Final
 
+from advisor.analysis import Options, analyse
 from advisor.analysis.fleet import summarise_report
 from advisor.model.report import Report
 from advisor.report.rendering.json_report import render_json
+from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.report_examples import example
 from tests.prometheusserver.targets import target, with_target
 from tests.web.running_service import World
@@ -40,8 +42,10 @@ def write_history(recording: Path, path: Path, report: Report | None = None) -> 
     Args:
         recording: the recording's folder.
         path: the output file.
-        report: the service's report; by default that of the shipped example.
+        report: the service's report; by default that of the shipped example, unless a quota blocks objects.
     """
+    if report is None:
+        report = analyse(RecordingSource(recording), Options()) if "quota" in recording.name else example()
     with (
         gzip.open(recording / "metrics.om.gz", "rt", encoding="utf-8") as operator,
         path.open("w", encoding="utf-8") as to,
@@ -51,7 +55,7 @@ def write_history(recording: Path, path: Path, report: Report | None = None) -> 
         for time, view in views(recording, STEP_SECONDS):
             times.append(time)
             to.writelines(with_target(_timed(render_exposition(view), time), _SIDECAR))
-        to.writelines(with_target(_service(times, report or example()), _SERVICE))
+        to.writelines(with_target(_service(times, report), _SERVICE))
         to.write(_END)
 
 
@@ -60,6 +64,7 @@ def _service(times: Iterable[float], report: Report) -> Iterator[str]:
     moments = list(times)
     world.now = moments[0]
     world.store.add_report(OPERATOR, moments[0] - 60.0, summarise_report(report), render_json(report).encode())
+    world.store.add_change(OPERATOR, moments[0], "concurrency", 8.0, 1.0)
     client = world.client()
     for time in moments:
         answer = client.get("/metrics")

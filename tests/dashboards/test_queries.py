@@ -15,7 +15,7 @@ import pytest
 
 from scripts.embedded_controllers import EMBEDDED_RECORD
 from tests.dashboards.advisor_series import write_history
-from tests.dashboards.panels import FOLDER, filled, panels, queries
+from tests.dashboards.panels import DASHBOARDS, FOLDER, filled, panels, queries
 from tests.dashboards.ranges import INTERVAL, LOOKBACK, RANGE, ranged
 from tests.prometheusserver.fixtures import PrometheusOf
 from tests.prometheusserver.server import served
@@ -43,6 +43,7 @@ class Answer(NamedTuple):
 
 Answers = Mapping[str, Answer]
 """Answers by query name."""
+ANNOTATIONS: Final = [own for dashboard in DASHBOARDS.values() for own in dashboard["annotations"]["list"]]
 SINCE_17: Final = "KubeRay exposes this from 1.7 on."
 
 
@@ -66,15 +67,16 @@ class RecordingQueries:
         self._prometheus_of = prometheus_of
         self._recordings = recordings
         self._folder = folder
-        self.of = cache(self._of)
+        self.serve = cache(self._serve)
+        self.of = cache(lambda name: answers(self.serve(name), recordings / name))
 
-    def _of(self, name: str) -> Answers:
+    def _serve(self, name: str) -> str:
         recording = self._recordings / name
         if name not in WITH_SIDECAR:
-            return answers(self._prometheus_of(recording, flags=LOOKBACK), recording)
+            return self._prometheus_of(recording, flags=LOOKBACK)
         path = self._folder / f"{name}.om"
         write_history(recording, path)
-        return answers(self._prometheus_of(path, flags=LOOKBACK), recording)
+        return self._prometheus_of(path, flags=LOOKBACK)
 
 
 @pytest.fixture(scope="module")
@@ -138,6 +140,29 @@ def test_panels_show_the_injected_faults(recording_queries: RecordingQueries) ->
     resync = recording_queries.of("restart-resync")
     assert 2.0 < resync["queue-and-priorities: Wait by priority [0]"].highest < 4.0
     assert resync["queue-and-priorities: Starving priorities [0]"].highest == 0.0
+
+
+def test_state_and_blocked_objects_are_those_of_the_service(recording_queries: RecordingQueries) -> None:
+    """The second has a report whose data are out of date."""
+    failing, outdated = (recording_queries.of(name) for name in ("errors-quota-refused", "restart-resync"))
+    for title in ("Platform state", "State with workloads"):
+        query = f"operator-overview: {title} [0]"
+        assert (failing[query], outdated[query]) == (Answer(1, "", 3.0), Answer(1, "", 1.0))
+    assert failing["operator-overview: Blocked objects [0]"].highest == 15.0
+
+
+def test_each_dashboard_marks_a_change_at_its_time(recording_queries: RecordingQueries, shared: Path) -> None:
+    """Grafana reads the value as milliseconds, and fills in labels: `annotations.ts` in grafana-prometheus."""
+    setup = json.loads((shared / "recordings" / "restart-resync" / "setup.json").read_text(encoding="utf-8"))
+    assert len(ANNOTATIONS) == len(DASHBOARDS)
+    with httpx.Client(base_url=recording_queries.serve("restart-resync"), trust_env=False) as client:
+        for annotation in ANNOTATIONS:
+            (curve,), _ = ranged(client, filled(annotation["expr"]), setup["start"], setup["end"])
+            (milliseconds,) = {value for _, value in curve["values"]}
+            assert annotation["useValueForTime"]
+            assert milliseconds / 1000 == pytest.approx(setup["start"], abs=10.0)
+            title = annotation["titleFormat"].replace("{{", "{").replace("}}", "}")
+            assert title.format(**curve["metric"]) == "concurrency from 8 to 1"
 
 
 def _replicas() -> str:
@@ -259,4 +284,5 @@ def _page(found: Mapping[str, Answers], with_log: set[str]) -> str:
 
 
 def test_every_committed_query_is_tested() -> None:
-    assert sum(path.read_text("utf-8").count('"expr"') for path in FOLDER.glob("*.json")) == len(list(queries()))
+    committed = sum(path.read_text("utf-8").count('"expr"') for path in FOLDER.glob("*.json"))
+    assert committed == len(list(queries())) + len(ANNOTATIONS)
