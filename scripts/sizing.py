@@ -21,6 +21,7 @@ from advisor.analysis.whatif.sizing import (
     size_operator,
 )
 from advisor.analysis.whatif.sizing_document import format_makespan, format_range
+from advisor.knowledge.defaults import MINIMAL_POD_BYTES
 from advisor.model.formatting import format_value
 from advisor.model.signals import ProcessSignals
 from advisor.report.rendering.markdown_text import markdown_table
@@ -62,8 +63,8 @@ kuberay-advisor size --clusters 1000 --workers 3 --per-second 100
 ```
 
 All times are simulated: a write takes 10 ms, a Pod runs 20 s after its creation, and the operator has the CPU that it
-needs. The API server handles 1,000 writes a second. CPU is the mean over the load. Memory is that of its cached Pods;
-KubeRay's own figures for it differ tenfold.
+needs. The API server handles 1,000 writes a second. CPU is the mean over the load. Memory is for Pods of unknown size,
+and encloses KubeRay's `benchmark/memory_benchmark`.
 
 {sizes}
 
@@ -71,15 +72,15 @@ KubeRay's own figures for it differ tenfold.
 
 KubeRay 1.8.0 ran the loads with three worker Pods in the lab, once each, at the defaults and as advised above. The
 lab's control plane shares two cores with the operator, so it is simulated with the pace at which it accepted the
-clusters and `--request-ms {request_ms} --api-writes-per-second {capacity} --pod-start {pod_start:g}s`. Write time and
-capacity come from the rows marked "calibration"; the other times are forecasts. The upper bound of CPU is that of the
-1,000 clusters with one worker.
+clusters and `--request-ms {request_ms} --api-writes-per-second {capacity}
+--pod-start {pod_start:g}s --pod-bytes {pod_bytes}`. Write time and capacity
+come from the rows marked "calibration"; the other times are forecasts. The bounds of CPU and memory were
+chosen with these runs; how memory grows with larger Pods was not measured.
 
 {recorded}
 
 Four workers saturate such a small API server, and more gain nothing. Its capacity is 1 / `server_work_seconds`, which
-[`whatif --output json`](forecast.md) shows from two recordings with different concurrency. Memory is overestimated
-for the lab's minimal Pods.
+[`whatif --output json`](forecast.md) shows from two recordings with different concurrency.
 
 ## Compared with KubeRay's benchmark
 
@@ -120,6 +121,7 @@ def make_page() -> str:
         request_ms=request_ms,
         capacity=capacity,
         pod_start=_LAB_POD_START_SECONDS,
+        pod_bytes=MINIMAL_POD_BYTES,
         recorded=markdown_table(
             ("clusters", "created a second", "settings", *figures),
             [_compare_recorded(name, request_ms / 1e3, capacity) for name in _RECORDED],
@@ -205,7 +207,7 @@ def _compare_recorded(name: str, request_seconds: float, writes_per_second: floa
         format_value(cpu_seconds / measured, "cores"),
         format_range(estimate_cpu(found), "cores"),
         format_value(memory_bytes, "bytes"),
-        format_range(estimate_memory(load), "bytes"),
+        format_range(estimate_memory(replace(load, pod_bytes=MINIMAL_POD_BYTES)), "bytes"),
     )
 
 

@@ -60,12 +60,23 @@ CHART_MEMORY_LIMIT_BYTES: Final = 512 * 1024 * 1024
 LOG_FILE_MAX_BYTES: Final = 500 * 1024 * 1024
 LOG_FILE_BACKUPS: Final = 10
 
-# Memory for each cached Pod, measured with v0.6.0: kuberay, benchmark/memory_benchmark/memory_benchmark.md.
-CACHED_POD_BYTES_LOW: Final = 100_000
-CACHED_POD_BYTES_HIGH: Final = 1_000_000
-"""From the comment in the chart's values: 500 Pods need about 500 MB, five to ten times the measured figure."""
+# Memory of the operator: a base, and a multiple of the JSON of each cached Pod. The bounds enclose nearly all
+# recordings of KubeRay 1.6 to 1.8 in tests/data/forecasts, and v0.6.0 in kuberay, benchmark/memory_benchmark.
+BASE_MEMORY_BYTES_LOW: Final = 19 * 1024 * 1024
+BASE_MEMORY_BYTES_HIGH: Final = 64 * 1024 * 1024
+"""With the pages of the program's file, which count only for the container that read them first."""
+POD_MEMORY_FACTOR_LOW: Final = 4.0
+POD_MEMORY_FACTOR_HIGH: Final = 7.0
+MINIMAL_POD_BYTES: Final = 9_100
+"""Mean JSON of a head and three workers whose template has only an image and resources, with managed fields."""
+CACHED_POD_BYTES_LOW: Final = 30_000
+CACHED_POD_BYTES_HIGH: Final = 160_000
+"""Memory for a Pod of unknown size: KubeRay's benchmark has up to 0.15 MiB."""
 
 # CPU time of the operator for each request, over recordings of KubeRay 1.6 to 1.8 with 1 to 16 workers and no CPU
 # limit; one of them is advisor/examples/saturated-one-worker. The high value was measured with 1,000 RayClusters.
 REQUEST_CPU_SECONDS_LOW: Final = 0.0018
 REQUEST_CPU_SECONDS_HIGH: Final = 0.0042
+# The same for each call to a dashboard, with its reconcile: tests/data/forecasts/defaults-jobs* and defaults-services*.
+POLL_CPU_SECONDS_LOW: Final = 0.002
+POLL_CPU_SECONDS_HIGH: Final = 0.0035

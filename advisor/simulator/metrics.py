@@ -20,8 +20,7 @@ CONTAINER = (("container", "kuberay-operator"), ("namespace", "kuberay"), ("pod"
 """Labels of the operator's container in metrics of kubelet and kube-state-metrics."""
 _REFRESH_NS = 500_000_000
 _MEMORY_BYTES = 45_000_000
-# Memory of a Pod in the operator's cache: 0.10 to 0.15 MB in KubeRay's benchmark/memory_benchmark.
-_OBJECT_BYTES = 120_000
+_POD_BYTES = 50_000  # in the operator's cache, as for the lab's Pods
 
 Labels = tuple[tuple[str, str], ...]
 """Label names and values."""
@@ -291,4 +290,4 @@ def _bucket(labels: Labels, bound: float) -> Labels:
 
 def _memory_bytes(watcher: RunRecorder) -> float:
     objects = watcher.objects
-    return float(_MEMORY_BYTES + _OBJECT_BYTES * (objects.pods + len(objects.clusters)))
+    return float(_MEMORY_BYTES + _POD_BYTES * objects.pods)

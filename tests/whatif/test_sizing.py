@@ -7,13 +7,24 @@ import msgspec
 import pytest
 from click.testing import CliRunner
 
-from advisor.analysis.whatif.sizing import PlannedLoad, Sizing, size_operator
+from advisor.analysis.whatif.sizing import (
+    PlannedLoad,
+    Sizing,
+    estimate_cpu,
+    estimate_memory,
+    simulate_settings,
+    size_operator,
+)
 from advisor.cli.commands import cli
+from advisor.knowledge.defaults import MINIMAL_POD_BYTES
+from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.simulation import simulate
 from advisor.sources.files.workload_file import read_workload
 from tests.support import ROOT
 
 LOAD = PlannedLoad(clusters=100, workers=3, per_second=100.0, pod_start_seconds=1.0)
+JOBS = PlannedLoad(clusters=50, workers=8, per_second=2000 / 86_400, kind="RayJob")
+MEBIBYTE = 1024**2
 
 
 def test_a_burst_needs_more_than_the_defaults() -> None:
@@ -56,3 +67,92 @@ def test_kuberay_benchmark_is_reproduced_within_15_percent(clusters: int, publis
     file = read_workload(ROOT / "advisor" / "examples" / "workloads" / f"kuberay-benchmark-{clusters}-clusters.yaml")
     found = simulate(file.workload, file.settings, file.world, Random(file.seed)).makespan_seconds
     assert found == pytest.approx(published_seconds, rel=0.15)
+
+
+@pytest.mark.parametrize(
+    ("pods", "pod_bytes", "mebibytes"),
+    [
+        # kuberay, benchmark/memory_benchmark/scripts/experiment_figures.py: the extremes of its three experiments.
+        *(
+            (pods, None, used)
+            for pods, used in [(1, 19.8), (1, 24.5), (80, 29.1), (80, 32.7), (150, 36.2), (150, 41.6)]
+        ),
+        # tests/data/forecasts: sizing-*, and the largest of defaults-jobs*.
+        *((400, MINIMAL_POD_BYTES, used) for used in (41, 44)),
+        *((4000, size, used) for size in (MINIMAL_POD_BYTES, None) for used in (196, 235)),
+        (80, MINIMAL_POD_BYTES, 63),
+    ],
+)
+def test_memory_encloses_what_was_measured(pods: int, pod_bytes: int | None, mebibytes: float) -> None:
+    memory = estimate_memory(PlannedLoad(pods, 0, 1.0, pod_bytes=pod_bytes))
+    assert memory.low <= mebibytes * MEBIBYTE <= memory.high
+
+
+def test_size_of_a_pod_narrows_memory_to_a_factor_of_two() -> None:
+    memory = estimate_memory(PlannedLoad(1000, 3, 1.0, pod_bytes=MINIMAL_POD_BYTES))
+    assert memory.high < 2 * memory.low
+
+
+def test_other_pods_count_like_those_of_ray() -> None:
+    mixed, own = estimate_memory(PlannedLoad(1, 9, 1.0, other_pods=9990)), estimate_memory(PlannedLoad(1000, 9, 1.0))
+    assert mixed == own
+
+
+def test_polls_decide_the_workers_for_rayjobs() -> None:
+    """50 polls of 0.1 s in every 3.1 s keep 1.6 workers busy."""
+    found = size_operator(JOBS)
+    assert (found.advised.concurrency, found.advised.qps) == (3, 100.0)
+    assert found.advised.poll_wait_seconds_mean < 0.1 < 1.5 < found.defaults.poll_wait_seconds_mean
+    assert JOBS.pod_start_seconds < found.advised.ready_seconds_mean < found.defaults.ready_seconds_mean
+    quick = size_operator(replace(JOBS, dashboard_seconds=0.01))
+    assert quick.advised == quick.defaults
+
+
+@pytest.mark.parametrize(
+    ("kind", "running", "dashboard_seconds", "concurrency", "wait_seconds"),
+    [("RayService", 16, 0.21, 1, 4.36), ("RayService", 20, 0.305, 1, 9.67), ("RayJob", 40, 1.5, 2, 25.5)],
+    ids=["defaults-services", "services-polling", "slow-dashboard"],
+)
+def test_wait_of_polls_is_that_of_the_real_operator(
+    kind: str, running: int, dashboard_seconds: float, concurrency: int, wait_seconds: float
+) -> None:
+    """The waits are those of the last third of the lab's recordings."""
+    load = PlannedLoad(running, 1, 0.0, kind=kind, dashboard_seconds=dashboard_seconds)
+    found = simulate_settings(load, OperatorSettings(concurrency=concurrency))
+    assert found.poll_wait_seconds_mean == pytest.approx(wait_seconds, rel=0.1)
+
+
+def test_polls_need_cpu_without_any_request() -> None:
+    """In defaults-services-c6-q100-cpu500m the operator used 0.028 cores."""
+    load = PlannedLoad(16, 1, 0.0, kind="RayService", dashboard_seconds=0.21)
+    cpu = estimate_cpu(simulate_settings(load, OperatorSettings(concurrency=6)))
+    assert cpu.low <= 0.028 <= cpu.high
+
+
+def test_many_pods_a_second_need_more_qps_and_fall_behind_at_the_defaults() -> None:
+    found = size_operator(PlannedLoad(100, 20, 4.0, pod_start_seconds=5.0, kind="RayJob"))
+    assert found.advised.qps > 84 / 0.7
+    assert found.defaults.ready_seconds_mean is None
+    assert found.advised.ready_seconds_mean < 10.0
+
+
+def test_command_takes_a_rate_of_rayjobs() -> None:
+    result = CliRunner().invoke(cli, "size --running-jobs 50 --per-day 2000 --workers 8 --output json")
+    assert msgspec.json.decode(result.output, type=Sizing) == size_operator(JOBS)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "named"),
+    [
+        ("--per-day 2000", "--running-jobs"),
+        ("--clusters 5 --running-jobs 5", "exactly one"),
+        ("--clusters 5 --per-day 5", "--per-day"),
+        ("--running-services 5 --per-second 5", "--per-second"),
+        ("--running-jobs 1 --per-day 100000", "before its Pods run"),
+        ("--running-jobs 5000 --per-day 1000000", "Pods a day"),
+    ],
+)
+def test_contradictory_load_is_rejected(arguments: str, named: str) -> None:
+    refused = CliRunner().invoke(cli, f"size --workers 10 {arguments}")
+    assert refused.exit_code == 2
+    assert named in refused.output

@@ -1,47 +1,58 @@
 """Settings for a load that no operator has run yet, found by simulation."""
 
+import math
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from random import Random
 from typing import Final
 
 import msgspec
 
 from advisor.analysis.inputs.loading import Progress, ignore_progress
-from advisor.knowledge.defaults import (
-    CACHED_POD_BYTES_HIGH,
-    CACHED_POD_BYTES_LOW,
-    CHART_CPU_LIMIT_CORES,
-    REQUEST_CPU_SECONDS_HIGH,
-    REQUEST_CPU_SECONDS_LOW,
-)
+from advisor.knowledge import defaults
 from advisor.model.formatting import format_value
+from advisor.model.inputs.policy import Policy
 from advisor.simulator.forecast import GAIN
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
-from advisor.simulator.simulation import simulate
-from advisor.simulator.workload import Arrival, Workload
+from advisor.simulator.run_result import RunResult
+from advisor.simulator.simulation import Simulation, simulate
+from advisor.simulator.workload import Arrival, Deletion, Existing, Workload
 
 MAX_PODS: Final = 100_000
-# No recording of a real operator has more workers.
+MAX_PODS_PER_DAY: Final = 10_000_000
+# No recording of a real operator has more workers that write.
 _MAX_WORKERS = 16
+_MAX_POLLING_WORKERS = 1000
 # Four times KubeRay's default: whether the API server can take more is unknown here.
 _MAX_QPS = 400.0
 _BURST_PER_QPS = 2
 _REQUEST_SPREAD = (0.5, 0.8, 1.0, 1.2, 1.5)
 _POD_START_SPREAD = (0.8, 1.0, 1.2)
 _MAX_RUN_SECONDS = 7 * 86_400.0
+_POLLS: Final = {"RayJob": (defaults.RAYJOB_POLL_SECONDS, 1), "RayService": (defaults.RAYSERVICE_POLL_SECONDS, 2)}
+"""Pause between two polls of an object, and the dashboard calls of each."""
+# A steady load is measured over this many arrivals, unless their polls or Pods would take long to simulate.
+_SAMPLE_ARRIVALS, _SAMPLE_POLLS, _SAMPLE_PODS = 30, 4000, 10_000
+_MIN_SAMPLE_SECONDS = 30.0
+_MAX_START_ROUNDS = 100  # rounds of polls after which a cluster that is not ready is given up
+_OVERLOADED = 0.9
+_MAX_POD_START_SECONDS = 10.0  # the rest of a Pod's start is no load, and is added afterwards
 
 
 @dataclass(frozen=True, slots=True)
 class PlannedLoad:
-    """RayClusters to create, and the response times to expect."""
+    """RayClusters to create, or RayJobs or RayServices that come and go; and the response times to expect."""
 
-    clusters: int
+    clusters: int  # RayClusters to create; of another kind, those that run at the same time
     workers: int  # worker Pods of each cluster
-    per_second: float  # clusters created each second
+    per_second: float  # objects created each second
     request_seconds: float = 0.01
     pod_start_seconds: float = 20.0  # from a Pod's creation to running; images are on the nodes
     server_writes_per_second: float = 1000.0  # capacity of the API server, shared with scheduler and kubelets
+    kind: str = "RayCluster"
+    dashboard_seconds: float = 0.1  # time of one call to a Ray dashboard
+    pod_bytes: int | None = None  # size of a Pod's JSON; None if unknown
+    other_pods: int = 0  # Pods in the watched namespaces that are not Ray's; KubeRay caches them up to 1.6
 
 
 class SizedSettings(msgspec.Struct, frozen=True, kw_only=True):
@@ -51,8 +62,13 @@ class SizedSettings(msgspec.Struct, frozen=True, kw_only=True):
     qps: float
     burst: int
     makespan_seconds: float | None
-    """From the first creation until all clusters are ready; null if that takes more than a week."""
+    """From the first creation until all clusters are ready; null if that takes more than a week, and for
+    RayJobs and RayServices. Only they have the figures after the next."""
     requests_per_second: float
+    ready_seconds_mean: float | None = None  # until a new one's cluster is ready; null if the operator falls behind
+    poll_wait_seconds_mean: float | None = None  # queue wait of their own controller
+    dashboard_calls_per_second: float | None = None
+    utilisation: float | None = None  # of the busiest controller
 
 
 class Range(msgspec.Struct, frozen=True, kw_only=True):
@@ -74,20 +90,14 @@ class Sizing(msgspec.Struct, frozen=True, kw_only=True):
     cpu_cores: Range
     memory_bytes: Range
     notes: tuple[str, ...]
+    kind: str = "RayCluster"
 
 
 def size_operator(load: PlannedLoad, progress: Progress = ignore_progress) -> Sizing:
-    """Find the smallest settings with which the load is ready about as early as it can be.
-
-    Workers, QPS or both are doubled, starting at KubeRay's defaults, until the makespan stops improving.
-    """
-    now = best = simulate_settings(load, OperatorSettings(), progress)
-    larger: SizedSettings | None = now
-    while larger is not None:
-        best = larger
-        tried = (simulate_settings(load, settings, progress) for settings in _raise_settings(best))
-        larger = next((result for result in tried if _is_gain(best, result)), None)
-    cpu = estimate_cpu(best)
+    """Find the smallest settings that serve the load."""
+    now = simulate_settings(load, OperatorSettings(), progress)
+    best = _size_steady_load(load, now, progress) if load.kind in _POLLS else _size_burst(load, now, progress)
+    cpu, memory = estimate_cpu(best), estimate_memory(load)
     return Sizing(
         clusters=load.clusters,
         workers=load.workers,
@@ -95,28 +105,71 @@ def size_operator(load: PlannedLoad, progress: Progress = ignore_progress) -> Si
         defaults=now,
         advised=best,
         cpu_cores=cpu,
-        memory_bytes=estimate_memory(load),
-        notes=tuple(_notes(load, cpu)),
+        memory_bytes=memory,
+        notes=tuple(_list_notes(load, best, cpu, memory)),
+        kind=load.kind,
     )
 
 
+def _size_burst(load: PlannedLoad, best: SizedSettings, progress: Progress) -> SizedSettings:
+    """Double workers, QPS or both until the makespan stops improving."""
+    while True:
+        tried = (simulate_settings(load, settings, progress) for settings in _raise_settings(best))
+        larger = next((result for result in tried if _is_gain(best, result)), None)
+        if larger is None:
+            return best
+        best = larger
+
+
+def _size_steady_load(load: PlannedLoad, now: SizedSettings, progress: Progress) -> SizedSettings:
+    """Measure what the load uses without any limit, and leave the usual headroom above it."""
+    progress("simulating without limits")
+    unlimited = OperatorSettings(concurrency=max(load.clusters, _MAX_WORKERS), qps=-1.0)
+    sample = _sample_steady_load(replace(load, server_writes_per_second=math.inf), unlimited)
+    target = Policy().target_utilisation
+    workers = max(
+        min(_MAX_WORKERS, math.ceil(sample.get_busy_workers("raycluster") / target)),
+        min(_MAX_POLLING_WORKERS, load.clusters, math.ceil(sample.get_busy_workers(load.kind.lower()) / target)),
+        now.concurrency,
+    )
+    # Each kind has its own bucket, and that of Pods is used most.
+    qps = min(_MAX_QPS, now.qps * max(1, math.ceil(load.per_second * (load.workers + 1) / target / now.qps)))
+    if (workers, qps) == (now.concurrency, now.qps):
+        return now
+    settings = OperatorSettings(concurrency=workers, qps=qps, burst=round(_BURST_PER_QPS * qps))
+    return simulate_settings(load, settings, progress)
+
+
 def estimate_cpu(settings: SizedSettings) -> Range:
-    """Return the cores that the operator needs for its requests."""
+    """Return the cores that the operator needs for its requests and dashboard calls."""
+    requests, calls = settings.requests_per_second, settings.dashboard_calls_per_second or 0.0
+    request_low, request_high = defaults.REQUEST_CPU_SECONDS_LOW, defaults.REQUEST_CPU_SECONDS_HIGH
+    call_low, call_high = defaults.POLL_CPU_SECONDS_LOW, defaults.POLL_CPU_SECONDS_HIGH
+    for_calls = f" and {1e3 * call_low:g} to {1e3 * call_high:g} ms for each dashboard call" if calls else ""
     return Range(
-        low=settings.requests_per_second * REQUEST_CPU_SECONDS_LOW,
-        high=settings.requests_per_second * REQUEST_CPU_SECONDS_HIGH,
-        origin=f"mean over the load: {1e3 * REQUEST_CPU_SECONDS_LOW:g} to {1e3 * REQUEST_CPU_SECONDS_HIGH:g} ms for "
-        "each request, measured on KubeRay 1.6 to 1.8",
+        low=requests * request_low + calls * call_low,
+        high=requests * request_high + calls * call_high,
+        origin=f"mean over the load: {1e3 * request_low:g} to {1e3 * request_high:g} ms for each request{for_calls}, "
+        "measured on KubeRay 1.6 to 1.8",
     )
 
 
 def estimate_memory(load: PlannedLoad) -> Range:
-    """Return the bytes that the operator needs to cache the Pods."""
-    pods = load.clusters * (load.workers + 1)
+    """Return the bytes that the operator needs: a base, and its cache of Pods."""
+    pods = load.clusters * (load.workers + 1) + load.other_pods
+    low: float = defaults.CACHED_POD_BYTES_LOW
+    high: float = defaults.CACHED_POD_BYTES_HIGH
+    each = f"{low / 1e3:g} to {high / 1e3:g} kB; --pod-bytes narrows that"
+    if load.pod_bytes is not None:
+        low, high = defaults.POD_MEMORY_FACTOR_LOW, defaults.POD_MEMORY_FACTOR_HIGH
+        each = f"{low:g} to {high:g} times its {load.pod_bytes:,} bytes of JSON"
+        low, high = low * load.pod_bytes, high * load.pod_bytes
+    base_low, base_high = defaults.BASE_MEMORY_BYTES_LOW, defaults.BASE_MEMORY_BYTES_HIGH
+    base = " to ".join(format_value(base, "bytes") for base in (base_low, base_high))
     return Range(
-        low=float(pods * CACHED_POD_BYTES_LOW),
-        high=float(pods * CACHED_POD_BYTES_HIGH),
-        origin="for these Pods alone; low by KubeRay's memory benchmark, high by the comment in its chart's values",
+        low=float(base_low + pods * low),
+        high=float(base_high + pods * high),
+        origin=f"{base}, and for each cached Pod ({pods:,}) {each}",
     )
 
 
@@ -125,14 +178,27 @@ def simulate_settings(
 ) -> SizedSettings:
     """Run the load with given settings."""
     progress(f"simulating {settings.concurrency} workers, QPS {settings.qps:g}")
+    if load.kind in _POLLS:
+        return _sample_steady_load(load, settings).summarise(load)
     workload = Workload(
         arrivals=tuple(
             Arrival(index / load.per_second, f"default/planned-{index}", load.workers) for index in range(load.clusters)
         ),
         limit_seconds=_MAX_RUN_SECONDS,
     )
+    result = simulate(workload, settings, _make_world(load), Random(1))
+    return SizedSettings(
+        concurrency=settings.concurrency,
+        qps=settings.qps,
+        burst=settings.burst,
+        makespan_seconds=result.makespan_seconds,
+        requests_per_second=_count_requests(result) / result.run_seconds,
+    )
+
+
+def _make_world(load: PlannedLoad) -> WorldParameters:
     work_seconds = 1.0 / load.server_writes_per_second
-    world = WorldParameters(
+    return WorldParameters(
         request_seconds=dict.fromkeys(
             ("POST", "PUT", "PATCH", "DELETE"), max(0.0, load.request_seconds - work_seconds)
         ),
@@ -142,15 +208,90 @@ def simulate_settings(
         request_spread=_REQUEST_SPREAD,
         pod_start_seconds=load.pod_start_seconds,
         pod_start_spread=_POD_START_SPREAD,
+        dashboard_seconds=load.dashboard_seconds,
+        # Calls through the API server's proxy may take longer than direct ones.
+        dashboard_timeout_seconds=2.0 * load.dashboard_seconds,
     )
-    result = simulate(workload, settings, world, Random(1))
-    return SizedSettings(
-        concurrency=settings.concurrency,
-        qps=settings.qps,
-        burst=settings.burst,
-        makespan_seconds=result.makespan_seconds,
-        requests_per_second=sum(request.requests for request in result.requests) / result.run_seconds,
+
+
+def _count_requests(result: RunResult) -> int:
+    return sum(request.requests for request in result.requests)
+
+
+@dataclass(frozen=True, slots=True)
+class _Sample:
+    """A steady load between two moments of its run."""
+
+    before: RunResult
+    after: RunResult
+    ready_seconds_mean: float | None
+
+    @property
+    def seconds(self) -> float:
+        return self.after.run_seconds - self.before.run_seconds
+
+    def get_busy_workers(self, controller: str) -> float:
+        return (self.after.busy_worker_seconds(controller) - self.before.busy_worker_seconds(controller)) / self.seconds
+
+    def summarise(self, load: PlannedLoad) -> SizedSettings:
+        name, settings = load.kind.lower(), self.after.settings
+        before, after = self.before.controller(name), self.after.controller(name)
+        assert before is not None
+        assert after is not None
+        first, last = sum(before.reconciles.values()), sum(after.reconciles.values())
+        waited = last * (after.queue_wait_seconds_mean or 0.0) - first * (before.queue_wait_seconds_mean or 0.0)
+        calling = after.budget_seconds["external"] - before.budget_seconds["external"]
+        return SizedSettings(
+            concurrency=settings.concurrency,
+            qps=settings.qps,
+            burst=settings.burst,
+            makespan_seconds=None,
+            requests_per_second=(_count_requests(self.after) - _count_requests(self.before)) / self.seconds,
+            ready_seconds_mean=self.ready_seconds_mean,
+            poll_wait_seconds_mean=max(0.0, waited) / max(1, last - first),
+            dashboard_calls_per_second=calling / load.dashboard_seconds / self.seconds,
+            utilisation=min(1.0, max(map(self.get_busy_workers, (name, "raycluster"))) / settings.concurrency),
+        )
+
+
+def _sample_steady_load(load: PlannedLoad, settings: OperatorSettings) -> _Sample:
+    """Poll the running objects, while new ones arrive at random and each replaces an old one."""
+    pause_seconds, calls = _POLLS[load.kind]
+    poll_seconds = calls * load.dashboard_seconds
+    round_seconds = max(pause_seconds + poll_seconds, load.clusters * poll_seconds / settings.concurrency)
+    rate, random = load.per_second, Random(1)
+    wanted_seconds = min(_SAMPLE_POLLS * round_seconds / load.clusters, _SAMPLE_ARRIVALS / rate if rate else 0.0)
+    start, seconds = 2.0 * round_seconds, max(_MIN_SAMPLE_SECONDS, round_seconds, wanted_seconds)
+    if rate:
+        seconds = min(seconds, max(_MIN_SAMPLE_SECONDS, _SAMPLE_PODS / (load.workers + 1) / rate))
+    # One arrives in any case, to show how long a start takes; if none is due, after the sample.
+    times = sorted(start + seconds * random.random() for _ in range(round(rate * seconds))) or [start + seconds]
+    keys = [f"default/planned-{index}" for index in range(load.clusters + len(times))]
+    old, new = keys[: load.clusters], list(zip(times, keys[load.clusters :], strict=True))
+    ends = [*zip(times, old, strict=False), *((time + load.clusters / rate, key) for time, key in new if rate)]
+    workload = Workload(
+        existing=tuple(Existing(key, load.workers, kind=load.kind) for key in old),
+        arrivals=tuple(
+            Arrival(*arrival, load.workers, kind=load.kind, run_seconds=_MAX_RUN_SECONDS) for arrival in new
+        ),
+        deletions=tuple(Deletion(time, key, load.kind) for time, key in ends),
+        tail_seconds=seconds,
+        limit_seconds=_MAX_RUN_SECONDS,
     )
+    # A round of an overloaded operator can take days, whose resyncs would only take long to simulate.
+    settings = replace(settings, resync_seconds=max(settings.resync_seconds, round_seconds))
+    pod_start_seconds = min(load.pod_start_seconds, _MAX_POD_START_SECONDS)
+    run = Simulation(workload, settings, _make_world(replace(load, pod_start_seconds=pod_start_seconds)), random)
+    run.advance(start)
+    before = run.result()
+    run.advance(start + seconds)
+    after = run.result()
+    for turn in range(1, _MAX_START_ROUNDS):
+        if not run.is_complete:
+            run.advance(start + seconds + turn * round_seconds)
+    result = run.result()
+    ready = None if result.makespan_seconds is None else result.ready_seconds_mean
+    return _Sample(before, after, None if ready is None else ready + load.pod_start_seconds - pod_start_seconds)
 
 
 def _raise_settings(now: SizedSettings) -> Iterator[OperatorSettings]:
@@ -171,12 +312,36 @@ def _is_gain(before: SizedSettings, after: SizedSettings) -> bool:
     return before.makespan_seconds is None or after.makespan_seconds < before.makespan_seconds * (1.0 - GAIN)
 
 
-def _notes(load: PlannedLoad, cpu: Range) -> list[str]:
+def _list_notes(load: PlannedLoad, advised: SizedSettings, cpu: Range, memory: Range) -> Iterator[str]:
     write, start = (format_value(value, "seconds") for value in (load.request_seconds, load.pod_start_seconds))
     assumed = f"a write takes {write} without load, and a Pod runs {start} after its creation"
     capacity = f"the API server handles {load.server_writes_per_second:,.0f} writes a second"
-    notes = [f"simulated, not measured: {assumed}; {capacity}"]
-    if cpu.high > CHART_CPU_LIMIT_CORES:
-        notes.append(f"the chart's CPU limit of {CHART_CPU_LIMIT_CORES:g} cores is too low for this load: raise it")
-    notes.append("once the operator runs, record it under such a load and let analyze check the settings")
-    return notes
+    yield f"simulated, not measured: {assumed}; {capacity}"
+    if load.kind in _POLLS:
+        yield from _list_polling_notes(load, advised)
+    if cpu.high > defaults.CHART_CPU_LIMIT_CORES:
+        yield f"the chart's CPU limit of {defaults.CHART_CPU_LIMIT_CORES:g} cores is too low for this load: raise it"
+    if memory.high > defaults.CHART_MEMORY_LIMIT_BYTES:
+        limit = format_value(defaults.CHART_MEMORY_LIMIT_BYTES, "bytes")
+        verb = "is" if memory.low > defaults.CHART_MEMORY_LIMIT_BYTES else "may be"
+        yield f"the chart's memory limit of {limit} {verb} too low for this load: raise it"
+    if not load.other_pods:
+        yield "up to 1.6, KubeRay caches every Pod of the watched namespaces: count the others with --other-pods"
+    yield "once the operator runs, record it under such a load and let analyze check the settings"
+
+
+def _list_polling_notes(load: PlannedLoad, advised: SizedSettings) -> Iterator[str]:
+    pause_seconds, calls = _POLLS[load.kind]
+    call, workers = format_value(load.dashboard_seconds, "seconds"), advised.concurrency
+    note = f"each {load.kind} is polled every {pause_seconds:g} s, and a dashboard call holds a worker for {call}"
+    if load.clusters > workers:
+        longest_seconds = workers * pause_seconds / (load.clusters - workers) / calls
+        note += f" (--dashboard-ms); the advised workers suffice up to {format_value(longest_seconds, 'seconds')}"
+    yield note
+    if load.per_second:
+        lifetime = format_value(load.clusters / load.per_second, "seconds")
+        yield f"they arrive at random, and go with their clusters after {lifetime}; for a batch, try --clusters"
+    if (advised.utilisation or 0.0) > _OVERLOADED or advised.ready_seconds_mean is None:
+        yield "even these settings fall behind: split the load between operators, or check the response times"
+    elif workers > _MAX_WORKERS:
+        yield f"the flag also gives RayClusters {workers} workers: keep QPS, which protects the API server in a burst"

@@ -7,8 +7,9 @@ from advisor.report.document_model import Bullets, Document, Headline, Section, 
 
 def make_sizing_document(sizing: Sizing) -> Document:
     """Build the document of settings and resources for a planned load."""
+    results = ("all ready after",) if sizing.kind == "RayCluster" else ("busy", "a poll waits", "cluster ready after")
     blocks = [
-        Table("Settings", ("", "workers", "QPS", "burst", "all ready after", "API requests"), _rows(sizing)),
+        Table("Settings", ("", "workers", "QPS", "burst", *results, "API requests"), _rows(sizing)),
         Table("Resources", ("the operator needs", "", "source"), _needs(sizing)),
         Bullets(sizing.notes),
     ]
@@ -27,9 +28,21 @@ def format_range(needed: Range, unit: str) -> str:
 
 
 def _describe_load(sizing: Sizing) -> str:
-    clusters = f"{sizing.clusters:,} RayCluster{'' if sizing.clusters == 1 else 's'}"
+    clusters = f"{sizing.clusters:,} {sizing.kind}{'' if sizing.clusters == 1 else 's'}"
     workers = f"{sizing.workers} worker{'' if sizing.workers == 1 else 's'}"
-    return f"{clusters} with {workers} each, {sizing.per_second:g} created a second"
+    if sizing.kind == "RayCluster":
+        return f"{clusters} with {workers} each, {sizing.per_second:g} created a second"
+    created = f", {86_400.0 * sizing.per_second:,.0f} created a day" if sizing.per_second else ""
+    return f"{clusters} running with {workers} each{created}"
+
+
+def _format_steady_load(settings: SizedSettings) -> tuple[str, ...]:
+    ready_seconds = settings.ready_seconds_mean
+    return (
+        f"{settings.utilisation or 0.0:.0%}",
+        format_value(round(settings.poll_wait_seconds_mean or 0.0, 3), "seconds"),
+        "too long" if ready_seconds is None else format_value(ready_seconds, "seconds"),
+    )
 
 
 def _rows(sizing: Sizing) -> list[tuple[str, ...]]:
@@ -39,7 +52,7 @@ def _rows(sizing: Sizing) -> list[tuple[str, ...]]:
             str(settings.concurrency),
             f"{settings.qps:g}",
             str(settings.burst),
-            format_makespan(settings),
+            *((format_makespan(settings),) if sizing.kind == "RayCluster" else _format_steady_load(settings)),
             format_value(settings.requests_per_second, "per_second"),
         )
         for name, settings in (("KubeRay's defaults", sizing.defaults), ("advised", sizing.advised))
