@@ -69,7 +69,7 @@ class ApiServer:
         page_objects: page size of paged lists, regardless of the client's limit.
         gone_as_event: whether an expired version is reported as a watch event instead of an HTTP status.
         refuse: returns the error status for a request, or None to serve it.
-        refusal_headers: sent with each refusal.
+        refusal_message, refusal_headers: sent with each refusal.
         logs: lines with their times, by ``namespace/name`` of the Pod.
         log_begins_late: whether a log's response headers wait for its first line, as the kubelet's do.
         cuts: how often all streams have been cut.
@@ -95,6 +95,7 @@ class ApiServer:
         self.page_objects = 500
         self.gone_as_event = False
         self.refuse: Refuse = lambda _: None
+        self.refusal_message = "refused by the test"
         self.refusal_headers: dict[str, str] = {}
         self.logs: dict[str, list[tuple[str, str]]] = {}
         self.log_begins_late = False
@@ -312,7 +313,7 @@ class _Handler(BaseHTTPRequestHandler):
         if self.headers.get("Authorization") != f"Bearer {TOKEN}":
             self._status(401, "Unauthorized")
         elif status := api.refuse(request):
-            self._status(status, "refused by the test", api.refusal_headers)
+            self._status(status, api.refusal_message, api.refusal_headers)
         elif request.path.startswith(api.unserved):
             self._status(404, "the server could not find the requested resource")
         else:

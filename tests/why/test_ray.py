@@ -90,6 +90,31 @@ def test_one_failed_round_of_the_autoscaler_blocks_nothing(namespace):
     assert namespace.explain(scaled(), head()).state == "ready"
 
 
+def test_errors_of_a_worker_that_waits_for_a_slow_head_are_no_cause(namespace):
+    init = {"phase": "Pending", "initContainerStatuses": [container(running(200), name="wait-gcs-ready")]}
+    write_log(namespace, "demo-worker-1", (3, "ray.exceptions.RpcError: Deadline Exceeded"))
+    objects = cluster(workers=1), pod(container(waiting("ContainerCreating"))), pod(name="demo-worker-1", status=init)
+    assert namespace.explain(*objects).cause.link == "head"
+    cause = namespace.explain(objects[0], head()).cause
+    assert (cause.reason, cause.message) == ("waits-for-head", "ray.exceptions.RpcError: Deadline Exceeded")
+
+
+def test_log_of_an_unready_pod_is_that_of_its_first_container(namespace):
+    api = namespace.api
+    api.refusal_message = f"a container name must be specified for pod {HEAD}, choose one of: [ray-head autoscaler]"
+    api.refuse = lambda request: 400 if request.path.endswith("/log") and "container" not in request.query else None
+    write_log(namespace, HEAD, (3, "Failed to connect to Redis due to: RedisError: no route"))
+    cause = namespace.explain(cluster(), pod(container(running(290)))).cause
+    assert (cause.reason, list_log_requests(namespace)[-1].query["container"]) == ("ray-error", "ray-head")
+
+
+def test_termination_message_from_a_log_is_shortened_and_masked(namespace):
+    last = ended(30)
+    last["terminated"]["message"] = "start\n" + "a row of data\n" * 70 + "OSError: https://me:hunter2@host"
+    message = namespace.explain(cluster(), pod(container(BACKOFF, last, 5))).cause.message
+    assert ("OSError" in message, "hunter2" in message, "row" in message) == (True, False, False)
+
+
 def test_thousand_crashing_pods_cost_a_handful_of_logs(namespace):
     pods = [
         crashing(f"demo-worker-{number}", cluster=f"c-{number % 100}", owner=f"RayCluster/c-{number % 100}")
@@ -128,6 +153,15 @@ def test_demand_is_compared_with_the_groups(namespace, demand, objects, state, w
     chain = namespace.explain(*objects, head())
     assert (chain.state, chain.cause.link, chain.cause.reason) == (state, "demand", "demand-unmet")
     assert [word for word in words if word not in f"{chain.cause.summary} {chain.cause.fix}"] == []
+
+
+@pytest.mark.parametrize(
+    "demand",
+    [f"{GPU_TASK} (1+ using placement groups)", "{'GPU': 1.0, 'node:10.0.0.7': 0.001}: 1+ pending tasks/actors"],
+)
+def test_work_that_no_new_worker_would_take_is_not_the_turn_of_the_autoscaler(namespace, demand):
+    set_status(namespace, status(demand))
+    assert namespace.explain(scaled(1), head(), worker()).state == "ready"
 
 
 def test_resource_that_a_running_node_has_is_not_called_missing(namespace):

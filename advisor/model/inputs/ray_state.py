@@ -7,12 +7,14 @@ import msgspec
 
 HEAD_GROUP: Final = "headgroup"
 AUTOSCALER_CONTAINER: Final = "autoscaler"
+INIT_CONTAINER: Final = "wait-gcs-ready"
 
 
 class RayReason(enum.StrEnum):
     """The ``reason`` of a statement by Ray; its message has Ray's own lines."""
 
     EXITED = "Exited"  # the error is from the log of a container that has exited
+    WAITS_FOR_HEAD = "WaitsForHead"  # or from that of the init container, which retries until the head answers
     STATUS = "Status"  # a status with its demands was read, so what it lacks does not exist
     USAGE = "Usage"
     DEMAND = "Demand"
@@ -21,6 +23,7 @@ class RayReason(enum.StrEnum):
     REQUEST = "Request"
     NO_POD = "NoPod"
     UNJOINED = "Unjoined"
+    STUCK = "Stuck"
     PENDING_NODE = "PendingNode"
     REMOVAL = "Removal"
     ROUND_FAILED = "RoundFailed"

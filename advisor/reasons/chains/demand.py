@@ -43,8 +43,9 @@ def format_amount(name: str, amount: float) -> str:
 
 def parse_requests(text: str) -> Iterator[Request]:
     """Yield the requests in Ray's lines; a placement group needs all its bundles, tasks can run one after another."""
-    for line in text.splitlines():
-        is_gang = "placement group" in line and "tasks/actors" not in line
+    # Tasks within a placement group wait for that group, not for nodes.
+    for line in (line for line in text.splitlines() if "using placement groups" not in line):
+        is_gang = "placement group" in line
         bundles = [
             (
                 {name: float(n) for name, n in _AMOUNT.findall(bundle[1]) if float(n) and not _IMPLICIT.match(name)},

@@ -65,7 +65,7 @@ def _describe_held(snapshot: Snapshot, cluster: ObjectChange) -> str:
     count = sum(pod.phase == "Running" for pod in pods)
     is_whole = scaling is not None and count == sum(group.pods for group in scaling.groups)
     totals = describe_totals((group, group.pods) for group in scaling.groups) if scaling and is_whole else ""
-    return f"{count} Pod{'' if count == 1 else 's'}" + (f" with {totals}" if totals else "") if count else ""
+    return f"{count} Pod{'' if count == 1 else 's'}" + (f" ({totals})" if totals else "") if count else ""
 
 
 def _list_kept_cluster(snapshot: Snapshot, job: ObjectChange, cluster: ObjectChange | None) -> list[Step]:
@@ -73,8 +73,8 @@ def _list_kept_cluster(snapshot: Snapshot, job: ObjectChange, cluster: ObjectCha
     details = get_details(job)
     if cluster is None or details.is_cluster_selected or not (held := _describe_held(snapshot, cluster)):
         return []
-    age = "" if details.ended_at is None else f", {format_age(snapshot.now - details.ended_at)} after the job's end"
-    return [Step(LinkKind.CLEANUP, LinkState.DONE, f"still holds {held}{age}", get_id(cluster))]
+    age = "" if details.ended_at is None else f" for {format_age(snapshot.now - details.ended_at)} so far"
+    return [Step(LinkKind.CLEANUP, LinkState.DONE, f"kept{age}: {held}; see shutdownAfterJobFinishes", get_id(cluster))]
 
 
 def _find_ending_step(snapshot: Snapshot, job: ObjectChange, cluster: ObjectChange) -> Step | None:
@@ -87,7 +87,7 @@ def _find_ending_step(snapshot: Snapshot, job: ObjectChange, cluster: ObjectChan
     if job.state != "Running" or not (logged or details.work_state in _ENDED_JOB_STATES):
         return None
     held = "" if details.is_cluster_selected else _describe_held(snapshot, cluster)
-    idle = f", and its RayCluster holds {held}" if held else ""
+    idle = f", with {held} idle" if held else ""
     operator = make_operator_step(snapshot, f"the job has ended, but the RayJob runs on{idle}", job)
     if logged is not None and details.work_state not in _ENDED_JOB_STATES:
         fix = "The operator is down or behind, or cannot reach Ray's dashboard; the command below says which."

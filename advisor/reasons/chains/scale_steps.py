@@ -22,7 +22,7 @@ from advisor.reasons.chains.demand import (
     parse_requests,
 )
 from advisor.reasons.chains.snapshot import Snapshot, get_details, get_id
-from advisor.reasons.chains.step import START_USUAL_SECONDS, Step, format_kubectl, make_operator_step
+from advisor.reasons.chains.step import START_USUAL_SECONDS, Step, format_kubectl, get_last_change, make_operator_step
 from advisor.reasons.holds import list_holds
 from advisor.signals.objects.pod_history import is_deleting
 
@@ -73,7 +73,8 @@ class ScaleUp:
         """Yield the steps about which Ray has stated something."""
         demand = self._find_demand_step()
         yield from filter(None, [demand])
-        is_its_turn = bool(self._requests) and demand is not None and demand.state is LinkState.DONE
+        is_unpinned = any("'node:" not in line for _, line in self._requests)
+        is_its_turn = is_unpinned and demand is not None and demand.state is LinkState.DONE
         yield from self._list_autoscaler_steps(is_its_turn=is_its_turn)
 
     def _find_demand_step(self) -> Step | None:
@@ -137,7 +138,7 @@ class ScaleUp:
             yield replace(
                 step,
                 detail="it has not asked for a worker",
-                since=self._since,
+                since=self._since and max(self._since, get_last_change(self._cluster, *self._pods) or 0.0),
                 usual_seconds=_REQUEST_USUAL_SECONDS,
                 message="\n".join(self._lines[:_MAX_NAMED]),
                 fix="Its log says what it decides. Label selectors and upscalingMode can keep it from using a group.",

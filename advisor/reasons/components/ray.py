@@ -56,7 +56,8 @@ _ERRORS: Final = {
             "Give this container the same RAY_AUTH_MODE and RAY_AUTH_TOKEN as the head, or set spec.authOptions.",
         ),
         _Error(
-            r"RedisError|connect to Redis|Redis connection failed|redis storage is alive|\b(?:WRONGPASS|NOAUTH)\b",
+            r"RedisError|connect to Redis|Redis connection failed|redis storage is alive|\b(?:WRONGPASS|NOAUTH)\b"
+            r"|does not match persisted value",
             "Ray cannot use its Redis",
             "Check that Redis runs, and its address and password in gcsFaultToleranceOptions or RAY_REDIS_ADDRESS.",
         ),
@@ -68,7 +69,7 @@ _ERRORS: Final = {
         ),
         _Error(
             r"(?:Failed|Unable) to connect to GCS|Did GCS start successfully"
-            r"|Failed to get cluster ID from GCS|Timed out while waiting for GCS",
+            r"|Failed to get cluster ID from GCS|Timed out while waiting for GCS|RpcError: failed to connect to all",
             "Ray cannot reach the GCS on its head",
             "Look at the head first. If it is healthy, check DNS, network policies and meshes for its port 6379.",
             is_about_head=True,
@@ -157,6 +158,12 @@ _ERRORS: Final = {
             ends_job=True,
         ),
         _Error(
+            r"Worker exit type: SYSTEM_ERROR|A worker died or was killed|WorkerCrashedError",
+            "a process that ran a task or an actor has died",
+            f"Check whether its Pod ran out of memory or was removed; its own log is in that Pod's {_RAY_LOGS}.",
+            ends_job=True,
+        ),
+        _Error(
             r"Job with submission_id \S+ already exists",
             "Ray already has a job with that ID",
             "The log of the first submitter says why it ended. On a shared RayCluster, leave spec.jobId empty.",
@@ -193,6 +200,9 @@ _LOGS: Final = (
     "kubectl logs {pod} --container {container} --namespace {namespace} --tail 100",
     "kubectl logs {pod} --namespace {namespace} --tail 100",
 )
+_JOB_LOGS: Final = ("kubectl logs {job} --namespace {namespace} --tail 50",)
+_ROUNDS_SECONDS: Final = 10.0
+"""Three rounds of the autoscaler."""
 _FIND_PODS: Final = "kubectl get pods --selector ray.io/is-ray-node=yes --namespace {namespace}"
 _DESCRIBE_CLUSTER: Final = (
     "kubectl describe raycluster {name} --namespace {namespace}",
@@ -237,11 +247,9 @@ def _list_error_patterns(errors: Sequence[_Error]) -> Iterator[Pattern]:
     for error in errors:
         make = partial(Pattern, text=error.text, is_quotable=False, meaning=error.meaning, fix=error.fix)
         yield make(Kind.CONTAINER_CRASHES, on="container-log Exited", stage=Stage.PROGRAM, commands=_LOGS)
-        if error.is_about_head:
-            yield make(
-                Kind.WAITS_FOR_HEAD, on="container-log ", detail=2, is_symptom=True, commands=(*_LOGS, _FIND_PODS)
-            )
-        else:
+        on_head = "container-log (?:WaitsForHead)?" if error.is_about_head else "container-log WaitsForHead"
+        yield make(Kind.WAITS_FOR_HEAD, on=on_head, detail=2, is_symptom=True, commands=(*_LOGS, _FIND_PODS))
+        if not error.is_about_head:
             yield make(Kind.RAY_ERROR, on="container-log ")
         if error.text:
             yield make(Kind.AUTOSCALER_FAILS, on="ray RoundFailed", usual_seconds=_ROUNDS_SECONDS)
@@ -249,9 +257,6 @@ def _list_error_patterns(errors: Sequence[_Error]) -> Iterator[Pattern]:
             yield make(Kind.RAY_ERROR, on="status AppFailed", link=LinkKind.JOB, commands=_JOB_LOGS)
 
 
-_ROUNDS_SECONDS: Final = 10.0
-"""Three rounds of the autoscaler."""
-_JOB_LOGS: Final = ("kubectl logs {job} --namespace {namespace} --tail 50",)
 _make_pasted: Final = partial(Pattern, is_quotable=False, usual_seconds=ONLY_IF_PASTED)
 _make_unjoined: Final = partial(
     _make_pasted,
@@ -265,7 +270,7 @@ _AUTOSCALER: Final = (
     # Only version 1 has a message of its own for a request that no group fits.
     Pattern(
         Kind.DEMAND_UNMET,
-        r"can fulfill resource request [^s]",
+        r"can fulfill resource request ",
         on="ray Unfulfilled",
         is_quotable=False,
         detail=3,
@@ -318,7 +323,8 @@ _AUTOSCALER: Final = (
         is_routine=True,
         meaning="Ray's autoscaler has asked for a worker of the group {group}, and has seen no Pod for it",
     ),
-    _make_unjoined(r"type=(?P<group>[\w.-]+)", on="ray Unjoined"),
+    _make_unjoined(r"type=(?P<group>[\w.-]+)", on="ray Unjoined", usual_seconds=120.0, is_routine=True),
+    _make_pasted(Kind.AUTOSCALER_WAITS, on="ray Stuck", detail=0),
     _make_pasted(
         Kind.AUTOSCALER_WAITS,
         r"^(?P<group>[\w.-]+), \d+ launching|: [\w.-]+, (?:requested to launch|queu)",

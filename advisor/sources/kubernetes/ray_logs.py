@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 import msgspec
 
-from advisor.model.inputs.ray_state import AUTOSCALER_CONTAINER, RayReason
+from advisor.model.inputs.ray_state import AUTOSCALER_CONTAINER, INIT_CONTAINER, RayReason
 from advisor.model.reason import Statement, StatementSource
 from advisor.sources.kubernetes.api.client import KubeClient
 from advisor.sources.kubernetes.api.permissions import format_rule
@@ -20,8 +20,8 @@ from advisor.sources.logs.ray.log_lines import LogLine, parse_lines
 LOG_RULE: Final = format_rule(PODS, "get", "log")
 DASHBOARD_RULE: Final = format_rule(PODS, "get", "proxy")
 MAX_ERROR_LOGS: Final = 4
-_ERROR_LINES: Final = 400
-_AUTOSCALER_LINES: Final = 1000
+_TAIL_LINES: Final = 1000
+"""After a process has exited, Ray appends up to 400 lines of its logs."""
 _FEWER_LINES: Final = 40
 _MAX_BYTES: Final = 512 * 1024
 _LOG_TIMEOUT_SECONDS: Final = 3.0
@@ -42,7 +42,8 @@ class Suspect(NamedTuple):
 
     def make_statement(self, error: str) -> Statement:
         """Return the error of its log as a statement, with the times and the exit of the container."""
-        reason = "" if self.state.exit_code is None else RayReason.EXITED.value
+        running = RayReason.WAITS_FOR_HEAD.value if self.state.about == INIT_CONTAINER else ""
+        reason = running if self.state.exit_code is None else RayReason.EXITED.value
         return msgspec.structs.replace(self.state, source=StatementSource.CONTAINER_LOG, reason=reason, message=error)
 
 
@@ -90,7 +91,7 @@ def read_error(client: KubeClient, suspect: Suspect) -> str:
     has_failed = state.exit_code is not None and state.exit_code not in _SIGNAL_EXIT_CODES
     for is_previous in (True, False) if state.count else (False,):
         try:
-            lines = _read_log(client, pod, state.about, _ERROR_LINES, is_previous=is_previous)
+            lines = _read_log(client, pod, state.about, _TAIL_LINES, is_previous=is_previous)
         except KubeError as error:
             if error.status in (HTTPStatus.BAD_REQUEST, HTTPStatus.NOT_FOUND):  # the log or the Pod is gone
                 continue
@@ -102,7 +103,7 @@ def read_error(client: KubeClient, suspect: Suspect) -> str:
 
 def read_autoscaler(client: KubeClient, pod: ObservedObject, container: str = AUTOSCALER_CONTAINER) -> list[Statement]:
     """Return what the log of an autoscaler, or of a job's submitter, states about a scale-up now."""
-    return list_autoscaler_statements(_read_log(client, pod, container, _AUTOSCALER_LINES), client.now())
+    return list_autoscaler_statements(_read_log(client, pod, container, _TAIL_LINES), client.now())
 
 
 class _StatusData(msgspec.Struct, rename="camel"):

@@ -121,7 +121,9 @@ class _ContainerStatus(msgspec.Struct, rename="camel"):
             source=StatementSource.CONTAINER,
             about=self.name,
             reason=waiting.reason if waiting else "",
-            message=cut_message("; ".join(run.message.strip() for run in (waiting, ended) if run and run.message)),
+            message=cut_message(
+                "; ".join(shorten_message(run.message.strip()) for run in (waiting, ended) if run and run.message)
+            ),
             since=min(filter(None, (unready_since, at)), default=None),
             at=at,
             count=self.restart_count,

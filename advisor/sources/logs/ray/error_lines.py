@@ -16,6 +16,7 @@ MAX_QUOTED_LINES: Final = 3
 _MAX_CHARACTERS_OF_THREE: Final = 230
 _MAX_MESSAGE_LINES: Final = 64
 """Ray adds up to 50 lines of pip's output to an exception."""
+_DETAIL_LINES: Final = 15
 _NEAR_LINES: Final = 150
 """A native stack and a traceback fit between a failed check and the exception that it causes."""
 _RECOVERY: Final = re.compile(
@@ -51,6 +52,7 @@ _STATED_ERROR: Final = re.compile(
     # the job manager
     r"(?:Status message: )?(?:Unexpected error occurred: |runtime_env setup failed|Job supervisor actor |"
     r"Failed to start supervisor actor|Job failed due to an application error: )|"
+    r"A worker died or was killed|"
     r"The actor died unexpectedly|Task was killed due to the node running low|.{0,40}killed due to memory pressure"
 )
 _EXIT: Final = re.compile(
@@ -135,10 +137,16 @@ def _drop_ignored(lines: Sequence[LogLine]) -> list[LogLine]:
     return kept
 
 
+def _is_start(text: str) -> bool:
+    return bool(_EXCEPTION.match(text) or _STATED_ERROR.match(text))
+
+
 def _is_stated_error(lines: Sequence[LogLine], index: int) -> bool:
     text = lines[index].text
-    if _EXCEPTION.match(text) or _STATED_ERROR.match(text):
+    if _is_start(text):
         return True
+    if "Worker exit type: SYSTEM_ERROR" in text:  # unless it completes an earlier line
+        return not any(_is_start(line.text) for line in lines[max(0, index - _DETAIL_LINES) : index])
     # An exception of any name follows the statement that raised it.
     raised = re.match(r"raise (?:\w+\.)*(\w+)", lines[index - 1].text) if index else None
     is_after_frame = index > 1 and _FRAME.match(lines[index - 2].text) is not None
@@ -149,7 +157,7 @@ def _is_stated_error(lines: Sequence[LogLine], index: int) -> bool:
 
 def _complete(lines: Sequence[LogLine], index: int) -> list[LogLine]:
     """Return a line with those around it that it needs."""
-    line, following = lines[index], lines[index + 1 : index + 16]
+    line, following = lines[index], lines[index + 1 : index + 1 + _DETAIL_LINES]
     if "Version mismatch" in line.text:
         versions = (other.text for other in following[:5] if _VERSION.match(other.text))
         return [line._replace(text=" ".join((line.text, *versions)))]

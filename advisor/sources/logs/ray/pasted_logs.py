@@ -6,7 +6,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from advisor.model.inputs.ray_state import RayReason
+from advisor.model.inputs.ray_state import INIT_CONTAINER, RayReason
 from advisor.model.reason import Statement, StatementSource
 from advisor.sources.logs.ray.autoscaler_state import list_autoscaler_statements
 from advisor.sources.logs.ray.error_lines import find_error
@@ -14,11 +14,13 @@ from advisor.sources.logs.ray.log_lines import parse_lines, quote_line
 
 _MAX_LINES: Final = 5000
 _RAY: Final = re.compile(
-    r"\b(?:[Rr]ay|raylet|GCS|gcs_server|[Aa]utoscaler|JobSupervisor|runtime_env|dashboard_sdk)\b|\bray[_:]"
+    r"\b(?:[Rr]ay|raylet|GCS|gcs_server|[Aa]utoscaler|JobSupervisor|runtime_env|dashboard_sdk)\b|\bray[_:]|Worker exit"
 )
 _CODE: Final = re.compile(r"(?:^|^[^`]* `)((?:\w+\.){0,12}[A-Z]\w*Error: [^`]*[^` ])`(?:[ ,.][^`]*)?$")
 """An exception that is quoted within a sentence."""
 _CONTEXT: Final = (RayReason.USAGE, RayReason.STATUS, RayReason.REQUEST, RayReason.JOB_ENDED)
+_FOLLOWED: Final = (RayReason.NO_POD, RayReason.UNJOINED)
+_IDLE: Final = (RayReason.IDLE, RayReason.IDLE_TIME)
 
 
 def list_ray_statements(lines: Sequence[str], container: str = "", *, is_log: bool = False) -> list[Statement]:
@@ -33,14 +35,21 @@ def list_ray_statements(lines: Sequence[str], container: str = "", *, is_log: bo
         stated[RayReason.DEMAND] = replace(
             demand, message=f"{demand.message}\nUsage: {stated[RayReason.USAGE].message}"
         )
-    statements = [_make_relative(statement) for reason, statement in stated.items() if reason not in _CONTEXT]
+    if RayReason.IDLE in stated:
+        stated[RayReason.IDLE] = replace(stated[RayReason.IDLE], message=f"Idle: {stated[RayReason.IDLE].message}")
+    # Workers that are idle while work waits do not fit that work.
+    omitted = (*_CONTEXT, *(_IDLE if RayReason.DEMAND in stated else ()))
+    statements = [_make_relative(statement) for name, statement in stated.items() if name not in omitted]
     own = [line for line in parsed if line.level]
     if RayReason.ROUND_FAILED not in stated:
         errors = find_error(parsed) if is_log or own or any(map(_RAY.search, lines[-_MAX_LINES:])) else []
         # Among other text only Ray's own prefix shows that a line is an error.
         if errors := errors or find_error(own, has_failed=not statements):
             message = "\n".join(line.text for line in errors)
-            statements.append(Statement(source=StatementSource.CONTAINER_LOG, about=container, message=message))
+            reason = RayReason.WAITS_FOR_HEAD.value if container == INIT_CONTAINER else ""
+            statements.append(
+                Statement(source=StatementSource.CONTAINER_LOG, reason=reason, about=container, message=message)
+            )
     if not statements and (own or RayReason.STATUS in stated):
         last = "(no resource demands)" if RayReason.STATUS in stated else quote_line(own[-1].text)
         statements.append(Statement(source=StatementSource.RAY, reason=RayReason.STATUS.value, message=last))
@@ -50,5 +59,5 @@ def list_ray_statements(lines: Sequence[str], container: str = "", *, is_log: bo
 def _make_relative(statement: Statement) -> Statement:
     """Count its start from its end. A single line shows no duration, but a request is followed to the log's end."""
     since, at = statement.since, statement.at
-    is_timed = since is not None and at is not None and (at > since or statement.reason == RayReason.NO_POD)
+    is_timed = since is not None and at is not None and (at > since or statement.reason in _FOLLOWED)
     return replace(statement, since=min(0.0, (since or 0.0) - (at or 0.0)) if is_timed else None, at=None)
