@@ -5,9 +5,9 @@ import msgspec
 import pytest
 import yaml
 
-from advisor.diagnosis.advice.patch_choice import mark_preferred
 from advisor.diagnosis.advice.patches import render_patches
 from advisor.model.advice import Advice, Direction, KnobAdvice, keep_setting
+from advisor.model.inputs.placement import Placement
 from advisor.sources.kubernetes.deployment import Deployment
 
 KEPT = keep_setting(1.0, "")
@@ -27,7 +27,7 @@ ARGS = ("/manager", "--reconcile-concurrency", "it's")
     ],
 )
 def test_preferred_patches_fit_the_installer_and_set_every_value(installer, version, kinds):
-    patches = mark_preferred(render_patches(ADVICE, version, ARGS), ADVICE, installer)
+    patches = render_patches(ADVICE, version, ARGS, Placement(installer=installer))
     assert [patch.kind for patch in patches if patch.is_preferred] == kinds
 
 

@@ -6,7 +6,6 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from advisor.diagnosis.advice.patch_choice import mark_preferred
 from advisor.diagnosis.advice.patches import profile_patches, render_patches
 from advisor.diagnosis.engine import is_cause
 from advisor.knowledge.profile import Profile
@@ -159,4 +158,4 @@ def make_advice(report: Report, knobs: Mapping[str, KnobAdvice], installation: I
         subject = report.findings[0].subject
         is_controller = any(name.startswith(f"controllers.{subject}.") for name in report.figures)
         patches = profile_patches(advice, profile, args, subject if is_controller else "", placement)
-    return replace(advice, patches=mark_preferred(patches, advice, placement.installer))
+    return replace(advice, patches=patches)

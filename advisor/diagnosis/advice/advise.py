@@ -14,7 +14,6 @@ from advisor.diagnosis import causes
 from advisor.diagnosis.advice.capacity import Load, Sizing
 from advisor.diagnosis.advice.concurrency import concurrency_advice, lacks_capacity
 from advisor.diagnosis.advice.limits import burst_advice, qps_advice
-from advisor.diagnosis.advice.patch_choice import mark_preferred
 from advisor.diagnosis.advice.patches import profile_patches, render_patches
 from advisor.diagnosis.engine import Diagnosis, rule_for
 from advisor.diagnosis.present import Present
@@ -189,7 +188,7 @@ def with_patches(
         patches = profile_patches(
             advice, signals.profile, args, subject if signals.controller(subject) else "", placement
         )
-    return msgspec.structs.replace(advice, patches=mark_preferred(patches, advice, placement.installer))
+    return msgspec.structs.replace(advice, patches=patches)
 
 
 _WORKERS_METHOD = "the tightest of concurrency, QPS and CPU, if the API server keeps up; the far end is no gain"

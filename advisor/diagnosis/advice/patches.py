@@ -11,13 +11,15 @@ import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
+from msgspec.structs import replace
+
 from advisor.knowledge.charts import FIRST_CHART_WITH_VALUES, has_feature_gates_first
 from advisor.knowledge.command_line import effective_flags, flag_values
 from advisor.knowledge.defaults import CONFIGURATION_FIELDS, CONTAINER_NAME, FLAGS
 from advisor.knowledge.profile import Profile
 from advisor.knowledge.versions import VERSIONS, KubeRayVersion, latest, lookup_or_oldest
 from advisor.model.advice import Advice, Patch
-from advisor.model.inputs.placement import UNKNOWN_PLACEMENT, Placement
+from advisor.model.inputs.placement import UNKNOWN_PLACEMENT, Installer, Placement
 
 _MEBIBYTE = 1024.0**2
 _CONTAINER = "/spec/template/spec/containers/0"
@@ -53,7 +55,18 @@ def render_patches(
     else:
         chart = f"{version.series} or newer" if version_text == f"{version.series}+" else version.series
     patches = _kuberay_patches(changes, version or latest(), chart, without_program(args), placement)
-    return tuple(_with_caveat(patch, changes, version) for patch in patches)
+    return _mark_preferred([_with_caveat(patch, changes, version) for patch in patches], placement.installer)
+
+
+def _mark_preferred(patches: Sequence[Patch], installer: Installer | None) -> tuple[Patch, ...]:
+    """Mark the patches that together set every value; the chart's values are marked already if they do that alone.
+
+    An unknown installer is taken for Helm, the usual one.
+    """
+    if installer in (None, "helm") and any(patch.is_preferred for patch in patches):
+        return tuple(patches)
+    others = ("deployment-args", "deployment-resources") if installer == "kustomize" else ("kustomize",)
+    return tuple(replace(patch, is_preferred=patch.kind not in ("helm-values", *others)) for patch in patches)
 
 
 def _with_caveat(patch: Patch, changes: Mapping[str, float], version: KubeRayVersion | None) -> Patch:
@@ -65,7 +78,7 @@ def _with_caveat(patch: Patch, changes: Mapping[str, float], version: KubeRayVer
         title += f"; KubeRay before {FIRST_CHART_WITH_VALUES.series} does not start with --qps or --burst"
     elif version is not None and not version.helm_value_paths and "concurrency" in changes:
         title += f"; chart {version.series} has no value for the flag, so a Helm release needs a post-renderer"
-    return Patch(kind=patch.kind, title=title, text=patch.text)
+    return replace(patch, title=title)
 
 
 def _name_charts(changes: Mapping[str, float], args: tuple[str, ...]) -> str:
@@ -83,7 +96,7 @@ def render_upgrade_patches(advice: Advice) -> tuple[Patch, ...]:
     chart = f"{FIRST_CHART_WITH_VALUES.series} or newer, with the upgrade"
     changes = _advised_changes(advice.after_upgrade())
     patches = _kuberay_patches(changes, FIRST_CHART_WITH_VALUES, chart, (), UNKNOWN_PLACEMENT)
-    return tuple(patch for patch in patches if patch.kind == "helm-values")
+    return tuple(replace(patch, is_preferred=False) for patch in patches if patch.kind == "helm-values")
 
 
 def format_helm_values(values: Mapping[str, str]) -> str:
@@ -125,7 +138,8 @@ def _kuberay_patches(
         lines += ["resources:", "  limits:", *(f"    {name}: {text}" for name, text in limits)]
     if lines:
         text = "".join(f"{line}\n" for line in lines)
-        yield Patch(kind="helm-values", title=f"values for the kuberay-operator chart {chart}", text=text)
+        title, is_whole = f"values for the kuberay-operator chart {chart}", all(name in paths for name, _ in settings)
+        yield Patch(kind="helm-values", title=title, text=text, is_preferred=is_whole)
     if settings and configured:
         yield Patch(
             kind="configuration",
@@ -148,7 +162,8 @@ def profile_patches(
     advice: Advice, profile: Profile, args: tuple[str, ...], subject: str, placement: Placement = UNKNOWN_PLACEMENT
 ) -> tuple[Patch, ...]:
     """Return patches of any operator; ``subject`` is the controller that gets other workers, "" for all."""
-    return tuple(_profile_patches(_advised_changes(advice), profile, without_program(args), subject, placement))
+    patches = _profile_patches(_advised_changes(advice), profile, without_program(args), subject, placement)
+    return _mark_preferred(list(patches), placement.installer)
 
 
 def _profile_patches(
@@ -159,7 +174,8 @@ def _profile_patches(
     limits, title = _limits(changes), profile.title
     values = {knob.helm_value: value for _, knob, value in settings if knob.helm_value}
     if values:
-        yield Patch(kind="helm-values", title=f"values for the chart of {title}", text=format_helm_values(values))
+        text, is_whole = format_helm_values(values), len(values) == len(changes)
+        yield Patch(kind="helm-values", title=f"values for the chart of {title}", text=text, is_preferred=is_whole)
     flags = [(flag, value) for _, knob, value in settings if (flag := knob.flag_for(subject)) is not None]
     deployment = None
     deployment_name, container = placement.deployment or profile.deployment, placement.container or profile.container
