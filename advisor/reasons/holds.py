@@ -15,6 +15,8 @@ FINISHED_STATES: Final = frozenset({"Complete", "Failed"})
 """States of a RayJob after which nothing waits."""
 REPLACED_PHASE: Final = "Replaced"
 """Stands for the phase Failed where the input shows that another Pod has taken a Pod's place."""
+RETRY_SECONDS: Final = 1060.0
+"""A failed reconcile is retried after at most 1000 s."""
 _OOM_SECONDS: Final = 600.0
 """How long an OOM kill counts as ongoing: the kubelet resets its back-off after this time."""
 _CRASH_SECONDS: Final = 120.0
@@ -122,7 +124,8 @@ def _list_ray_statements(change: ObjectChange) -> Iterator[_Pair]:
     for statement, match in _list_standing(change):
         # A RayService serves on while its new configuration or RayCluster fails.
         is_serving_on = change.kind == "RayService" and (is_upgrading or match.kind is ReasonKind.DASHBOARD_REJECTS)
-        if statement.source is not StatementSource.EVENT or not is_settled or (is_serving_on and match.is_known):
+        is_retried = is_serving_on and match.is_known and change.t - (statement.at or 0.0) <= RETRY_SECONDS
+        if statement.source is not StatementSource.EVENT or not is_settled or is_retried:
             yield statement, match
     has_status = any(statement.source is StatementSource.STATUS for statement in change.statements)
     if change.state in ("Suspended", "Initializing") and not has_status:

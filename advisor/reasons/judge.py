@@ -21,7 +21,7 @@ from advisor.model.reason import (
 )
 from advisor.reasons.component import Stage
 from advisor.reasons.grouping import Blocked, group_reasons
-from advisor.reasons.holds import FINISHED_STATES, Hold, list_holds
+from advisor.reasons.holds import FINISHED_STATES, RETRY_SECONDS, Hold, list_holds
 from advisor.reasons.matching import match_statement
 from advisor.reasons.ranking import rank_hold
 from advisor.reasons.replacements import Replacements
@@ -31,8 +31,6 @@ _OPERATOR: Final = ObjectId(OPERATOR_KIND, "", "")
 _KIND_BY_CONTROLLER: Final = {spec.controller: spec.key_field for spec in LOGGERS}
 _HEAD_CONDITION: Final = "HeadPodReady"
 """A RayCluster's copy of a part of its head Pod's status."""
-_RETRY_SECONDS: Final = 1060.0
-"""A failed reconcile is retried after at most 1000 s."""
 _REPEAT_SECONDS: Final = 120.0
 """A list, a watch or a request for the lease that keeps failing is logged again within that time."""
 _RESTART_SECONDS: Final = 300.0
@@ -170,6 +168,7 @@ class Judge:
         if before is not None and (hold is None or hold.match.kind is not before.hold.match.kind):
             self._end_failure(key, record.time)
         if hold is not None:
+            self._replacements.add_logged(hold)
             self._failures[key] = _Failure(hold, record.reconcile_id)
 
     def _add_operator_failure(self, record: LogRecord) -> None:
@@ -225,7 +224,7 @@ class Judge:
             yield hold.subject, hold, now < hold.expires and owner.state not in FINISHED_STATES
         for failure in self._failures.values():
             has_succeeded = bool(failure.next_id) and now - failure.next_seen > _RECONCILE_SECONDS
-            is_retried = now - failure.hold.get_last(now) <= _RETRY_SECONDS
+            is_retried = now - failure.hold.get_last(now) <= RETRY_SECONDS
             yield failure.hold.subject, failure.hold, is_retried and not has_succeeded
         yield from ((_OPERATOR, hold, now < hold.expires) for hold in self._logged.values() if hold not in explained)
 
@@ -276,7 +275,7 @@ class Judge:
         """Drop what has been over since before a time, so that memory stays bounded."""
         self._past = {key: blocked for key, blocked in self._past.items() if blocked.last >= time}
         self._replacements.forget_before(time)
-        oldest = time - _RETRY_SECONDS
+        oldest = time - RETRY_SECONDS
         self._failures = {
             key: failure for key, failure in self._failures.items() if failure.hold.get_last(time) >= oldest
         }

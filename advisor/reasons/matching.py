@@ -132,6 +132,12 @@ def is_notable(event: Statement) -> bool:
     return not event.is_normal or event.reason in _list_successes() or match_statement(event) is not None
 
 
+def is_understood(statement: Statement) -> bool:
+    """Whether a statement has a pattern, or is a Normal Event that ends one."""
+    hit = _search(_get_key(statement), statement.reporter, statement.text[:_MAX_SEARCHED_CHARACTERS])
+    return hit.pattern is not _UNKNOWN or statement.reason in _list_successes()
+
+
 def name_reporter(reporter: str) -> str:
     """Return the part of a reporter's name that selects its components; the rest may be a user's word."""
     hits = (re.search(component.reporters, reporter) for component in COMPONENTS if component.reporters)

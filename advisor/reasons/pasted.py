@@ -10,7 +10,7 @@ from typing import Final
 
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import ObjectId, Reason, ReasonKind
-from advisor.reasons.component import ONLY_IF_PASTED, Stage
+from advisor.reasons.component import ONLY_IF_PASTED
 from advisor.reasons.grouping import UNNAMED
 from advisor.reasons.holds import Hold
 from advisor.reasons.judge import Judge
@@ -37,7 +37,7 @@ def judge_objects(changes: Iterable[ObjectChange], now: float, dates: Collection
 
     def get_usual_seconds(hold: Hold) -> float:
         is_untimed = hold.statement.since is None or hold.statement.since in dates
-        if hold.match.is_routine and not (is_untimed and hold.match.stage < Stage.UNKNOWN):
+        if hold.match.is_routine:
             return hold.usual_seconds
         return min(hold.usual_seconds, _YOUNG_SECONDS) if hold.match.is_symptom and not is_untimed else 0.0
 

@@ -66,6 +66,12 @@ class Replacements:
         elif change.kind == "RayCluster":
             self._add_events(change)
 
+    def add_logged(self, hold: Hold) -> None:
+        """Add an error of the operator, which may say that it has deleted a head Pod that had ended."""
+        if pod := dict(hold.match.values).get("lost_pod"):
+            lost = replace(hold, match=hold.match._replace(values=()), role="head")
+            self._add(hold.subject, pod, hold.statement.at or hold.first, lost)
+
     def _add_events(self, change: ObjectChange) -> None:
         cluster = ObjectId(change.kind, change.namespace, change.name)
         if change.event == "DELETED":

@@ -88,3 +88,12 @@ def test_replaced_heads_are_one_ongoing_reason_until_they_pause(ages, is_ongoing
     (reason,) = live.put(evidence_cases.NEW_HEAD, 3).reasons
     assert (reason.kind, reason.is_ongoing, reason.object_count) == ("evicted", is_ongoing, 1)
     assert live.track().count_blocked(NOW).total() == is_ongoing
+
+
+@pytest.mark.parametrize(("heads", "expected"), [("a", []), ("aa", []), ("abc", ["container-crashes"])])
+def test_logged_deletions_of_several_heads_are_a_reason(heads, expected):
+    live = Cluster()
+    for number, letter in enumerate(heads):
+        error = f"The head Pod demo-head-{letter * 5} status is Failed which is a terminal state."
+        live.reconcile(50 - 13 * number, error=error).reconcile(49 - 13 * number)
+    assert [reason.kind for reason in live.reasons] == expected

@@ -63,14 +63,19 @@ _PATTERNS: Final = {
         Pattern(Kind.EVICTED, r"Pod is evicted, because of ", detail=3, meaning="Volcano evicted a Pod", fix=_PRIORITY),
         Pattern(Kind.EVICTED, on="event Evict", is_fallback=True, meaning="its scheduler evicted a Pod", fix=_PRIORITY),
     ),
-    "apache/yunikorn-k8shim pkg/cache/{task,context,application}.go": (
+    "apache/yunikorn-k8shim pkg/cache; apache/yunikorn-core pkg/scheduler/objects/events/ask_events.go": (
         _make_wait(
-            r"skipped from scheduling because the queue quota|does not fit in(?:to)? (?:queue|the available user)",
+            r"skipped from scheduling because the queue quota|Request \S+ does not fit in queue "
+            r"|Request \S+ exceeds the available user quota",
             detail=3,
             meaning="its YuniKorn queue has no room for a Pod",
             fix="Wait until the queue's other applications end, or raise the queue's maximum.",
         ),
-        Pattern(Kind.UNSCHEDULABLE, r"is pending for the requested resources become available", usual_seconds=20.0),
+        Pattern(
+            Kind.UNSCHEDULABLE,
+            r"is pending for the requested resources become available|Unschedulable request '",
+            usual_seconds=20.0,
+        ),
         _make_wait(
             r"Application \S+ scheduling failed, reason|Task \S+ is rejected by the scheduler"
             r"|unable to get taskGroups for pod",
@@ -85,9 +90,16 @@ _PATTERNS: Final = {
             meaning="YuniKorn found no room for its whole gang in time",
             fix="The Events of its placeholder Pods say whether the queue or the nodes are the limit.",
         ),
+        Pattern(
+            Kind.EVICTED,
+            r"Preempted by (?:\S+ from application|Quota change enforcement)",
+            detail=3,
+            meaning="YuniKorn evicted a Pod",
+            fix=_PRIORITY,
+        ),
         # Written for every Pod.
         _make_wait(
-            r"is queued and waiting for allocation",
+            r"is queued and waiting for allocation|Request \S+ (?:has become schedulable|fits in the available user)",
             stage=Stage.GANG,
             detail=0,
             is_symptom=True,

@@ -16,7 +16,7 @@ _ANY: Final = (
 """Its messages hold users' names and plug-ins' errors, so no other component's text may match them."""
 _CLUSTER_QUEUES: Final = ("kubectl describe clusterqueues.kueue.x-k8s.io",)
 _make_wait: Final = partial(Pattern, Kind.QUEUED, on=_ANY, usual_seconds=30.0)
-_make_fault: Final = partial(Pattern, Kind.QUEUED, on=_ANY, detail=6)
+_make_fault: Final = partial(Pattern, Kind.QUEUED, on=_ANY, detail=7)
 
 STATUS_FIELDS: Final = {
     "read": "conditions admissionChecks",
@@ -42,7 +42,7 @@ _KINDS: Final = {
         "If it is in a queue, its Workload says what it waits for; otherwise set spec.suspend to false.",
         Stage.QUEUE,
         Owner.WORKLOAD,
-        ended_by=SCHEDULED | {"Admitted", "Resumed", "CreatedRayCluster"},
+        ended_by=SCHEDULED | {"QuotaReserved", "Admitted", "Resumed", "CreatedRayCluster"},
     ),
 }
 _PATTERNS: Final = {
@@ -56,8 +56,8 @@ _PATTERNS: Final = {
                 "submit it again.",
             )
             for text, detail in (
-                (r"workload is deactivated due to|Deactivated due to Admission", 8),
-                (r"The workload is deactivated|^(?:Deactivated|InactiveWorkload)", 7),
+                (r"workload is deactivated due to|^AdmissionCheckRejected: ", 9),
+                (r"The workload is deactivated|^(?:Deactivated|InactiveWorkload)", 8),
             )
         ),
         _make_fault(
@@ -130,9 +130,9 @@ _PATTERNS: Final = {
         _make_wait(
             r"Preempted to accommodate a ",
             on=f"{_ANY}|event Preempted",
-            detail=4,
+            detail=6,
             meaning="Kueue preempted it for another Workload",
-            fix="It is queued again. To keep it running, give it a higher priority, or stay within the nominal quota.",
+            fix="It waits in the queue again. To keep it running, give it a higher priority, or borrow no quota.",
         ),
         _make_wait(r"couldn't assign flavors to pod set", detail=3, meaning="Kueue finds no flavor with room for it"),
     ),

@@ -22,7 +22,7 @@ _PATTERNS: Final = {
             usual_seconds=600.0,
             is_last_word=True,
             meaning="a node autoscaler is adding a node for a Pod",
-            fix="If no node comes, the autoscaler's Events say why, such as the cloud's quota or capacity.",
+            fix="See in the autoscaler's Events whether the cloud's quota or capacity keeps the node from coming.",
         ),
     ),
     "kubernetes/autoscaler cluster-autoscaler/{processors/status,core/scaleup,core/scaledown/actuation}": (

@@ -21,7 +21,9 @@ _SERVER_FAILS: Final = (
     r"the server is currently unable to handle the request|etcdserver: (?:request timed out|leader changed)"
     r"|the server was unable to return a response in the time allotted|the server has asked for the client to provide"
 )
-_CONTROL_FLOW: Final = "|".join(error.pattern for error in CONTROL_FLOW_ERRORS if error.name != "mtls-not-ready")
+_LASTING: Final = ("mtls-not-ready", "head-pod-ended", "head-container-ended")
+"""Steps that are a fault if they last or repeat; `raycluster` has their patterns."""
+_CONTROL_FLOW: Final = "|".join(error.pattern for error in CONTROL_FLOW_ERRORS if error.name not in _LASTING)
 _make_page: Final = partial(KindPage, owner=Owner.PLATFORM, finding=_FAILS, stops_operator=True)
 _KINDS: Final = {
     Kind.RBAC_DENIED: _make_page(

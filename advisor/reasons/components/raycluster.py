@@ -1,5 +1,6 @@
 """What KubeRay states about a RayCluster, and which of its fields and conditions are known."""
 
+import math
 from functools import partial
 from typing import Final
 
@@ -43,6 +44,8 @@ CERTIFICATES_ISSUED: Final = frozenset({"MTLSPKIReady"})
 _make_wait: Final = partial(Pattern, Kind.CLUSTER_NOT_READY, usual_seconds=600.0, is_symptom=True)
 _make_head_wait: Final = partial(Pattern, Kind.WAITS_FOR_HEAD, usual_seconds=120.0, is_symptom=True)
 _make_suspension: Final = partial(Pattern, Kind.QUEUED, usual_seconds=ONLY_IF_PASTED)
+_make_loss: Final = partial(Pattern, detail=0, usual_seconds=math.inf, is_routine=True)
+"""One replaced Pod is no reason; `replacements` counts them."""
 _DELETED: Final = r"Deleted (?:head|worker) Pod [^\s/]+/(?P<lost_pod>[^\s;]+); Pod status: "
 
 _KINDS: Final = {
@@ -84,7 +87,6 @@ _PATTERNS: Final = {
                 on=on,
                 stage=Stage.CONFIG,
                 usual_seconds=300.0,
-                is_routine=True,
                 ended_by=CERTIFICATES_ISSUED,
                 meaning="its certificates are not issued, so KubeRay creates no Pod",
                 fix="Check that cert-manager runs; the Certificates' conditions say what they wait for.",
@@ -119,23 +121,23 @@ _PATTERNS: Final = {
             is_quotable=False,
             meaning="the head Pod's status says more",
         ),
-        # One replaced Pod is no reason; `replacements` counts them.
-        Pattern(
-            Kind.CONTAINER_OOM_KILLED,
-            rf"{_DELETED}.*OOMKilled",
-            on="event .*",
-            usual_seconds=ONLY_IF_PASTED,
-            detail=0,
-        ),
-        Pattern(
-            Kind.CONTAINER_CRASHES,
-            _DELETED,
-            on="event .*",
-            stage=Stage.SIGNAL,
-            detail=0,
-            usual_seconds=ONLY_IF_PASTED,
-            meaning="a Pod ends, and KubeRay replaces it",
-            fix="The Events of the deleted Pods, or the log of the next one, say why they end.",
+        _make_loss(Kind.CONTAINER_OOM_KILLED, rf"{_DELETED}.*OOMKilled", on="event .*"),
+        *(
+            _make_loss(
+                Kind.CONTAINER_CRASHES,
+                text,
+                on=on,
+                stage=Stage.SIGNAL,
+                meaning="a Pod ends, and KubeRay replaces it",
+                fix="The Events of the deleted Pods, or the log of the next one, say why they end.",
+            )
+            for text, on in (
+                (_DELETED, "event .*"),
+                (
+                    r"head Pod (?P<lost_pod>\S+) (?:status is \S+ which is a terminal|.*so KubeRay will delete it)",
+                    "log ",
+                ),
+            )
         ),
         _make_suspension(
             on="RayClusterSuspend(?:ed|ing) RayClusterIdleSuspended",

@@ -23,8 +23,8 @@ STATUS_FIELDS: Final = {
 CONDITIONS: Final = {
     "Ready": "False",
     "RollbackInProgress": "True",
-    # Ready, or the names of its RayClusters, say the same.
-    **dict.fromkeys(("UpgradeInProgress", "Suspending", "Suspended"), ""),
+    "UpgradeInProgress": "True",
+    **dict.fromkeys(("Suspending", "Suspended"), ""),  # Ready says the same
 }
 """The status in which each condition is a statement; "" if it never is."""
 
@@ -41,6 +41,7 @@ _KINDS: Final = {
 _PATTERNS: Final = {
     "ray-project/kuberay ray-operator/controllers/ray/rayservice_controller.go": (
         Pattern(None, on=r"Ready (?:Suspend\w*|RayServiceResumed)", meaning="the RayService was suspended on purpose"),
+        Pattern(None, on="UpgradeInProgress .*|status TrafficRouted", meaning="an upgrade is under way"),
         Pattern(Kind.SERVE_DEPLOY_FAILED, on="status DEPLOY_FAILED", detail=2),
         Pattern(Kind.SERVE_DEPLOY_FAILED, r"^Ray Serve application is unhealthy", on="log "),
         Pattern(

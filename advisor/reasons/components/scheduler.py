@@ -10,7 +10,7 @@ from advisor.model.reason import ReasonKind as Kind
 from advisor.reasons.component import Component, KindPage, Pattern, Stage
 from advisor.reasons.components.kubelet import CONTAINER_EVENTS
 
-SCHEDULED: Final = CONTAINER_EVENTS | {"Scheduled"}
+SCHEDULED: Final = CONTAINER_EVENTS | {"Scheduled", "PodBindSuccessful"}
 _KINDS: Final = {
     Kind.UNSCHEDULABLE: KindPage(
         "no node fits a Pod",
@@ -159,7 +159,7 @@ _PATTERNS: Final = {
             Kind.OTHER,
             on="event NodeNotReady",
             stage=Stage.SANDBOX,
-            ended_by=frozenset({"Started"}),
+            ended_by=frozenset({"Started", "TaintManagerEviction"}),
             meaning="a Pod's node is not ready",
             fix="Check the node and its kubelet; Kubernetes evicts the Pod after five minutes by default.",
             commands=("kubectl get nodes",),

@@ -15,7 +15,7 @@ from advisor.sources.kubernetes.objects.statuses import cut_message
 from advisor.sources.pastes.log_lines import KlogTime, read_fields
 from advisor.sources.text.log_time import LogClock
 
-ROUTINE: Final = "usual for a moment while an object starts"
+ROUTINE: Final = "usual for a moment while an object or a new Pod starts"
 _CONTROLLER: Final = re.compile(r"ray(?:cluster|job|service|cronjob)", re.IGNORECASE)
 _KEY_FIELDS: Final = ("NamespacedName", "ServiceName", "cluster name", "name")
 """Where releases before 1.1 name the object."""

@@ -7,8 +7,9 @@ from typing import Final
 import msgspec
 
 from advisor.model.inputs.source_data import ObjectChange
-from advisor.model.reason import OPERATOR_KIND, ObjectId, Statement, StatementSource
+from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, ObjectId, Statement, StatementSource
 from advisor.reasons.holds import drop_superseded
+from advisor.reasons.matching import is_understood
 from advisor.sources.pastes import names
 from advisor.sources.pastes.kubectl.event_statements import list_event_statements
 from advisor.sources.pastes.kubectl.parts import PastedEvent, PastedObject
@@ -28,6 +29,7 @@ class Snapshot:
     now: float
     changes: list[ObjectChange] = field(default_factory=list)
     dates: set[float] = field(default_factory=set)  # times of statements whose age is unknown
+    unknown: list[str] = field(default_factory=list)  # conditions and Normal Events of Ray objects, in words
     unrelated: list[ObjectChange] = field(default_factory=list)  # listed beside Ray's objects
     operator_memory_limit_bytes: float | None = None
 
@@ -42,6 +44,7 @@ def make_snapshot(views: Sequence[PastedObject], events: Sequence[PastedEvent], 
     if not printed or printed < latest - _AGE_ERROR_SECONDS:
         snapshot.dates = set(filter(None, _list_dates(views, events)))
     merged = _merge([_shift_view(view, now) for view in views], [_shift_event(event, now) for event in events], now)
+    snapshot.unknown = list(dict.fromkeys(_list_unknown(views, events)))
     relations = Relations(merged)
     for pasted in relations.list_linked():
         change = pasted.change
@@ -59,6 +62,14 @@ def make_snapshot(views: Sequence[PastedObject], events: Sequence[PastedEvent], 
         snapshot.changes.append(msgspec.structs.replace(change, t=now, pod_start=None, statements=statements))
     snapshot.changes.sort(key=lambda change: _ORDER.index(change.kind) if change.kind in _ORDER else len(_ORDER))
     return snapshot
+
+
+def _list_unknown(views: Sequence[PastedObject], events: Sequence[PastedEvent]) -> Iterator[str]:
+    yield from (name for view in views if view.change.details for name in view.change.details.unknown)
+    normal = {event.reason: event for event in events if event.subject.kind in RAY_KINDS and not event.is_warning}
+    for reason, event in normal.items():
+        if not is_understood(Statement(source=StatementSource.EVENT, reason=reason, message=event.message)):
+            yield f"event {reason}"
 
 
 def _list_dates(views: Sequence[PastedObject], events: Sequence[PastedEvent]) -> Iterator[float | None]:

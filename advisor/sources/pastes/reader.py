@@ -210,8 +210,8 @@ def _describe_objects(snapshot: Snapshot, reasons: Sequence[Reason]) -> Iterator
             if any(map(match_statement, change.statements)) or change.state == "Initializing"
         ]:
             yield f"not ready, but for no longer than in a healthy start: {format_names(young, _MAX_NAMED)}"
-    if unknown := [name for change in snapshot.changes if change.details for name in change.details.unknown]:
-        yield f"not understood: {format_names(list(dict.fromkeys(unknown)), _MAX_NAMED)}"
+    if snapshot.unknown and all(reason.is_vague for reason in reasons):
+        yield f"not understood: {format_names(snapshot.unknown, _MAX_NAMED)}"
     troubled = [change.name for change in snapshot.unrelated if change.kind == "Pod" and change.statements]
     if troubled:
         named = format_names(troubled, _MAX_NAMED)

@@ -317,6 +317,9 @@ class RayStatus(_Conditions, rename="camel"):
             message = "status.jobStatusCheckFailureStartTime is set"
             yield Statement(source=source, reason="JobStatusCheckFailing", message=message, since=since)
         yield from self.list_conditions(_RAY_CONDITIONS)
+        if (pending := self.pending_service_status) and pending.traffic_routed_percent is not None:
+            message = f"{pending.traffic_routed_percent} % to the new RayCluster"
+            yield Statement(source=source, reason="TrafficRouted", message=message)
         for place, serve in enumerate(serve for serve in self._list_serves() if serve.application_statuses):
             for name, application in (serve.application_statuses or {}).items():
                 has_failed, message = application.status == "DEPLOY_FAILED", cut_message(application.join_messages())
