@@ -215,7 +215,12 @@ def make_report(loaded: LoadedInput, options: Options) -> Report:
         state=present.state,
     )
     report = msgspec.structs.replace(report, known_bugs=find_report_bugs(report, loaded.signs, loaded.args))
-    return msgspec.structs.replace(report, verdict=make_headline(report))
+    report = msgspec.structs.replace(report, verdict=make_headline(report))
+    if any(part.episode.is_rollout for part in report.episodes):
+        from advisor.analysis.inputs.rollouts import name_last_rollout  # facts need none of its imports
+
+        return name_last_rollout(report, loaded)
+    return report
 
 
 def _make_cases(observed: Observation, whole: Window, options: Options) -> tuple[list[Case], Case | None]:

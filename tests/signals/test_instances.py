@@ -66,6 +66,10 @@ class TestStarts:
         assert found.starts() == [-100.0, 15.0, 35.0]
         assert [found.restarts(window) for window in (Window(0, 40), Window(0, 19), Window(20, 30))] == [2, 0, 1]
 
+    def test_new_process_behind_one_address_starts_after_the_old_ones_last_answer(self) -> None:
+        _, start = instances(start_time(every(10, -100, -100, -100, 5))).starts()
+        assert 20.0 < start <= 30.0
+
     def test_second_process_is_not_a_restart(self) -> None:
         found = instances(start_time(every(10, -5, -5), instance="a"), start_time(every(10, -9, -9), instance="b"))
         assert found.starts() == [-9.0, -5.0]

@@ -1,17 +1,23 @@
-"""Limits a repeated analysis to the time since the last rollout of new settings.
+"""Rollouts of new settings: limits a repeated analysis to the time since the last, and names it in a single one.
 
 What happened under earlier settings says nothing about the present ones, and its advice may have been applied.
 """
 
 from collections.abc import Mapping
 from dataclasses import replace
+from datetime import datetime
 from typing import Final, NamedTuple
 
 import msgspec
 
+from advisor.analysis.comparing.rollback import Installation, find_caused, get_own_severity, lead_with_change
 from advisor.analysis.inputs.loading import LoadedInput
 from advisor.knowledge.versions import is_other_release
+from advisor.model.inputs.change import CausingChange, ChangedSetting
+from advisor.model.report import Report
+from advisor.model.signal import Window
 from advisor.signals.observations import Observations
+from advisor.signals.samples.curves import LONGEST_PAUSE
 from advisor.signals.settings import get_known_values
 
 _MAX_DISTANCE_SECONDS: Final = 900.0
@@ -27,6 +33,37 @@ class SettingsHistory(NamedTuple):
 
 
 NO_HISTORY: Final = SettingsHistory({})
+
+
+def name_last_rollout(report: Report, loaded: LoadedInput) -> Report:
+    """Return a report that leads with the last rollout in its data, if its ongoing problem began with that."""
+    observed, whole, state = loaded.observed, loaded.info.window, report.state
+    if not isinstance(observed, Observations) or not observed.rollouts or state is None:
+        return report
+    time = observed.rollouts[-1]
+    since = datetime.fromisoformat(state.since).timestamp()
+    # Episodes begin and end at scrapes.
+    slack_seconds = LONGEST_PAUSE * observed.usual_pause_seconds
+    earlier = [
+        part
+        for part in report.episodes
+        if part.episode.window.start < min(time, since) and part.episode.window.end <= time + slack_seconds
+    ]
+    if not earlier or time >= whole.end or not time - slack_seconds <= since <= time + _MAX_DISTANCE_SECONDS:
+        return report
+    old, new = (
+        get_known_values(observed.settings(window)) for window in (Window(whole.start, time), Window(time, whole.end))
+    )
+    settings = tuple(
+        ChangedSetting(name, value, new[name]) for name, value in old.items() if new.get(name, value) != value
+    )
+    severity = get_own_severity(msgspec.structs.replace(report, findings=earlier[-1].findings))
+    if severity is None:
+        return report
+    change = CausingChange(time=time, settings=settings, severity_before=severity)
+    installation = Installation(loaded.args, loaded.placement, observed.choice.profile)
+    finding = find_caused(report, change)
+    return report if finding is None else lead_with_change(report, finding, change, installation)
 
 
 def start_at_last_rollout(loaded: LoadedInput, history: SettingsHistory, min_scrapes: int) -> LoadedInput:

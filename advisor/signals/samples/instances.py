@@ -64,13 +64,14 @@ class Instances:
 
     def _note_starts(self, series: Series) -> None:
         instance = self._by_name[get_instance(series.labels)]
-        previous = None
+        previous, answered = None, -math.inf
         for time, value in zip(series.times, series.values, strict=True):
             if previous is None or value != previous:
-                instance.starts.append(value)
+                # Behind one address, the old process answers until the new one takes over, however long that has run.
+                instance.starts.append(max(value, math.nextafter(answered, math.inf)))
                 if previous is not None:
                     instance.restarts.append(time)
-            previous = value
+            previous, answered = value, time
 
     def curve(self, series: Series) -> Curve:
         """Return the curve of a counter, with the starts of its process if it is the operator's own."""
