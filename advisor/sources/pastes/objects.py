@@ -23,7 +23,7 @@ _FROM_EITHER_VIEW: Final = ("is_operator", "is_scheduled", "has_started", "has_s
 
 
 @dataclass(slots=True)
-class Snapshot:
+class PastedState:
     """The objects of all pastes at the Unix time ``now``, which is estimated."""
 
     now: float
@@ -34,13 +34,13 @@ class Snapshot:
     operator_memory_limit_bytes: float | None = None
 
 
-def make_snapshot(views: Sequence[PastedObject], events: Sequence[PastedEvent], saved_at: float) -> Snapshot:
+def make_snapshot(views: Sequence[PastedObject], events: Sequence[PastedEvent], saved_at: float) -> PastedState:
     """Return the objects as a list from the API server would show them; without dates, ages count from ``saved_at``."""
     latest = max(filter(None, _list_dates(views, events)), default=0.0)
     printed = max(_list_print_times(views, events), default=0.0)
     # A second later, so that a statement without a time is not taken for one of the latest date.
     now = max(latest + 1.0, printed) if latest else saved_at
-    snapshot = Snapshot(now)
+    snapshot = PastedState(now)
     if not printed or printed < latest - _AGE_ERROR_SECONDS:
         snapshot.dates = set(filter(None, _list_dates(views, events)))
     merged = _merge([_shift_view(view, now) for view in views], [_shift_event(event, now) for event in events], now)

@@ -10,7 +10,7 @@ from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import ObjectId, Statement, StatementSource
 from advisor.sources.logs.ray.pasted_logs import list_ray_statements
 from advisor.sources.pastes import names
-from advisor.sources.pastes.objects import Snapshot
+from advisor.sources.pastes.objects import PastedState
 
 
 class RayText(NamedTuple):
@@ -32,7 +32,7 @@ def list_ray_texts(lines: Sequence[tuple[str, ObjectId]], containers: Mapping[Ob
                 yield RayText(cluster if statement.source is StatementSource.RAY else subject, statement)
 
 
-def add_ray_texts(snapshot: Snapshot, texts: Sequence[RayText]) -> None:
+def add_ray_texts(snapshot: PastedState, texts: Sequence[RayText]) -> None:
     """Add each text to its object. One without a name is about the only RayCluster, or the only Pod that exits."""
     changes = snapshot.changes
     for subject, statement in texts:

@@ -23,7 +23,7 @@ from advisor.sources.pastes.kubectl.blocks import KubectlOutput
 from advisor.sources.pastes.log_errors import ROUTINE, LogErrors
 from advisor.sources.pastes.log_lines import STAMP
 from advisor.sources.pastes.loose_messages import add_loose_messages, describe_unread, list_loose_messages
-from advisor.sources.pastes.objects import Snapshot, make_snapshot
+from advisor.sources.pastes.objects import PastedState, make_snapshot
 from advisor.sources.pastes.ray_texts import RayText, add_ray_texts, list_ray_texts
 from advisor.sources.pastes.reason_times import add_logged_times, add_stated_times
 from advisor.sources.pastes.splitter import FIRST_BYTES, LAST_BYTES, Splitter
@@ -132,7 +132,7 @@ class PasteReader:
         if pasted.lacks_cause([reason for reason in reasons if reason.kind is not ReasonKind.RAY_ERROR]):
             pods = {view.subject.name for view in self._output.objects if view.subject.kind == "Pod"}
             loose = list(list_loose_messages(self._output.other_lines, snapshot.now, pods))
-            reasons += _judge(Snapshot(snapshot.now, changes=loose))
+            reasons += _judge(PastedState(snapshot.now, changes=loose))
         joined = pasted.join_reasons(reasons)
         where = format_names(self._names, _MAX_NAMED) if self._names else ""
         notes = [ReadNote(where=where, message=message) for message in _describe_objects(snapshot, joined)]
@@ -167,7 +167,7 @@ def _keep(lines: Iterable[bytes], kept: deque[bytes]) -> Iterator[bytes]:
         yield line
 
 
-def _judge(snapshot: Snapshot) -> Iterator[Reason]:
+def _judge(snapshot: PastedState) -> Iterator[Reason]:
     return add_stated_times(pasted.judge_objects(snapshot.changes, snapshot.now, snapshot.dates), snapshot)
 
 
@@ -199,7 +199,7 @@ def _describe_log(errors: LogErrors, reasons: Sequence[Reason], lines_left_out: 
         yield f"{lines_left_out:,} lines were not read, only {sizes}; give fewer objects, or the end of a log"
 
 
-def _describe_objects(snapshot: Snapshot, reasons: Sequence[Reason]) -> Iterator[str]:
+def _describe_objects(snapshot: PastedState, reasons: Sequence[Reason]) -> Iterator[str]:
     if not reasons:
         harmless = {explain_harmless(stated): stated for change in snapshot.changes for stated in change.statements}
         yield from (f"no reason, {meaning}: {_quote(stated.text)}" for meaning, stated in harmless.items() if meaning)

@@ -8,7 +8,7 @@ import msgspec
 
 from advisor.model.formatting import format_age, format_instant
 from advisor.model.reason import Reason
-from advisor.sources.pastes.objects import Snapshot
+from advisor.sources.pastes.objects import PastedState
 
 _NO_TIME: Final = "no time is stated"
 
@@ -18,7 +18,7 @@ def add_logged_times(reasons: Iterable[Reason], *, is_dated: bool) -> Iterator[R
     return (msgspec.structs.replace(reason, when=_describe_logged(reason, is_dated=is_dated)) for reason in reasons)
 
 
-def add_stated_times(reasons: Iterable[Reason], snapshot: Snapshot) -> Iterator[Reason]:
+def add_stated_times(reasons: Iterable[Reason], snapshot: PastedState) -> Iterator[Reason]:
     """Yield the reasons of objects, each with its age or date."""
     return (msgspec.structs.replace(reason, when=_describe_stated(reason, snapshot)) for reason in reasons)
 
@@ -40,7 +40,7 @@ def _describe_logged(reason: Reason, *, is_dated: bool) -> str:
     return f"{'' if reason.is_ongoing or reason.has_failed else 'over; '}logged {often}{last}"
 
 
-def _describe_stated(reason: Reason, snapshot: Snapshot) -> str:
+def _describe_stated(reason: Reason, snapshot: PastedState) -> str:
     """Describe when a reason applied: as a date if the paste has only dates, else as an age."""
     instant = reason.first_seen if reason.is_ongoing else reason.last_seen
     if instant in map(format_instant, snapshot.dates):

@@ -14,7 +14,7 @@ from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, Statem
 from advisor.reasons.components import kueue
 from advisor.simulator.queueing.object_store import EventType, OwnerReference, WatchEvent
 from advisor.sources.kubernetes.api.reader import KubeError, Status
-from advisor.sources.kubernetes.kinds import KUBERAY_CONTROLLER, Kind, ObservedObject, Writer
+from advisor.sources.kubernetes.kinds import KUBERAY_CONTROLLER, Kind, ObservedObject, Writer, list_last_managers
 from advisor.sources.kubernetes.objects import unknown_fields
 from advisor.sources.kubernetes.objects.spec_checks import RaySpec, check_spec
 from advisor.sources.kubernetes.objects.statuses import (
@@ -316,7 +316,7 @@ def _read_details(
     spec = item.spec or _RaySpec()
     scaling, has_groups = spec.make_scaling(), spec.worker_group_specs is not None
     written_at = max((writer.time for writer in writers), default=None)
-    last_managers = [writer.manager for writer in writers if writer.time == written_at]
+    last_managers = list_last_managers(writers)
     upgrade = (spec.upgrade_strategy or _UpgradeStrategy()).cluster_upgrade_options or _UpgradeOptions()
     details = (item.status or RayStatus()).make_details(upgrade.interval_seconds or 0)
     return msgspec.structs.replace(
