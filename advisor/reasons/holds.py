@@ -1,9 +1,11 @@
 """Holds: the statements about an object that have a kind and are not superseded, and for how long they apply."""
 
 import math
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from typing import Final
+
+from msgspec import structs
 
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import OPERATOR_KIND, ObjectId, ReasonKind, Statement, StatementSource
@@ -187,7 +189,17 @@ def _list_standing(change: ObjectChange) -> list[_Pair]:
     if all(statement.source is not StatementSource.EVENT for statement, _ in pairs):
         return pairs
     pairs = [pair for pair in pairs if pair[0].source is not StatementSource.EVENT or not _is_over(change, *pair)]
-    return [pair for pair in pairs if not any(_supersedes(other, pair) for other in pairs if other is not pair)]
+    standing = (pair for pair in pairs if not any(_supersedes(other, pair) for other in pairs if other is not pair))
+    return [(_continue_earlier(pair, pairs), pair[1]) for pair in standing]
+
+
+def _continue_earlier(pair: _Pair, pairs: Iterable[_Pair]) -> Statement:
+    """Return an Event with the beginning of the earlier ones of its pattern, since a message often varies."""
+    statement, match = pair
+    alike = (other for other, own in pairs if own.pattern is match.pattern and other.subject == statement.subject)
+    began = min((other.since for other in alike if other.reason == statement.reason and other.since), default=None)
+    is_later = statement.source is StatementSource.EVENT and statement.since and began and began < statement.since
+    return structs.replace(statement, since=began) if is_later else statement
 
 
 def _is_over(change: ObjectChange, event: Statement, match: Match) -> bool:
@@ -252,16 +264,16 @@ def _supersedes(newer: _Pair, older: _Pair) -> bool:
             and earlier.reason == "FailedScheduling"
             and earlier_match.component == match.component
         )
-    is_same_topic = (statement.reason, statement.reporter, statement.about) == (
-        earlier.reason,
-        earlier.reporter,
-        earlier.about,
-    )
+    is_same_topic = _get_topic(statement) == _get_topic(earlier)
     if not is_same_topic or statement.since is None or statement.since <= (earlier.at or math.inf):
         return False
     if match.kind is not earlier_match.kind:
         return earlier_match.is_symptom or not match.is_symptom
     return match.rank <= earlier_match.rank or "Scheduled" in match.ended_by
+
+
+def _get_topic(statement: Statement) -> tuple[str, str, str]:
+    return statement.reason, statement.reporter, statement.about
 
 
 def _is_later_refusal(pair: _Pair, promise: Statement) -> bool:
@@ -271,9 +283,5 @@ def _is_later_refusal(pair: _Pair, promise: Statement) -> bool:
 
 def drop_superseded(change: ObjectChange) -> tuple[Statement, ...]:
     """Return an object's statements without superseded and uneventful Normal Events; harmless ones stay."""
-    standing = {statement for statement, _ in _list_standing(change)}
-    return tuple(
-        statement
-        for statement in change.statements
-        if statement in standing or not (statement.is_normal or match_statement(statement))
-    )
+    harmless = (statement for statement in change.statements if not (statement.is_normal or match_statement(statement)))
+    return (*(statement for statement, _ in _list_standing(change)), *harmless)

@@ -18,7 +18,9 @@ def normal(*arguments, **more):
 
 
 def once(about, reason, message, age, make_event=warning):
-    return make_event(about, reason, message, first=age, last=age, times=1)
+    body = make_event(about, reason, message, first=age, last=age, times=1)
+    body["metadata"]["name"] += f".{age}"
+    return body
 
 
 def upgrading(percent, moved_age, *conditions):
@@ -112,6 +114,12 @@ CASES = {
         "9 head Pods",
         *(cluster(), NEW_HEAD, normal("RayCluster/demo", "DeletedHeadPod", _DELETED_HEAD, times=9)),
     ),
+    "each failure has another message": (
+        "blocked head sandbox-failed",
+        "sandbox 0",
+        *(cluster(), pod(container(waiting("ContainerCreating")))),
+        *(once(HEAD, "FailedCreatePodSandBox", f"no address for sandbox {n}", 3 + 13 * n) for n in range(4)),
+    ),
     "restarted once": ("waiting head", "--previous", cluster(), pod(container(running(10), ended(12), 1))),
     "killed by its liveness probe": (
         "blocked head probe-fails",
@@ -129,8 +137,7 @@ CASES = {
         "blocked head unschedulable",
         "cloud's quota",
         *(cluster(), _UNSCHEDULED, _SCALE_UP),
-        once(HEAD, "NotTriggerScaleUp", "pod didn't trigger scale-up: 1 in backoff after failed scale-up", 40, normal)
-        | {"metadata": make("Event", "second", age=40)["metadata"]},
+        once(HEAD, "NotTriggerScaleUp", "pod didn't trigger scale-up: 1 in backoff after failed scale-up", 40, normal),
     ),
     "claim was created since": (
         "blocked head unschedulable",

@@ -112,8 +112,8 @@ def _judge(step: Step, now: float) -> Iterator[Step]:
         yield replace(step, holds=(), since=None)
     elif hold is not None and hold.is_unusual(now):
         yield replace(step, state=LinkState.BLOCKED)
-    elif hold is not None and hold.match.is_known and hold.statement.since is not None:
-        yield step  # a statement that is still young shows progress
+    elif hold is not None and hold.match.pattern.is_last_word:
+        yield step  # such as a node on its way, however long the Pod has waited before
     elif step.since is not None and now - step.since >= step.usual_seconds:
         yield replace(step, state=LinkState.BLOCKED)
     else:
@@ -184,15 +184,14 @@ def _make_cause(step: Step, top: ObjectId, now: float) -> Cause:
         )
     meaning, fix, command, owner = explain(hold, top)
     is_own = hold.match.is_vague or (not hold.match.pattern.meaning and (is_usual or step.kind is LinkKind.QUEUE))
+    is_healthy = is_usual and hold.match.is_known and step.looks_healthy
     return Cause(
         link=step.kind,
         summary=step.detail if is_own else meaning,
         reason=hold.match.kind,
         message=hold.statement.text,
         since=format_instant(min(hold.first, hold.get_last(now))),
-        fix=_add_usual_time(fix, hold.usual_seconds)
-        if is_usual and hold.match.is_known and step.looks_healthy
-        else fix,
+        fix=_add_usual_time(fix, hold.usual_seconds) if is_healthy else fix,
         next_step=ANALYZE_COMMAND if step.kind is LinkKind.OPERATOR else command,
         owner=owner,
     )
