@@ -87,7 +87,7 @@ class Advisor:
             change_rules=lambda: self.sink.changes.rules,
             scrapes=lambda: tuple(scrape.state for scrape in self._watched.scrapes),
         )
-        self._objects = service.objects
+        self.objects = service.objects
         self._lost = LostOperators(service)
         self._schedule = config.schedule
         self._host = config.listen.host
@@ -124,7 +124,7 @@ class Advisor:
             Options(),
             history=self._history,
             snapshots=self.store,
-            objects=self._objects,
+            objects=self.objects,
             installations=self.sink.changes.installations,
             clock=self._clock,
         )

@@ -47,6 +47,7 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
         assert port is not None
         for path in ("/", "/operators/kuberay", "/operators/kuberay-staging", "/data"):
             assert get(port, path)[0] == 200
+        assert "at least" not in get(port, "/objects")[1].lower()
         assert "check the source" not in get(port, "/")[1]
         assert "API server" in get(port, "/operators/kuberay")[1]
         metrics = get(port, "/metrics")[1]

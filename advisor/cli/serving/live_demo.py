@@ -26,6 +26,7 @@ from advisor.service.demo.story import CLOSING_CHAPTER, Story
 from advisor.service.scheduling.targets import AnalysisContext, OperatorTarget
 from advisor.service.server import Advisor
 from advisor.service.state.history import SampleHistory, StoreSink
+from advisor.service.state.object_index import ObjectIndex
 from advisor.service.store.store import Store
 from advisor.signals.samples.series_names import SELECTION
 from advisor.simulator.parameters import OperatorSettings
@@ -84,6 +85,7 @@ class PastService:
         snapshots_since: float = math.inf,
         *,
         is_due: Callable[[DemoOperator], bool] = lambda _operator: True,
+        objects: ObjectIndex | None = None,
     ) -> None:
         self._store = store
         self._history = SampleHistory(store)
@@ -92,6 +94,7 @@ class PastService:
         self._last_seconds = _config(0, intervals).schedule.last_seconds
         self._is_due = is_due
         self._seen = seen
+        self._objects = objects
         self._snapshots_since = snapshots_since
 
     def keep(self, operator: DemoOperator, time: float, exposition: Exposition) -> None:
@@ -111,6 +114,7 @@ class PastService:
             clock=_FixedClock(time),
             snapshots=snapshots,
             get_settings=self._history.get_settings,
+            objects=None if snapshots is None else self._objects,
             installations=self._sink.changes.installations,
         )
         if operator.sidecar is not None:
@@ -187,7 +191,12 @@ class LiveDemo:
             operator.serve()
         recently = time.time() - self._intervals.analysis_seconds
         service = PastService(
-            self._advisor.store, self._advisor.sink, self._intervals, snapshots_since=recently, is_due=self._is_due
+            self._advisor.store,
+            self._advisor.sink,
+            self._intervals,
+            snapshots_since=recently,
+            is_due=self._is_due,
+            objects=self._advisor.objects,
         )
         # Garbage collection would take a tenth of the time and free little.
         gc.disable()

@@ -3,9 +3,9 @@
 import logging
 import os
 import signal
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from pathlib import Path
-from queue import Empty, SimpleQueue
+from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -19,7 +19,6 @@ if TYPE_CHECKING:
 _FILE = click.Path(path_type=Path)
 _NAME = "kuberay"
 _END, _RELOAD = "end", "again"
-_WAKE_SECONDS = 0.5
 
 
 @click.command()
@@ -90,21 +89,11 @@ def _run(config: "Config", file: Path | None, flags: dict[str, object]) -> int:
             click.echo(f"warning: {warning}", err=True)
         click.echo(f"serving {advisor.address}; Ctrl-C ends it", err=True)
         try:
-            while _wait_for_request(requested) == _RELOAD:
+            while requested.get() == _RELOAD:
                 config = _reload(advisor, config, file, flags)
         finally:
             advisor.stop()
     return 0
-
-
-def _wait_for_request(requested: SimpleQueue[str]) -> str:
-    """Return what the next signal asks for.
-
-    A signal that comes just before the wait, or reaches another thread, is handled only when this thread wakes.
-    """
-    while True:
-        with suppress(Empty):
-            return requested.get(timeout=_WAKE_SECONDS)
 
 
 def _reload(advisor: "Advisor", before: "Config", file: Path | None, flags: dict[str, object]) -> "Config":
