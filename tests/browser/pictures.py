@@ -30,8 +30,8 @@ class Picture(NamedTuple):
 
 SHOWN: Final = {
     "page-fleet.png": Picture("/", 1200, 710),
-    "page-operator.png": Picture("/operators/kuberay", 1200, 1130),
-    "page-changes.png": Picture("/changes/kuberay", 1200, 590),
+    "page-operator.png": Picture("/operators/kuberay", 1200, 930),
+    "page-changes.png": Picture("/changes/kuberay", 1200, 640),
 }
 
 

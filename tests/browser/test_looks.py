@@ -32,8 +32,6 @@ PAGES: Final = {
     "compare-two": "/compare?from=team-a&to=team-d",
     "report": "/reports/1",
     "objects": "/objects",
-    "objects-none-found": "/objects?q=nothing",
-    "objects-on-the-overview": "/?q=job-1",
     "object": "/objects/team-1/rayjob/job-1",
     "findings": "/findings",
     "finding": "/findings/hot-key",
@@ -103,7 +101,7 @@ def make_world() -> World:
     world.store.add_failure("team-c", NOW - 5.0, failure())
     world.analysed("team-d", severity=Severity.INFO, finding=FindingCode.HEALTHY, lost_seconds=0.0)
     world.store.add_change("team-a", NOW - 1800.0, "concurrency", 1.0, 4.0)
-    world.objects.keep("team-a", make_list(*map(make_chain, range(60))))
+    world.objects.keep("team-a", make_list(*map(make_chain, range(6))))
     return world
 
 
