@@ -171,7 +171,10 @@ def find_queue_step(snapshot: Snapshot, change: ObjectChange, *, is_admitted: bo
         command = shlex.join(("kubectl", "get", "workloads.kueue.x-k8s.io", f"--namespace={change.namespace}"))
     else:
         detail = f"suspended in the queue {queue}, and it has no Workload"
-        fix = f"Check that Kueue runs, manages this namespace, and has its integration for {change.kind}s turned on."
+        fix = (
+            "Kueue's log says if it fails to create one, as for a missing WorkloadPriorityClass. Otherwise check that "
+            f"it runs, manages this namespace, and has its integration for {change.kind}s turned on."
+        )
         fix = f"Its Events, which were not read, may say why. {fix}" if "Event" in snapshot.unread else fix
     return Step(
         LinkKind.QUEUE,
