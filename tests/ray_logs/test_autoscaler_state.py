@@ -35,6 +35,14 @@ def test_later_status_without_demands_ends_an_unfulfilled_request():
     assert RayReason.UNFULFILLED not in read(logged(START, UNFULFILLED), status())
 
 
+def test_status_without_its_heading_is_read():
+    assert RayReason.UNFULFILLED in read("Demands:\n (no resource demands)\n", UNFULFILLED)
+
+
+def test_old_status_is_not_the_present_one():
+    assert not read(logged(START, ""), status(GPU_TASK), now=START + 600)
+
+
 def test_repeated_message_counts_from_its_last_pause_and_ends():
     waits = [logged(START + age, "Waiting for operator to remove worker w-1.") for age in (0, 500, 505, 510)]
     removal = read(*waits)[RayReason.REMOVAL]

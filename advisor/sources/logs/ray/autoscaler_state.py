@@ -62,15 +62,18 @@ def list_autoscaler_statements(lines: Sequence[LogLine], now: float | None = Non
     """Return what holds at the end of the lines, or at the Unix time ``now`` if they have the kubelet's times."""
     lines = [line._replace(text=line.text.strip()) for line in lines]
     end = now or max((line.time or 0.0 for line in lines), default=0.0)
-    statements = list(_list_status(lines))
-    is_satisfied = any(statement.reason == RayReason.STATUS for statement in statements) and not any(
-        statement.reason == RayReason.DEMAND for statement in statements
-    )
+    # An autoscaler that hangs has an old status at the end of its log.
+    statements = [
+        stated for stated in _list_status(lines) if now is None or now - (stated.at or now) <= _CURRENT_SECONDS
+    ]
+    reasons = {statement.reason for statement in statements}
+    is_satisfied = RayReason.STATUS in reasons and RayReason.DEMAND not in reasons
+    satisfied_at = max(_find_status(lines), default=0) if is_satisfied else 0
     for reason, pattern in _REPEATED.items():
-        found = [(index, match[0]) for index, line in enumerate(lines) if (match := pattern.search(line.text))]
-        is_over = is_satisfied and reason is not RayReason.REMOVAL and found and found[-1][0] < _find_status(lines)[-1]
-        is_over = is_over or any(statement.reason == reason for statement in statements)
-        run = [] if is_over else _keep_last_run(lines, [index for index, _ in found], end)
+        first = 0 if reason is RayReason.REMOVAL else satisfied_at
+        matches = ((index, pattern.search(line.text)) for index, line in enumerate(lines[first:], first))
+        found = [(index, match[0]) for index, match in matches if match and reason not in reasons]
+        run = _keep_last_run(lines, [index for index, _ in found], end)
         if run and not (reason is RayReason.REMOVAL and _has_gone_on(lines, run)):
             current = [text for index, text in found if index >= run[0] and _is_current(lines, index, end)]
             statements.append(_make_statement(reason, current[::-1], lines[run[0]], lines[run[-1]], len(run)))
