@@ -381,14 +381,14 @@ groups:
             {{- else if eq $labels.reason "crd-missing" }}A CustomResourceDefinition is missing or too old. Apply the CRDs of the operator's version; `helm upgrade` does not update them.
             {{- else if eq $labels.reason "operator-panic" }}The operator's code panics. Look for the panic in KubeRay's issues, and upgrade to a release with the fix; until then change or delete the object that causes it.
             {{- else if eq $labels.reason "operator-oom-killed" }}It is killed for exceeding its memory limit. Raise the operator's memory limit.
-            {{- else if eq $labels.reason "operator-crashes" }}Its container exits. Read the end of the last container's log: it says why.
+            {{- else if eq $labels.reason "operator-crashes" }}Its container exits. Read the end of the last container's log: it usually says why.
             {{- else if eq $labels.reason "lease-lost" }}It loses its leader lease and exits. Find out why it could not renew the lease in time: a slow or unreachable API server, or its CPU limit.
             {{- else if eq $labels.reason "api-unreachable" }}Requests do not reach the API server, or are not authenticated. Check the API server's health, and the network policies and token of the operator's Pod.
             {{- else if eq $labels.reason "quota-exceeded" }}A ResourceQuota refuses what the operator creates. Raise the quota, free some of it, or change the resources in the Pod template as the message says.
             {{- else if eq $labels.reason "admission-denied" }}An admission check refuses what the operator writes. Change the object as the message demands, or exempt it from the check.
             {{- else if eq $labels.reason "webhook-unreachable" }}The API server's call to an admission webhook fails. Bring the webhook's server back, or delete its configuration if it was uninstalled.
             {{- else if eq $labels.reason "invalid-spec" }}The spec is invalid. Correct the field that the message names.
-            {{- else if eq $labels.reason "dashboard-unreachable" }}The operator cannot reach Ray's dashboard. Check that the dashboard runs, and that network policies let the operator reach its port (8265).
+            {{- else if eq $labels.reason "dashboard-unreachable" }}The operator cannot reach Ray's dashboard. Check that the dashboard runs, and that network policies let the operator reach its port (usually 8265).
             {{- else if eq $labels.reason "dashboard-rejects" }}Ray's dashboard answers with an error. Correct what the answer names. A 404 for Serve means that the image lacks ray[serve], or that its Ray does not fit this KubeRay.
             {{- else if eq $labels.reason "serve-deploy-failed" }}A Serve application fails to deploy. Correct the application's code, import path or runtime environment as the message says.
             {{- else if eq $labels.reason "unschedulable" }}No node fits a Pod. Add nodes that fit, or change the requests, node selector or tolerations in the Pod template.
@@ -398,7 +398,7 @@ groups:
             {{- else if eq $labels.reason "container-config" }}A container cannot be started as it is configured. Create the Secret, ConfigMap or service account that the message names, or correct the Pod template.
             {{- else if eq $labels.reason "volume-failed" }}A volume is missing or cannot be mounted. Create the claim, Secret or ConfigMap that the message names, or check the volume's storage driver.
             {{- else if eq $labels.reason "sandbox-failed" }}The node cannot set up a Pod's network or sandbox. Check the node's network plugin, its free addresses and its container runtime.
-            {{- else if eq $labels.reason "container-crashes" }}A container exits. Read the end of the container's log: it says why.
+            {{- else if eq $labels.reason "container-crashes" }}A container exits. Read the end of the container's log: it usually says why.
             {{- else if eq $labels.reason "container-oom-killed" }}A container is killed for exceeding its memory limit. Raise the container's memory limit.
             {{- else if eq $labels.reason "probe-fails" }}A container runs, but its probe fails. Read the container's log: it shows whether the program is still starting, or hangs.
             {{- else if eq $labels.reason "waits-for-head" }}Worker Pods cannot reach the head. Check DNS, and that network policies let the workers reach the head's port 6379.

@@ -69,7 +69,8 @@ def _is_explained(reason: Reason, reasons: Sequence[Reason]) -> bool:
     causes = [other for other in reasons if other.is_ongoing and other.kind is not reason.kind and not other.is_vague]
     if reason.kind is ReasonKind.OPERATOR_CRASHES or (reason.kind is ReasonKind.OTHER and reason.objects == (UNNAMED,)):
         return any(cause.is_operator for cause in causes)
-    return reason.kind is ReasonKind.CLUSTER_NOT_READY and reason.is_vague and bool(causes)
+    is_bare_state = reason.kind is ReasonKind.CLUSTER_NOT_READY or reason.message == "failed"
+    return is_bare_state and reason.is_vague and bool(causes)
 
 
 def _is_repeated(reason: Reason, other: Reason) -> bool:

@@ -129,3 +129,8 @@ def test_many_suspended_jobs_explain_a_busy_controller(count, links):
 def test_upgrade_comes_before_the_settings(analyse):
     report = msgspec.convert(analyse(KILLED, "--version", "1.6.2"), Report)
     assert make_summary(report).next_step.startswith("Upgrade KubeRay to 1.7.0")
+
+
+def test_log_of_an_old_release_rules_out_later_bugs(analyse):
+    old = '2023-07-11T17:58:08.015Z\tINFO\tcontrollers.RayJob\treconciling RayJob\t{"NamespacedName": "ml/train"}'
+    assert list_links(analyse(PASTES[3642] + old)) == []

@@ -2,9 +2,12 @@
 
 import json
 
+import msgspec
 import pytest
 
 from advisor.errors import InputFormatError
+from advisor.model.report import Report
+from advisor.report.summary import make_summary
 from advisor.sources.pastes import reader, splitter
 from tests.paste.pasting import EXAMPLES, list_kinds, read
 
@@ -141,3 +144,21 @@ def test_output_beyond_the_limit_is_a_note(monkeypatch):
     kinds = {reason.kind for reason in pasted.reasons}
     assert kinds == {"image-pull-failed", "webhook-unreachable", "container-oom-killed"}
     assert "1,989 lines were not read" in pasted.notes[0].message
+
+
+def test_failed_job_is_the_verdict_although_nothing_is_held_up(analyse):
+    assert "failed within Ray" in analyse(EXAMPLES["failure of the user's program"].text)["verdict"]
+
+
+@pytest.mark.parametrize(("name", "is_ruled_out"), [("unknown error", False), ("console log of 0.4", True)])
+def test_settings_are_ruled_out_only_by_a_known_cause(analyse, name, is_ruled_out):
+    step = make_summary(msgspec.convert(analyse(EXAMPLES[name].text), Report)).next_step
+    assert ("No operator setting" in step) is is_ruled_out
+
+
+def test_chained_exception_is_quoted_without_its_joining_line():
+    joint = "During handling of the above exception, another exception occurred:\nTraceback (most recent call last):"
+    error = "ray.exceptions.RaySystemError: failed to connect to all addresses; ipv4:10.0.0.1:6379: RPC Error details:"
+    frame = '  File "python/ray/_raylet.pyx", line 468, in ray._raylet.check_status'
+    (reason,) = read(f"{frame}\n{error}\n\n{joint}").reasons
+    assert (reason.kind, reason.message) == ("waits-for-head", error)

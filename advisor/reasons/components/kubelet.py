@@ -54,7 +54,7 @@ _KINDS: Final = {
     ),
     Kind.CONTAINER_CRASHES: KindPage(
         "a container exits",
-        "Read the end of the container's log: it says why.",
+        "Read the end of the container's log: it usually says why.",
         Stage.EXIT,
         Owner.WORKLOAD,
         commands=LAST_LOGS,

@@ -56,7 +56,7 @@ _KINDS: Final = {
     ),
     Kind.OPERATOR_CRASHES: _make_page(
         "its container exits",
-        "Read the end of the last container's log: it says why.",
+        "Read the end of the last container's log: it usually says why.",
         Stage.EXIT,
         commands=LAST_LOGS,
         is_consequence=True,
@@ -77,7 +77,7 @@ _KINDS: Final = {
     ),
     Kind.DASHBOARD_UNREACHABLE: KindPage(
         "the operator cannot reach Ray's dashboard",
-        "Check that the dashboard runs, and that network policies let the operator reach its port (8265).",
+        "Check that the dashboard runs, and that network policies let the operator reach its port (usually 8265).",
         Stage.CALL,
         Owner.PLATFORM,
         commands=("kubectl get networkpolicies,pods --namespace {namespace} --output wide",),

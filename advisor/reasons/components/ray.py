@@ -69,7 +69,8 @@ _ERRORS: Final = {
         ),
         _Error(
             r"(?:Failed|Unable) to connect to GCS|Did GCS start successfully"
-            r"|Failed to get cluster ID from GCS|Timed out while waiting for GCS|RpcError: failed to connect to all",
+            r"|Failed to get cluster ID from GCS|Timed out while waiting for GCS|RpcError: failed to connect to all"
+            r"|failed to connect to all addresses[^\n]{0,100}:6379\b",
             "Ray cannot reach the GCS on its head",
             "Look at the head first. If it is healthy, check DNS, network policies and meshes for its port 6379.",
             is_about_head=True,

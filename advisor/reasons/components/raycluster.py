@@ -167,6 +167,7 @@ _PATTERNS: Final = {
             commands=("kubectl get pods,services --namespace {namespace} --selector ray.io/node-type=head",),
         ),
         Pattern(Kind.CONTAINER_CONFIG, on="event AutoscalerServiceAccountNotFound", usual_seconds=10.0),
+        Pattern(Kind.CONTAINER_CONFIG, r'ServiceAccount (?:\S+ is|"[^"]+") not found'),
         Pattern(Kind.VOLUME_FAILED, r"Storage\.ClaimName \S+ not found", detail=3, usual_seconds=10.0),
         Pattern(Kind.FINALIZER_STAYS, r"^The Redis cleanup Job has failed", on="log ", detail=2),
         Pattern(

@@ -55,7 +55,7 @@ def _make_own_step(report: Report) -> NextStep:
         lead = lead if first.until is None else "for the next such load, "
         return NextStep(make_sentence(lead + changes), changes_settings=True)
     if reason := get_leading_reason(report):
-        may_help = reason.is_operator or reason.kind.may_follow_from_load
+        may_help = reason.is_operator or reason.is_vague or reason.kind.may_follow_from_load
         return NextStep(reason.fix if may_help else f"{reason.fix} No operator setting helps.", reason.next_step)
     if question := get_question(report):
         what = question.text or question.figure

@@ -82,6 +82,8 @@ def _find_version(text: str) -> str | None:
     if not named:  # a stack trace has the version of controller-runtime
         runtimes = set(re.findall(r"controller-runtime@v([\d.]+)", text))
         named = {version.series for version in VERSIONS if version.controller_runtime in runtimes}
+    if not named and re.search(r"\sreconciling Ray(?:Job|Cluster)\s", text):
+        return "0.6"  # stands for all releases up to 1.0, which logged that
     return named.pop() if len(named) == 1 else None
 
 

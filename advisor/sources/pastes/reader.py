@@ -154,6 +154,8 @@ class PasteReader:
             )
         is_harmless = self._has_harmless and not self._has_errors and not alarming
         all_clear = "The errors in the input are harmless" if is_harmless else "No cause was recognised in the input"
+        if any(stated.reason == "AppFailed" for change in snapshot.changes for stated in change.statements):
+            all_clear = "A job was submitted, and failed within Ray; its output says why"
         views = self._output.objects
         if views and not joined and all(view.subject.kind in RAY_KINDS and not view.has_status for view in views):
             all_clear = "The manifest has no status, and apart from a few contradictions its spec is not checked"

@@ -38,6 +38,7 @@ _CHECK_PREAMBLE: Final = re.compile(r"An unexpected system state has occurred\..
 _EXCEPTION: Final = re.compile(r"(?:\w+\.){0,12}(?:_?[A-Z]\w*Error|(?:[A-Z]\w*)?Exception)(?:\(\w+\))?(?::|$)")
 _ANY_CLASS: Final = re.compile(r"(?:\w+\.){0,12}(?!\w*Warning\b)[A-Za-z_]\w*(?:: |$)")
 _FRAME: Final = re.compile(r'File "[^"]*", line \d+')
+_STACK: Final = re.compile(rf"{_FRAME.pattern}|Traceback \(most recent")
 _STATED_ERROR: Final = re.compile(
     # click, and Ray's own checks of its options
     r"Error: (?:No such (?:option|command)|Invalid value|Got unexpected extra|Missing (?:option|argument)|Option '|"
@@ -67,6 +68,7 @@ _NETWORK_ERROR: Final = re.compile(r"WARNING: Retrying .*? after connection brok
 _WEAK_ERROR: Final = re.compile(r"(?i:error|fatal|panic)\b|.{0,200}(?:Permission denied|No such file|not found$)")
 _NO_ERROR: Final = re.compile(
     r"\W*$|Remaining processes will be killed|----- (?:BEGIN|END)|.{0,40}ulimit: |Error: No available node types|"
+    r"During handling of the above exception|The above exception was the direct cause|"
     r"Failed to establish connection to the (?:event\+)?metrics exporter|Error should be written to|Valid values look"
 )
 _IGNORED_TRACEBACK: Final = re.compile(r"Exception ignored |Error in atexit")
@@ -171,6 +173,6 @@ def _complete(lines: Sequence[LogLine], index: int) -> list[LogLine]:
     is_open = line.text.endswith(":") and not details and "Traceback" not in line.text
     return [
         line,
-        *(other for other in following[:is_open] if not other.level and not _FRAME.match(other.text)),
+        *(other for other in following[:is_open] if not other.level and not _STACK.match(other.text)),
         *details,
     ]

@@ -139,6 +139,11 @@ def _read_object(manifest: dict[str, Any], subject: ObjectId, *, is_listed: bool
         return None
     if subject.kind == "PodGroup":
         change = msgspec.structs.replace(change, statements=tuple(_list_group_statements(status)))
+    is_stated = any(statement.source is StatementSource.STATUS for statement in change.statements)
+    if change.details and change.details.work_state == "FAILED" and not is_stated:
+        # KubeRay fails a RayJob only after its submitter has ended, and never before 1.1.
+        failed = Statement(source=StatementSource.STATUS, reason="AppFailed", message=change.details.work_message)
+        change = msgspec.structs.replace(change, statements=(failed, *change.statements))
     containers = [*_as_list(status.get("initContainerStatuses")), *_as_list(status.get("containerStatuses"))]
     if subject.kind == "Pod":
         change = _allow_for_gaps(change, status, containers)
