@@ -118,7 +118,7 @@ class Statement(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     exit_code: int | None = None
     reporter: str = ""  # the component that wrote an Event
     is_normal: bool = False  # an Event that is no Warning
-    subject: str = ""  # Kind/name of the submitter or the deleted Pod that an Event is about
+    subject: str = ""  # Kind/name of the submitter, deleted Pod or PodGroup that an Event is about
 
     @property
     def text(self) -> str:

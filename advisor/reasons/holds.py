@@ -250,7 +250,10 @@ def _supersedes(newer: _Pair, older: _Pair) -> bool:
     """Whether one statement replaces another of the same object."""
     (statement, match), (earlier, earlier_match) = newer, older
     if statement.subject != earlier.subject:
-        return False
+        # Volcano looks for nodes only after the queue has admitted the PodGroup.
+        return (
+            statement.about == "PodScheduled" and match.pattern.detail > 1 and earlier.subject.startswith("PodGroup/")
+        )
     if match.pattern.is_last_word and not earlier_match.pattern.is_last_word:
         is_revoked = earlier.source is StatementSource.EVENT and _is_later_refusal(older, statement)
         return match.kind is earlier_match.kind and not is_revoked

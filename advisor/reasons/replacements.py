@@ -60,9 +60,11 @@ class Replacements:
         """Add a change with its holds: of a Pod that has ended, or of a RayCluster with Events about such Pods."""
         if change.kind == "Pod" and change.cluster:
             cluster = ObjectId("RayCluster", change.namespace, change.cluster)
+            # With ENABLE_DETERMINISTIC_HEAD_POD_NAME, each head has the same name.
+            pod = f"{change.name} {change.created_at}" if change.name.endswith("-head") else change.name
             for hold in holds:
                 if hold.match.stage is Stage.REMOVAL or (change.phase == "Failed" and hold.statement.exit_code):
-                    self._add(cluster, change.name, hold.statement.at or hold.first, hold)
+                    self._add(cluster, pod, hold.statement.at or hold.first, hold)
         elif change.kind == "RayCluster":
             self._add_events(change)
 
@@ -82,6 +84,8 @@ class Replacements:
             match = match_statement(statement)
             pod = statement.subject.partition("/")[2] or (match and dict(match.values).get("lost_pod"))
             if match is None or not pod or (statement.subject and match.stage is not Stage.REMOVAL):
+                continue
+            if pod.endswith("-head") and statement.count <= 1:  # it cannot be matched with the Pod's own loss
                 continue
             role, at = "worker" if "-worker-" in pod else "head", statement.at or change.t
             hold = Hold(cluster, statement, match._replace(values=()), statement.since or at, role=role)

@@ -42,6 +42,9 @@ _DELETED_HEAD = "Deleted head Pod team-a/demo-head-aaaaa; Pod status: Failed; Po
 _EVICTIONS = [once(f"Pod/demo-head-{letter * 5}", "Evicted", LOW_DISK, 5 + 13 * n) for n, letter in enumerate("abc")]
 _UNSCHEDULED = unscheduled_pod("Unschedulable", NO_GPU, age=100)
 _UNSCHEDULED["status"]["phase"] = "Pending"
+_IN_GANG = unscheduled_pod("Unschedulable", "pod group is not ready, 1 Pending, 1 minAvailable")
+_IN_GANG["status"]["phase"] = "Pending"
+_FULL_QUEUE = normal("PodGroup/ray-demo-pg", "Unschedulable", "queue resource quota insufficient", first=90, last=50)
 _SCALE_UP = once(HEAD, "TriggeredScaleUp", "pod triggered scale-up: [{gpu 0->1 (max: 4)}]", 90, normal)
 _SPARE_WORKER = (worker(running(290)), warning("Pod/demo-worker-1", "Unhealthy", "Readiness probe failed: success"))
 _SERVED_BY_WORKER = (cluster(workers=1, owner="RayService/chat"), head(), *_SPARE_WORKER)
@@ -139,6 +142,8 @@ CASES = {
         *(cluster(), _UNSCHEDULED, _SCALE_UP),
         once(HEAD, "NotTriggerScaleUp", "pod didn't trigger scale-up: 1 in backoff after failed scale-up", 40, normal),
     ),
+    "Volcano's queue is full": ("blocked head queued", "capability", cluster(), _IN_GANG, _FULL_QUEUE),
+    "Volcano's queue was full": ("blocked head unschedulable", NO_GPU, cluster(), _UNSCHEDULED, _FULL_QUEUE),
     "claim was created since": (
         "blocked head unschedulable",
         NO_GPU,

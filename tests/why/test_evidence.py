@@ -72,19 +72,20 @@ def test_paste_of_the_objects_agrees_with_why(name, namespace):
         assert reasons[0].message == cause.message
 
 
-def replace_head(live, number, age):
+def replace_head(live, name, age):
     """Add a head Pod that starts, is evicted ``age`` seconds ago, and is deleted."""
-    name, status = f"demo-head-{number:05}", {"phase": "Failed", "reason": "Evicted", "message": LOW_DISK}
+    status = {"phase": "Failed", "reason": "Evicted", "message": LOW_DISK}
     live.put(pod(container(running(age + 9)), name=name, age=age + 10), age + 10)
     evicted = pod(container(ended(age, 137)), name=name, age=age + 10, status=status)
     live.put(evicted, age).delete("Pod", name, age - 1)
 
 
 @pytest.mark.parametrize(("ages", "is_ongoing"), [((44, 31, 18, 5), True), ((5,), False), ((526, 513, 500), False)])
-def test_replaced_heads_are_one_ongoing_reason_until_they_pause(ages, is_ongoing):
+@pytest.mark.parametrize("name", ["demo-head-{:05}", "demo-head"])
+def test_replaced_heads_are_one_ongoing_reason_until_they_pause(name, ages, is_ongoing):
     live = Cluster(cluster(), age=600)
     for number, age in enumerate(ages):
-        replace_head(live, number, age)
+        replace_head(live, name.format(number), age)
     (reason,) = live.put(evidence_cases.NEW_HEAD, 3).reasons
     assert (reason.kind, reason.is_ongoing, reason.object_count) == ("evicted", is_ongoing, 1)
     assert live.track().count_blocked(NOW).total() == is_ongoing

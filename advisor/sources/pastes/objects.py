@@ -19,6 +19,8 @@ _ORDER: Final = ("RayService", "RayJob", "RayCluster")
 """Owners come before their objects, as in a recording."""
 _AGE_ERROR_SECONDS: Final = 60.0
 """kubectl cuts ages from ten minutes on to whole minutes."""
+_MAX_GANGS: Final = 100
+_MAX_GANG_PODS: Final = 100
 _FROM_EITHER_VIEW: Final = ("is_operator", "is_scheduled", "has_started", "has_status", "memory_limit_bytes")
 
 
@@ -123,6 +125,11 @@ def _merge(views: Sequence[PastedObject], events: Sequence[PastedEvent], now: fl
     by_subject: dict[ObjectId, list[PastedEvent]] = {}
     for event in events:
         by_subject.setdefault(identities[event.subject], []).append(event)
+    for group in [subject for subject in by_subject if subject.kind == "PodGroup"][:_MAX_GANGS]:
+        pods = _list_gang(group, merged)
+        of_group = by_subject.pop(group) if pods else []
+        for pod in pods:
+            by_subject.setdefault(pod, []).extend(of_group)
     for subject, own in by_subject.items():
         change = ObjectChange(t=0.0, event="EXISTING", **subject._asdict())
         pasted = merged.get(subject) or PastedObject(change=change, is_listed=own[0].is_listed, has_status=False)
@@ -132,6 +139,15 @@ def _merge(views: Sequence[PastedObject], events: Sequence[PastedEvent], now: fl
         )
         merged[subject] = replace(pasted, change=msgspec.structs.replace(pasted.change, statements=statements))
     return merged
+
+
+def _list_gang(subject: ObjectId, merged: dict[ObjectId, PastedObject]) -> list[ObjectId]:
+    """Return the unscheduled Pods of Volcano's PodGroup, which KubeRay calls ray-NAME-pg; its Events are theirs."""
+    if not subject.name.endswith("-pg"):
+        return []
+    prefix = subject.name.removeprefix("ray-").removesuffix("pg")
+    pods = (other for other in merged if other.kind == "Pod" and other.namespace == subject.namespace)
+    return [pod for pod in pods if pod.name.startswith(prefix) and not merged[pod].is_scheduled][:_MAX_GANG_PODS]
 
 
 def _identify(subjects: Sequence[ObjectId], troubled: set[ObjectId]) -> dict[ObjectId, ObjectId]:

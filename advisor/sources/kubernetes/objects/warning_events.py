@@ -10,12 +10,14 @@ from msgspec import structs
 from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, Statement
 from advisor.reasons.component import Stage
 from advisor.reasons.matching import is_notable, match_statement
-from advisor.sources.kubernetes.kinds import ObservedObject
+from advisor.sources.kubernetes.kinds import ObservedObject, get_cluster_key
 from advisor.sources.kubernetes.objects.event_receiver import EventReceiver
 
 _MAX_OBJECTS: Final = 10_000
 _MAX_STATEMENTS: Final = 4
 """Of each type, Warning and Normal, for one object."""
+_POD_GROUP: Final = "PodGroup"
+_SUFFIX: Final = re.compile(r"(?:-raycluster)?-[a-z0-9]{5}$")
 _HEAD: Final = re.compile(r"(.+)-head-[a-z0-9]{5}")
 
 
@@ -24,7 +26,7 @@ class WarningEvents(EventReceiver):
 
     Events of all Pods arrive, but only those of an observed object are returned. Submitter Pods have no Ray label, so
     their Events and those of their Job are assigned to the RayJob that has the Job's name. Those about a head's
-    removal are also assigned to its RayCluster, since they outlive the Pod.
+    removal also go to its RayCluster, since they outlive the Pod, and a PodGroup's go to its pending Pods.
 
     Args:
         on_event: called with the Unix time, and the kind and key of an object that may have a new statement.
@@ -40,6 +42,10 @@ class WarningEvents(EventReceiver):
         """Return the Events of an object, without those of an earlier object with the same name."""
         kind = "Pod" if observed.kind == OPERATOR_KIND else observed.kind
         statements = self._statements.get((kind, observed.key), ())
+        if kind == "Pod" and (cluster := get_cluster_key(observed)) and observed.phase == "Pending":
+            # A RayJob's PodGroup has the RayJob's name, and its RayCluster has that with a suffix.
+            keys = (cluster, _SUFFIX.sub("", cluster))
+            statements += next(filter(None, (self._statements.get((_POD_GROUP, key)) for key in keys)), ())
         return tuple(statement for statement in statements if (statement.at or 0.0) >= (observed.created or 0.0))
 
     def _get_time(self, event: ObservedObject) -> float:
@@ -47,11 +53,11 @@ class WarningEvents(EventReceiver):
 
     def _add(self, time: float, event: ObservedObject) -> None:
         (involved,), (statement,) = event.owners, event.statements
-        if not is_notable(statement):
-            return
         is_observed = involved.kind in RAY_KINDS or involved.kind == "Pod"
+        if not (is_observed or involved.kind in ("Job", _POD_GROUP)) or not is_notable(statement):
+            return
         subjects = [(involved.kind, involved.name, statement)] if is_observed else []
-        if involved.kind in ("Job", "Pod"):
+        if involved.kind not in RAY_KINDS:
             assigned = structs.replace(statement, subject=f"{involved.kind}/{involved.name}")
             subjects += [(kind, name, assigned) for kind, name in _list_owners(involved.kind, involved.name, statement)]
         for kind, name, kept in subjects:
@@ -82,8 +88,11 @@ def _is_same(one: Statement, other: Statement) -> bool:
 
 
 def _list_owners(kind: str, name: str, statement: Statement) -> Iterator[tuple[str, str]]:
-    """Yield kind and name of the Ray objects that a Job's or a Pod's Event may be about."""
+    """Yield kind and name of the Ray objects that a Job's or a Pod's Event may be about, or a PodGroup's key."""
+    if kind == _POD_GROUP:  # Volcano's, which KubeRay calls ray-NAME-pg
+        yield kind, name.removeprefix("ray-").removesuffix("-pg")
+        return
     yield "RayJob", name if kind == "Job" else name.rpartition("-")[0]
-    head, match = _HEAD.fullmatch(name), match_statement(statement)
-    if head and match and match.stage is Stage.REMOVAL:
+    head = _HEAD.fullmatch(name)
+    if head and (match := match_statement(statement)) and match.stage is Stage.REMOVAL:
         yield "RayCluster", head[1]

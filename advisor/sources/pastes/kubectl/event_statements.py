@@ -4,6 +4,8 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from msgspec import structs
+
 from advisor.model.reason import Statement, StatementSource
 from advisor.sources.kubernetes.objects.statuses import cut_message
 from advisor.sources.pastes.kubectl.parts import PastedEvent, PastedObject
@@ -24,7 +26,10 @@ def list_event_statements(events: Sequence[PastedEvent], pasted: PastedObject, n
             yield Statement(source=StatementSource.EVENT, reason=reason, at=now, is_normal=True)
     ordered = sorted(events, key=_get_time)[-_MAX_EVENTS:]
     started = next((event for event in reversed(ordered) if event.reason == "Started"), None)
-    yield from (_make_statement(event, started) for event in reversed(ordered))
+    for event in reversed(ordered):
+        statement, (kind, _, name) = _make_statement(event, started), event.subject
+        is_of_group = kind == "PodGroup" and pasted.change.kind == "Pod"
+        yield structs.replace(statement, subject=f"{kind}/{name}") if is_of_group else statement
 
 
 def _get_time(event: PastedEvent) -> float:
