@@ -197,6 +197,10 @@ sizing: .venv-test/.stamp ## simulate planned loads and write docs/operator-sizi
 fidelity: .venv-test/.stamp ## predict recordings of a real operator and write docs/validation/fidelity.md
 	$(TEST)/python -m scripts.fidelity $(RECORDINGS)
 
+.PHONY: regret
+regret: .venv-test/.stamp ## judge the advice for drawn loads and write docs/validation/regret.md (about 20 minutes)
+	$(TEST)/python -m benchmarks.regret
+
 # The lab: a real control plane and the real KubeRay controllers on loopback; CONTRIBUTING.md.
 LAB = $(TEST)/python -m tests.lab
 LAB_ARGS ?=
@@ -223,7 +227,7 @@ lab-older: .venv-test/.stamp ## check verdicts, advice and forecasts on KubeRay 
 	$(LAB).older_releases $(LAB_ARGS)
 
 .PHONY: lab-one-step
-lab-one-step: .venv-test/.stamp ## follow the advice on eight loads and write the results (about an hour)
+lab-one-step: .venv-test/.stamp ## follow the advice on twelve drawn loads and write the results (about 40 minutes)
 	$(LAB) one-step $(LAB_ARGS)
 
 NODE_TOOLS := containerd:containerd runc:runc /usr/lib/cni/bridge:containernetworking-plugins buildah:buildah debootstrap:debootstrap \

@@ -1,8 +1,7 @@
 """Write docs/validation/fidelity.md: forecasts of the simulator compared with recordings of a real operator.
 
 Run ``python -m scripts.fidelity FOLDER ...`` from the root of the repository. The folders hold the recordings that
-are not in tests/data/forecasts. Other pages repeat its summary after ``<!-- fidelity -->``;
-``python -m scripts.generate_docs`` updates them.
+are not in tests/data/forecasts.
 """
 
 import re
@@ -67,16 +66,9 @@ Differences between two runs with the same load and settings. "Worst above noise
 `tests/data/forecasts`. To renew one, run `make lab-run SCENARIO=NAME` on an idle machine, then
 `python -m scripts.cut_recording lab-recordings/NAME TARGET --without-log`.
 """
-_README_SUMMARY: Final = """\
-Against real operators on a two-core machine, forecasts were off by {known[2]} in the median and {known[3]} at worst,
-unless they had to assume the API server's capacity. Those [miss the goal](docs/forecast.md#accuracy): they were off by
-{assumed[2]} in the median and {assumed[3]} at worst. From the chart's defaults, forecasts of what users wait for
-were off by {defaults[2]} in the median and {defaults[3]} at worst, and their intervals held {defaults[5]}.
-The model was fitted to those runs."""
 _ASSUMED: Final = "Depending on an assumed API server capacity"
 _FROM_DEFAULTS: Final = "What users wait for, from the chart's defaults"
 _OTHERS: Final = "All others"
-_SUMMARY: Final = re.compile(r"(?<=<!-- fidelity -->\n).*?(?=<!-- end of fidelity -->)", re.DOTALL)
 _SUMMARY_HEADS: Final = ("forecasts", "figures", "median error", "worst", "worst above noise", "within the interval")
 
 
@@ -416,17 +408,6 @@ def summarise(rows: Sequence[BacktestRow], noise: Mapping[str, Sequence[float]])
     above = (error - median(noise.get(row.quantity, (0.0,))) for row, error in zip(rows, errors, strict=True))
     shares = (median(errors), max(errors), max(above), sum(row.holds for row in rows) / len(rows))
     return (str(len(rows)), *(f"{share:.0%}" for share in shares))
-
-
-def update_summaries() -> Iterator[tuple[str, str]]:
-    """Yield path and text of each page that repeats the summary, which is the first table."""
-    table = next(part for part in PAGE.read_text(encoding="utf-8").split("\n\n") if part.startswith("|"))
-    rows = {cells[0]: cells for line in table.splitlines() for cells in [line.strip("| ").split(" | ")]}
-    sentences = _README_SUMMARY.format(known=rows[_OTHERS], assumed=rows[_ASSUMED], defaults=rows[_FROM_DEFAULTS])
-    for name, summary in (("README.md", sentences), ("docs/forecast.md", table)):
-        text, replaced = _SUMMARY.subn(f"\n{summary}\n\n", (_ROOT / name).read_text(encoding="utf-8"))
-        assert replaced == 1, f"{name} has no place for the summary of forecasts"
-        yield name, text
 
 
 if __name__ == "__main__":

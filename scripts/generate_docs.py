@@ -26,7 +26,7 @@ from advisor.reasons.matching import list_patterns
 from advisor.report.documents.reference_text import profile_row, render_finding_page
 from advisor.report.rendering.json_report import comparison_schema, fleet_schema, report_schema, why_schema
 from advisor.sidecar.export.metric_families import EXPOSED, Exposed, Section
-from scripts import conformance, diagrams, fidelity, licences, stories
+from scripts import conformance, diagrams, licences, stories
 from scripts.dashboards import page as dashboards
 from scripts.rules import page as alerts
 from scripts.writing import write_files
@@ -63,7 +63,6 @@ def pages() -> Iterator[tuple[str, str]]:
     yield "docs/reasons.md", _reasons()
     yield "docs/settings.md", _settings()
     yield "docs/cli.md", _commands()
-    yield from fidelity.update_summaries()
     yield "docs/concepts.md", stories.page()
     yield "docs/validation/conformance.md", conformance.page()
     yield "docs/sidecar-metrics.md", _sidecar_metrics()

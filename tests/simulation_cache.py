@@ -8,10 +8,10 @@ from typing import Final
 from advisor.analysis.whatif import load_fit
 from advisor.diagnosis.advice import simulated_predictions
 from advisor.simulator import forecast
-from advisor.simulator.fitting import calibration
+from advisor.simulator.fitting import calibration, reduced_load
 from advisor.simulator.simulation import simulate
 
-CALLERS: Final = (calibration, forecast, load_fit, simulated_predictions)
+CALLERS: Final = (calibration, forecast, load_fit, reduced_load, simulated_predictions)
 """Modules that give each run its own random generator, so a reused run need not advance it."""
 _RUNS: Final = {}
 

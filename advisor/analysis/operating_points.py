@@ -11,12 +11,17 @@ from advisor.model.inputs.demand_trace import DemandTrace
 from advisor.model.results.comparison import BacktestRow
 from advisor.model.results.whatif import MeasuredValue
 from advisor.model.signal import Signal, Unit, Window
+from advisor.signals.metrics.activity import select_scrapes
+from advisor.signals.observations import Observations
 from advisor.signals.operator_signals import OperatorSignals
 from advisor.simulator.fitting.calibration import calibrate
 from advisor.simulator.fitting.operating_point import OperatingPoint, make_operating_point
+from advisor.simulator.fitting.rebuilt_load import add_polled, rebuild_point
 from advisor.simulator.forecast import Forecast, forecast, make_forecast_task
 
 _MAIN = "raycluster"
+_MAX_POSTS = 1000.0
+"""POST requests of the part of a long load that is simulated: each run then takes some hundredths of a second."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,6 +45,23 @@ def require_kuberay(name: str, loaded: LoadedInput) -> None:
             where=name,
             hint="analyze tells what holds it back; --profile kuberay where the profile is wrong",
         )
+
+
+def list_points(name: str, loaded: LoadedInput, within: Window) -> Iterator[MeasuredPoint]:
+    """Yield the operating points of a window's worst part: from object changes if there are any, then from metrics."""
+    observed = loaded.observed
+    if not isinstance(observed, Observations) or not observed.choice.profile.is_kuberay:
+        return
+    if len(scrapes := select_scrapes(observed.scrapes, within)) < 2:  # an interval has two ends
+        return
+    part = observed.activity.find_worst_part(scrapes, _MAX_POSTS)
+    if (recorded := _point(name, loaded, part)) is not None:
+        yield recorded
+    activity = observed.activity.read(select_scrapes(scrapes, part))
+    if activity is not None:
+        calm_seconds = observed.activity.measure_calm_ready_seconds(observed.scrapes)
+        if rebuilt := rebuild_point(name, observed.signals(part), activity, calm_seconds, random.Random):
+            yield MeasuredPoint(rebuilt, part)
 
 
 def get_point_in_window(name: str, loaded: LoadedInput, within: Window) -> OperatingPoint | None:
@@ -75,6 +97,8 @@ def _point(name: str, loaded: LoadedInput, within: Window) -> MeasuredPoint | No
     # Counters start at the scrape before the first object, so that none of its load is missed.
     scrapes = observed.scrapes or (first,)
     window = Window(scrapes[max(0, bisect_right(scrapes, first) - 1)], within.end)
+    if isinstance(observed, Observations) and (activity := observed.activity.read(select_scrapes(scrapes, window))):
+        trace = add_polled(trace, activity)
     point = make_operating_point(
         name, observed.signals(window), trace, look_on_seconds=_estimate_tail(observed, within, trace)
     )

@@ -2,7 +2,7 @@
 
 import dataclasses
 from collections.abc import Iterator, Sequence
-from heapq import nlargest
+from functools import partial
 from random import Random
 from typing import TYPE_CHECKING
 
@@ -45,7 +45,6 @@ _CLUSTER_FIGURES = frozenset(
 _TAIL_SECONDS = 1200.0
 """A finding that the figures have not shown for this long is over: a failed reconcile is retried within 1000 s."""
 _TAIL_SCRAPES = 10
-_MAX_POINTS = 3
 _MARGIN_SECONDS = 600.0
 """Time for new nodes and their image pulls."""
 
@@ -174,7 +173,7 @@ def analyse(source: Source, options: Options, progress: Progress = ignore_progre
 def make_report(loaded: LoadedInput, options: Options) -> Report:
     """Make the report in three steps: signals of each episode, diagnosis, advice."""
     cases, tail = _make_cases(loaded.observed, loaded.info.window, options)
-    operator = Operator(loaded.args, loaded.placement, _make_points(loaded, cases), Random)
+    operator = Operator(loaded.args, loaded.placement, partial(_list_points, loaded, cases), Random)
     diagnoses, verdict, present = diagnose_observation(cases, tail, loaded.reasons, loaded.all_clear)
     advice, predictions = plan_changes(diagnoses, verdict, present, operator, options.policy)
     present = dataclasses.replace(present, findings=settle_findings(present.findings, advice))
@@ -241,25 +240,15 @@ def _make_cases(observed: Observation, whole: Window, options: Options) -> tuple
     return cases, make_case(Episode(last.kind, Window(start, last.window.end), last.reason))
 
 
-def _make_points(loaded: LoadedInput, cases: Sequence[Case]) -> dict[Window, "OperatingPoint"]:
-    """Return the operating points of the loads that lost most time, by the window of their episode.
-
-    Each includes some of the quiet time around its episode, in which the last objects become ready.
-    """
-    busy = [case for case in cases if case.backlogged or case.busy_workers >= case.thresholds.idle_workers]
-    if not loaded.info.object_changes or not busy:
-        return {}
-    # Imported here: facts and metrics alone have no load to run, and their reports are faster without the import.
-    from advisor.analysis.operating_points import get_point_in_window
+def _list_points(loaded: LoadedInput, cases: Sequence[Case], episode: Window) -> Iterator["OperatingPoint"]:
+    """Yield the operating points of an episode, with the quiet time around it in which its objects become ready."""
+    if loaded.observed.scrapes is None:
+        return
+    # Imported here: facts have no load to run, and their reports are faster without the import.
+    from advisor.analysis.operating_points import list_points
 
     quiet = [case.episode.window for case in cases if case.episode.kind is EpisodeKind.QUIET]
-    before, after = {window.end: window.start for window in quiet}, {window.start: window.end for window in quiet}
-    points = {}
-    for case in nlargest(_MAX_POINTS, busy, key=lambda case: case.lost_seconds):
-        start, end = (window := case.episode.window).start, window.end
-        around = Window(
-            max(start - _MARGIN_SECONDS, before.get(start, start)), min(end + _MARGIN_SECONDS, after.get(end, end))
-        )
-        if (point := get_point_in_window(loaded.operator, loaded, around)) is not None:
-            points[window] = point
-    return points
+    start = next((window.start for window in quiet if window.end == episode.start), episode.start)
+    end = next((window.end for window in quiet if window.start == episode.end), episode.end)
+    around = Window(max(start, episode.start - _MARGIN_SECONDS), min(end, episode.end + _MARGIN_SECONDS))
+    yield from (measured.point for measured in list_points(loaded.operator, loaded, around))

@@ -254,6 +254,9 @@ def is_congested(case: Case) -> bool | None:
     # A stopped process reads its answers late, and a throttled client has many in flight only while its burst lasts.
     if cpu_bound(case) or limiter_bound(case):
         return None
+    # A worker sends one request after the other, so a single one finds no queue of its own making.
+    if case.scrapes is not None and one_at_a_time(case):
+        return False
     limits = case.thresholds
     min_seconds = max(limits.usual_write_seconds, limits.queueing_share * (write_seconds(case) or 0.0))
     if case.queueing_seconds.known:

@@ -80,3 +80,7 @@ REQUEST_CPU_SECONDS_HIGH: Final = 0.0042
 # The same for each call to a dashboard, with its reconcile: tests/data/forecasts/defaults-jobs* and defaults-services*.
 POLL_CPU_SECONDS_LOW: Final = 0.002
 POLL_CPU_SECONDS_HIGH: Final = 0.0035
+
+
+MAX_EVENTS_PER_OBJECT: Final = 25
+"""Most Events of one object in a burst, before 1.7 (kubernetes/client-go, tools/record/events_cache.go)."""

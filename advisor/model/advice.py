@@ -51,8 +51,8 @@ def keep_setting(current: float | None, reason: str) -> KnobAdvice:
 class Prediction(msgspec.Struct, frozen=True, kw_only=True):
     """Predicted effect of a change on one quantity, with an interval.
 
-    ``simulated`` means that the simulator predicted it, with an 80 % interval. ``controller`` is the one whose queue
-    wait is meant.
+    ``simulated`` means that the simulator predicted it, with an 80 % interval. Formulas give only a range, and ``then``
+    is its far end. ``controller`` is the one whose queue wait is meant.
     """
 
     quantity: str
@@ -130,6 +130,8 @@ class Advice(msgspec.Struct, frozen=True, kw_only=True):
     risk: Risk | None = None
     is_settled: bool = False  # whether keys wait, but other settings would gain little
     upgrade: Upgrade | None = None  # only where the release lacks the setting that would help; predictions include it
+    # The CPU limit that the new settings need, where the present one is not known. Predictions assume it.
+    min_cpu_cores: float | None = None
 
     @property
     def changes_settings(self) -> bool:

@@ -197,14 +197,14 @@ def prediction_origin(predictions: Sequence[Prediction]) -> str:
     """Say how the expected effect was computed."""
     if any(prediction.simulated for prediction in predictions):
         return "simulated; low and high are an 80 % interval"
-    return "calculated, not simulated"
+    return "a range from formulas, not simulated"
 
 
 def prediction_cells(prediction: Prediction) -> tuple[str, str, str, str, str]:
-    """Return the cells below ``PREDICTION_HEADS``."""
+    """Return the cells below ``PREDICTION_HEADS``; formulas give only a range."""
     figures = (prediction.now, prediction.then, prediction.low, prediction.high)
     now, then, low, high = (format_value(value, prediction.unit) for value in figures)
-    return describe_quantity(prediction.quantity), now, then, low, high
+    return describe_quantity(prediction.quantity), now, then if prediction.simulated else "-", low, high
 
 
 def budget_shares(report: Report) -> list[BudgetShare]:

@@ -253,8 +253,9 @@ class TraceBuilder:
 
     def trace(self, window: Window) -> DemandTrace:
         """Return the load of one window; earlier objects count as existing."""
+        owners = {key for group in self._others.values() for _, key in group}
         clusters = [
-            _make_trace(name, cluster, window)
+            _make_trace(name, cluster, window, owners)
             for name, cluster in (*self._gone, *self._clusters.items())
             if cluster.seen <= window.end and (cluster.deleted is None or cluster.deleted >= window.start)
         ]
@@ -379,16 +380,19 @@ def _quantiles(values: list[float]) -> tuple[float, ...]:
     return tuple(quantiles(values, n=_QUANTILES + 1, method="inclusive"))
 
 
-def _make_trace(name: tuple[str, str], cluster: _Cluster, window: Window) -> ClusterTrace:
+def _make_trace(name: tuple[str, str], cluster: _Cluster, window: Window, owners: set[str]) -> ClusterTrace:
+    key = "/".join(name)
     created = cluster.created if cluster.created is not None and cluster.created >= window.start else None
     return ClusterTrace(
-        key="/".join(name),
+        key=key,
         created_seconds=None if created is None else created - window.start,
         workers=cluster.first_workers,
         ready_seconds=_since(cluster.ready, window),
         scaled=tuple((time - window.start, workers) for time, workers in cluster.scaled if time in window),
         settled_seconds=tuple(time - window.start for time in cluster.settled if time in window),
         deleted_seconds=_since(cluster.deleted, window),
+        # KubeRay names a cluster after its owner, with one or two suffixes.
+        is_owned=any(key.rsplit("-", suffixes)[0] in owners for suffixes in (1, 2)),
     )
 
 

@@ -19,6 +19,7 @@ from advisor.model.start import ClusterStart
 from advisor.signals.demand import DemandSeries, TraceBuilder
 from advisor.signals.episodes import CutRules, cut_episodes
 from advisor.signals.facts.stated_figures import fill_gaps
+from advisor.signals.metrics.activity import ActivitySeries
 from advisor.signals.metrics.client import ApiServerSeries, ClientSeries
 from advisor.signals.metrics.controllers import ControllerSeries, LogShare, controller_series
 from advisor.signals.metrics.process import ProcessSeries
@@ -77,6 +78,7 @@ class Observations:
         self._process = ProcessSeries(store, self._instances)
         self._demand = DemandSeries(store, timeline, self._instances, digest)
         self._api_server = ApiServerSeries(store)
+        self.activity = ActivitySeries(store, self._instances, self.controllers, self._client)
         self.scrapes = self._instances.scrape_times()
         if not self.scrapes and (digest.records or timeline.changes or setup.deployment) and setup.start and setup.end:
             # Without metrics, log and objects are still analysed for the recorded time.

@@ -30,7 +30,11 @@ _RESIDUAL = {
 }
 QUANTITIES = tuple(_RESIDUAL)
 # With enough workers, polled objects wait only while they are new, which the simulator models only roughly.
-_POLLED_RESIDUAL = _RESIDUAL | {"queue_wait_seconds_mean": 1.8}
+_POLLED_RESIDUAL = {"queue_wait_seconds_mean": 2.0}
+# Metrics show neither the time of each arrival nor that of each Pod's start (docs/validation/regret.md).
+_REBUILT_RESIDUAL = {"ready_seconds_mean": 1.05, "queue_wait_seconds_mean": 2.5}
+# Their mean queue wait may also be lower by this much, since events that no run has add short reconciles.
+_UNRESOLVED_WAIT_SECONDS = 0.1
 # Bound of the 80 % interval of a standard normal number.
 _Z80 = 1.2816
 # Beyond this factor of the calibrated workers a forecast is a guess about contention.
@@ -73,6 +77,7 @@ class ForecastTask:
     draws: int = 12  # runs for the interval; 0 for no interval
     seed: int = 1
     controller: str = "raycluster"  # the controller whose queue wait is forecast
+    is_rebuilt: bool = False  # whether the load follows from metrics instead of object changes
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,7 +104,7 @@ def make_forecast_task(point: OperatingPoint, calibration: Calibration, draws: i
     workload = point.workload
     if workload.duration_seconds is None:
         workload = replace(workload, tail_seconds=calibration.look_on_seconds)
-    return ForecastTask(workload, point.settings, calibration, draws=draws)
+    return ForecastTask(workload, point.settings, calibration, draws=draws, is_rebuilt=point.is_rebuilt)
 
 
 class RunCache:
@@ -132,7 +137,8 @@ def forecast(task: ForecastTask, random: RandomSource, cache: RunCache | None = 
         return Forecast(settings=settings, estimates=(), result=central, is_beyond=True, is_unknown=True)
     samples: dict[str, list[float]] = {quantity: [] for quantity in QUANTITIES}
     source = random(task.seed)
-    residual = _RESIDUAL if task.controller == "raycluster" else _POLLED_RESIDUAL
+    residual = _RESIDUAL | (_REBUILT_RESIDUAL if task.is_rebuilt else {})
+    residual |= {} if task.controller == "raycluster" else _POLLED_RESIDUAL
     columns = [_draw_normals(task.draws, source) for _ in range(2 + len(calibration.parameters))]
     for draw, (noise, *normals, pace) in enumerate(zip(*columns, strict=True), 1):
         # Users create their objects anywhere between all in parallel and strictly one after another.
@@ -142,6 +148,8 @@ def forecast(task: ForecastTask, random: RandomSource, cache: RunCache | None = 
         for quantity, value in _quantities(result, task.controller):
             samples[quantity].append(value * math.exp(noise * math.log(residual[quantity]) / _Z80))
     estimates = tuple(_estimate(name, value, samples[name]) for name, value in _quantities(central, task.controller))
+    if task.draws and (task.is_rebuilt or task.controller != "raycluster"):
+        estimates = tuple(map(_allow_short_reconciles, estimates))
     most_trusted_workers = _TRUSTED_FACTOR * calibration.most_workers
     is_beyond = not calibration.fewest_trusted_workers <= settings.concurrency <= most_trusted_workers
     assumes = calibration.is_capacity_assumed and any(
@@ -169,6 +177,11 @@ def _estimate(quantity: str, value: float, samples: list[float]) -> Estimate:
         return Estimate(quantity, value, value, value)
     ordered = sorted(samples)
     return Estimate(quantity, value, min(value, _quantile(ordered, 0.1)), max(value, _quantile(ordered, 0.9)))
+
+
+def _allow_short_reconciles(estimate: Estimate) -> Estimate:
+    is_wait = estimate.quantity == "queue_wait_seconds_mean"
+    return replace(estimate, low=max(0.0, estimate.low - _UNRESOLVED_WAIT_SECONDS)) if is_wait else estimate
 
 
 def _quantile(ordered: list[float], share: float) -> float:

@@ -90,6 +90,11 @@ class RunResult:
         result = self.controller(name)
         return 0.0 if result is None else result.utilisation * self.settings.concurrency * self.run_seconds
 
+    def waiting_key_seconds(self, name: str) -> float:
+        """Return the total queue wait of a controller's reconciles; 0 if it did not run."""
+        result = self.controller(name)
+        return 0.0 if result is None else (result.queue_wait_seconds_mean or 0.0) * sum(result.reconciles.values())
+
     def controller(self, name: str) -> ControllerResult | None:
         """Return the result of a controller, None if it did not run."""
         return next((controller for controller in self.controllers if controller.controller == name), None)

@@ -72,12 +72,13 @@ def test_the_queue_of_the_burst_is_not_counted_twice() -> None:
     assert [row.holds for row in backtest([throttled], [read(REAL / "classic-40x8-c16-q100")], draws=16)] == [True] * 3
 
 
-def test_tiny_burst_gets_advice_but_no_forecast(tmp_path: Path) -> None:
+def test_tiny_burst_hides_the_request_time_from_pods_but_not_from_the_reconcile_histogram(tmp_path: Path) -> None:
     path = record(tmp_path, 1, 5.0, 5)
     report = analyse(RecordingSource(path), Options())
     assert report.advice.qps.moves
-    assert not report.predictions
-    assert any("no forecast" in action for action in report.advice.actions)
+    goal = next(prediction for prediction in report.predictions if prediction.quantity == report.advice.goal)
+    assert goal.simulated
+    assert goal.high < goal.now / 2
     point = read(path)
     calibration = calibrate([point], random.Random)
     present = forecast(ForecastTask(point.workload, point.settings, calibration, draws=0), random.Random)

@@ -36,7 +36,7 @@ QUICK_UPDATES = {"update_seconds_mean": signal("update_seconds_mean", 0.01)}
 
 def plan(*cases, **policy):
     diagnoses, verdict, present = diagnose_observation(cases, None, ())
-    operator = Operator((), UNKNOWN_PLACEMENT, {}, random.Random)
+    operator = Operator((), UNKNOWN_PLACEMENT, lambda _: (), random.Random)
     advice, predictions = plan_changes(diagnoses, verdict, present, operator, Policy(**policy))
     return advice, {item.quantity: item for item in predictions}, settle_findings(present.findings, advice)
 

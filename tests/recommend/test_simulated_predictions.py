@@ -18,7 +18,7 @@ NOW = Sizing(1.0, 100.0, math.inf)
 
 def simulate(at, **policy):
     current = Sizing(at.settings.concurrency, at.settings.qps, math.inf)
-    return simulate_load(at, current, lambda qps: 2.0 * qps, Policy(**policy), random.Random)
+    return simulate_load([at], current, lambda qps: 2.0 * qps, Policy(**policy), random.Random)
 
 
 def predict(at, **values):
@@ -66,10 +66,19 @@ def test_search_keeps_the_settings_for_a_small_gain():
     assert search_settings(simulate(point(ONE, clusters(3, 2))), NOW, replace(NOW, concurrency=3.0), Policy()) == NOW
 
 
-def test_search_keeps_the_proposal_when_runs_are_too_costly(monkeypatch):
-    monkeypatch.setattr("advisor.diagnosis.advice.simulated_predictions._EVENTS_PER_STEP", 1)
-    proposed = Sizing(8.0, 300.0, math.inf)
-    assert search_settings(simulate(point(ONE, clusters(2, 40))), NOW, proposed, Policy()) == proposed
+def test_setting_that_gains_nothing_stays():
+    current = replace(NOW, cpu_cores=1.0)
+    at = point(replace(ONE, cpu_limit_cores=1.0), clusters(20, 3))
+    load = simulate_load([at], current, lambda qps: 2.0 * qps, Policy(), random.Random)
+    chosen = search_settings(load, current, Sizing(32.0, 400.0, 4.0), Policy())
+    assert chosen.concurrency > 1
+    assert (chosen.qps, chosen.cpu_cores) == (100.0, 1.0)
+
+
+def test_next_point_is_taken_if_the_first_is_not_reproduced():
+    at = point(ONE)
+    wrong = replace(at, measured=replace(at.measured, ready_seconds_mean=5.0 * at.measured.ready_seconds_mean))
+    assert simulate_load([wrong, at], NOW, lambda qps: 2.0 * qps, Policy(), random.Random).point is at
 
 
 @pytest.mark.parametrize("figure", ["queue_wait_seconds_mean", "ready_seconds_mean"])

@@ -14,10 +14,10 @@ def test_equal_events_are_posted_once_and_patched_once() -> None:
     assert (requests(result, "POST", "Event"), requests(result, "PATCH", "Event")) == (3, 1)
 
 
-def test_events_without_series_are_posted_each_without_blocking() -> None:
+def test_events_without_series_are_posted_up_to_the_spam_filter_without_blocking() -> None:
     workload = Workload(arrivals=(Arrival(0.0, "a/x", 30),), tail_seconds=20.0)
     result = run(workload, POSTED)
-    assert (requests(result, "POST", "Event"), requests(result, "PATCH", "Event")) == (32, 0)
+    assert (requests(result, "POST", "Event"), requests(result, "PATCH", "Event")) == (25, 0)
     slow_events = run(workload, replace(POSTED, qps=1000.0, burst=1))
     assert slow_events.makespan_seconds == pytest.approx(result.makespan_seconds, rel=0.1)
 

@@ -35,8 +35,12 @@ class TestWorkload:
         assert make_workload(trace(ClusterTrace("a/b", 1.0, 1, None))).duration_seconds == 100.0
 
     def test_cluster_of_a_job_arrives_only_with_the_job(self) -> None:
-        found = make_workload(trace(ClusterTrace("a/j-x1", 6.0, 3, 9.0), jobs=((5.0, "a/j"),)))
-        assert [(arrival.kind, arrival.key, arrival.workers) for arrival in found.arrivals] == [("RayJob", "a/j", 3)]
+        clusters = (ClusterTrace("a/j-x1", 6.0, 3, 9.0, is_owned=True), ClusterTrace("a/plain", 7.0, 8, 9.0))
+        found = make_workload(trace(*clusters, jobs=((5.0, "a/j"),)))
+        assert [(arrival.kind, arrival.key, arrival.workers) for arrival in found.arrivals] == [
+            ("RayCluster", "a/plain", 8),
+            ("RayJob", "a/j", 3),
+        ]
 
 
 class TestSettings:

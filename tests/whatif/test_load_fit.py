@@ -56,11 +56,12 @@ def test_cluster_count_and_size_are_estimated_from_samples(name: str, clusters: 
     assert found.workload.existing == ()
 
 
-def test_scaled_cluster_is_estimated_as_one_large_cluster() -> None:
+def test_scaled_cluster_is_rebuilt_as_one_large_scale_up() -> None:
     found = fit_point_to_input("hot", load_metrics("hot-key-big-scale-up"))
-    (one,) = found.loaded.point.workload.arrivals
-    assert one.workers == pytest.approx(500, rel=0.05)
-    assert "1 cluster with" in found.note
+    workload = found.loaded.point.workload
+    assert workload.arrivals == ()
+    assert max(scaling.workers for scaling in workload.scalings) == pytest.approx(500, rel=0.05)
+    assert "scale-up" in found.note
     assert found.loaded.window.seconds == pytest.approx(20.0, abs=0.5)
 
 

@@ -1,8 +1,9 @@
 """Reconstruction of a load from rates and means, without records of single objects.
 
-A batch that the facts describe is taken as it is. Otherwise the load is clusters of one size, created at an even pace.
-Their number follows from the observed growth or, without it, from the number of reconciles; their size from the number
-of API requests; and the pace from the queue wait. Missing figures are never guessed: then there is no load.
+Samples are rebuilt as for a report (`rebuilt_load`). Facts have only rates and means, as have snapshots of earlier
+releases. A batch that they describe is taken as it is. Otherwise the load is clusters of one size, created at an even
+pace. Their number follows from the observed growth or, without it, from the number of reconciles; their size from the
+number of API requests; and the pace from the queue wait. Missing figures are never guessed: then there is no load.
 """
 
 from collections.abc import Callable, Iterator
@@ -20,13 +21,17 @@ from advisor.errors import NothingToAnalyseError
 from advisor.model.formatting import format_value
 from advisor.model.signal import Window
 from advisor.model.signals import ControllerSignals, Episode, EpisodeKind
+from advisor.signals.metrics.activity import Activity, select_scrapes
+from advisor.signals.observations import Observations
 from advisor.signals.operator_signals import OperatorSignals
 from advisor.simulator.fitting.numerics import solve
 from advisor.simulator.fitting.operating_point import MeasuredFigures, OperatingPoint, get_settings
+from advisor.simulator.fitting.rebuilt_load import rebuild_point
+from advisor.simulator.fitting.reduced_load import list_sizes
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
 from advisor.simulator.run_result import RunResult
 from advisor.simulator.simulation import simulate
-from advisor.simulator.workload import Arrival, Existing, Workload
+from advisor.simulator.workload import Arrival, Existing, Scaling, Workload
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,20 +56,21 @@ class FigureLabels:
             return f"load and times follow from the facts file's rates and means: {_describe_workload(workload)}"
         start, length = format_value(start_seconds, "seconds"), format_value(seconds, "seconds")
         return (
-            "no single object was seen, so the load is reconstructed from rates and means of the load episode that "
+            "no single object was seen, so the load is rebuilt from the metrics of the load episode that "
             f"lost most time (from {start}, {length} long): {_describe_workload(workload)}"
         )
 
 
 def _describe_workload(workload: Workload) -> str:
-    arrivals = workload.arrivals
-    if not arrivals:
+    changes: tuple[Arrival | Scaling, ...] = (*workload.arrivals, *workload.scalings)
+    if not changes:
         return "nothing is created"
-    seconds = arrivals[-1].at_seconds
-    pace = f"at an even pace over {format_value(seconds, 'seconds')}" if seconds else "all at the same time"
-    clusters = "1 cluster" if len(arrivals) == 1 else f"{len(arrivals)} clusters"
-    size = arrivals[0].workers
-    return f"{clusters} with {size} worker{'' if size == 1 else 's'}{' each' if len(arrivals) > 1 else ''}, {pace}"
+    times, sizes = [change.at_seconds for change in changes], list_sizes(workload)
+    seconds = max(times) - min(times)
+    pace = f"over {format_value(seconds, 'seconds')}" if seconds else "all at the same time"
+    what = f"{len(changes)} {'cluster' if workload.arrivals else 'scale-up'}{'' if len(changes) == 1 else 's'}"
+    size = f"{min(sizes)} to {max(sizes)}" if min(sizes) < max(sizes) else str(sizes[0])
+    return f"{what} with {size} worker{'' if size == '1' else 's'}{' each' if len(changes) > 1 else ''}, {pace}"
 
 
 FACTS_LABELS = FigureLabels(
@@ -109,6 +115,8 @@ class ObservedRates(msgspec.Struct, frozen=True, kw_only=True):
     grown: int  # increase in the number of RayClusters; 0 if unknown
     # Whether the figures come from a facts file, which states no duration.
     is_from_facts: bool = msgspec.field(name="is_told")
+    activity: Activity | None = None  # of samples
+    calm_ready_seconds: float | None = None  # time until ready without queue waits, where samples show it
 
     @property
     def words(self) -> FigureLabels:
@@ -142,7 +150,11 @@ def observe_rates(name: str, loaded: LoadedInput) -> ObservedRates:
         is_from_facts=loaded.observed.scrapes is None,
     )
     check_figures(name, signals, rates.words)
-    return rates
+    if not isinstance(observed := loaded.observed, Observations):
+        return rates
+    activity = observed.activity.read(select_scrapes(observed.scrapes, episode.window))
+    calm_seconds = activity and observed.activity.measure_calm_ready_seconds(observed.scrapes)
+    return msgspec.structs.replace(rates, activity=activity, calm_ready_seconds=calm_seconds)
 
 
 def check_figures(name: str, signals: OperatorSignals, words: FigureLabels) -> tuple[ControllerSignals, float]:
@@ -294,7 +306,8 @@ def fit_point_to_input(name: str, loaded: LoadedInput) -> FittedPoint:
 def fit_point_to_rates(name: str, seen: ObservedRates) -> FittedPoint:
     """Find the operating point that reproduces observed rates, by simulation."""
     words, seconds = seen.words, seen.window.seconds
-    point = fit_point(name, seen.signals, None if seen.is_from_facts else seconds, words, grown=seen.grown)
+    rebuilt = seen.activity and rebuild_point(name, seen.signals, seen.activity, seen.calm_ready_seconds, Random)
+    point = rebuilt or fit_point(name, seen.signals, None if seen.is_from_facts else seconds, words, grown=seen.grown)
     return FittedPoint(MeasuredPoint(point, seen.window), words.note(point.workload, seen.start_seconds, seconds))
 
 

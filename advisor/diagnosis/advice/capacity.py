@@ -5,6 +5,7 @@ CPU limit / CPU time. A backlog waits in inverse proportion to the throughput. T
 no figure shows until it is reached.
 """
 
+import enum
 import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -26,6 +27,13 @@ _MAX_LIMITER_SHARE = 0.99
 _MAX_STOPPED_SHARE = 0.75
 _ROUND_NUMBERS = {"concurrency": (2.0, (1.0, 1.5))} | dict.fromkeys(SETTINGS[1:], (10.0, (1.0, 1.5, 2.0, 3.0, 5.0)))
 """Base and leading digits of advised values. Coarse steps give the same advice for runs that differ by chance."""
+
+
+class Server(enum.Enum):
+    """A capacity of the API server, by the attribute of the calibrated work of a write that gives it."""
+
+    FAST = "low"
+    LIKELY = "value"
 
 
 @dataclass(frozen=True, slots=True)
@@ -164,6 +172,11 @@ class Load:
             return math.inf
         return (causes.write_seconds(case) or math.inf) / queueing_seconds
 
+    def get_steady_speedup(self, policy: Policy) -> float:
+        """Return the factor in throughput without which the backlog of a steady load never ends."""
+        offered = offered_workers(self.controller, self.case.signals.profile) or 0.0
+        return offered / policy.target_utilisation / self.workers
+
     def list_speedups(self, sizing: Sizing) -> dict[str, float]:
         """Return the factor by which each setting would let waits shrink, if nothing else limited it."""
         speedups = {}
@@ -194,15 +207,11 @@ def size_for(load: Load, highest: Sizing, policy: Policy) -> Sizing:
     free_seconds = load.controller.work_seconds_mean.or_else(0.0) / load.stretch
     # A wait that is shorter than the key's own reconcile is close to the best.
     wanted = load.wait_seconds / max(policy.good_wait_seconds, free_seconds)
-    offered = offered_workers(load.controller, load.case.signals.profile) or 0.0
-    steady = offered / policy.target_utilisation / load.workers
+    steady = load.get_steady_speedup(policy)
     if not load.wait_seconds:
         wanted = policy.largest_step
-    if load.is_overloaded and offered:
+    if load.is_overloaded and steady:
         wanted = steady  # the wait ends once the workers keep up
-    if highest.concurrency > load.current.concurrency:
-        # With fewer workers than a steady load keeps busy, its backlog never ends.
-        highest = highest.with_value("concurrency", max(highest.concurrency, steady * load.usage["concurrency"]))
     headroom = {"concurrency": 1.0, "qps": policy.qps_headroom, "cpu_cores": 1.0 / policy.cpu_headroom}
     usable = Sizing(*(highest.get(name) / headroom[name] for name in SETTINGS))
     speedup = min(max(wanted, steady), load.get_speedup(usable))
@@ -211,7 +220,7 @@ def size_for(load: Load, highest: Sizing, policy: Policy) -> Sizing:
         is_workers = name == "concurrency"
         needed = used * (speedup if is_workers else min(speedup, load.max_rate_factor)) * headroom[name]
         if needed > sizing.get(name) * (1.0 + 1e-9):
-            limit = min(math.ceil(highest.concurrency), load.keys) if is_workers else highest.get(name)
+            limit = min(highest.concurrency, load.keys) if is_workers else highest.get(name)
             sizing = sizing.with_value(name, float(min(round_up(name, needed), limit)))
     return sizing.at_least(load.current)
 

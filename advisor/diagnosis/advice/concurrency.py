@@ -91,8 +91,11 @@ def _find_reason_to_keep(verdict: Diagnosis) -> str | None:
     return find_obstacle(verdict) or next(short, None)
 
 
-def find_obstacle(verdict: Diagnosis) -> str | None:
-    """Return why more workers would not help even with more QPS and CPU; None if they would."""
+def find_obstacle(verdict: Diagnosis, *, is_simulated: bool = False) -> str | None:
+    """Return why more workers would not help even with more QPS and CPU; None if they would.
+
+    A simulation has the API server's queue, and so shows by itself how many workers it leaves room for.
+    """
     stuck = max((stuck_workers(controller) for controller in verdict.case.signals.controllers), default=0.0)
     if stuck >= 1.0:
         return f"reconciles that never end block {stuck:.0f} of the reconcile workers; more would be blocked as well"
@@ -113,7 +116,7 @@ def find_obstacle(verdict: Diagnosis) -> str | None:
         is_overcome = rule.is_bottleneck or rule.is_latency(verdict.case)
         if rule.forbids_more_workers and not is_overcome and finding.severity is not Severity.INFO:
             return rule.keep_workers or finding.summary
-    if is_congested(verdict.case):
+    if is_congested(verdict.case) and not is_simulated:
         return "requests already queue at the API server; more reconcile workers would queue there as well"
     # Workers are reported as short only without these two, but QPS and CPU also with them.
     if rule_for(verdict.primary.code).fixed_by in ("limiter", "cpu"):

@@ -11,11 +11,15 @@ from advisor.model.formatting import format_value
 
 API_SERVER_IS_LIMIT = "The API server is the limit: requests take longer the more of them are in flight."
 _NEARLY_REACHED = 1.5
+_MIN_LOSS_FACTOR = 1.05
 _FIGURES = {"ready_seconds_mean": "mean time until ready", "queue_wait_seconds_mean": "mean queue wait"}
 
 
 def list_contributions(current: Sizing, chosen: Sizing, get_seconds: Callable[[Sizing], float]) -> list[Contribution]:
-    """Return the outcome without each changed setting, the largest loss first; empty for a single change."""
+    """Return the outcome without each changed setting, the largest loss first; empty for a single change.
+
+    A setting that was raised for another figure than the goal is left out.
+    """
     changed = [name for name in SETTINGS if chosen.get(name) != current.get(name)]
     if len(changed) <= 1:
         return []
@@ -28,7 +32,8 @@ def list_contributions(current: Sizing, chosen: Sizing, get_seconds: Callable[[S
         )
         for name in changed
     )
-    return sorted(contributions, key=lambda contribution: -contribution.without_seconds)
+    felt = (part for part in contributions if part.without_seconds > _MIN_LOSS_FACTOR * part.with_seconds)
+    return sorted(felt, key=lambda contribution: -contribution.without_seconds)
 
 
 def describe_next_limit(load: Load, chosen: Sizing, highest: Sizing, server_writes_per_second: float | None) -> str:

@@ -1,21 +1,21 @@
 """The advice of a report: concurrency, QPS, burst, CPU and memory chosen together, with their predicted effect.
 
-Findings decide whether settings help at all, and give the smallest step (`advise`). The laws size the settings for
-every load (`capacity`), and where the simulator reproduces the worst load it finds smaller ones that are as good
-(`search`).
+Findings decide which settings may rise, and that gives the search its bounds. It runs in the simulator (`search`) for
+every load that this reproduces, and by the operational laws (`capacity`) for facts, other operators and the rest.
 """
 
 import math
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from functools import reduce
+from itertools import islice
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
 from advisor.diagnosis import causes
 from advisor.diagnosis.advice.advise import make_advice, memory_advice, predict, with_patches
-from advisor.diagnosis.advice.capacity import SETTINGS, Load, Sizing, is_small_gain, list_loads, size_for
+from advisor.diagnosis.advice.capacity import SETTINGS, Load, Sizing, is_small_gain, list_loads, round_up, size_for
 from advisor.diagnosis.advice.concurrency import find_obstacle, lacks_capacity
 from advisor.diagnosis.advice.explanation import (
     API_SERVER_IS_LIMIT,
@@ -24,15 +24,19 @@ from advisor.diagnosis.advice.explanation import (
     list_contributions,
 )
 from advisor.diagnosis.advice.limits import burst_advice, can_raise_qps
+from advisor.diagnosis.advice.search import search_settings
 from advisor.diagnosis.advice.upgrade import advise_upgrade, assume_upgrade
+from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import Diagnosis, rule_for
 from advisor.diagnosis.present import Present
+from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
 from advisor.model.advice import Advice, Direction, KnobAdvice, Prediction, keep_setting
-from advisor.model.finding import Finding, Severity
+from advisor.model.finding import Finding, FindingCode, Severity
 from advisor.model.formatting import format_kind, format_value
 from advisor.model.inputs.placement import Placement
 from advisor.model.inputs.policy import Policy
 from advisor.model.signal import Window
+from advisor.model.signals import EpisodeKind
 
 if TYPE_CHECKING:
     from advisor.diagnosis.advice.simulated_predictions import SimulatedLoad
@@ -40,6 +44,7 @@ if TYPE_CHECKING:
     from advisor.simulator.fitting.operating_point import OperatingPoint
 
 _MIN_FULL_WRITES_PER_SECOND = 20.0
+_WORSE_FACTOR = 2.0
 _SMALL_GAIN = "more reconcile workers would hardly shorten the wait"
 
 
@@ -49,7 +54,7 @@ class Operator:
 
     args: tuple[str, ...]
     placement: Placement
-    points: Mapping[Window, "OperatingPoint"]  # by the window of their episode
+    list_points: Callable[[Window], Iterable["OperatingPoint"]]  # those of an episode, the most precise first
     random: "RandomSource"
 
 
@@ -59,21 +64,16 @@ def plan_changes(
     """Return the advice for the whole observation, and its predicted effects."""
     step, basis = make_advice(diagnoses, verdict, policy, operator.args, operator.placement, present)
     step = assume_upgrade(step, basis)
-    point = operator.points.get(basis.case.episode.window)
     if present.overrules:
         return step, ()
     loads = _list_tunable_loads(diagnoses, basis, Sizing.before(step))
-    simulated = None
-    if point is not None and (step.changes_settings or (loads and find_obstacle(basis) is None)):
-        simulated = _simulate(point, step, basis, policy, operator.random)
-    advice = step
-    if loads and not policy.cautious:
-        advice = _choose_together(
-            step, basis, loads, simulated if simulated and simulated.can_forecast else None, policy
-        )
-    if not advice.changes_settings and _is_at_server_capacity(basis, point, policy):
+    simulated = _simulate(operator, step, basis, policy) if step.changes_settings or loads else None
+    runs = simulated if simulated is not None and simulated.can_forecast else None
+    advice = _choose_settings(step, basis, loads, runs, policy)
+    if not advice.changes_settings and _is_at_server_capacity(basis, operator, policy):
         advice = replace(advice, is_settled=True, next_limit=API_SERVER_IS_LIMIT)
     advice, predictions = _predict(_keep_cheap_workers(advice, basis, policy), basis, simulated)
+    advice = _explain(advice, predictions, loads, runs)
     advice = with_patches(advice, basis, operator.args, operator.placement)
     advice, predictions = advise_upgrade(advice, predictions, basis, policy)
     return replace(advice, risk=describe_risk(advice, basis.case, predictions)), predictions
@@ -104,98 +104,153 @@ def _list_tunable_loads(diagnoses: Sequence[Diagnosis], basis: Diagnosis, curren
         for diagnosis in diagnoses
         if diagnosis is not basis
         and lacks_capacity(diagnosis)
+        and not _is_resync(diagnosis)
         and find_obstacle(diagnosis) is None
         and diagnosis.case.signals.settings == basis.case.signals.settings
     ]
     return [*own, *list_loads(others, current)] if own else []
 
 
-def _simulate(
-    point: "OperatingPoint", step: Advice, basis: Diagnosis, policy: Policy, random: "RandomSource"
-) -> "SimulatedLoad | None":
+def _simulate(operator: Operator, step: Advice, basis: Diagnosis, policy: Policy) -> "SimulatedLoad | None":
+    if basis.case.scrapes is None:
+        return None
     # Imported here: most reports simulate nothing, and are faster without.
     from advisor.diagnosis.advice.simulated_predictions import simulate_load
 
     def get_burst(qps: float) -> float | None:
-        if qps == step.qps.value:
-            return step.burst.value
-        return burst_advice(basis, _raise_to(step.qps, qps, ""), policy).value
+        return _advise_burst(step, _raise_to(step.qps, qps, ""), basis, policy).value
 
-    return simulate_load(point, Sizing.before(step), get_burst, policy, random)
-
-
-def _get_bounds(step: Advice, basis: Diagnosis, policy: Policy) -> tuple[Sizing, Sizing]:
-    """Return the lowest and the highest values to advise; a limit that is proven to bind gets at least its step."""
-    current, stepped = Sizing.before(step), Sizing.after(step)
-    lowest = Sizing(
-        current.concurrency,
-        stepped.qps if causes.limiter_bound(basis.case) else current.qps,
-        stepped.cpu_cores if causes.cpu_bound(basis.case) else current.cpu_cores,
-    )
-    ceilings = Sizing(policy.max_workers, policy.max_qps, policy.max_cpu_cores)
-    highest = ceilings.at_least(Sizing(*(policy.largest_step * current.get(name) for name in SETTINGS)))
-    if find_obstacle(basis) is not None:
-        highest = highest.with_value("concurrency", current.concurrency)
-    if not can_raise_qps(basis, policy):
-        highest = highest.with_value("qps", lowest.qps)
-    return lowest, highest.at_least(lowest)
+    points = operator.list_points(basis.case.episode.window)
+    return simulate_load(points, Sizing.before(step), get_burst, policy, operator.random)
 
 
-def _choose_together(
-    step: Advice, basis: Diagnosis, loads: Sequence[Load], simulated: "SimulatedLoad | None", policy: Policy
+def _choose_settings(
+    step: Advice, basis: Diagnosis, loads: Sequence[Load], runs: "SimulatedLoad | None", policy: Policy
 ) -> Advice:
-    main, current = loads[0], loads[0].current
-    lowest, highest = _get_bounds(step, basis, policy)
+    """Return the advice with the smallest settings that suffice, within the bounds that the findings allow."""
+    current = Sizing.before(step)
     if current.concurrency == math.inf or (step.qps.direction is Direction.RAISE and step.qps.value is None):
         return step  # nothing can be sized around a limit of unknown size
-    sizings = [(load, size_for(load, highest, policy)) for load in loads]
-    is_restarted = lowest != current
-    worthwhile = [
-        (load, sizing)
+    obstacle = find_obstacle(basis, is_simulated=runs is not None)
+    lowest, highest = _get_bounds(step, basis, loads, policy, is_simulated=runs is not None)
+    if highest == current:
+        return step
+    if runs is not None:
+        others = [load for load in loads if not _is_covered(load, runs, loads[0])]
+        chosen = search_settings(runs, _size_by_laws(others, lowest, highest, policy), highest, policy)
+    elif _is_resync(basis):
+        return _apply(step, current, basis, (), policy, rule_for(FindingCode.RESYNC_LOAD).keep_workers)
+    elif loads:
+        chosen = _size_by_laws(loads, lowest, highest, policy)
+    else:
+        chosen = current if _is_harmless(basis.case) else highest
+    if chosen == Sizing.after(step) and not loads:
+        return step
+    reason = obstacle or (_SMALL_GAIN if loads or chosen == current else step.concurrency.reason)
+    advice = _apply(step, chosen, basis, loads, policy, reason)
+    if not loads or (chosen == current and obstacle is not None):
+        return advice
+    writes_per_second = None if runs is None else runs.get_capacity_if_reached(chosen)
+    return replace(
+        advice,
+        next_limit=describe_next_limit(loads[0], chosen, highest, writes_per_second),
+        is_settled=not advice.changes_settings,
+        min_cpu_cores=_find_needed_cores(loads[0], chosen, runs, policy) if advice.changes_settings else None,
+    )
+
+
+def _get_bounds(
+    step: Advice, basis: Diagnosis, loads: Sequence[Load], policy: Policy, *, is_simulated: bool
+) -> tuple[Sizing, Sizing]:
+    """Return the lowest and the highest values to advise.
+
+    The highest are the findings' own step if the policy is cautious, or if no key waits for lack of capacity. Without
+    runs that show its gain, a limit that is proven to bind gets at least its step.
+    """
+    current = Sizing.before(step)
+    stepped = Sizing.after(step).at_least(current)
+    is_qps_free = can_raise_qps(basis, policy)
+    lowest = Sizing(
+        current.concurrency,
+        stepped.qps if causes.limiter_bound(basis.case) and not (is_simulated and is_qps_free) else current.qps,
+        stepped.cpu_cores if causes.cpu_bound(basis.case) and not is_simulated else current.cpu_cores,
+    )
+    if policy.cautious or not loads:
+        return lowest, stepped
+    steady = max(math.ceil(load.get_steady_speedup(policy) * load.usage["concurrency"]) for load in loads)
+    ceilings = Sizing(max(policy.max_workers, steady), policy.max_qps, policy.max_cpu_cores)
+    highest = ceilings.at_least(Sizing(*(policy.largest_step * current.get(name) for name in SETTINGS)))
+    if find_obstacle(basis, is_simulated=is_simulated) is not None:
+        highest = highest.with_value("concurrency", current.concurrency)
+    return lowest, highest if is_qps_free else highest.with_value("qps", lowest.qps)
+
+
+def _size_by_laws(loads: Sequence[Load], lowest: Sizing, highest: Sizing, policy: Policy) -> Sizing:
+    """Return settings for all loads that gain enough; if the operator restarts anyway, every gain is enough."""
+    sizings = ((load, size_for(load, highest, policy)) for load in loads)
+    worthwhile = (
+        sizing
         for load, sizing in sizings
-        if is_restarted
+        if lowest != load.current
         or load.is_overloaded
         or not load.wait_seconds
         or not is_small_gain(load.wait_seconds, load.wait_seconds / load.get_speedup(sizing), policy)
-    ]
-    chosen = reduce(Sizing.at_least, (sizing for _, sizing in worthwhile), lowest)
-    get_seconds: Callable[[Sizing], float] | None = None
-    writes_per_second = None
-    if simulated is None:
-        if wait_seconds := main.controller.queue_wait_seconds_mean.value:
-            get_seconds = lambda sizing: wait_seconds / main.get_speedup(sizing)  # noqa: E731
-    else:
-        from advisor.diagnosis.advice.search import search_settings
-
-        others = (sizing for load, sizing in worthwhile if not simulated.covers(load, basis.case))
-        proposed = reduce(Sizing.at_least, (sizing for _, sizing in sizings), lowest)
-        chosen = search_settings(simulated, reduce(Sizing.at_least, others, lowest), proposed, policy)
-        get_seconds = simulated.get_goal_seconds
-        writes_per_second = simulated.get_capacity_if_reached(chosen)
-    advice = _apply(step, chosen, basis, main, policy)
-    if chosen == current and find_obstacle(basis) is not None:
-        return advice
-    return replace(
-        advice,
-        contributions=() if get_seconds is None else tuple(list_contributions(current, chosen, get_seconds)),
-        next_limit=describe_next_limit(main, chosen, highest, writes_per_second),
-        is_settled=not advice.changes_settings,
     )
+    return reduce(Sizing.at_least, worthwhile, lowest)
 
 
-def _apply(step: Advice, chosen: Sizing, basis: Diagnosis, main: Load, policy: Policy) -> Advice:
+def _is_covered(load: Load, runs: "SimulatedLoad", worst: Load) -> bool:
+    """Whether settings that suffice in the runs suffice for a load: the runs have it, or a worse one of its kind."""
+    is_worse = load.case is not worst.case and load.wait_seconds > _WORSE_FACTOR * worst.wait_seconds
+    return runs.has_controller(load.controller.controller) and not is_worse
+
+
+def _is_resync(diagnosis: Diagnosis) -> bool:
+    """Whether an episode is the work of a start or a resync, which says nothing about what changes need."""
+    is_named = any(finding.code is FindingCode.RESYNC_LOAD for finding in diagnosis.findings)
+    return diagnosis.case.scrapes is not None and (is_named or diagnosis.case.episode.kind is EpisodeKind.STARTUP)
+
+
+def _is_harmless(case: Case) -> bool:
+    """Whether samples show that a limit delays nothing: keys hardly wait, and no reconcile creates anything."""
+    is_passive = case.signals.client.post_requests_per_second.value == 0.0
+    return case.scrapes is not None and case.waiting_is_short and is_passive
+
+
+def _find_needed_cores(main: Load, chosen: Sizing, runs: "SimulatedLoad | None", policy: Policy) -> float | None:
+    """Return the CPU limit that the settings need, where the present one is unknown and the chart's is too low."""
+    signals, used_cores = main.case.signals, main.usage["cpu_cores"]
+    # A container without a limit is never throttled.
+    is_known = signals.process.cpu_limit_cores.known or signals.process.cpu_throttled_ratio.value == 0.0
+    if not signals.profile.is_kuberay or is_known or not used_cores:
+        return None
+    if runs is None:
+        speedup = min(main.get_speedup(chosen), main.max_rate_factor)
+        cores = round_up("cpu_cores", used_cores * speedup / policy.cpu_headroom)
+    else:
+        bounds = (chosen.with_value("cpu_cores", limit) for limit in (CHART_CPU_LIMIT_CORES, policy.max_cpu_cores))
+        cores = search_settings(runs, next(bounds), next(bounds), policy).cpu_cores
+    return cores if cores > CHART_CPU_LIMIT_CORES else None
+
+
+def _apply(
+    step: Advice, chosen: Sizing, basis: Diagnosis, loads: Sequence[Load], policy: Policy, why_kept: str
+) -> Advice:
     """Return the advice with the chosen values, and a reason for each."""
-    current, case = main.current, basis.case
-    concurrency = keep_setting(step.concurrency.current, find_obstacle(basis) or _SMALL_GAIN)
-    if chosen.concurrency > current.concurrency:
-        seconds = main.controller.queue_wait_seconds_mean.value
+    current, case = Sizing.before(step), basis.case
+    concurrency = step.concurrency
+    if chosen.concurrency > current.concurrency and loads:
+        main = loads[0].controller
+        seconds = main.queue_wait_seconds_mean.value
         waited = "wait" if seconds is None else f"wait {format_value(seconds, 'seconds')} on average"
-        concurrency = _raise_to(
-            step.concurrency, chosen.concurrency, f"{format_kind(main.controller.controller)}s {waited}"
-        )
+        is_step = policy.cautious and chosen.concurrency == concurrency.value
+        reason = concurrency.reason if is_step else f"{format_kind(main.controller)}s {waited}"
+        concurrency = _raise_to(concurrency, chosen.concurrency, reason)
+    elif concurrency.direction is not Direction.LOWER:
+        concurrency = keep_setting(concurrency.current, why_kept)
     workers = f"{chosen.concurrency:g} reconcile worker{'' if chosen.concurrency == 1 else 's'}"
     qps, cpu = (
-        knob if not knob.moves else keep_setting(knob.current, f"enough for {workers}")
+        knob if not knob.moves else keep_setting(knob.current, f"a higher value would gain little with {workers}")
         for knob in (step.qps, step.cpu_cores)
     )
     if chosen.qps > current.qps:
@@ -209,10 +264,33 @@ def _apply(step: Advice, chosen: Sizing, basis: Diagnosis, main: Load, policy: P
         step,
         concurrency=concurrency,
         qps=qps,
-        burst=step.burst if qps.value == step.qps.value else burst_advice(basis, qps, policy),
+        burst=_advise_burst(step, qps, basis, policy),
         cpu_cores=cpu,
-        memory_bytes=memory_advice(basis, policy, has_more_workers=concurrency.moves),
+        memory_bytes=memory_advice(basis, policy, has_more_workers=chosen.concurrency > current.concurrency),
     )
+
+
+def _advise_burst(step: Advice, qps: KnobAdvice, basis: Diagnosis, policy: Policy) -> KnobAdvice:
+    if qps.value == step.qps.value:
+        return step.burst
+    return burst_advice(basis, qps, policy) if qps.moves else keep_setting(step.burst.current, "follows QPS")
+
+
+def _explain(
+    advice: Advice, predictions: Sequence[Prediction], loads: Sequence[Load], runs: "SimulatedLoad | None"
+) -> Advice:
+    """Return the advice with what each setting contributes to its goal."""
+    goal = next((prediction for prediction in predictions if prediction.quantity == advice.goal), None)
+    if goal is None or not loads:
+        return advice
+    chosen = Sizing.after(advice)
+
+    def get_seconds(sizing: Sizing) -> float:
+        if runs is not None:
+            return goal.then + runs.get_loss_seconds(sizing, chosen)
+        return goal.then * loads[0].get_speedup(chosen) / loads[0].get_speedup(sizing)
+
+    return replace(advice, contributions=tuple(list_contributions(Sizing.before(advice), chosen, get_seconds)))
 
 
 def _raise_to(knob: KnobAdvice, value: float, reason: str) -> KnobAdvice:
@@ -230,16 +308,18 @@ def _keep_cheap_workers(advice: Advice, basis: Diagnosis, policy: Policy) -> Adv
     )
 
 
-def _is_at_server_capacity(basis: Diagnosis, point: "OperatingPoint | None", policy: Policy) -> bool:
+def _is_at_server_capacity(basis: Diagnosis, operator: Operator, policy: Policy) -> bool:
     """Whether the operator keeps the API server busy, which answers every request."""
-    is_shown = causes.is_congested(basis.case) or (point is not None and point.measured.queueing_seconds is not None)
     is_limit = basis.primary.severity is not Severity.INFO and rule_for(basis.primary.code).is_about_capacity
     is_healthy = not causes.requests_refused(basis.case, policy.refused_ratio) and not causes.calls_never_end(
         basis.case
     )
     # A server that so few writes slow down has a problem of its own.
     is_loaded = basis.case.signals.client.write_requests_per_second.at_least(_MIN_FULL_WRITES_PER_SECOND)
-    return is_shown and is_limit and is_healthy and is_loaded and not causes.limiter_bound(basis.case)
+    if not (is_limit and is_healthy and is_loaded) or causes.limiter_bound(basis.case):
+        return False
+    points = islice(operator.list_points(basis.case.episode.window), 1)
+    return causes.is_congested(basis.case) or any(point.measured.queueing_seconds for point in points)
 
 
 def _predict(

@@ -1,74 +1,58 @@
-"""Search for the smallest settings that are close to the best, whatever the API server's capacity.
+"""Search for the smallest settings with which a simulated load goes about as well as with the highest.
 
-The laws propose settings that suffice if the API server keeps up. The simulator tries smaller ones with a fast, a
-likely and a slow server.
+An observation seldom shows what the API server can handle. So a smaller value must lose little with the likely server,
+and not much with a fast one, which makes the highest demands on the operator.
 """
 
-import math
+from bisect import bisect_left
+from functools import partial
+from typing import TYPE_CHECKING, Final
 
-from advisor.diagnosis.advice.capacity import Sizing, is_small_gain, list_round_values
-from advisor.diagnosis.advice.simulated_predictions import Server, SimulatedLoad
+from advisor.diagnosis.advice.capacity import SETTINGS, Server, Sizing, is_small_gain, list_round_values
 from advisor.model.inputs.policy import Policy
 
-_USUAL_QPS = 100.0
-"""KubeRay's default. A lower QPS can suffice for one burst thanks to its Burst, but not for a longer one."""
-_MAX_CPU_USE = 0.6
-"""Share of its limit that the operator may use on average, since use within a CFS period is bursty."""
+if TYPE_CHECKING:
+    from advisor.diagnosis.advice.simulated_predictions import SimulatedLoad
 
 
-def search_settings(load: SimulatedLoad, lowest: Sizing, proposed: Sizing, policy: Policy) -> Sizing:
-    """Return settings between the lowest and the proposed ones; where runs are too costly, the proposal stands."""
-    chosen = proposed.with_value("concurrency", _choose_workers(load, lowest, proposed, policy))
-    best_seconds = load.get_seconds(chosen, Server.FAST)
-    likely = load.run(chosen, Server.LIKELY)
-    needed_cores = likely.cpu_seconds / load.get_busy_seconds(likely) / _MAX_CPU_USE
-    # A fast server makes the highest demands on both.
-    for name, needed in (("qps", _USUAL_QPS), ("cpu_cores", needed_cores)):
-        for value in _list_smaller(name, lowest, chosen):
-            smaller = chosen.with_value(name, value)
-            if (
-                value < needed
-                or load.is_spent
-                or _regret(load.get_seconds(smaller, Server.FAST), best_seconds, policy) > 1
-            ):
-                break
-            chosen = smaller
-    if lowest == load.current and is_small_gain(load.get_seconds(lowest, Server.FAST), best_seconds, policy):
-        return lowest
-    return chosen
+_SERVER_FACTORS: Final = {Server.LIKELY: 1.0, Server.FAST: 1.5}
+"""The loss that is allowed with each server, as a multiple of the policy's."""
+_SETTING_FACTORS: Final = {"concurrency": 1.0, "qps": 1.5, "cpu_cores": 1.5}
+"""The same for all settings up to each. Idle workers are free; QPS protects the API server, and CPU is paid for."""
 
 
-def _choose_workers(load: SimulatedLoad, lowest: Sizing, proposed: Sizing, policy: Policy) -> float:
-    """Return the fewest workers that are close to the best with every server, or else those that lose least."""
-    outcomes: dict[float, list[float]] = {}
-    regrets = {proposed.concurrency: 0.0}
-    for workers in (proposed.concurrency, *_list_smaller("concurrency", lowest, proposed)):
-        if load.is_spent:
-            break
-        sizing = proposed.with_value("concurrency", workers)
-        # Polls count apart as well: their wait lasts for as long as the objects do.
-        poll_seconds = load.get_poll_seconds(sizing, Server.LIKELY)
-        outcomes[workers] = [*(load.get_seconds(sizing, server) for server in Server), poll_seconds]
-        best = [min(column) for column in zip(*outcomes.values(), strict=True)]
-        regrets = {
-            count: max(1.0, *(_regret(*pair, policy) for pair in zip(seconds, best, strict=True)))
-            for count, seconds in outcomes.items()
-        }
-        if _regret(outcomes[workers][0], best[0], policy) > min(regrets.values()):
-            break  # with a fast server, still fewer workers lose still more
-    return min(regrets, key=lambda count: (regrets[count], count))
+def search_settings(load: "SimulatedLoad", lowest: Sizing, highest: Sizing, policy: Policy) -> Sizing:
+    """Return the smallest settings within bounds; one is above its lowest value only if that would cost something."""
+    chosen, accepted = highest, [highest]
+
+    def is_enough(name: str, value: float) -> bool:
+        # Beyond the server's capacity more workers do worse, so the best may be any of those accepted so far.
+        sizing = chosen.with_value(name, value)
+        is_close = all(
+            _get_regret(load, sizing, accepted, server, policy) <= factor * _SETTING_FACTORS[name]
+            for server, factor in _SERVER_FACTORS.items()
+        )
+        accepted.extend([sizing] * is_close)
+        return is_close
+
+    for name in SETTINGS:
+        low, high = lowest.get(name), highest.get(name)
+        values = [low, *list_round_values(name, low, high), high]
+        index = bisect_left(values, True, hi=len(values) - 1, key=partial(is_enough, name)) if low < high else 0
+        if name == "concurrency" and 0 < index < len(values) - 1:
+            # Workers that are nearly always busy leave no room for a load that grows.
+            index += load.needs_headroom(chosen.with_value(name, values[index]), policy.target_utilisation)
+        chosen = chosen.with_value(name, values[index])
+    before, *others = (sum(load.list_waits(sizing, Server.FAST)) for sizing in (lowest, *accepted))
+    return lowest if lowest == load.current and is_small_gain(before, min(others), policy) else chosen
 
 
-def _list_smaller(name: str, lowest: Sizing, sizing: Sizing) -> list[float]:
-    """Return the values to try below that of a sizing, in falling order."""
-    low, high = lowest.get(name), sizing.get(name)
-    return [*reversed(list_round_values(name, low, high)), low] if low < high else []
-
-
-def _regret(seconds: float, best_seconds: float, policy: Policy) -> float:
-    """Return the loss against the best outcome; up to 1 it is close to that."""
-    if seconds == best_seconds:
-        return 0.0
-    close_seconds = min(policy.close_ratio * best_seconds, policy.wait_target_seconds / 2.0)
-    allowed_seconds = max(close_seconds, policy.good_wait_seconds / 2.0)
-    return (seconds - best_seconds) / allowed_seconds if allowed_seconds else math.inf
+def _get_regret(load: "SimulatedLoad", sizing: Sizing, others: list[Sizing], server: Server, policy: Policy) -> float:
+    """Return the largest loss of a wait against the best of other settings, as a multiple of the policy's."""
+    best = min((load.list_waits(other, server) for other in others), key=sum)
+    # A cluster waits once, a polled object again and again.
+    floors = (policy.close_seconds, policy.good_wait_seconds / 2.0)
+    return max(
+        (seconds - least) / max(floor, min(policy.close_ratio * least, policy.wait_target_seconds / 2.0), 1e-9)
+        for seconds, least, floor in zip(load.list_waits(sizing, server), best, floors, strict=True)
+    )

@@ -3,68 +3,66 @@
 The simulator is used only if it reproduces the present waits and work.
 """
 
-import enum
 import math
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
-from statistics import fmean
+from functools import cached_property
 
-from advisor.diagnosis.advice.capacity import Load, Sizing
-from advisor.diagnosis.case import Case
+from advisor.diagnosis.advice.capacity import Server, Sizing
 from advisor.model.advice import Prediction
 from advisor.model.inputs.policy import Policy
-from advisor.simulator.fitting.calibration import Calibration, RandomSource, calibrate
+from advisor.simulator.fitting.calibration import RandomSource
 from advisor.simulator.fitting.operating_point import OperatingPoint
-from advisor.simulator.forecast import Forecast, RunCache, forecast, make_forecast_task, make_world
+from advisor.simulator.fitting.process_fit import scale_cpu, spread_cpu
+from advisor.simulator.fitting.reduced_load import ReducedLoad, list_sizes
+from advisor.simulator.forecast import Estimate, Forecast, forecast, make_forecast_task, make_world
 from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.run_result import RunResult
 from advisor.simulator.simulation import simulate
 
 _DRAWS = 12
 _MIN_DRAWS = 4
-_EVENTS_PER_STEP = 160_000
-"""Simulated events for the search, and again for the intervals: half a second each without the compiled simulator."""
+_INTERVAL_EVENTS = 160_000
+"""Simulated events for the intervals: half a second without the compiled simulator."""
 _CLOSE_RATIO = 0.25
 """Largest relative difference between the simulated and the measured present."""
 _ROUGH_RATIO = 0.7
 _NOISE_SECONDS = 0.2
+_POLLED_SHARE = 0.25
+"""A polled object waits again and again, so its wait counts from this share of a cluster's."""
 _FULL_SERVER_RATIO = 0.7
 _MIN_SECONDS = 0.001
 """Times that are and stay shorter are not reported."""
 _METHOD = "runs of a simulated operator calibrated on what was measured; low and high are an 80 % interval"
 
 
-class Server(enum.Enum):
-    """A capacity of the API server, by the attribute of the calibrated work of a write that gives it."""
-
-    FAST = "low"
-    LIKELY = "value"
-    SLOW = "high"
-
-
 class SimulatedLoad:
-    """A calibrated operating point. Its goal is the time until objects are ready, or the queue wait of polled ones."""
+    """A calibrated operating point. Its goal is the time until clusters are ready if known, else the queue wait."""
 
     def __init__(
-        self,
-        point: OperatingPoint,
-        calibration: Calibration,
-        random: RandomSource,
-        current: Sizing,
-        get_burst: Callable[[float], float | None],
+        self, point: OperatingPoint, random: RandomSource, current: Sizing, get_burst: Callable[[float], float | None]
     ) -> None:
         self.point = point
-        self.calibration = calibration
         self.current = current
-        polling = point.measured.polling
-        self.controller = "raycluster" if polling is None else polling.controller
-        self.goal = "ready_seconds_mean" if polling is None and point.workload.arrivals else "queue_wait_seconds_mean"
+        self._reduced = ReducedLoad(point, random)
+        self.calibration = self._reduced.calibration
+        measured = point.measured
+        # Of polled objects and clusters, those that wait longer are forecast.
+        is_polled = measured.polling and measured.polling.queue_wait_seconds_mean >= _POLLED_SHARE * (
+            measured.queue_wait_seconds_mean or 0.0
+        )
+        self._polling = measured.polling if is_polled else None
+        self.controller = "raycluster" if self._polling is None else self._polling.controller
+        # The simulator counts from the creation of a RayJob or RayService, the figures from that of its cluster.
+        self._has_ready = measured.ready_seconds_mean is not None and all(
+            arrival.kind == "RayCluster" for arrival in point.workload.arrivals
+        )
+        self.goal = "ready_seconds_mean" if self._has_ready and not is_polled else "queue_wait_seconds_mean"
         self._random = random
         self._get_burst = get_burst
-        self._task = replace(make_forecast_task(point, calibration, 0), controller=self.controller)
+        self._task = replace(make_forecast_task(point, self.calibration, 0), controller=self.controller)
         self._measured_load = replace(self._task.workload, arrival_wait_share=0.0)
         self._runs: dict[tuple[Sizing, Server], RunResult] = {}
-        self._forecast_runs = RunCache()
         self._present = forecast(replace(self._task, workload=self._measured_load), random).result
 
     @property
@@ -72,51 +70,68 @@ class SimulatedLoad:
         """Whether the data shows enough for runs with other settings."""
         return self.calibration.only_settings is None
 
-    @property
-    def is_spent(self) -> bool:
-        """Whether more runs would delay the report."""
-        return self._present.events + sum(result.events for result in self._runs.values()) > _EVENTS_PER_STEP
-
     def run(self, sizing: Sizing, server: Server) -> RunResult:
-        """Run the load with other settings.
+        """Run the reduced load with other settings.
 
         Objects arrive when they did, or settings that overload the API server would gain by delaying their creation.
         """
         if (sizing, server) not in self._runs:
             work_seconds = getattr(self.calibration.parameter("server_work_seconds"), server.value)
             world = make_world(self.calibration, {"server_work_seconds": work_seconds})
-            settings = self._get_settings(sizing)
-            self._runs[sizing, server] = simulate(self._measured_load, settings, world, self._random(1))
+            if sizing.cpu_cores < self.current.cpu_cores == math.inf:
+                world = scale_cpu(spread_cpu(world), self._cpu_factor)
+            inputs = self._reduced.reduce(self._measured_load, self._get_settings(sizing), world)
+            self._runs[sizing, server] = simulate(*inputs, self._random(1))
         return self._runs[sizing, server]
 
-    def get_seconds(self, sizing: Sizing, server: Server) -> float:
-        """Return what users wait for: until a new or scaled cluster is ready, and then for each poll."""
+    @cached_property
+    def _cpu_factor(self) -> float:
+        """The measured CPU time as a multiple of the usual one, for a process that was calibrated without a quota."""
+        world = spread_cpu(self.calibration.world)
+        usual = simulate(self._measured_load, self.point.settings, world, self._random(1))
+        return (self.point.measured.cpu_seconds or 0.0) / usual.cpu_seconds
+
+    def list_waits(self, sizing: Sizing, server: Server) -> tuple[float, float]:
+        """Return the seconds that users wait: until a new or scaled cluster is ready, and for each poll."""
         result = self.run(sizing, server)
-        times = (*result.ready_seconds, *result.scaled_seconds)
-        return self.get_poll_seconds(sizing, server) + fmean(times) if times else self._get_queue_wait(result)
+        polling = self.point.measured.polling
+        poll_seconds = 0.0 if polling is None else _get_queue_wait(result, polling.controller)
+        return self._reduced.get_ready_seconds(result) or 0.0, poll_seconds
 
-    def get_poll_seconds(self, sizing: Sizing, server: Server) -> float:
-        """Return the queue wait of polled objects; 0 without any."""
-        return 0.0 if self.point.measured.polling is None else self._get_queue_wait(self.run(sizing, server))
+    def get_loss_seconds(self, sizing: Sizing, better: Sizing) -> float:
+        """Return by how much the goal is worse than with better settings, with the server where that is most."""
 
-    def get_goal_seconds(self, sizing: Sizing) -> float:
-        """Return the goal with the likely API server, as a forecast has it."""
-        result = self._forecast(sizing, draws=0).result
-        return result.ready_seconds_mean or 0.0 if self.goal == "ready_seconds_mean" else self._get_queue_wait(result)
+        def get_goal_seconds(sizing: Sizing, server: Server) -> float:
+            if self.goal == "ready_seconds_mean":
+                return self.list_waits(sizing, server)[0]
+            factor = self._reduced.factor if self._polling is None else 1
+            return factor * _get_queue_wait(self.run(sizing, server), self.controller)
+
+        return max(get_goal_seconds(sizing, server) - get_goal_seconds(better, server) for server in Server)
+
+    def has_controller(self, name: str) -> bool:
+        """Whether the runs have the load of a controller."""
+        polling = self.point.measured.polling
+        return name == "raycluster" or (polling is not None and name == polling.controller)
+
+    def needs_headroom(self, sizing: Sizing, utilisation: float) -> bool:
+        """Whether the workers are busier than a target, and more of them would find keys.
+
+        A rebuilt burst needs none: its Pods are taken to start immediately, which already asks most of the workers.
+        """
+        result, workload = self.run(sizing, Server.LIKELY), self.point.workload
+        seconds = self._get_loaded_seconds(result)
+        times = [item.at_seconds for item in workload.arrivals] + [item.at_seconds for item in workload.scalings]
+        is_burst = bool(times) and (max(times) - min(times)) / self._reduced.factor < utilisation * seconds
+        if (self.point.is_rebuilt and is_burst) or sizing.concurrency >= len((*workload.existing, *workload.arrivals)):
+            return False
+        return max(item.utilisation for item in result.controllers) * result.run_seconds > utilisation * seconds
 
     def get_capacity_if_reached(self, sizing: Sizing) -> float | None:
         """Return the likely writes a second of the API server if settings keep it busy; else None."""
         result, work_seconds = self.run(sizing, Server.LIKELY), self.calibration.world.server_work_seconds
-        is_full = result.server_requests * work_seconds >= _FULL_SERVER_RATIO * self.get_busy_seconds(result)
+        is_full = result.server_requests * work_seconds >= _FULL_SERVER_RATIO * self._get_loaded_seconds(result)
         return 1.0 / work_seconds if is_full and self.point.measured.polling is None else None
-
-    def covers(self, load: Load, case: Case) -> bool:
-        """Whether runs contain a load; they are of the episode of ``case``."""
-        return load.case is case and load.controller.controller in ("raycluster", self.controller)
-
-    def get_busy_seconds(self, result: RunResult) -> float:
-        """Return for how long the operator has work in a run."""
-        return result.makespan_seconds or result.run_seconds
 
     def reproduces_present(self) -> bool:
         """Whether the simulated present fits the measured one."""
@@ -124,22 +139,37 @@ class SimulatedLoad:
         main = now.controller(self.controller)
         if main is None or measured.busy_worker_seconds is None:
             return False
-        if measured.polling is not None:
-            return _is_close(main.queue_wait_seconds_mean, measured.polling.queue_wait_seconds_mean) and _is_close(
-                main.reconcile_seconds_mean, measured.polling.reconcile_seconds_mean, noise_seconds=0.0
-            )
-        # Chance decides how many short reconciles lower the mean queue wait, so the time until ready counts for more.
-        wait_ratio = _CLOSE_RATIO if measured.ready_seconds_mean is None else _ROUGH_RATIO
+        if self._polling is not None:
+            return _is_close(
+                main.queue_wait_seconds_mean, self._polling.queue_wait_seconds_mean, 2.0 * _CLOSE_RATIO
+            ) and (_is_close(main.reconcile_seconds_mean, self._polling.reconcile_seconds_mean, noise_seconds=0.0))
+        # Near full use, a small error in the work is a large one in the queue wait.
         return (
-            _is_close(main.queue_wait_seconds_mean, measured.queue_wait_seconds_mean, wait_ratio)
-            and _is_close(now.ready_seconds_mean, measured.ready_seconds_mean)
+            _is_close(now.waiting_key_seconds("raycluster"), measured.waiting_key_seconds, _ROUGH_RATIO)
+            # KubeRay's metrics call a cluster provisioned once the Pods in its cache run, which may be early.
+            and (
+                self.point.is_rebuilt
+                or not self._has_ready
+                or _is_close(now.ready_seconds_mean, measured.ready_seconds_mean)
+            )
             and _is_close(now.busy_worker_seconds("raycluster"), measured.busy_worker_seconds, noise_seconds=0.0)
         )
 
     def forecast(self, sizing: Sizing) -> Forecast:
-        """Forecast other settings, with fewer draws for a large load."""
-        draws = max(_MIN_DRAWS, min(_DRAWS, _EVENTS_PER_STEP // max(1, self._present.events)))
-        return self._forecast(sizing, draws=draws)
+        """Forecast other settings: the values by a run of the whole load, their intervals by reduced runs."""
+        task = replace(self._task, settings=self._get_settings(sizing))
+        draws = max(_MIN_DRAWS, min(_DRAWS, _INTERVAL_EVENTS // max(1, self.run(sizing, Server.LIKELY).events)))
+        if self._reduced.factor == 1 and self.point.measured.polling is None:
+            return forecast(replace(task, draws=draws), self._random)
+        workload, settings, world = self._reduced.reduce(task.workload, task.settings, self.calibration.world)
+        calibration = replace(self.calibration, world=world)
+        reduced = replace(task, workload=workload, settings=settings, calibration=calibration, draws=draws)
+        whole, spread = forecast(task, self._random), forecast(reduced, self._random)
+        estimates = tuple(
+            _widen(estimate, spread.estimate(estimate.quantity) or estimate, self._reduced.factor)
+            for estimate in whole.estimates
+        )
+        return replace(whole, estimates=estimates, assumes_capacity=spread.assumes_capacity)
 
     def list_predictions(self, made: Forecast) -> Iterator[Prediction]:
         """Yield the predictions of a forecast, the goal first."""
@@ -149,9 +179,10 @@ class SimulatedLoad:
             "queue_wait_seconds_mean": measured.queue_wait_seconds_mean,
             "drain_seconds": measured.makespan_seconds,
         }
-        if measured.polling is not None:
-            # The simulator counts from the creation of a RayJob or RayService, the figures from that of its cluster.
-            present = {"queue_wait_seconds_mean": measured.polling.queue_wait_seconds_mean}
+        if self.goal != "ready_seconds_mean":
+            waited = measured if self._polling is None else self._polling
+            present = {"queue_wait_seconds_mean": waited.queue_wait_seconds_mean}
+            present |= {} if measured.polling else {"drain_seconds": measured.makespan_seconds}
         for quantity, now in (present | {"limiter_wait_seconds_mean": measured.limiter_wait_seconds_mean}).items():
             estimate = made.estimate("makespan_seconds" if quantity == "drain_seconds" else quantity)
             if estimate is not None and now is not None and max(estimate.value, now) >= _MIN_SECONDS:
@@ -168,13 +199,9 @@ class SimulatedLoad:
                 )
         yield from _predict_rates(made.result, self._present, measured.cpu_seconds)
 
-    def _forecast(self, sizing: Sizing, *, draws: int) -> Forecast:
-        task = replace(self._task, settings=self._get_settings(sizing), draws=draws)
-        return forecast(task, self._random, self._forecast_runs)
-
-    def _get_queue_wait(self, result: RunResult) -> float:
-        main = result.controller(self.controller)
-        return 0.0 if main is None else main.queue_wait_seconds_mean or 0.0
+    def _get_loaded_seconds(self, result: RunResult) -> float:
+        """Return the length of a run without the quiet time before its load."""
+        return (self.point.measured.polling is None and result.makespan_seconds) or result.run_seconds
 
     def _get_settings(self, sizing: Sizing) -> OperatorSettings:
         settings = self.point.settings
@@ -186,20 +213,37 @@ class SimulatedLoad:
 
 
 def simulate_load(
-    point: OperatingPoint,
+    points: Iterable[OperatingPoint],
     current: Sizing,
     get_burst: Callable[[float], float | None],
     policy: Policy,
     random: RandomSource,
 ) -> SimulatedLoad | None:
-    """Calibrate the simulator on a point; None if its load is empty or too large, or is not reproduced."""
-    load = point.workload
-    created = sum(arrival.workers + 1 for arrival in load.arrivals) + sum(scaling.workers for scaling in load.scalings)
-    standing = sum(cluster.workers + 1 for cluster in load.existing)
-    if not created or created + standing > policy.most_simulated_pods:
-        return None
-    simulated = SimulatedLoad(point, calibrate([point], random), random, current, get_burst)
-    return simulated if simulated.reproduces_present() else None
+    """Calibrate the simulator on the first of a load's points that it can reproduce; None without any.
+
+    If none allows a forecast, the result is one that says why.
+    """
+    found = None
+    for point in points if policy.most_simulated_pods else ():
+        sizes, standing = list_sizes(point.workload), (cluster.workers + 1 for cluster in point.workload.existing)
+        if (sizes or point.measured.polling) and sum(sizes) + len(sizes) + sum(standing) <= policy.most_simulated_pods:
+            simulated = SimulatedLoad(point, random, current, get_burst)
+            found = simulated if simulated.reproduces_present() else found
+            if found is not None and found.can_forecast:
+                break
+    return found
+
+
+def _get_queue_wait(result: RunResult, controller: str) -> float:
+    main = result.controller(controller)
+    return 0.0 if main is None else main.queue_wait_seconds_mean or 0.0
+
+
+def _widen(estimate: Estimate, reduced: Estimate, factor: int) -> Estimate:
+    """Give an estimate the relative interval of reduced runs, but no more than their differences stand for."""
+    scale = min(factor, estimate.value / reduced.value) if reduced.value else factor
+    low, high = (estimate.value + scale * (bound - reduced.value) for bound in (reduced.low, reduced.high))
+    return replace(estimate, low=max(0.0, low), high=high)
 
 
 def _is_close(

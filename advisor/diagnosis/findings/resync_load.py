@@ -204,6 +204,8 @@ def _is_wave_without_writes(case: Case, controller: ControllerSignals) -> bool:
     """Whether samples show that keys waited while each object was reconciled once, with hardly a write."""
     if case.scrapes is None or case.harm_of(controller) is Severity.INFO or not _has_few_writes(case):
         return False
+    if controller.controller in case.signals.profile.external_callers:
+        return False  # polls do not write either
     period, seconds = _get_period_seconds(case, controller), case.signals.window.seconds
     # A short wave can fall between two scrapes, so the depth need not show it.
     keys = controller.reconciles.or_else(0.0) + controller.depth_end.or_else(0.0)

@@ -17,6 +17,7 @@ class ClusterTrace:
     scaled: tuple[tuple[float, int], ...] = ()  # later numbers of workers, and when each was set
     settled_seconds: tuple[float, ...] = ()  # when it matched its spec again after each change
     deleted_seconds: float | None = None
+    is_owned: bool = False  # whether a RayJob or RayService made it
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,6 +52,8 @@ class DemandTrace:
     pods: PodTimes
     jobs: tuple[tuple[float, str], ...] = ()  # time and key of each created RayJob
     services: tuple[tuple[float, str], ...] = ()
+    polled: tuple[tuple[str, int], ...] = ()  # kind and number of the objects that are polled from the start
+    job_seconds: float | None = None  # for how long a RayJob runs; None if hardly any ended
 
     @property
     def arrivals(self) -> tuple[ClusterTrace, ...]:

@@ -7,11 +7,13 @@ class Policy(msgspec.Struct, frozen=True, kw_only=True):
     """Targets and bounds of the advice."""
 
     cautious: bool = False
-    """Whether to advise a small step for one bottleneck at a time, instead of choosing all settings together."""
+    """Whether to advise a small step for one bottleneck at a time: tighter bounds for the same search."""
     good_wait_seconds: float = 0.25
     """Mean queue wait that settings are sized for: a quarter of what is worth a warning, so that the load can grow."""
     close_ratio: float = 0.1
     """Fraction by which smaller settings may be slower than the best ones: equal runs differ by almost as much."""
+    close_seconds: float = 0.5
+    """Time by which they may be slower in any case: half of the queue wait that is worth a warning."""
     noticed_gain_ratio: float = 0.2
     """Fraction of what users wait for that new settings have to save, or else the wait target."""
     noticed_gain_seconds: float = 1.0

@@ -173,8 +173,9 @@ def _describe_gain(report: Report) -> str:
     if gain is None:
         return ""
     now, then, low, high = (format_value(value, gain.unit) for value in (gain.now, gain.then, gain.low, gain.high))
-    origin = "simulated, 80 % interval" if gain.simulated else "calculated,"
-    return headline.capitalise(f"{describe_quantity(gain.quantity)} {now} -> {then} ({origin} {low} to {high}).")
+    effect = f"{then} (simulated, 80 % interval {low} to {high})"
+    effect = effect if gain.simulated else f"between {low} and {high} (a range from formulas)"
+    return headline.capitalise(f"{describe_quantity(gain.quantity)} {now} -> {effect}.")
 
 
 def _make_others(report: Report) -> Iterator[Block]:

@@ -110,6 +110,8 @@ def describe_changes(report: Report) -> str:
             values.append(f"{name_setting(report, name)}{now} to {format_setting(name, knob.value)}")
         elif knob.should_change:
             directions.append(f"{knob.direction.value} {name_setting(report, name)} ({knob.reason})")
+    if values and (cores := report.advice.min_cpu_cores):
+        directions.append(f"make sure that {_NAMES['cpu_cores']} is at least {format_setting('cpu_cores', cores)}")
     changes = _join([f"set {_join(values)}", *directions] if values else directions)
     return changes if upgrade is None else ", and ".join(filter(None, (upgrade.summary, changes)))
 

@@ -7,13 +7,14 @@ without a wait; with the limiter off it has no samples. 409 on POST is "already 
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Mapping, Sequence
+from functools import cached_property
 from itertools import pairwise
 
 from advisor.model.inputs.source_data import SeriesStore
 from advisor.model.signal import Quality, Signal, Unit, Window
 from advisor.model.signals import UNSTATED, ApiServerSignals, ClientSignals, VerbSignals
 from advisor.signals.metrics.congestion import measure_queueing_seconds
-from advisor.signals.samples.curves import Curve, Gauge, combine_gauges, increase, merge_times
+from advisor.signals.samples.curves import Curve, Gauge, combine_gauges, increase, increases, merge_times
 from advisor.signals.samples.instances import Histogram, Instances, get_instance
 from advisor.signals.samples.series_names import LEASES, SERVICE_ACCOUNT_LEVEL
 from advisor.signals.samples.signal_factory import SignalFactory
@@ -50,8 +51,10 @@ class ClientSeries:
         self._limiter = Histogram.read(
             store.get(f"{LIMITER}_bucket"), store.get(f"{LIMITER}_sum"), store.get(f"{LIMITER}_count"), instances
         )
-        # All POST requests, merged at the first use.
-        self._posted: Curve | None = None
+
+    @cached_property
+    def _posted(self) -> Curve:
+        return Curve.merge([curve for labels, curve in self._requests if labels.get("method") == "POST"])
 
     @property
     def exposes_durations(self) -> bool:
@@ -73,6 +76,11 @@ class ClientSeries:
                 seen = True
                 total += counted if accept(labels.get("code", ""), labels.get("method", "")) else 0.0
         return total if seen else None
+
+    def list_requests(self, verb: str, times: Sequence[float]) -> list[float]:
+        """Return the requests of one verb in each interval between consecutive times."""
+        curves = [curve for labels, curve in self._requests if labels.get("method") == verb]
+        return [count or 0.0 for count in increases(curves, times)]
 
     def signals(self, window: Window, *, limiter_off: bool) -> ClientSignals:
         """Return all client signals of one window."""
@@ -110,8 +118,6 @@ class ClientSeries:
 
     def _peak_post(self, window: Window) -> float | None:
         """Return the highest rate of POST requests between two scrapes; None without any request."""
-        if self._posted is None:
-            self._posted = Curve.merge([curve for labels, curve in self._requests if labels.get("method") == "POST"])
         curve = self._posted
         low, high = bisect_left(curve.times, window.start), bisect_right(curve.times, window.end)
         times, totals = curve.times[low:high], curve.totals[low:high]

@@ -13,6 +13,8 @@ from advisor.model.signal import Window
 from advisor.signals.samples.curves import Curve, increases, merge_times
 
 _VERB = "PUT"
+_READ = "GET"
+"""The operator reads from its cache. What it gets is a dashboard behind the server's proxy, which is no work there."""
 _MAX_QUIET_IN_FLIGHT = 2.0
 """Requests of one worker, and of the events that it records."""
 _MIN_BUSY_IN_FLIGHT = 3.0
@@ -39,6 +41,7 @@ def measure_queueing_seconds(
             for total, waited in zip(increases(sums, times), increases(limiter_waits.get(verb, ()), times), strict=True)
         ]
         for verb, sums in durations.items()
+        if verb != _READ
     }
     quiet, busy_seconds, busy_count = [], 0.0, 0.0
     intervals = zip(pairwise(times), increases(counts[baseline], times), increases(counts[_VERB], times), strict=True)

@@ -171,6 +171,22 @@ class ControllerSeries:
             return min(area, handed_out) if self.depth.get(window.start) else handed_out
         return area
 
+    def measure_backlog(self, window: Window) -> tuple[float | None, float | None]:
+        """Return mean and peak of the backlog; from the counters if it came and went between two scrapes.
+
+        A key waits for its own reconcile at most as long as that runs. All other waiting is backlog, which exists only
+        while all workers are busy.
+        """
+        mean, peak = self.backlog.mean(window), self.backlog.peak(window)
+        if peak != 0.0 or self.depth.get(window.start):
+            return mean, peak
+        busy_seconds, workers = self.busy_seconds(window), self.workers.last(window)
+        if not (busy_seconds and workers):
+            return mean, peak
+        key_seconds = (increase(self.wait, window) or 0.0) - busy_seconds
+        keys = key_seconds * workers / busy_seconds
+        return (key_seconds / window.seconds, float(math.floor(keys))) if keys >= 1.0 else (mean, peak)
+
     def signals(self, window: Window, log: "LogShare") -> ControllerSignals:
         """Return all signals of this controller in one window."""
         make = SignalFactory(window, self._origin, self.name)
@@ -263,7 +279,8 @@ def _make_workers(series: ControllerSeries, make: SignalFactory, log: LogShare) 
 
 
 def _make_depths(series: ControllerSeries, make: SignalFactory) -> dict[str, Signal]:
-    window, depth, backlog = make.window, series.depth, series.backlog
+    window, depth = make.window, series.depth
+    backlog_mean, backlog_peak = series.measure_backlog(window)
     first, last = depth.get(window.start) or 0.0, depth.last(window)
     less = "workqueue_depth over priorities less controller_runtime_active_workers"
     return {
@@ -277,8 +294,8 @@ def _make_depths(series: ControllerSeries, make: SignalFactory) -> dict[str, Sig
         ),
         **make.make_all(
             Quality.LOWER_BOUND,
-            backlog_mean=(backlog.mean(window), f"mean of {less}"),
-            backlog_peak=(backlog.peak(window), f"max of {less}"),
+            backlog_mean=(backlog_mean, f"mean of {less}"),
+            backlog_peak=(backlog_peak, f"max of {less}"),
         ),
         **make.make_all(
             Quality.ESTIMATED,

@@ -17,6 +17,7 @@ from advisor.signals.samples.curves import (
     combine_gauges,
     get_usual_pause,
     increase,
+    increases,
     merge_times,
     sum_gauges,
 )
@@ -157,6 +158,20 @@ class Histogram:
     def count(self, window: Window) -> float | None:
         """Return the number of observations in the window; None without a sample."""
         return increase(self._count, window)
+
+    def list_observations(self, times: Sequence[float]) -> list[list[tuple[float, int]]]:
+        """Return the middle and the count of each filled bucket, for each interval between consecutive times."""
+        found: list[list[tuple[float, int]]] = [[] for _ in times[1:]]
+        low, below, sums = 0.0, [0] * len(found), increases(self._sum, times)
+        for bound, curves in self._buckets.items():
+            for index, total in enumerate(round(count or 0.0) for count in increases(curves, times)):
+                if (count := total - below[index]) > 0:
+                    # The last bucket has no middle; its observations are what the others leave of the sum.
+                    rest = (sums[index] or 0.0) - sum(value * number for value, number in found[index])
+                    found[index].append((max(low, rest / count) if bound == math.inf else (low + bound) / 2.0, count))
+                    below[index] = total
+            low = bound
+        return found
 
     def share_above(self, bound: float, window: Window) -> float | None:
         """Return the share of observations above a bound, which may be printed as ``9.999999999999999e-06``."""

@@ -77,7 +77,9 @@ FAMILIES: Final = (
     SeriesFamily("kube_pod_container_resource_limits", Scope.CONTAINER),
     SeriesFamily("kuberay_cluster_info", Scope.RAY_OBJECTS, sum_by=("owner_kind", "instance", "pod")),
     SeriesFamily("kuberay_cluster_condition_provisioned", Scope.RAY_OBJECTS, sum_by=("condition", "instance", "pod")),
+    SeriesFamily("kuberay_cluster_provisioned_duration_seconds", Scope.RAY_OBJECTS, sum_by=("instance", "pod")),
     SeriesFamily("kuberay_job_info", Scope.RAY_OBJECTS, sum_by=("instance", "pod")),
+    SeriesFamily("kuberay_job_deployment_status", Scope.RAY_OBJECTS, sum_by=("deployment_status", "instance", "pod")),
     SeriesFamily("kuberay_service_info", Scope.RAY_OBJECTS, sum_by=("instance", "pod")),
     SeriesFamily(
         "apiserver_request_duration_seconds", Scope.API_SERVER, _MEAN, ("verb", "resource", "instance"), _WRITES

@@ -25,6 +25,14 @@ _WORK_SHARE = (0.01, 0.3)
 # Assumed work as a share of a quick binding and of a write; the smaller result counts. The shares are those of the
 # servers whose capacity was measured; larger servers are faster.
 _LIKELY_WORK_SHARES = (0.95, 0.18)
+# Likely and most work of a write where no Pod shows it. The lab's server, on two shared cores, takes about 6 ms.
+_LIKELY_WORK_SECONDS, _MAX_WORK_SECONDS = 0.002, 0.008
+# A server may well be this many times as fast as assumed: a binding's time is mostly not its work.
+_FASTER_FACTOR = 3.0
+# A slower binding waited for the scheduler, and says nothing about the API server.
+_MAX_BINDING_SECONDS = 0.012
+# A figure that a run reproduces within this share is not fitted again.
+_FITTED_RATIO = 0.02
 # Factor by which times of the same system differ between runs (docs/validation/fidelity.md#noise-of-equal-runs).
 _RUN_TO_RUN = 1.08
 # Watch lag if no conflicts were measured. About one in five changes then reaches the cache too late for the next
@@ -129,6 +137,8 @@ class _Fit:
         self.random = random
         self.sees_contention = self.high.settings.concurrency >= _MORE_WORKERS * self.low.settings.concurrency
         self.write_seconds = self.low.measured.write_seconds or _DEFAULT_WRITE_SECONDS
+        quick_seconds = self.low.measured.quick_bound_seconds
+        self.has_bindings = quick_seconds is not None and quick_seconds <= _MAX_BINDING_SECONDS
         self.work_bounds = self._work_bounds()
         self.queueing = None if self.sees_contention else self.low.measured.queueing_seconds
         self.burst = None if self.sees_contention or self.queueing else self.low.measured.burst
@@ -136,7 +146,7 @@ class _Fit:
         if self.burst and self.low.measured.is_limiter_hidden:
             self.write_seconds -= self.burst.queue_seconds
         self.is_limited = (self.low.measured.limiter_wait_seconds_mean or 0.0) > _UNLIMITED_SHARE * self.write_seconds
-        quick_seconds = min(self.low.measured.quick_bound_seconds or math.inf, self.work_bounds[1])
+        quick_seconds = min((self.has_bindings and quick_seconds) or _LIKELY_WORK_SECONDS, self.work_bounds[1])
         self.work_seconds = min(_LIKELY_WORK_SHARES[0] * quick_seconds, _LIKELY_WORK_SHARES[1] * self.write_seconds)
         if self.low.measured.is_limiter_hidden:
             # The request time was measured during a burst, so it includes queueing.
@@ -152,8 +162,8 @@ class _Fit:
 
         Binding a Pod is a write by a client close to the server, so its time is an upper bound.
         """
-        bindings = (point.measured.pod_bound_seconds or math.inf for point in self.points)
-        most = min(_WORK_SHARE[1] * self.write_seconds, *bindings)
+        bindings = [point.measured.pod_bound_seconds or math.inf for point in self.points]
+        most = min(_WORK_SHARE[1] * self.write_seconds, *(bindings if self.has_bindings else [_MAX_WORK_SECONDS]))
         if self.low.measured.is_limiter_hidden:
             # Measured while every worker sent requests, which the server handles one after another.
             most = min(most, self.write_seconds / self.low.settings.concurrency)
@@ -273,6 +283,8 @@ class _Fit:
         def busy(delay: float) -> float:
             return self._simulate(self.low, with_delay(delay)).busy_worker_seconds("raycluster")
 
+        if abs(busy(self.world.request_seconds["POST"]) - wanted) <= _FITTED_RATIO * wanted:
+            return
         delay = solve(busy, wanted, 0.0, 2.0 * self.write_seconds)
         # The busy time has random jumps, which can mislead the bisection; one step along the slope corrects it.
         result = self._simulate(self.low, with_delay(delay))
@@ -367,6 +379,9 @@ class _Fit:
         def conflicts(lag: float) -> float:
             return float(self._simulate(self.low, replace(self.world, watch_lag_seconds=lag)).conflicts)
 
+        # A count of chance events varies by its square root.
+        if abs(conflicts(self.world.watch_lag_seconds) - measured.conflicts) < math.sqrt(measured.conflicts):
+            return
         most = measured.pod_bound_seconds or _MAX_LAG_SECONDS
         lag = solve(conflicts, measured.conflicts, 0.0, most)
         start = self._pod_start(self.world.pod_work_seconds, lag)
@@ -408,7 +423,7 @@ class _Fit:
             floor = "default" if is_unknown else f"Pods created before the client's burst was used up ({low.name})"
             busy = "default"
         least, most = self.work_bounds
-        likely_work = (min(work, math.sqrt(least * most)), max(work, most))
+        likely_work = (min(work / _FASTER_FACTOR, math.sqrt(least * most)), max(work, most))
         parameters = [
             # The first seconds show fewer requests than a whole run.
             near("request_seconds", world.request_seconds["POST"], _RUN_TO_RUN ** (2 if is_hidden else 1), floor),

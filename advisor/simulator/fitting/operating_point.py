@@ -1,7 +1,7 @@
 """Operating points: settings, load and measured figures, from which the simulator is calibrated."""
 
 from dataclasses import dataclass, replace
-from statistics import median
+from statistics import median, median_high
 
 from advisor.model.inputs.demand_trace import DemandTrace
 from advisor.signals.operator_signals import OperatorSignals
@@ -20,6 +20,8 @@ _MIN_QUEUEING_SECONDS = 0.03
 _MIN_QUEUEING_WORKERS = 4
 _MAX_QUEUEING_SHARE = 0.85
 _OFTEN_DELAYED_RATIO = 0.25
+_LIMIT_SECONDS = 7200.0
+_ENDLESS_SECONDS = 1e9
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,6 +61,12 @@ class MeasuredFigures:
     polling: PollingFigures | None = None
     quick_bound_seconds: float | None = None  # lower quartile of the times from a Pod's creation to bound
 
+    @property
+    def waiting_key_seconds(self) -> float | None:
+        """Total queue wait of RayClusters. Unlike the mean, it does not depend on how many short reconciles follow."""
+        wait_seconds, reconciles = self.queue_wait_seconds_mean, self.reconciles
+        return None if wait_seconds is None or reconciles is None else wait_seconds * reconciles
+
 
 @dataclass(frozen=True, slots=True)
 class OperatingPoint:
@@ -69,6 +77,7 @@ class OperatingPoint:
     workload: Workload
     measured: MeasuredFigures
     look_on_seconds: float = 0.0  # mean time that a measurement continues after the last ready cluster
+    is_rebuilt: bool = False  # whether the load follows from metrics instead of object changes
 
     def as_measured(self) -> "OperatingPoint":
         """Return the point for runs with its own settings: its arrivals already contain their delays."""
@@ -116,26 +125,31 @@ def make_workload(trace: DemandTrace) -> Workload:
     Clusters of unknown size get the median size. The run continues after the last ready cluster as long as the trace
     does, so that both compute their means over the same time.
     """
-    sizes = sorted(cluster.workers for cluster in trace.clusters if cluster.workers is not None)
-    usual = sizes[len(sizes) // 2] if sizes else 0
-    last = trace.last_ready_seconds
-    by_job = trace.jobs or trace.services
-    arrivals = () if by_job else trace.arrivals
+    sizes = [cluster.workers for cluster in trace.arrivals or trace.clusters if cluster.workers is not None]
+    usual = median_high(sizes or (0,))
+    owned = median_high([item.workers for item in trace.arrivals if item.is_owned and item.workers] or (usual,))
+    last, job_seconds = trace.last_ready_seconds, trace.job_seconds or _ENDLESS_SECONDS
+    owners = [("RayJob", *job) for job in trace.jobs] + [("RayService", *service) for service in trace.services]
     return Workload(
-        existing=tuple(
-            Existing(cluster.key, usual if cluster.workers is None else cluster.workers)
-            for cluster in trace.clusters
-            if cluster.created_seconds is None
+        existing=(
+            *(
+                Existing(cluster.key, usual if cluster.workers is None else cluster.workers)
+                for cluster in trace.clusters
+                if cluster.created_seconds is None
+            ),
+            *(
+                Existing(f"polled/{kind}-{index}", 0, 1, kind, job_seconds * (index + 0.5) / count)
+                for kind, count in trace.polled
+                for index in range(count)
+            ),
         ),
         arrivals=(
             *(
-                Arrival(
-                    arrival.created_seconds or 0.0, arrival.key, usual if arrival.workers is None else arrival.workers
-                )
-                for arrival in arrivals
+                Arrival(item.created_seconds or 0.0, item.key, usual if item.workers is None else item.workers)
+                for item in trace.arrivals
+                if not (item.is_owned and owners)
             ),
-            *(Arrival(at, key, usual, kind="RayJob") for at, key in trace.jobs),
-            *(Arrival(at, key, usual, kind="RayService") for at, key in trace.services),
+            *(Arrival(at, key, owned, kind=kind, run_seconds=job_seconds) for kind, at, key in owners),
         ),
         scalings=tuple(
             Scaling(at, cluster.key, workers) for cluster in trace.clusters for at, workers in cluster.scaled
@@ -145,7 +159,8 @@ def make_workload(trace: DemandTrace) -> Workload:
             for cluster in trace.clusters
             if cluster.deleted_seconds is not None
         ),
-        duration_seconds=None if last is not None and not by_job else trace.seconds,
+        duration_seconds=None if last is not None and not owners and not trace.polled else trace.seconds,
+        limit_seconds=trace.seconds + _LIMIT_SECONDS,
         tail_seconds=max(0.0, trace.seconds - last) if last is not None else 0.0,
         arrival_wait_share=_ARRIVAL_WAIT_SHARE,
     )
@@ -202,7 +217,7 @@ def _measure(signals: OperatorSignals, trace: DemandTrace) -> MeasuredFigures:
         burst=burst,
         quick_bound_seconds=bindings[len(bindings) // 4] if bindings else None,
         queueing_seconds=None if is_limiter_hidden else _measure_queueing(signals, bindings, write_seconds),
-        polling=_measure_polling(signals) if trace.jobs or trace.services else None,
+        polling=_measure_polling(signals) if trace.jobs or trace.services or trace.polled else None,
         queue_wait_seconds_mean=None if main is None else main.queue_wait_seconds_mean.value,
         busy_worker_seconds=None if main is None else main.busy_worker_seconds.value,
         reconciles=None if main is None else main.reconciles.value,

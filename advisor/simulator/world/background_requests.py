@@ -7,6 +7,7 @@ other; from 0.23 on equal events form a series, which is posted once and patched
 from dataclasses import dataclass
 from typing import Final
 
+from advisor.knowledge.defaults import MAX_EVENTS_PER_OBJECT
 from advisor.simulator.world.api_client import Call, Client
 from advisor.simulator.world.virtual_time import EventLoop, ServerQueue
 
@@ -31,14 +32,16 @@ class EventRecorder:
 
     def record(self, key: str, reason: str) -> None:
         """Record an event of an object."""
-        if not self._as_series:
-            self._unwritten += 1
-            if self._unwritten == 1:
-                self._client.call(self._post, self._send_next)
-            return
-        event = (key, reason)
+        event = (key, reason if self._as_series else "")
         seen = self._seen
         count = seen.get(event, 0)
+        if not self._as_series:
+            if count < MAX_EVENTS_PER_OBJECT:
+                seen[event] = count + 1
+                self._unwritten += 1
+                if self._unwritten == 1:
+                    self._client.call(self._post, self._send_next)
+            return
         # The first event is posted, the second patches it into a series; later ones need no request.
         if count < _WRITES:
             seen[event] = count + 1

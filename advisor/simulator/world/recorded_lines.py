@@ -222,7 +222,8 @@ class ObjectLines:
             born_ns = now_ns if event == "ADDED" else -1
             known = self.clusters[look.key] = KnownCluster(look, self._uid(), born_ns)
         if look.was_ready and known.ready_after_ns is None and known.created_ns >= 0:
-            known.ready_after_ns = now_ns - known.created_ns
+            # KubeRay counts from the creation timestamp, which has whole seconds.
+            known.ready_after_ns = now_ns - known.created_ns + known.created_ns % 1_000_000_000
         known.look = look
         if event == "DELETED":
             del self.clusters[look.key]

@@ -1,0 +1,182 @@
+"""What the metrics show of a load from scrape to scrape: objects, reconciles and requests."""
+
+import math
+from bisect import bisect_left, bisect_right
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from itertools import pairwise
+from statistics import fmean
+from typing import Final
+
+from advisor.knowledge.defaults import LEASE_WRITES_PER_SECOND, RAYJOB_POLL_SECONDS, RAYSERVICE_POLL_SECONDS
+from advisor.model.inputs.source_data import Series, SeriesStore
+from advisor.model.signal import Window
+from advisor.signals.metrics.client import ClientSeries
+from advisor.signals.metrics.controllers import ControllerSeries
+from advisor.signals.samples.curves import combine_gauges, increase, increases
+from advisor.signals.samples.instances import Instances
+
+_OWNERS: Final = {
+    "RayJob": ("kuberay_job_info", RAYJOB_POLL_SECONDS),
+    "RayService": ("kuberay_service_info", RAYSERVICE_POLL_SECONDS),
+}
+"""The series that counts each kind of polled object, and its timer."""
+_CLUSTERS: Final = "kuberay_cluster_info"
+_PROVISIONED: Final = "kuberay_cluster_condition_provisioned"
+_DURATION: Final = "kuberay_cluster_provisioned_duration_seconds"
+_JOB_STATUS: Final = "kuberay_job_deployment_status"
+_POLLED_STATUSES: Final = ("Initializing", "Running")
+_TRUNCATED_SECONDS: Final = 0.5
+"""Mean excess of that duration, which counts from a creation timestamp in whole seconds."""
+_CALM_SHARE: Final = 0.15
+"""A queue wait up to this share of the time until ready leaves most of that to the Pods."""
+_POLLS_PER_POST: Final = 3.0
+"""Polls that take as long to simulate as one POST request with all that follows it."""
+
+
+@dataclass(frozen=True, slots=True)
+class Activity:
+    """One window. Lists have a value for each scrape, or for each interval between two."""
+
+    start: float  # Unix time of the first scrape
+    times: Sequence[float]  # seconds from the start
+    # RayCluster reconciles that ended in each interval: their approximate seconds, and how many took that long.
+    reconciles: Sequence[Sequence[tuple[float, int]]]
+    running_seconds: float  # age of the oldest RayCluster reconcile at the end
+    depths: Sequence[float]  # of the RayCluster queue
+    objects: Mapping[str, Sequence[float]]  # by kind; empty if the release does not count them
+    owned_clusters: Sequence[float]  # those of RayJobs and RayServices
+    polled: Mapping[str, Sequence[float]]  # by kind, the objects that are polled
+    requests: Mapping[str, float]  # successful ones in the window, by verb
+    ready_seconds_mean: float | None  # of the RayClusters that got ready
+
+
+class ActivitySeries:
+    """The series that show a load, for any window."""
+
+    def __init__(
+        self, store: SeriesStore, instances: Instances, controllers: Iterable[ControllerSeries], client: ClientSeries
+    ) -> None:
+        self._store = store
+        self._instances = instances
+        self._client = client
+        self._controllers = {controller.name: controller for controller in controllers}
+
+    def read(self, times: Sequence[float]) -> Activity | None:
+        """Return the activity between scrapes; None without a RayCluster controller or without an interval."""
+        main = self._controllers.get("raycluster")
+        if main is None or len(times) < 2:  # an interval has two ends
+            return None
+        window, clusters = Window(times[0], times[-1]), self._store.get(_CLUSTERS)
+        names = {"RayCluster": _CLUSTERS} | {kind: name for kind, (name, _) in _OWNERS.items()}
+        objects = {kind: self._count(self._store.get(name), times) for kind, name in names.items()}
+        objects = objects if any(map(self._store.get, names.values())) else {}
+        return Activity(
+            start=times[0],
+            times=[time - times[0] for time in times],
+            reconciles=main.time.list_observations(times),
+            running_seconds=main.longest.last(window) or 0.0,
+            depths=[depth or 0.0 for depth in main.depth.get_each(times)],
+            objects=objects,
+            owned_clusters=self._count((item for item in clusters if item.labels.get("owner_kind") in _OWNERS), times),
+            polled={kind: self._count_polled(kind, times, objects.get(kind)) for kind in _OWNERS},
+            requests={verb: self._count_requests(verb, window) for verb in ("POST", "PUT", "PATCH", "DELETE")},
+            ready_seconds_mean=self._measure_ready_seconds(times),
+        )
+
+    def find_worst_part(self, times: Sequence[float], max_posts: float) -> Window:
+        """Return the part of a long load in which keys waited most.
+
+        It begins and ends where no new object waits, so it stands by itself. It has about `max_posts` POST requests, or
+        more if the longest backlog does.
+        """
+        costs, updates = (self._client.list_requests(verb, times) for verb in ("POST", "PUT"))
+        jobs = self._count(self._store.get(_OWNERS["RayJob"][0]), times)
+        waits, is_open = [0.0] * len(costs), [False] * len(costs)
+        for name, controller in self._controllers.items():
+            backlogs, done = controller.backlog.get_each(times), increases(controller.done, times)
+            for index, waited in enumerate(increases(controller.wait, times)):
+                waits[index] += waited or 0.0
+                if name == "raycluster":
+                    is_open[index] |= bool(backlogs[index])
+                    continue
+                costs[index] += (done[index] or 0.0) / _POLLS_PER_POST
+                # Polled objects may wait for ever. Only a batch that is still being started must not be cut.
+                is_starting = updates[index] > 2.0 * LEASE_WRITES_PER_SECOND * (times[index + 1] - times[index])
+                is_open[index] |= bool(backlogs[index]) and is_starting and jobs[index + 1] <= jobs[index]
+        cuts = [0, *(index for index in range(1, len(costs)) if not is_open[index]), len(costs)]
+        first, last = _grow_around_worst(
+            [sum(waits[low:high]) for low, high in pairwise(cuts)],
+            [sum(costs[low:high]) for low, high in pairwise(cuts)],
+            max_posts,
+        )
+        return Window(times[cuts[first]], times[cuts[last + 1]])
+
+    def _count(self, series: Iterable[Series], times: Sequence[float]) -> list[float]:
+        """Return the largest count at each time, since every replica counts the same objects."""
+        return [count or 0.0 for count in combine_gauges(self._instances.gauges(series), max).get_each(times)]
+
+    def _count_requests(self, verb: str, window: Window) -> float:
+        return self._client.requests(window, lambda code, method: method == verb and code.startswith("2")) or 0.0
+
+    def _count_polled(self, kind: str, times: Sequence[float], objects: Sequence[float] | None) -> Sequence[float]:
+        """Count the polled objects by their status, or else by Little's law: each waits for its timer or a worker."""
+        controller, statuses = self._controllers.get(kind.lower()), self._store.get(_JOB_STATUS)
+        if controller is None:
+            return [0.0] * len(times)
+        if kind == "RayJob" and statuses:
+            return self._count(
+                (job for job in statuses if job.labels.get("deployment_status") in _POLLED_STATUSES), times
+            )
+        timers, busy = increases(controller.results["requeue_after"], times), controller.busy_seconds_each(times)
+        depths, polled = controller.depth.get_each(times), []
+        for index, (start, end) in enumerate(pairwise(times)):
+            seconds = (timers[index] or 0.0) * _OWNERS[kind][1] + (busy[index] or 0.0)
+            polled.append(seconds / (end - start) + (depths[index + 1] or 0.0))
+        return list(map(min, [polled[0], *polled], objects or [math.inf] * len(times)))
+
+    def measure_calm_ready_seconds(self, times: Sequence[float]) -> float | None:
+        """Return the mean time until ready of the clusters that hardly waited for a worker; None if all did."""
+        main, total_seconds, total = self._controllers["raycluster"], 0.0, 0.0
+        for end, count, seconds in self._list_ready(times):
+            window = Window(end - seconds - (times[1] - times[0]), end)
+            wait_seconds = (increase(main.wait, window) or 0.0) / (increase(main.gets, window) or 1.0)
+            is_huge = (main.longest.peak(window) or 0.0) > max(1.0, seconds / 2.0)
+            if wait_seconds <= _CALM_SHARE * seconds and not is_huge:
+                # A cluster waits before its first reconcile, and before the last.
+                total_seconds, total = total_seconds + count * (seconds - 2.0 * wait_seconds), total + count
+        return total_seconds / total if total else None
+
+    def _list_ready(self, times: Sequence[float]) -> Iterator[tuple[float, float, float]]:
+        """Yield the end of each interval in which clusters got ready, their number, and their mean time until then."""
+        clusters, ready = self._count(self._store.get(_CLUSTERS), times), self._count_ready(times)
+        totals = self._count(self._store.get(_DURATION), times)
+        for index in range(1, len(times)):
+            count, seconds = ready[index] - ready[index - 1], totals[index] - totals[index - 1]
+            # A deletion takes its cluster's figures along.
+            if count > 0.0 and seconds > 0.0 and clusters[index] >= clusters[index - 1]:
+                yield times[index], count, max(seconds / count - _TRUNCATED_SECONDS, seconds / count / 2.0)
+
+    def _count_ready(self, times: Sequence[float]) -> list[float]:
+        provisioned = self._store.get(_PROVISIONED)
+        return self._count((series for series in provisioned if series.labels.get("condition") == "true"), times)
+
+    def _measure_ready_seconds(self, times: Sequence[float]) -> float | None:
+        ready = list(self._list_ready(times))
+        return fmean([seconds for _, _, seconds in ready], [count for _, count, _ in ready]) if ready else None
+
+
+def select_scrapes(scrapes: Sequence[float], window: Window) -> Sequence[float]:
+    """Return the times of the scrapes in a window."""
+    return scrapes[bisect_left(scrapes, window.start) : bisect_right(scrapes, window.end)]
+
+
+def _grow_around_worst(waits: Sequence[float], costs: Sequence[float], max_cost: float) -> tuple[int, int]:
+    """Return the first and the last of the parts around that with the longest wait, up to a total cost."""
+    first = last = max(range(len(waits)), key=waits.__getitem__)
+    # Even the largest part gets its quiet neighbours, in which its clusters become ready.
+    left = max(max_cost - costs[first], 0.1 * costs[first])
+    while neighbours := [index for index in (last + 1, first - 1) if 0 <= index < len(costs) and costs[index] <= left]:
+        index = max(neighbours, key=waits.__getitem__)
+        first, last, left = min(first, index), max(last, index), left - costs[index]
+    return first, last

@@ -1,0 +1,272 @@
+"""Rebuilds the load from metrics, where no object changes show it.
+
+KubeRay's count of RayClusters gives their arrivals, POST requests give their Pods, and the reconcile histogram shows a
+cluster that is much larger than the others. Long reconciles without new clusters are scale-ups. Scrapes do not show
+when objects came between them: runs fit that to the measured waits.
+"""
+
+import math
+from bisect import bisect_left
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from itertools import accumulate, pairwise
+from operator import sub
+from statistics import fmean, median_low
+from typing import Final
+
+from advisor.knowledge.defaults import LEASE_WRITES_PER_SECOND, MAX_EVENTS_PER_OBJECT
+from advisor.model.inputs.demand_trace import ClusterTrace, DemandTrace, PodTimes
+from advisor.signals.metrics.activity import Activity
+from advisor.signals.operator_signals import OperatorSignals
+from advisor.simulator.fitting.calibration import RandomSource
+from advisor.simulator.fitting.numerics import shape
+from advisor.simulator.fitting.operating_point import OperatingPoint, get_settings, make_operating_point
+from advisor.simulator.fitting.reduced_load import FIXED_WRITES, ReducedLoad
+
+_NO_PODS: Final = PodTimes(0, None, None, 0.0, None)
+_OWNER_POSTS: Final = 4
+"""POST requests of a new RayJob or RayService: its cluster, a Service, a Job or a second Service, and an Event."""
+_CREATING_WRITES: Final = 2.2
+"""A reconcile that takes as long as this many writes does more than write a status."""
+_MIN_GROWN_SHARE: Final = 0.5
+"""With fewer new clusters than this share of such reconciles, the load is one of scale-ups, or deletions hide it."""
+_HUGE_FACTOR: Final = 4.0
+"""Reconciles of equal clusters differ by less, although a client's burst or a retry makes them differ."""
+_FULL_BUCKET_RATIO: Final = 0.8
+_MAX_PODS: Final = 1_000_000
+_MAX_EXISTING: Final = 2000
+_MIN_ENDED_SHARE: Final = 0.1
+_POD_START_SPREAD: Final = (0.8, 1.0, 1.2)
+_SLOWEST_POD_FACTOR: Final = 1.15
+"""A cluster waits for the slowest of its Pods."""
+_CLOSE_RATIO: Final = 0.1
+_EARLINESS_STEPS: Final = (0.25, 0.125, 0.0625, 0.0625)
+
+
+def rebuild_point(
+    name: str, signals: OperatorSignals, activity: Activity, calm_ready_seconds: float | None, random: RandomSource
+) -> OperatingPoint | None:
+    """Return the operating point that reproduces the metrics; None if they show neither new Pods nor polls.
+
+    `calm_ready_seconds` is the time until ready without queue waits. Without it, these waits hide the start of
+    Pods, so the point has no time until ready.
+    """
+    work = _Work.find(signals, activity, random)
+    own_seconds = (median_low(work.sizes or (0,)) + FIXED_WRITES) * (work.write_seconds or 0.0)
+
+    inferred = (("POST", work.write_seconds),) if work.write_seconds else ()
+
+    def make_point(earliness: float) -> OperatingPoint:
+        point = make_operating_point(name, signals, add_polled(work.make_trace(earliness), activity))
+        measured = replace(
+            point.measured,
+            ready_seconds_mean=activity.ready_seconds_mean if work.is_new and calm_ready_seconds else None,
+            pod_running_seconds=max(0.0, (calm_ready_seconds or 0.0) - own_seconds) / _SLOWEST_POD_FACTOR,
+            conflicts=None,  # they depend on the times of single Pods
+            write_seconds=work.write_seconds,
+            api_seconds_by_verb=point.measured.api_seconds_by_verb or inferred,
+            is_limiter_hidden=work.is_limiter_hidden,
+            interval_quantiles=tuple(factor * work.pod_seconds for factor in shape(()) if work.pod_seconds),
+            running_quantiles=_POD_START_SPREAD,
+        )
+        # Arrivals that are known only by their scrape were not delayed by the API server.
+        return replace(point, measured=measured, is_rebuilt=True).as_measured()
+
+    point = make_point(earliness := 0.5)
+    if not work.sizes:
+        return None if point.measured.polling is None else point
+    load, waited_seconds = ReducedLoad(point, random), point.measured.waiting_key_seconds or 0.0
+    for step in _EARLINESS_STEPS:
+        simulated_seconds = load.estimate_waiting_seconds(point)
+        if abs(simulated_seconds - waited_seconds) <= _CLOSE_RATIO * waited_seconds:
+            break
+        point = make_point(earliness := earliness + math.copysign(step, waited_seconds - simulated_seconds))
+    return point
+
+
+def add_polled(trace: DemandTrace, activity: Activity) -> DemandTrace:
+    """Add the RayJobs and RayServices that are polled from the start, and for how long a RayJob runs."""
+    arrivals = {"RayJob": len(trace.jobs), "RayService": len(trace.services)}
+    # Objects whose arrivals do not show are taken to be there all the time, as many as while there were most.
+    standing = {
+        kind: round(counts[0] if arrivals[kind] else fmean(count for count in counts if count >= max(counts) / 2.0))
+        for kind, counts in activity.polled.items()
+    }
+    jobs, job_seconds = activity.polled["RayJob"], None
+    total = standing["RayJob"] + arrivals["RayJob"]
+    if arrivals["RayJob"] and (ended := total - jobs[-1]) > _MIN_ENDED_SHARE * total:
+        stay_seconds = fmean(jobs) * activity.times[-1] / ended  # Little's law
+        job_seconds = max(stay_seconds - (activity.ready_seconds_mean or 0.0), stay_seconds / 2.0)
+    return replace(trace, polled=tuple(item for item in standing.items() if item[1]), job_seconds=job_seconds)
+
+
+@dataclass(frozen=True, slots=True)
+class _Work:
+    """The clusters that were created or scaled, in order of time."""
+
+    activity: Activity
+    random: RandomSource
+    sizes: Sequence[int]  # new worker Pods of each
+    started: Sequence[float]  # how many of them a worker had begun by each scrape
+    begins: Sequence[float]  # the earliest time for them in each interval
+    is_new: bool  # whether they are new clusters, which KubeRay counted
+    write_seconds: float | None
+    is_limiter_hidden: bool
+    pod_seconds: float  # time to create a Pod, which admission can make longer than other writes; 0 if unknown
+
+    @classmethod
+    def find(cls, signals: OperatorSignals, activity: Activity, random: RandomSource) -> "_Work":
+        """Find number and sizes of the clusters."""
+        settings, requests = get_settings(signals), activity.requests
+        new = {kind: _list_growth(counts)[-1] for kind, counts in activity.objects.items()}
+        grown = round(new.pop("RayCluster", 0.0))
+        posts = requests["POST"] + (0.0 if settings.events_as_series else requests["PATCH"])
+        posts -= _OWNER_POSTS * min(sum(new.values()), grown)
+        statuses = max(0.0, requests["PUT"] - LEASE_WRITES_PER_SECOND * activity.times[-1])
+        reconciles = _list_reconciles(activity, round(posts + statuses))
+        main = signals.controller("raycluster")
+        busy_seconds = 0.0 if main is None else main.busy_worker_seconds.or_else(0.0)
+        # Before 1.7 every second POST is an Event, which no worker waits for.
+        mean_seconds = signals.client.write_api_seconds_mean.value or busy_seconds / max(1.0, posts / 2.0 + statuses)
+        count = min(sum(seconds >= _CREATING_WRITES * mean_seconds for seconds, _ in reconciles), round(posts / 2.0))
+        is_new = grown > 0 and grown >= _MIN_GROWN_SHARE * count
+        if is_new:
+            count = min(grown, max(count, grown - round(activity.depths[-1])))
+        else:
+            # With one new Pod a reconcile is too short to stand out.
+            count = count or min(len(reconciles), round(posts / 2.0))
+        served = sorted(reconciles[: max(0, count)], key=lambda reconcile: reconcile[1])
+        sizes = _share_pods([seconds for seconds, _ in served], posts, is_new, as_series=settings.events_as_series)
+        waiting = max(0, grown - len(sizes)) if is_new else min(len(sizes), round(activity.depths[-1] / 2.0))
+        pods = sum(sizes) + is_new * len(sizes)
+        saturated_seconds = busy_seconds / settings.concurrency
+        is_full = 0.0 < settings.qps * saturated_seconds * _FULL_BUCKET_RATIO < pods - settings.burst
+        is_hidden = is_full and not signals.client.write_api_seconds_mean.known
+        write_seconds = busy_seconds / max(1.0, pods + is_new * len(sizes) + statuses)
+        if is_hidden and (others := reconciles[count : round(statuses)]):
+            # A status has its own bucket, so the reconciles that only write one do not wait for the limiter.
+            write_seconds = min(write_seconds, median_low(seconds for seconds, _ in others))
+        starts = [start for _, start in served]
+        return cls(
+            activity,
+            random,
+            sizes=[*sizes, *[median_low(sizes)] * waiting] if sizes else [],
+            started=[0, *(bisect_left(starts, time) for time in activity.times[1:-1]), len(sizes)],
+            begins=_list_begins(activity, settings.concurrency),
+            is_new=is_new,
+            write_seconds=signals.client.write_api_seconds_mean.value or write_seconds or None,
+            is_limiter_hidden=is_hidden,
+            pod_seconds=_estimate_pod_seconds(signals, [seconds for seconds, _ in served], sizes, is_new),
+        )
+
+    def make_trace(self, earliness: float) -> DemandTrace:
+        """Return the load; from 0 to 1, `earliness` lets objects come closer together and so wait longer."""
+        activity = self.activity
+        existing = min(_MAX_EXISTING, round(activity.objects["RayCluster"][0])) if activity.objects else 0
+        clusters = list(self._list_new(earliness) if self.is_new else self._list_scaled(earliness, existing))
+        idle = existing - (0 if self.is_new else len(clusters))
+        owners = (self._list_times(activity.objects.get(kind), earliness) for kind in ("RayJob", "RayService"))
+        jobs, services = (
+            tuple((time, f"new/{prefix}-{index}") for index, time in enumerate(times))
+            for prefix, times in zip(("job", "service"), owners, strict=True)
+        )
+        old = (ClusterTrace(f"old/cluster-{index}", None, 0, None) for index in range(idle))
+        return DemandTrace(activity.start, activity.times[-1], (*old, *clusters), _NO_PODS, jobs, services)
+
+    def _spread(self, totals: Sequence[float], closeness: float) -> list[float]:
+        """Return a time for each of the objects that have come by each scrape.
+
+        With closeness 0 they come at random times of their interval; with 1 together, next to the busier neighbour.
+        """
+        counts = [0, *(round(later) - round(earlier) for earlier, later in pairwise(totals)), 0]
+        random, times = self.random(0), list[float]()
+        for index, (start, end) in enumerate(zip(self.begins, self.activity.times[1:], strict=True), 1):
+            before, count, after = counts[index - 1 : index + 2]
+            width = (1.0 - closeness) ** 2 * (end - start)
+            first = end - width if after > max(before, count / 2.0) else start
+            times += sorted(first + width * random.random() for _ in range(count))
+        return times
+
+    def _list_times(self, counts: Sequence[float] | None, earliness: float) -> list[float]:
+        return self._spread(_list_growth(counts), earliness) if counts and self.sizes else []
+
+    def _list_new(self, earliness: float) -> Iterator[ClusterTrace]:
+        owned = self.activity.owned_clusters
+        plain = list(map(sub, self.activity.objects["RayCluster"], owned))
+        arrivals = sorted(
+            (time, counts is owned) for counts in (plain, owned) for time in self._list_times(counts, earliness)
+        )
+        for index, ((time, is_owned), size) in enumerate(zip(arrivals, self.sizes, strict=False)):
+            yield ClusterTrace(f"new/cluster-{index}", time, size, None, is_owned=is_owned)
+
+    def _list_scaled(self, earliness: float, existing: int) -> Iterator[ClusterTrace]:
+        """Scale the clusters in turn. A scale-up has come once a worker has begun it, or its key waits."""
+        share, total = min(1.0, 1.5 * earliness), len(self.sizes)
+        come = (
+            min(total, count + share * depth) for count, depth in zip(self.started, self.activity.depths, strict=True)
+        )
+        times = self._spread([0.0, *list(accumulate(come, max))[1:-1], total], earliness)
+        keys = min(total, existing or total)
+        for index in range(keys):
+            scaled = tuple(zip(times[index::keys], accumulate(self.sizes[index::keys]), strict=True))
+            yield ClusterTrace(f"scaled/cluster-{index}", None, 0, None, scaled)
+
+
+def _list_growth(counts: Sequence[float]) -> list[float]:
+    """Return the total increase of a count up to each scrape."""
+    return list(accumulate((max(0.0, later - earlier) for earlier, later in pairwise(counts)), initial=0.0))
+
+
+def _list_reconciles(activity: Activity, writes: int) -> list[tuple[float, float]]:
+    """Return duration and start of the longest reconciles, the longest first; no more than could have written."""
+    found = [(activity.running_seconds, activity.times[-1], activity.times[-1], 1)] if activity.running_seconds else []
+    for (start, end), ended in zip(pairwise(activity.times), activity.reconciles, strict=True):
+        found += [(seconds, start, end, count) for seconds, count in ended]
+    reconciles: list[tuple[float, float]] = []
+    for seconds, start, end, count in sorted(found, reverse=True):
+        ends = (start + (end - start) * (index + 0.5) / count for index in range(min(count, writes - len(reconciles))))
+        reconciles += [(seconds, time - seconds) for time in ends]
+    return reconciles
+
+
+def _estimate_pod_seconds(
+    signals: OperatorSignals, durations: Sequence[float], sizes: Sequence[int], is_new: bool
+) -> float:
+    """Return what the status and the Service leave of the reconciles' time for each Pod."""
+    update = next((verb.api_seconds_mean.value for verb in signals.client.verbs if verb.verb == "PUT"), None)
+    if not update or not sizes:
+        return 0.0
+    return max(0.0, sum(durations) - (1 + is_new) * len(sizes) * update) / (sum(sizes) + is_new * len(sizes))
+
+
+def _share_pods(durations: Sequence[float], posts: float, is_new: bool, *, as_series: bool) -> list[int]:
+    """Return the worker Pods of each reconcile, which together with their Events make the POST requests."""
+    if not durations:
+        return []
+    usual = median_low(durations)
+    weights = list(accumulate(seconds / usual if seconds >= _HUGE_FACTOR * usual else 1.0 for seconds in durations))
+    fixed = 2 * is_new  # the Service and the head
+
+    def list_sizes(pods: int) -> list[int]:
+        totals = [0, *(round(weight / weights[-1] * pods) for weight in weights)]
+        return [max(later - earlier - fixed, not is_new) for earlier, later in pairwise(totals)]
+
+    def count_posts(pods: int) -> int:
+        return sum(
+            size + fixed + (fixed + bool(size) if as_series else min(MAX_EVENTS_PER_OBJECT, size + fixed))
+            for size in list_sizes(pods)
+        )
+
+    return list_sizes(bisect_left(range(min(_MAX_PODS, math.ceil(posts))), posts, key=count_posts))
+
+
+def _list_begins(activity: Activity, workers: int) -> list[float]:
+    """Return the earliest time for new objects in each interval. A backlog that began in it kept all workers busy."""
+    begins = []
+    for (start, end), (before, after), ended in zip(
+        pairwise(activity.times), pairwise(activity.depths), activity.reconciles, strict=True
+    ):
+        busy_seconds = sum(seconds * count for seconds, count in ended)
+        is_new_backlog = not before and after > workers and busy_seconds
+        begins.append(max(start, end - busy_seconds / workers) if is_new_backlog else start)
+    return begins

@@ -1,0 +1,173 @@
+"""A calibrated load that is quick to run many times.
+
+A large load runs in an n-th of the time, with every n-th of its small clusters and an n-th of the Pods of its large
+ones. Rates and so all limits stay the same, and every backlog lasts an n-th as long.
+"""
+
+from dataclasses import replace
+from statistics import fmean
+from typing import Final
+
+from advisor.simulator.fitting.calibration import RandomSource, calibrate
+from advisor.simulator.fitting.operating_point import OperatingPoint
+from advisor.simulator.parameters import OperatorSettings, WorldParameters
+from advisor.simulator.run_result import RunResult
+from advisor.simulator.simulation import simulate
+from advisor.simulator.workload import Existing, Workload
+
+_PODS: Final = 450
+"""Pods of a reduced load. A load with fewer than twice as many stays as it is."""
+_MIN_SMALL_CLUSTERS: Final = 50
+"""More than the workers that are tried, unless the small clusters are a minor part of the load."""
+_MINOR_SHARE: Final = 0.25
+_MIN_LARGE_WRITES: Final = 8
+FIXED_WRITES: Final = 4
+"""Writes of a new cluster besides its worker Pods: Service, head Pod and two statuses."""
+_POLL_SECONDS: Final = 12.0
+"""Time for a few polls of each object."""
+_MIN_JOBS: Final = 40
+_MIN_JOB_SECONDS: Final = 20.0
+_KWOK_START_SECONDS: Final = 0.5
+"""A quicker start of Pods is only requests, whose time stays the same."""
+
+
+class ReducedLoad:
+    """The calibration of an operating point, and runs of its load."""
+
+    def __init__(self, point: OperatingPoint, random: RandomSource) -> None:
+        self.factor = _choose_factor(point.workload)
+        self._random = random
+        sizes = list_sizes(point.workload)
+        writes = (0 if _is_large(size, self.factor) else size + FIXED_WRITES for size in sizes)
+        self._own_seconds = sum(writes) / max(1, len(sizes)) * (point.measured.write_seconds or 0.0)
+        self._start_factor = self.factor if (point.measured.pod_running_seconds or 0.0) > _KWOK_START_SECONDS else 1
+        fitted = calibrate([self._reduce_point(point)], random)
+        start_seconds = fitted.world.pod_start_seconds * self._start_factor
+        self.calibration = replace(fitted, world=replace(fitted.world, pod_start_seconds=start_seconds))
+
+    def reduce(
+        self, workload: Workload, settings: OperatorSettings, world: WorldParameters
+    ) -> tuple[Workload, OperatorSettings, WorldParameters]:
+        """Return the inputs of a reduced run, which ends once all is ready and polled a few times."""
+        reduced = _skip_early_jobs(_reduce_workload(workload, self.factor))
+        is_polled = any(kind != "RayCluster" for kind in _list_kinds(workload))
+        if reduced.arrivals or reduced.scalings:
+            reduced = replace(reduced, duration_seconds=None, tail_seconds=_POLL_SECONDS if is_polled else 0.0)
+        else:
+            reduced = replace(reduced, duration_seconds=min(reduced.duration_seconds or 0.0, 5.0 * _POLL_SECONDS))
+        return reduced, _reduce_settings(settings, self.factor), self._reduce_world(world)
+
+    def get_ready_seconds(self, result: RunResult) -> float | None:
+        """Return the mean time until ready that a reduced run stands for; small clusters keep their writes."""
+        times = (*result.ready_seconds, *result.scaled_seconds)
+        return fmean(times) + (self.factor - 1) * max(0.0, fmean(times) - self._own_seconds) if times else None
+
+    def estimate_waiting_seconds(self, point: OperatingPoint) -> float:
+        """Return the total queue wait of RayClusters for a variant of the point."""
+        reduced = self._reduce_point(point)
+        world = self._reduce_world(self.calibration.world)
+        result = simulate(reduced.workload, reduced.settings, world, self._random(1))
+        return self.factor**2 * result.waiting_key_seconds("raycluster")
+
+    def _reduce_world(self, world: WorldParameters) -> WorldParameters:
+        return replace(world, pod_start_seconds=world.pod_start_seconds / self._start_factor)
+
+    def _reduce_point(self, point: OperatingPoint) -> OperatingPoint:
+        measured, factor = point.measured, self.factor
+        totals = ("makespan_seconds", "busy_worker_seconds", "reconciles", "conflicts", "cpu_seconds")
+        measured = replace(
+            measured,
+            burst=measured.burst and replace(measured.burst, end_seconds=measured.burst.end_seconds / factor),
+            pod_running_seconds=_divide(measured.pod_running_seconds, self._start_factor),
+            **{name: _divide(getattr(measured, name), factor) for name in totals},  # type: ignore[arg-type]
+        )
+        workload, settings = _reduce_workload(point.workload, factor), _reduce_settings(point.settings, factor)
+        return replace(point, workload=workload, settings=settings, measured=measured)
+
+
+def list_sizes(workload: Workload) -> list[int]:
+    """Return the worker Pods that each arrival and each scaling adds or removes."""
+    workers = {item.key: item.workers for item in workload.existing}
+    workers |= {item.key: item.workers for item in workload.arrivals}
+    sizes = [arrival.workers for arrival in workload.arrivals]
+    for scaling in workload.scalings:
+        sizes.append(abs(scaling.workers - workers.get(scaling.key, 0)))
+        workers[scaling.key] = scaling.workers
+    return sizes
+
+
+def _list_kinds(workload: Workload) -> set[str]:
+    return {item.kind for item in workload.existing} | {item.kind for item in workload.arrivals}
+
+
+def _choose_factor(workload: Workload) -> int:
+    """Return n; 1 with new RayJobs or RayServices, whose number decides how often the operator polls."""
+    if any(arrival.kind != "RayCluster" for arrival in workload.arrivals):
+        return 1
+    sizes = list_sizes(workload)
+    pods, scaled = sum(sizes) + len(sizes), len({scaling.key for scaling in workload.scalings})
+    for factor in range(pods // _PODS, 1, -1):
+        large = [arrival.workers for arrival in workload.arrivals if _is_large(arrival.workers, factor)]
+        small = len(workload.arrivals) - len(large) + scaled
+        if small >= factor * _MIN_SMALL_CLUSTERS or pods - sum(large) <= _MINOR_SHARE * pods:
+            return factor
+    return 1
+
+
+def _is_large(workers: int, factor: int) -> bool:
+    return workers + FIXED_WRITES >= factor * _MIN_LARGE_WRITES
+
+
+def _reduce_workload(workload: Workload, factor: int) -> Workload:
+    if factor == 1:
+        return workload
+    large = {
+        arrival.key: (arrival.workers + FIXED_WRITES) // factor - FIXED_WRITES
+        for arrival in workload.arrivals
+        if _is_large(arrival.workers, factor)
+    }
+    keys = dict.fromkeys((*(item.key for item in workload.arrivals), *(item.key for item in workload.scalings)))
+    kept = {*[key for key in keys if key not in large][factor // 2 :: factor]}
+    return replace(
+        workload,
+        arrivals=tuple(
+            replace(item, at_seconds=item.at_seconds / factor, workers=large.get(item.key, item.workers))
+            for item in workload.arrivals
+            if item.key in kept or item.key in large
+        ),
+        scalings=tuple(
+            replace(item, at_seconds=item.at_seconds / factor) for item in workload.scalings if item.key in kept
+        ),
+        deletions=tuple(replace(item, at_seconds=item.at_seconds / factor) for item in workload.deletions),
+        duration_seconds=_divide(workload.duration_seconds, factor),
+        tail_seconds=workload.tail_seconds / factor,
+    )
+
+
+def _reduce_settings(settings: OperatorSettings, factor: int) -> OperatorSettings:
+    return replace(settings, burst=max(1, settings.burst // factor))
+
+
+def _skip_early_jobs(workload: Workload) -> Workload:
+    """Begin with the last RayJobs of a long series; the earlier ones that still run by then exist from the start."""
+    jobs = sorted((item for item in workload.arrivals if item.kind == "RayJob"), key=lambda job: job.at_seconds)
+    skipped_seconds = (
+        min(jobs[-_MIN_JOBS].at_seconds, jobs[-1].at_seconds - _MIN_JOB_SECONDS) if jobs[_MIN_JOBS:] else 0
+    )
+    if not jobs or skipped_seconds <= jobs[0].at_seconds:
+        return workload
+    ends = [(job.key, job.at_seconds + job.run_seconds) for job in jobs if job.at_seconds < skipped_seconds]
+    ends += [(job.key, job.run_seconds or workload.limit_seconds) for job in workload.existing if job.kind == "RayJob"]
+    running = (Existing(key, 0, 1, "RayJob", end - skipped_seconds) for key, end in ends if end > skipped_seconds)
+    late = (
+        replace(job, at_seconds=job.at_seconds - skipped_seconds) for job in jobs if job.at_seconds >= skipped_seconds
+    )
+    return replace(
+        workload,
+        existing=(*(item for item in workload.existing if item.kind != "RayJob"), *running),
+        arrivals=(*(item for item in workload.arrivals if item.kind != "RayJob"), *late),
+    )
+
+
+def _divide(value: float | None, factor: int) -> float | None:
+    return None if value is None else value / factor
