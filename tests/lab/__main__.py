@@ -12,9 +12,10 @@ from typing import Any, Final
 import click
 
 from advisor.errors import AdvisorError
+from benchmarks.regret.loads import SMALL, draw_load
 from tests.lab.binaries import KUBERAY_RELEASES, BuildError, build, toolbox
 from tests.lab.laboratory import Laboratory, laboratory
-from tests.lab.one_step import LOADS, Series, follow_advice, format_results
+from tests.lab.one_step import SEEDS, follow_advice, format_results, run_for_service
 from tests.lab.processes import LabError
 from tests.lab.prometheus import start_prometheus
 from tests.lab.reporting import rewrite, tables
@@ -152,20 +153,18 @@ def _collect_faults(name: str, run: Callable[[], Sequence[str]]) -> list[str]:
 
 
 @main.command("one-step")
-@click.argument("loads", nargs=-1)
-@click.option("--repeat", default=3, show_default=True, help="Times to run each load.")
+@click.argument("seeds", nargs=-1, type=int)
 @_out
-def one_step(loads: tuple[str, ...], repeat: int, out: Path) -> None:
-    """Follow the advice from the chart's defaults; for all loads, write the results."""
-    results: dict[str, list[Series]] = {name: [] for name in loads or names(LOADS)}
+def one_step(seeds: tuple[int, ...], out: Path) -> None:
+    """Follow the advice for drawn loads; without seeds, for the usual twelve, and write the results."""
+    results = []
     with laboratory(toolbox(), _say) as lab:
-        for number in range(1, repeat + 1):
-            for name, repetitions in results.items():
-                _say(f"{name}, run {number}")
-                load = load_scenario(name, LOADS)
-                repetitions.append(follow_advice(load, out / "one-step" / name, number, partial(run_scenario, lab)))
+        for load in (draw_load(seed, SMALL) for seed in seeds or SEEDS):
+            _say(load.name)
+            records = (partial(run_scenario, lab), partial(run_for_service, lab))
+            results.append(follow_advice(load, out / "one-step" / load.name, *records))
     click.echo(format_results(results))
-    if not loads:
+    if not seeds:
         rewrite(_DOCUMENT, format_results(results), "one step")
 
 

@@ -92,7 +92,7 @@ def _write(lab: Laboratory, write: Write) -> None:
     writers = [threading.Thread(target=writer, args=(number,), daemon=True) for number in range(write.writers)]
     for thread in writers:
         thread.start()
-    for thread in writers:
+    for thread in () if write.in_background else writers:
         thread.join()
     if problems:
         raise problems[0]

@@ -20,6 +20,7 @@ _Series = dict[tuple[str, str], list[tuple[float, float]]]
 def measure(folder: Path, load_start: float, end: float) -> dict[str, Any]:
     """Return the measured part of ``expected.json``; times are Unix seconds."""
     found: dict[str, Any] = {"load_start": round(load_start, 3), **_ready_times(_objects(folder), load_start)}
+    found |= _scale_times(_objects(folder), load_start)
     counters = _Counters(_samples(folder), load_start, end)
     for controller in _CONTROLLERS:
         reconciles = counters.delta("workqueue_work_duration_seconds_count", name=controller)
@@ -99,6 +100,24 @@ def _ready_times(changes: Iterable[Mapping[str, Any]], load_start: float) -> dic
     if created and len(ready) == len(created):
         found["makespan_seconds"] = round(max(ready.values()) - min(created.values()), 3)
     return found
+
+
+def _scale_times(changes: Iterable[Mapping[str, Any]], load_start: float) -> dict[str, Any]:
+    """Measure the time from a change of a RayCluster's spec until all its workers are ready; empty without any."""
+    generations: dict[str, int] = {}
+    changed: dict[str, float] = {}
+    times = []
+    for change in changes:
+        if change["kind"] != "RayCluster" or not (generation := change.get("generation")):
+            continue
+        name = f"{change['namespace']}/{change['name']}"
+        if generations.get(name, generation) < generation and change["t"] >= load_start:
+            changed.setdefault(name, change["t"])
+        generations[name] = generation
+        is_whole = change.get("observed") == generation and (change["ready_workers"] or 0) >= (change["desired"] or 0)
+        if is_whole and name in changed:
+            times.append(change["t"] - changed.pop(name))
+    return {"clusters_scaled": len(times), "scaled_seconds_mean": round(sum(times) / len(times), 3)} if times else {}
 
 
 def _lines(path: Path) -> Iterator[str]:

@@ -1,156 +1,176 @@
-"""Follow the advice from the chart's defaults to its end, beside ten workers and a grid of other settings."""
+"""One step of advice for drawn loads, beside ten workers and generous settings."""
 
+import contextlib
+import json
+import shlex
+import shutil
 import statistics
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
+import httpx
+import msgspec
 from msgspec.structs import replace
 
 from advisor import Options, RecordingSource, analyse
 from advisor.model.advice import Prediction
+from advisor.model.report import Report
+from benchmarks.regret.loads import DrawnLoad
+from benchmarks.regret.trial import is_close
+from tests.lab.binaries import Toolbox
+from tests.lab.drawn_scenario import make_scenario
+from tests.lab.laboratory import Laboratory
+from tests.lab.operator import Operator
+from tests.lab.processes import Process, wait_until
+from tests.lab.prometheus import run_prometheus
 from tests.lab.reporting import row, table
+from tests.lab.runner import PROGRAM, run_scenario
 from tests.lab.scenario import OperatorSettings, Scenario
 from tests.lab.trials import Record, apply_advice, measure_once
+from tests.ports import free_ports
 
-LOADS: Final = Path(__file__).parent / "loads"
-MAX_STEPS: Final = 3
-_GRID: Final = (
-    {"concurrency": 6, "qps": 100.0, "burst": 200, "cpu_limit_cores": 0.5},
-    {"concurrency": 20, "qps": 300.0, "burst": 600, "cpu_limit_cores": 1.0},
-)
-_CLOSE_RATIO: Final = 1.25
-_CLOSE_SECONDS: Final = 2.0
-
-
-@dataclass(frozen=True, slots=True)
-class Trial:
-    """One run of a load: its settings and the users' wait."""
-
-    settings: OperatorSettings
-    folder: Path
-    wait_seconds: float
+SEEDS: Final = range(2400, 2412)
+"""One load of each shape."""
+EVIDENCE: Final = ("everything", "metrics alone", "Prometheus")
+"""What the advisor gets, by the seed in turn."""
+_GENEROUS: Final = {"concurrency": 20, "qps": 300.0, "burst": 600, "cpu_limit_cores": 1.0}
+_SCRAPE_SECONDS: Final = 30.0
+_REPORT: Final = "service-report.json"
 
 
 @dataclass(frozen=True, slots=True)
-class Series:
-    """One repetition of a load: defaults, advice steps and other settings."""
+class Result:
+    """What users waited for one load, in seconds, with each of the settings."""
 
-    defaults: Trial
-    steps: tuple[Trial, ...]
+    load: str
+    evidence: str
+    start: OperatorSettings
+    advised: OperatorSettings
+    before_seconds: float
+    after_seconds: float
+    ten_workers_seconds: float
+    generous_seconds: float
     forecast: Prediction | None
-    """For the first step."""
-    ten_workers: Trial
-    grid: tuple[Trial, ...]
+    measured_seconds: float | None  # of the forecast's quantity
 
     @property
-    def first_step(self) -> Trial:
-        """The run after the first advice; the defaults if that changes nothing."""
-        return self.steps[0] if self.steps else self.defaults
+    def best_seconds(self) -> float:
+        """The shortest wait of all four runs."""
+        return min(self.before_seconds, self.after_seconds, self.ten_workers_seconds, self.generous_seconds)
 
 
-def follow_advice(load: Scenario, out: Path, number: int, record: Record) -> Series:
-    """Run one repetition of a load, reusing the runs in ``out``."""
-    polled = _get_polled_controller(load)
+def follow_advice(load: DrawnLoad, out: Path, record: Record, record_for_service: Record) -> Result:
+    """Run a load with its own, the advised and two other settings, reusing the runs in ``out``."""
+    scenario, evidence = make_scenario(load), EVIDENCE[load.seed % len(EVIDENCE)]
+    start = scenario.operator
 
-    def try_settings(settings: OperatorSettings) -> Trial:
-        folder = out / f"c{settings.concurrency}-q{settings.qps:g}-b{settings.burst}-cpu{settings.cpu_limit_cores:g}"
-        folder /= f"run-{number}"
-        measured = measure_once(replace(load, operator=settings), folder, record)
-        wait_seconds = measured[polled]["queue_wait_seconds_mean"] if polled else measured["ready_seconds_mean"]
-        return Trial(settings, folder, wait_seconds)
+    def get_folder(settings: OperatorSettings) -> Path:
+        return out / f"c{settings.concurrency}-q{settings.qps:g}-b{settings.burst}-cpu{settings.cpu_limit_cores}"
 
-    defaults = try_settings(load.operator)
-    trials, reports = [defaults], []
-    while len(reports) < MAX_STEPS:
-        reports.append(analyse(RecordingSource(trials[-1].folder), Options()))
-        advised = apply_advice(trials[-1].settings, reports[-1].advice)
-        if advised == trials[-1].settings:
-            break
-        trials.append(try_settings(advised))
-    quantity = "queue_wait_seconds_mean" if polled else "ready_seconds_mean"
-    return Series(
-        defaults,
-        tuple(trials[1:]),
-        next((forecast for forecast in reports[0].predictions if forecast.quantity == quantity), None),
-        try_settings(replace(load.operator, concurrency=10)),
-        tuple(try_settings(replace(load.operator, **changes)) for changes in _GRID),
-    )
+    def measure(settings: OperatorSettings) -> dict[str, Any]:
+        is_watched = settings == start and evidence == "Prometheus"
+        run = record_for_service if is_watched else record
+        return measure_once(replace(scenario, operator=settings), get_folder(settings), run)
+
+    measure(start)
+    report = _get_report(get_folder(start), evidence)
+    advised = apply_advice(start, report.advice)
+    forecast = next((item for item in report.predictions if item.quantity == report.advice.goal), None)
+    forecast = forecast if forecast is not None and forecast.simulated else None
+    tried = (start, advised, replace(start, concurrency=10), replace(start, **_GENEROUS))
+    waits = [_get_wait_seconds(measure(settings), load.polled) for settings in tried]
+    figures = measure(advised)
+    figures = figures.get(forecast.controller, figures) if forecast else {}
+    return Result(load.name, evidence, start, advised, *waits, forecast, forecast and figures.get(forecast.quantity))
 
 
-def _get_polled_controller(load: Scenario) -> str | None:
-    """Return the controller that polls the load's objects; None for RayClusters."""
-    kind = next(step.create.kind for step in load.load if step.create)
-    return None if kind == "RayCluster" else kind.lower()
+def _get_report(folder: Path, evidence: str) -> Report:
+    if evidence == "Prometheus":
+        return msgspec.json.decode((folder / _REPORT).read_bytes(), type=Report)
+    if evidence == "metrics alone":
+        ignored = shutil.ignore_patterns("objects.*", "operator.*")
+        folder = shutil.copytree(folder, folder.with_name("metrics-alone"), ignore=ignored, dirs_exist_ok=True)
+    return analyse(RecordingSource(folder), Options())
 
 
-def is_close(wait_seconds: float, best_seconds: float) -> bool:
-    """Whether a wait is within 25 % or 2 s of the best."""
-    return wait_seconds <= max(best_seconds * _CLOSE_RATIO, best_seconds + _CLOSE_SECONDS)
+def _get_wait_seconds(measured: dict[str, Any], polled: Sequence[str]) -> float:
+    """Return the mean time until a new or scaled cluster is ready, plus the queue wait of a poll."""
+    new, scaled = measured.get("clusters_ready", 0), measured.get("clusters_scaled", 0)
+    seconds = new * measured.get("ready_seconds_mean", 0.0) + scaled * measured.get("scaled_seconds_mean", 0.0)
+    polls = (measured[controller]["queue_wait_seconds_mean"] for controller in polled)
+    return seconds / max(1, new + scaled) + max(polls, default=0.0)
 
 
-def _median_wait(trials: Sequence[Trial]) -> float:
-    return statistics.median(trial.wait_seconds for trial in trials)
+def run_for_service(lab: Laboratory, scenario: Scenario, out: Path) -> None:
+    """Run a scenario that a Prometheus scrapes every 30 s, and keep the service's report beside its recording."""
+    reports: list[bytes] = []
+    scenario = replace(scenario, before_seconds=2.2 * _SCRAPE_SECONDS, after_seconds=_SCRAPE_SECONDS + 2.0)
+    run_scenario(lab, scenario, out, lambda operator: _watch(lab, scenario, operator, reports.append))
+    (out / _REPORT).write_bytes(reports[0])
 
 
-def _best_wait(repetitions: Sequence[Series]) -> float:
-    """Return the lowest median wait over the repetitions.
+@contextlib.contextmanager
+def _watch(lab: Laboratory, scenario: Scenario, operator: Operator, keep: Callable[[bytes], None]) -> Iterator[None]:
+    target = {"targets": [operator.metrics.split("/")[2]], "labels": {"namespace": "kuberay"}}
+    jobs = [{"job_name": "kuberay-operator", "static_configs": [target]}]
+    shutil.rmtree(lab.folder / "prometheus", ignore_errors=True)
+    tools = Toolbox({"prometheus": Path(shutil.which("prometheus") or "prometheus")})
+    store, processes = run_prometheus(lab, tools, jobs, f"{_SCRAPE_SECONDS:g}s"), lab.plane.processes
+    try:
+        yield
+        config, (port,) = lab.folder / "advisor.toml", free_ports(1)
+        stated = f"version = {json.dumps(scenario.operator.release)}\nargs = {json.dumps(shlex.join(operator.args))}"
+        config.write_text(f'[[operators]]\nname = "lab"\n{stated}\nprometheus = {{ url = "{store}" }}\n')
+        history = lab.folder / f"history-{port}.db"
+        command = (*PROGRAM, "serve", "--config", config, "--listen-port", str(port), "--store-path", history)
+        processes.start(Process("service", command, lab.folder / "service.log"))
+        url = f"http://127.0.0.1:{port}/api/v1/reports/1"
+        wait_until("the service's report", lambda: _is_there(url), 60.0)
+        keep(httpx.get(url).content)
+        processes.stop("service")
+    finally:
+        processes.stop("prometheus")
 
-    Candidates are the first and the last advice, ten workers, and the grid.
-    """
-    columns = zip(
-        *(
-            (series.first_step, (series.defaults, *series.steps)[-1], series.ten_workers, *series.grid)
-            for series in repetitions
-        ),
-        strict=True,
-    )
-    return min(map(_median_wait, columns))
+
+def _is_there(url: str) -> bool:
+    with contextlib.suppress(httpx.TransportError):
+        return httpx.get(url).is_success
+    return False
 
 
 def _describe(settings: OperatorSettings) -> str:
-    return f"{settings.concurrency}, {settings.qps:g}, {settings.cpu_limit_cores:g}"
+    return f"{settings.concurrency}, {settings.qps:g}, {settings.cpu_limit_cores or 'no limit'}"
 
 
-def format_results(results: Mapping[str, Sequence[Series]]) -> str:
-    """Return the table of all loads, with medians over their repetitions, and the totals."""
-    return "\n".join([*_format_table(results), "", *_format_totals(results), ""])
-
-
-def _format_table(results: Mapping[str, Sequence[Series]]) -> Iterator[str]:
-    yield from table(
-        "load", "runs", "advised workers, QPS, cores", "at first", "after one step", "forecast", "10 workers alone",
-        "best tried", "steps",
-    )  # fmt: skip
-    for name, repetitions in results.items():
-        forecasts = [series.forecast.then for series in repetitions if series.forecast]
-        yield row(
-            name,
-            len(repetitions),
-            " / ".join(dict.fromkeys(_describe(series.first_step.settings) for series in repetitions)),
-            f"{_median_wait([series.defaults for series in repetitions]):.1f} s",
-            f"{_median_wait([series.first_step for series in repetitions]):.1f} s",
-            f"{statistics.median(forecasts):.1f} s" if forecasts else "none",
-            f"{_median_wait([series.ten_workers for series in repetitions]):.1f} s",
-            f"{_best_wait(repetitions):.1f} s",
-            " / ".join(str(len(series.steps)) for series in repetitions),
-        )
-
-
-def _format_totals(results: Mapping[str, Sequence[Series]]) -> Iterator[str]:
-    close = sum(
-        is_close(_median_wait([series.first_step for series in repetitions]), _best_wait(repetitions))
-        for repetitions in results.values()
-    )
-    yield f"After one step, {close} of {len(results)} loads are within 25 % or 2 s of the best tried."
-    pairs = [
-        (series.forecast, series.first_step.wait_seconds)
-        for repetitions in results.values()
-        for series in repetitions
-        if series.forecast
-    ]
+def format_results(results: Sequence[Result]) -> str:
+    """Return the table of all loads, and the totals."""
+    heads = ("load", "evidence", "workers, QPS, cores", "advised", "at first", "after one step", "10 workers alone")
+    lines = [*table(*heads, "generous", "forecast", "measured"), *map(_format_row, results), ""]
+    close = sum(is_close(result.after_seconds, result.best_seconds) for result in results)
+    behind = sum(not is_close(result.after_seconds, result.ten_workers_seconds) for result in results)
+    lines.append(f"Within 25 % or 2 s of the best: {close} of {len(results)}. Further behind 10 workers: {behind}.")
+    pairs = [(item.forecast, item.measured_seconds) for item in results if item.forecast and item.measured_seconds]
     if pairs:
-        error = statistics.median(abs(forecast.then / measured - 1) for forecast, measured in pairs)
-        inside = sum(forecast.low <= measured <= forecast.high for forecast, measured in pairs)
-        yield f"The {len(pairs)} forecasts have a median error of {error * 100:.0f} %; {inside} lie in their interval."
+        error = statistics.median(abs(made.then - seconds) / max(seconds, 0.2) for made, seconds in pairs)
+        inside = sum(made.low <= seconds <= made.high for made, seconds in pairs)
+        lines.append(f"Forecasts: median error {error * 100:.0f} %; {inside} of {len(pairs)} lie in their interval.")
+    return "\n".join([*lines, ""])
+
+
+def _format_row(result: Result) -> str:
+    forecast, made = result.forecast, ""
+    if forecast is not None:
+        name = "ready" if forecast.quantity == "ready_seconds_mean" else "queue"
+        made = f"{name} {forecast.then:.2f} s ({forecast.low:.2f} to {forecast.high:.2f})"
+    waits = (result.before_seconds, result.after_seconds, result.ten_workers_seconds, result.generous_seconds)
+    return row(
+        result.load,
+        result.evidence,
+        _describe(result.start),
+        "no change" if result.advised == result.start else _describe(result.advised),
+        *(f"{seconds:.1f} s" for seconds in waits),
+        made,
+        "" if result.measured_seconds is None else f"{result.measured_seconds:.2f} s",
+    )

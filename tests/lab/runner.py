@@ -9,7 +9,7 @@ import signal
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
@@ -27,6 +27,8 @@ from tests.lab.scenario import Faults, OperatorSettings, Scenario
 
 PROGRAM: Final = (sys.executable, "-c", "from advisor.cli import main; main()")
 _MAX_RECORD_SECONDS: Final = 3600
+Watch = Callable[[Operator], contextlib.AbstractContextManager[object]]
+"""Observes the operator for as long as it is recorded."""
 
 
 @dataclass(slots=True)
@@ -48,7 +50,9 @@ class _Phases:
         ]
 
 
-def run_scenario(lab: Laboratory, scenario: Scenario, out: Path) -> dict[str, Any]:
+def run_scenario(
+    lab: Laboratory, scenario: Scenario, out: Path, watch: Watch = contextlib.nullcontext
+) -> dict[str, Any]:
     """Record a scenario in ``out``, with measured figures and the expected verdict.
 
     Returns:
@@ -63,7 +67,7 @@ def run_scenario(lab: Laboratory, scenario: Scenario, out: Path) -> dict[str, An
     lab.cluster.wipe()
     try:
         with _paused(lab, scenario):
-            return _run(lab, scenario, out)
+            return _run(lab, scenario, out, watch)
     finally:
         # The next scenario needs a proxy without faults, whatever else fails.
         with contextlib.ExitStack() as afterwards:
@@ -82,7 +86,7 @@ def _paused(lab: Laboratory, scenario: Scenario) -> Iterator[None]:
             lab.plane.processes.do(part, "resume")
 
 
-def _run(lab: Laboratory, scenario: Scenario, out: Path) -> dict[str, Any]:
+def _run(lab: Laboratory, scenario: Scenario, out: Path, watch: Watch) -> dict[str, Any]:
     if scenario.existing is not None:
         quick = OperatorSettings(release=scenario.operator.release, concurrency=16, qps=-1.0, burst=1)
         lab.start_operator(quick)
@@ -91,7 +95,7 @@ def _run(lab: Laboratory, scenario: Scenario, out: Path) -> dict[str, Any]:
     lab.plane.set_faults(scenario.faults)
     operator = lab.start_operator(scenario.operator)
     phases = _Phases()
-    with _recorded(lab, scenario, operator, out):
+    with watch(operator), _recorded(lab, scenario, operator, out):
         phases.begin("before")
         time.sleep(scenario.before_seconds)
         load_start = phases.begin("load")

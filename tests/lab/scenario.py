@@ -113,6 +113,8 @@ class Write(_Record, frozen=True, kw_only=True):
     field: Literal["annotations", "labels"]
     clusters: tuple[str, ...] = ()
     writers: int = 1
+    in_background: bool = False
+    """Whether the next step begins immediately."""
 
 
 class Hold(_Record, frozen=True, kw_only=True):

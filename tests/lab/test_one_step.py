@@ -1,71 +1,62 @@
 import json
 import shutil
+from dataclasses import replace
 
 import pytest
 
 from advisor.model.advice import Prediction
-from tests.lab.one_step import LOADS, Series, Trial, follow_advice, format_results, is_close
-from tests.lab.scenario import OperatorSettings, load_scenario, names
-from tests.support import ROOT, shared_recordings
+from benchmarks.regret.loads import SHAPES, SMALL, draw_load
+from tests.lab.drawn_scenario import make_scenario
+from tests.lab.one_step import EVIDENCE, SEEDS, Result, follow_advice, format_results
+from tests.lab.scenario import OperatorSettings
+from tests.support import shared_recordings
 
 
-def make_series(*, first_step, best, forecast):
-    def trial(seconds):
-        return Trial(OperatorSettings(cpu_limit_cores=0.1), ROOT, seconds)
-
-    prediction = Prediction(
-        quantity="ready_seconds_mean",
-        unit="seconds",
-        now=30,
-        then=forecast,
-        low=forecast - 1,
-        high=forecast + 1,
-        method="",
-    )
-    return Series(trial(30), (trial(first_step),), prediction, trial(20), (trial(best),))
+def make_result(after_seconds, ten_workers_seconds):
+    forecast = Prediction(quantity="ready_seconds_mean", unit="seconds", now=30, then=5, low=4, high=6, method="")
+    start, advised = OperatorSettings(cpu_limit_cores=0.1), OperatorSettings(concurrency=8)
+    return Result("a", "everything", start, advised, 30, after_seconds, ten_workers_seconds, 4, forecast, after_seconds)
 
 
-def test_every_load_starts_with_the_charts_worker_and_cpu_limit():
-    settings = [load_scenario(name, LOADS).operator for name in names(LOADS)]
-
-    assert len(settings) >= 8
-    assert {(operator.concurrency, operator.cpu_limit_cores) for operator in settings} == {(1, 0.1)}
+def test_seeds_have_each_shape_once_and_four_go_through_prometheus():
+    assert len({seed % len(SHAPES) for seed in SEEDS}) == len(SEEDS) == len(SHAPES)
+    assert sum(EVIDENCE[seed % len(EVIDENCE)] == "Prometheus" for seed in SEEDS) == 4
 
 
-@pytest.mark.parametrize(
-    ("wait", "best", "expected"), [(25, 20, True), (26, 20, False), (2.5, 0.5, True), (2.6, 0.5, False)]
-)
-def test_close_means_within_a_quarter_or_two_seconds(wait, best, expected):
-    assert is_close(wait, best) is expected
+@pytest.mark.parametrize("seed", range(24))
+def test_scenario_creates_and_scales_what_was_drawn(seed):
+    load = draw_load(seed, SMALL)
+    scenario = make_scenario(load)
+    made = sum(step.create.count for step in scenario.load if step.create)
+    existing = scenario.existing.clusters if scenario.existing else 0
+    assert made + existing == len(load.workload.arrivals) + len(load.workload.existing)
+    assert sum(bool(step.scale) for step in scenario.load) == len(load.workload.scalings)
+    assert scenario.operator.concurrency == load.settings.concurrency
 
 
-def test_totals_count_loads_by_median_and_forecasts_by_run():
-    results = {
-        "close": [make_series(first_step=seconds, best=4, forecast=5) for seconds in (5, 5, 20)],
-        "far": [make_series(first_step=10, best=4, forecast=5)],
-    }
-
-    text = format_results(results)
-
-    assert "| close | 3 | 1, 100, 0.1 | 30.0 s | 5.0 s | 5.0 s | 20.0 s | 4.0 s | 1 / 1 / 1 |" in text
-    assert "1 of 2 loads" in text
-    assert "25 %; 2 lie" in text
+def test_totals_count_close_loads_those_behind_ten_workers_and_forecasts():
+    text = format_results([make_result(5, 20), make_result(10, 5)])
+    assert "| a | everything | 1, 100, 0.1 | 8, 100, no limit | 30.0 s | 5.0 s | 20.0 s | 4.0 s |" in text
+    assert "best: 1 of 2" in text
+    assert "10 workers: 1." in text
+    assert "25 %; 1 of 2" in text
 
 
 @pytest.mark.slow
-def test_advice_is_followed_until_it_ends_and_no_run_is_repeated(shared, tmp_path):
-    recordings, recorded = shared_recordings(shared), []
+def test_advice_is_applied_and_no_run_is_repeated(shared, tmp_path):
+    recording, recorded = shared_recordings(shared)["saturated-one-worker"], []
 
     def record(scenario, folder):
         recorded.append(scenario.operator)
-        is_default = scenario.operator.concurrency == 1
-        shutil.copytree(recordings["saturated-one-worker" if is_default else "healthy-steady"], folder)
-        (folder / "expected.json").write_text(json.dumps({"measured": {"ready_seconds_mean": 30 if is_default else 3}}))
+        shutil.copytree(recording, folder)
+        measured = {"clusters_ready": 1, "ready_seconds_mean": 30 if scenario.operator.concurrency == 1 else 3}
+        (folder / "expected.json").write_text(json.dumps({"measured": measured}))
 
-    load = load_scenario("burst", LOADS)
-    series = follow_advice(load, tmp_path, 1, record)
+    load = draw_load(0, SMALL)
+    load = replace(load, settings=replace(load.settings, concurrency=1))
+    result = follow_advice(load, tmp_path, record, record)
 
-    assert [step.wait_seconds for step in series.steps] == [3]
-    assert series.first_step.settings.concurrency > 1
-    assert follow_advice(load, tmp_path, 1, record) == series
+    assert (result.before_seconds, result.after_seconds, result.measured_seconds) == (30, 3, 3)
+    assert result.advised.concurrency > 1
+    assert follow_advice(load, tmp_path, record, record) == result
     assert len(recorded) == len(set(recorded))

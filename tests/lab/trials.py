@@ -40,4 +40,6 @@ def apply_advice(settings: OperatorSettings, advice: Advice) -> OperatorSettings
     for name, (setting, convert) in _SETTINGS.items():
         if knobs[name].moves and knobs[name].value is not None:
             settings = replace(settings, **{setting: convert(knobs[name].value)})
+    if advice.min_cpu_cores and settings.cpu_limit_cores:
+        settings = replace(settings, cpu_limit_cores=max(advice.min_cpu_cores, settings.cpu_limit_cores))
     return settings
