@@ -34,7 +34,7 @@ SYSTEM_TOOLS ?= prometheus:prometheus promtool:prometheus chromium:chromium curl
   docker-registry:docker-registry victoria-metrics:victoria-metrics prometheus-alertmanager:prometheus-alertmanager
 
 # Tests of the pure core, which start no process and no server.
-CORE_TESTS := $(addprefix tests/,model knowledge laws queueing signals diagnosis recommend)
+CORE_TESTS := $(addprefix tests/,model knowledge laws simulator/queueing signals diagnosis recommend)
 
 # Containers often set this variable, and then every process that a test starts compiles its modules again.
 unexport PYTHONDONTWRITEBYTECODE
@@ -277,13 +277,13 @@ compiled-wheel: build .venv-compile/.stamp ## a wheel with a compiled simulator 
 # build/compiled comes before the environment's plain wheel on sys.path; benchmarks use it too.
 .PHONY: compiled-test
 compiled-test: compiled-wheel wheel ## test queues and simulator of the compiled wheel, and compare its results with the plain one's
-	PYTHONSAFEPATH=1 PYTHONPATH="$(CURDIR)/build/compiled" $(TEST)/python -m pytest -p no:cacheprovider tests/queueing tests/simulator \
-	  tests/runtime tests/legacy tests/compiled/same_results.py
+	PYTHONSAFEPATH=1 PYTHONPATH="$(CURDIR)/build/compiled" $(TEST)/python -m pytest -p no:cacheprovider tests/simulator \
+	  tests/sidecar/runtime tests/legacy tests/compiled/same_results.py
 
 # Ray is large, so it is not in the test environment; its folder comes first on sys.path.
 .PHONY: ray-test
 ray-test: .venv-ray/.stamp wheel ## test the engine ray on a real Ray
-	PYTHONSAFEPATH=1 PYTHONPATH="$(CURDIR)/.venv-ray" RAY_USAGE_STATS_ENABLED=0 $(TEST)/python -m pytest tests/engines/real_ray.py
+	PYTHONSAFEPATH=1 PYTHONPATH="$(CURDIR)/.venv-ray" RAY_USAGE_STATS_ENABLED=0 $(TEST)/python -m pytest tests/analysis/engines/real_ray.py
 
 .venv-ray/.stamp: requirements/ray.txt .venv-test/.stamp
 	rm -rf $(@D)

@@ -11,8 +11,8 @@ from tempfile import TemporaryDirectory
 from typing import Any, Final
 from urllib.request import urlopen
 
-from tests.kubernetes.fake_api_server import ApiServer, owned_by, raw, served, write_kubeconfig
 from tests.sidecar.test_sidecar_service import line, operator, samples, sidecar
+from tests.sources.kubernetes.fake_api_server import ApiServer, owned_by, raw, served, write_kubeconfig
 
 _PODS_PER_CLUSTER: Final = 10
 _HISTORY: Final = 20_000

@@ -1,6 +1,6 @@
 """Write docs/validation/conformance.md: controller-runtime's behaviours, and the tests that check them.
 
-The behaviours are in tests/queueing/conformance.toml; tests are found by the ids in their names.
+The behaviours are in tests/simulator/queueing/conformance.toml; tests are found by the ids in their names.
 """
 
 import ast
@@ -23,8 +23,8 @@ the work loop, the event handlers and the client limiter. This page shows how th
 
 A Go program (`tests/conformance/go`) runs random sequences of operations on the real queues in virtual time, and
 records the returned keys, lengths and metrics. Tests replay them on our queues and compare after each operation.
-There are {total} sequences: {priority} on the priority queue (`queueing/test_priority_traces.py`) and {classic} on
-the classic one (`queueing/test_classic_traces.py`). The traces are stored in `tests/data/conformance`, so the tests
+There are {total} sequences: {priority} on the priority queue (`test_priority_traces.py`) and {classic} on
+the classic one (`test_classic_traces.py`). The traces are stored in `tests/data/conformance`, so the tests
 do not need Go.
 
 After changing the controller-runtime version in its `go.mod`, record them again:
@@ -60,14 +60,14 @@ class _Line(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 def _list() -> dict[str, dict[str, _Line]]:
     """Return the behaviours by section and id."""
-    text = (_ROOT / "tests" / "queueing" / "conformance.toml").read_text(encoding="utf-8")
+    text = (_ROOT / "tests" / "simulator" / "queueing" / "conformance.toml").read_text(encoding="utf-8")
     return msgspec.convert(tomllib.loads(text), dict[str, dict[str, _Line]])
 
 
 def _functions() -> dict[str, list[str]]:
     """Map each function name in the queue and runtime tests to its file::function."""
     found: dict[str, list[str]] = {}
-    for folder in ("queueing", "runtime"):
+    for folder in ("simulator/queueing", "sidecar/runtime"):
         for path in sorted((_ROOT / "tests" / folder).glob("*.py")):
             for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
                 if isinstance(node, ast.FunctionDef):

@@ -64,10 +64,10 @@ if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
 _LONGEST: Final = (
     "image/test_build.py",
     "docs/test_commands.py",
-    "demo/test_demo.py",
+    "service/demo/test_demo.py",
     "sidecar/test_replay.py",
     "browser/test_asking.py",
-    "demo/test_story.py",
+    "service/demo/test_story.py",
     "analysis/test_recordings.py",
     "browser/test_looks.py",
     "cli/test_bad_input.py",

@@ -18,7 +18,7 @@ from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.pseudonyms import Pseudonyms
 from advisor.sources.recordings.recording import RecordingSource
 from tests.cli.live_cluster import get_notes, serve_cluster
-from tests.kubernetes.operator_cluster import get_metrics_path, install_operator, read_idle_metrics
+from tests.sources.kubernetes.operator_cluster import get_metrics_path, install_operator, read_idle_metrics
 from tests.sources.servers import FastClock, answer, serving
 from tests.support import ROOT
 

@@ -14,7 +14,7 @@ from advisor.analysis.fleet import summarise_report
 from advisor.report.rendering.json_report import render_json
 from tests.browser.chromium import Watch, open_page, serve_app
 from tests.report.hostile import hostile
-from tests.web.running_service import NOW, World, failure, report, target
+from tests.service.web.running_service import NOW, World, failure, report, target
 
 PERIOD_MS: Final = 31_000
 HOSTILE: Final = [

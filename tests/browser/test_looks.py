@@ -11,9 +11,9 @@ from playwright.sync_api import Browser, Page
 
 from advisor.model.finding import FindingCode, Severity
 from tests.browser.chromium import MODULES, Watch, open_page, require_tool, save_screenshot, serve_app
-from tests.web.ray_objects import make_chain, make_list
-from tests.web.running_service import NOW, World, failure, target
-from tests.web.sidecar_history import key, keys_view, queue_view, store_views
+from tests.service.web.ray_objects import make_chain, make_list
+from tests.service.web.running_service import NOW, World, failure, target
+from tests.service.web.sidecar_history import key, keys_view, queue_view, store_views
 
 # Every page, including its empty states.
 PAGES: Final = {

@@ -2,7 +2,7 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.browser.chromium import Watch, open_page, save_screenshot, serve_app
-from tests.web.ray_objects import make_chain, make_object_world
+from tests.service.web.ray_objects import make_chain, make_object_world
 
 HOSTILE = '</textarea></pre><img src=x onerror="alert(1)"><script>alert(2)</script>'
 EVENTS = f"""\

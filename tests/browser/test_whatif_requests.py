@@ -5,8 +5,8 @@ from playwright.sync_api import Browser, Page, expect
 
 from advisor.analysis.whatif.job_queue import JobQueueRules
 from tests.browser.chromium import Watch, open_page, save_screenshot, serve_app
+from tests.service.web.whatif_requests import FakeWorker, ManualClock, WhatIfWorld, make_fake_runner, results
 from tests.support import HANG_SECONDS, until
-from tests.web.whatif_requests import FakeWorker, ManualClock, WhatIfWorld, make_fake_runner, results
 
 Stage = tuple[WhatIfWorld, list[FakeWorker]]
 

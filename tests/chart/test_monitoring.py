@@ -13,8 +13,8 @@ from scripts.dashboards.build import flat_panels
 from scripts.rules import ALERT_GROUPS, ALERTS, RECORDING_GROUPS
 from scripts.rules.rendering import GUIDE, Settings, plain
 from tests.chart.helm import Helm, Manifest, named
+from tests.service.web.running_service import World
 from tests.support import ROOT
-from tests.web.running_service import World
 
 
 def generate_groups(settings: Settings) -> Any:

@@ -9,8 +9,8 @@ import sys
 import pytest
 
 from advisor.sources.recordings.recording import RecordingSource
-from tests.kubernetes.fake_api_server import ApiServer, served, write_kubeconfig
-from tests.kubernetes.operator_cluster import get_metrics_path
+from tests.sources.kubernetes.fake_api_server import ApiServer, served, write_kubeconfig
+from tests.sources.kubernetes.operator_cluster import get_metrics_path
 from tests.support import HANG_SECONDS, run
 
 LIVE_RECORDING = "advisor.sources.recordings.live_recording"

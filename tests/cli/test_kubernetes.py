@@ -11,8 +11,8 @@ import yaml
 
 from tests.cli.live_cluster import Cluster, forbid, serve_cluster
 from tests.docs.pages import read_example
-from tests.kubernetes.fake_api_server import ApiServer, ReceivedRequest, raw
-from tests.kubernetes.operator_cluster import (
+from tests.sources.kubernetes.fake_api_server import ApiServer, ReceivedRequest, raw
+from tests.sources.kubernetes.operator_cluster import (
     POD,
     get_metrics_path,
     install_operator,

@@ -8,8 +8,8 @@ import pytest
 
 from advisor.signals.samples.series_names import SELECTION
 from tests.cli.live_cluster import FIRST_PROXY_TIMEOUT, LIVE_RECORDING, forbid, get_notes, serve_cluster
-from tests.kubernetes.fake_api_server import owned_by, raw
-from tests.kubernetes.operator_cluster import (
+from tests.sources.kubernetes.fake_api_server import owned_by, raw
+from tests.sources.kubernetes.operator_cluster import (
     NODE,
     POD,
     format_time,

@@ -16,9 +16,9 @@ from advisor.report.rendering.json_report import render_json
 from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.report_examples import example
 from tests.prometheusserver.targets import target, with_target
-from tests.web.running_service import World
-from tests.web.running_service import target as schedule
-from tests.web.sidecar_history import render_exposition, views
+from tests.service.web.running_service import World
+from tests.service.web.running_service import target as schedule
+from tests.service.web.sidecar_history import render_exposition, views
 
 STEP_SECONDS: Final = 2.0
 """The sidecar's scrape interval, the same as in the recordings."""

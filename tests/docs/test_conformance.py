@@ -7,7 +7,9 @@ from typing import Any, Final
 
 from tests.support import ROOT
 
-LIST: Final = tomllib.loads((ROOT / "tests" / "queueing" / "conformance.toml").read_text(encoding="utf-8"))
+LIST: Final = tomllib.loads(
+    (ROOT / "tests" / "simulator" / "queueing" / "conformance.toml").read_text(encoding="utf-8")
+)
 LINES: Final[dict[str, dict[str, Any]]] = {
     check_id: line for section in LIST.values() for check_id, line in section.items()
 }
@@ -18,10 +20,10 @@ WANTED: Final = {"PQ": 28, "ML": 5, "CT": 56, "WU": 19, "ID": 2, "CF": 24, "HD":
 
 
 def functions() -> dict[str, str]:
-    """Map ``file::function`` to the name, for tests/queueing and tests/runtime."""
+    """Map ``file::function`` to the name, for tests/simulator/queueing and tests/sidecar/runtime."""
     return {
         f"{path.relative_to(ROOT / 'tests').as_posix()}::{node.name}": node.name
-        for folder in ("queueing", "runtime")
+        for folder in ("simulator/queueing", "sidecar/runtime")
         for path in (ROOT / "tests" / folder).glob("*.py")
         for node in ast.walk(ast.parse(path.read_text(encoding="utf-8")))
         if isinstance(node, ast.FunctionDef)

@@ -11,8 +11,8 @@ import yaml
 import advisor
 from advisor.sidecar.export import server
 from tests.docs.pages import read_section
+from tests.service.web.running_service import World
 from tests.support import ROOT
-from tests.web.running_service import World
 
 DOCS: Final = ROOT / "docs"
 TROUBLE: Final = read_section("operations", "troubleshooting")

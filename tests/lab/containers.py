@@ -12,10 +12,10 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final
 
-from tests.kubernetes.fake_api_server import write_kubeconfig
 from tests.lab.laboratory import Laboratory
 from tests.lab.processes import Process, wait_until
 from tests.ports import free_ports
+from tests.sources.kubernetes.fake_api_server import write_kubeconfig
 
 _PROGRAM: Final = "from advisor.cli import main; main()"
 _SERVICE: Final = re.compile(r"http://([a-z0-9-]+)\.([a-z0-9-]+)\.svc(?:\.cluster\.local)?:(\d+)")

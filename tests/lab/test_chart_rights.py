@@ -17,12 +17,12 @@ from advisor.sources.kubernetes.api.client import ClientSettings, KubeClient, co
 from advisor.sources.kubernetes.api.reader import KubeError
 from advisor.sources.kubernetes.kinds import KINDS, PODS, Selection
 from advisor.sources.kubernetes.pod_log import OPERATOR_SELECTORS, make_pod_finder
-from tests.kubernetes.fake_api_server import write_kubeconfig
 from tests.lab.api_only import API_ONLY, ApiOnly
 from tests.lab.binaries import toolbox
 from tests.lab.control_plane import OPERATOR_NAMESPACE
 from tests.lab.manifests import Manifests, Objects, rendered
 from tests.lab.processes import wait_until
+from tests.sources.kubernetes.fake_api_server import write_kubeconfig
 from tests.support import HANG_SECONDS
 
 _MISSING: Final = toolbox().missing((*API_ONLY, "helm"))

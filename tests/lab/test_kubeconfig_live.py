@@ -14,8 +14,6 @@ import pytest
 import yaml
 
 from tests.docs.pages import read_example
-from tests.kubernetes.fake_api_server import write_kubeconfig
-from tests.kubernetes.operator_cluster import make_container
 from tests.lab.binaries import KUBERAY_RELEASES, toolbox
 from tests.lab.control_plane import OPERATOR_NAMESPACE
 from tests.lab.kubelet import kubelet
@@ -25,6 +23,8 @@ from tests.lab.pod_proxy import pod_proxy
 from tests.lab.pod_starts import PULL_SECONDS, READY_SECONDS, SANDBOX_SECONDS, pod_starts
 from tests.lab.processes import wait_until
 from tests.lab.scenario import Create, Faults, OperatorSettings, Rule, Step, Write
+from tests.sources.kubernetes.fake_api_server import write_kubeconfig
+from tests.sources.kubernetes.operator_cluster import make_container
 
 _RELEASE: Final = KUBERAY_RELEASES[-1]
 _NEEDED: Final = (

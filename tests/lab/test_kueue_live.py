@@ -12,7 +12,7 @@ from tests.lab.laboratory import laboratory
 from tests.lab.processes import LabError, wait_until
 from tests.lab.ray_objects import PLURALS, ray_object
 from tests.lab.scenario import OperatorSettings
-from tests.paste.pasting import read
+from tests.sources.pastes.pasting import read
 
 _RELEASE = KUBERAY_RELEASES[-1]
 _MISSING = toolbox().missing(

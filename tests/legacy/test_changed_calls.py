@@ -28,9 +28,9 @@ from advisor.simulator.forecast import GridAxes
 from advisor.simulator.parameters import WorldParameters
 from advisor.simulator.queueing.outcome import Failure
 from advisor.simulator.simulation import Simulation
-from tests.engines.material import SETTINGS, burst
+from tests.analysis.engines.material import SETTINGS, burst
 from tests.report import fleet_examples, whatif_examples
-from tests.store.store_examples import NOW, verdict
+from tests.service.store.store_examples import NOW, verdict
 from tests.support import ROOT
 
 pytestmark = pytest.mark.filterwarnings("ignore::DeprecationWarning")

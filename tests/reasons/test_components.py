@@ -93,9 +93,9 @@ import budgets
 COMPONENTS.append(budgets.COMPONENT)
 
 from advisor.reasons.chains.marking import ChainCollector
-from tests.paste.pasting import read
+from tests.sources.pastes.pasting import read
 from tests.reasons.cluster import NOW, Cluster, event, pod
-from tests.why.objects import cluster
+from tests.reasons.chains.objects import cluster
 
 denial = event("Pod/demo-head-x7k2p", "OverBudget", "budget gpus is spent")
 live, collector = Cluster(cluster(), pod(), denial), ChainCollector()

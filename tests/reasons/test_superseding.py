@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.paste.pasting import read
+from tests.sources.pastes.pasting import read
 
 NO_GPU = "Warning  FailedScheduling  9m  default-scheduler  0/3 nodes are available: 3 Insufficient nvidia.com/gpu."
 QUEUED = "Normal  Scheduling  9m  yunikorn  a/demo-head-x7k2p is queued and waiting for allocation"

@@ -16,7 +16,7 @@ from advisor.sidecar.log.log_reader import LogBatch
 from advisor.sidecar.shadow.observer import Observer
 from advisor.sources.metrics.exposition_parser import Exposition
 from advisor.sources.recordings.recording import RecordingSource
-from tests.web.sidecar_history import pieces, render_exposition
+from tests.service.web.sidecar_history import pieces, render_exposition
 
 NAMES: Final = frozenset(
     {

@@ -12,10 +12,10 @@ from advisor.model.signal import Window
 from scripts.rules import ALERT_GROUPS
 from scripts.rules.rendering import Settings, plain
 from tests.prometheusserver.server import alertmanager, scraping_prometheus
+from tests.service.web.test_owners import analyse
+from tests.service.web.test_service import run_service, send_request
+from tests.service.web.test_webhook import serve_webhook, statuses
 from tests.support import ROOT, until
-from tests.web.test_owners import analyse
-from tests.web.test_service import run_service, send_request
-from tests.web.test_webhook import serve_webhook, statuses
 
 
 @pytest.mark.release

@@ -21,11 +21,11 @@ from advisor.signals.samples.series_names import SELECTION
 from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.sidecar import SidecarSource
 from advisor.sources.recordings.sidecar import parse_sidecar_url as parsed
-from tests.kubernetes.fake_api_server import ApiServer, owned_by, raw, served, write_kubeconfig
-from tests.kubernetes.operator_cluster import put_pulled_pod
 from tests.ports import free_port
 from tests.served import get
 from tests.sidecar.test_process import PROGRAM
+from tests.sources.kubernetes.fake_api_server import ApiServer, owned_by, raw, served, write_kubeconfig
+from tests.sources.kubernetes.operator_cluster import put_pulled_pod
 from tests.sources.servers import Handler, answer, serving
 from tests.support import HANG_SECONDS, until
 

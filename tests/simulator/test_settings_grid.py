@@ -9,7 +9,7 @@ from advisor.simulator.forecast import OFF, Estimate, Forecast, ForecastTask, Gr
 from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.run_result import RunResult
 from advisor.simulator.workload import Arrival, Deletion, Workload
-from tests.engines.material import CALIBRATION, burst
+from tests.analysis.engines.material import CALIBRATION, burst
 
 NOW = OperatorSettings(concurrency=1, qps=100.0, burst=200)
 WAIT, READY = "queue_wait_seconds_mean", "ready_seconds_mean"

@@ -145,7 +145,7 @@ def main() -> None:
     """Run all readers over the damaged samples."""
     folder, seed, rounds = Path(sys.argv[1]), int(sys.argv[2]), int(sys.argv[3])
     samples = [path.read_bytes() for path in sorted(folder.rglob("*")) if path.is_file()]
-    samples += (Path(__file__).parents[1] / "paste" / "examples.txt").read_bytes().split(b"\n=== ")[::2]
+    samples += (Path(__file__).parent / "pastes" / "examples.txt").read_bytes().split(b"\n=== ")[::2]
     samples += [path.read_bytes()[-8000:] for path in sorted(folder.parent.glob("field/ray/*/*.[lt][ox][gt]"))][::3]
     with TemporaryDirectory() as scratch:
         path = Path(scratch) / "sample"

@@ -1,0 +1,260 @@
+"""The change log: settings changes, their predictions and their measured effect."""
+
+import json
+import logging
+from pathlib import Path
+
+import msgspec
+import pytest
+
+from advisor.model.formatting import format_value
+from advisor.model.results.comparison import ChangeState, Outcome
+from advisor.service.configuration.settings import load_config
+from advisor.service.server import Advisor
+from advisor.service.store.store import Store
+from tests.analysis.report_examples import after_ten, example, shift_report
+from tests.messages import Mentions
+from tests.service.web.running_service import NOW, World
+from tests.service.web.setting_changes import BEGIN, RULES, Watched, advised, before, quiet
+from tests.service.web.test_pages import page
+from tests.service.web.test_routes import assert_matches_schema
+
+SEEN = BEGIN + 300.0
+LATER = SEEN + 600.0
+
+
+def apply_advice(watched: Watched | None = None) -> Watched:
+    """Raise the workers to four, as advised; nothing is measured yet."""
+    found = watched or Watched()
+    found.sees(BEGIN, before())
+    found.sees(SEEN, advised(SEEN - 30.0))
+    return found
+
+
+class TestFollowing:
+    def test_advised_change_is_predicted_then_measured(self) -> None:
+        watched = apply_advice()
+        (change,) = watched.changes()
+        assert [(setting.setting, setting.before, setting.after) for setting in change.settings] == [
+            ("concurrency", 1.0, 4.0)
+        ]
+        assert (change.time, change.state, change.measured) == (SEEN, ChangeState.SETTLING, None)
+        assert change.predicted is not None
+        assert change.predicted.reason == ""
+        assert change.predicted.predictions == example().predictions
+
+        watched.sees(SEEN + 300.0, advised(SEEN + 100.0))
+        assert watched.changes()[0].state is ChangeState.SETTLING
+        watched.sees(LATER + 300.0, advised(LATER))
+        watched.sees(LATER + 600.0, advised(LATER + 300.0, wait_seconds=7.0))
+        (change,) = watched.changes()
+        assert change.state is ChangeState.MEASURED
+        assert change.measured is not None
+        assert change.measured.time == LATER + 300.0
+        checks = {prediction.quantity: prediction for prediction in change.measured.comparison.predictions}
+        assert checks["queue_wait_seconds_mean"].measured == 3.0
+
+    def test_settings_changed_together_are_one_change(self) -> None:
+        watched = Watched()
+        watched.sees(BEGIN, before())
+        after = advised(SEEN, workers=2.0)
+        knob = msgspec.structs.replace(after.advice.qps, current=50.0)
+        setting = msgspec.structs.replace(after.settings.qps, value=50.0)
+        watched.sees(
+            SEEN,
+            msgspec.structs.replace(
+                after,
+                advice=msgspec.structs.replace(after.advice, qps=knob),
+                settings=msgspec.structs.replace(after.settings, qps=setting),
+            ),
+        )
+        (change,) = watched.changes()
+        assert [setting.setting for setting in change.settings] == ["concurrency", "qps"]
+        assert change.predicted is not None
+        assert change.predicted.reason == Mentions("qps ... stay 100 ... 50")
+
+    def test_cpu_limit_change_is_logged(self) -> None:
+        watched = Watched()
+        for time, cores in ((BEGIN, 0.5), (SEEN, 2.0)):
+            knob = msgspec.structs.replace(example().advice.cpu_cores, current=cores, value=cores)
+            advice = msgspec.structs.replace(example().advice, cpu_cores=knob)
+            watched.sees(time, msgspec.structs.replace(before(time - 100.0), advice=advice))
+        (change,) = watched.changes()
+        assert [(setting.setting, setting.before, setting.after) for setting in change.settings] == [
+            ("cpu_cores", 0.5, 2.0)
+        ]
+
+    def test_incomparable_measurement_is_replaced_by_a_later_one(self) -> None:
+        watched = apply_advice()
+        watched.sees(LATER, quiet(LATER - 100.0))
+        watched.sees(LATER + 300.0, quiet(LATER + 200.0))
+        (change,) = watched.changes()
+        assert change.state is ChangeState.NOT_COMPARABLE
+        assert change.measured is not None
+        assert change.measured.time == LATER
+        assert "factor 1.5" in change.measured.comparison.summary
+        watched.sees(LATER + 600.0, advised(LATER + 500.0))
+        assert watched.changes()[0].state is ChangeState.MEASURED
+
+    def test_unsettled_change_is_overtaken_by_the_next(self) -> None:
+        watched = apply_advice()
+        watched.sees(LATER, advised(SEEN + 60.0, workers=8.0))
+        watched.sees(LATER + 600.0, advised(LATER + 300.0, workers=8.0, wait_seconds=1.0))
+        second, first = watched.changes()
+        assert (first.state, first.following, first.measured) == (ChangeState.OVERTAKEN, LATER, None)
+        assert (second.state, second.following) == (ChangeState.MEASURED, None)
+        assert second.predicted is not None
+        assert second.predicted.time == SEEN
+
+    def test_change_is_given_up_after_a_week(self) -> None:
+        watched = apply_advice()
+        watched.now = SEEN + RULES.watch_seconds + 1.0
+        assert watched.changes()[0].state is ChangeState.NOT_MEASURED
+        watched.sees(watched.now, advised(watched.now - 60.0))
+        assert watched.changes()[0].state is ChangeState.NOT_MEASURED
+
+    def test_pending_change_survives_a_restart(self, tmp_path: Path) -> None:
+        path = tmp_path / "history.db"
+        with Store.open(path, now=NOW) as store:
+            apply_advice(Watched(store=store))
+        with Store.open(path, now=NOW) as store:
+            with store._connections.write() as connection:
+                connection.execute("DELETE FROM reports WHERE time < ?", (SEEN,))
+            Watched(store=store).sees(LATER, advised(LATER - 60.0))
+        with Store.open(path, now=NOW) as store:
+            (change,) = Watched(store=store).changes()
+            assert change.state is ChangeState.MEASURED
+            assert change.measured is not None
+            assert change.measured.comparison.outcome is Outcome.NO_CLEAR_CHANGE
+
+    def test_change_is_logged_despite_damaged_earlier_report(self, caplog: pytest.LogCaptureFixture) -> None:
+        watched = Watched()
+        watched.sees(BEGIN, before())
+        with watched.store._connections.write() as connection:
+            connection.execute("UPDATE documents SET data = x'00'")
+        with caplog.at_level(logging.WARNING):
+            watched.sees(SEEN, advised(SEEN))
+        (change,) = watched.changes()
+        assert (change.predicted, change.state) == (None, ChangeState.SETTLING)
+        assert any(message == Mentions("prediction ... cannot be read") for message in caplog.messages)
+        watched.sees(LATER, advised(LATER - 60.0))
+        assert watched.changes()[0].measured is None
+        assert "could not be read" in page(watched.world(), "/changes/one").text
+
+    def test_damaged_prediction_is_logged_and_skipped(self, caplog: pytest.LogCaptureFixture) -> None:
+        watched = apply_advice()
+        with watched.store._connections.write() as connection:
+            connection.execute("UPDATE changes SET predicted = x'00'")
+        with caplog.at_level(logging.WARNING):
+            watched.sees(LATER, advised(LATER - 60.0))
+        assert any(message == Mentions("row 1 ... changes ... one") for message in caplog.messages)
+        assert [change.predicted for change in watched.changes()] == [None]
+        assert len(watched.store.reports("one")) == 3
+
+    def test_outcome_in_unknown_format_is_ignored(self) -> None:
+        watched = apply_advice()
+        watched.store.set_outcome(watched.changes()[0].id, b"{}", b"[]")
+        (change,) = watched.changes()
+        assert (change.predicted, change.measured) == (None, None)
+
+
+class TestPage:
+    def test_measured_change_shows_prediction_and_measurement(self) -> None:
+        watched = apply_advice()
+        watched.sees(LATER, advised(LATER - 60.0))
+        seen = page(watched.world(), "/changes/one")
+        (change,) = watched.changes()
+        assert f"#change-{change.id}" in seen.hrefs()
+        assert f"change-{change.id}" in {found.get("id") for _, found in seen.elements}
+        assert "concurrency 1 -> 4" in seen.text
+        wait = next(found for found in change.predicted.predictions if found.quantity == "queue_wait_seconds_mean")
+        assert f"{format_value(wait.low, 'seconds')} to {format_value(wait.high, 'seconds')}" in seen.text
+        assert "as predicted" in seen.text
+        assert "Pods created" in seen.text
+        assert [found["class"] for tag, found in seen.elements if tag == "svg"]
+        assert change.predicted is not None
+        assert change.measured is not None
+        assert f"/compare?a={change.predicted.report}&b={change.measured.report}" in seen.hrefs()
+
+    def test_settling_change_shows_its_prediction(self) -> None:
+        text = page(apply_advice().world(), "/changes/one").text
+        assert "Not measured yet" in text
+        assert "80 % interval" in text
+
+    def test_range_from_formulas_is_not_called_an_interval(self) -> None:
+        watched, report = Watched(), before()
+        calculated = tuple(msgspec.structs.replace(prediction, simulated=False) for prediction in report.predictions)
+        watched.sees(BEGIN, msgspec.structs.replace(report, predictions=calculated))
+        for time in (SEEN, LATER):
+            watched.sees(time, advised(time - 30.0))
+            text = page(watched.world(), "/changes/one").text
+            assert "range" in text
+            assert "80 %" not in text
+
+    def test_unadvised_change_is_shown_as_not_predicted(self) -> None:
+        watched = Watched()
+        watched.sees(BEGIN, before())
+        watched.sees(SEEN, shift_report(after_ten(), SEEN))
+        reason = "become 4 and is 10"
+        assert reason in page(watched.world(), "/changes/one").text
+        watched.sees(LATER, shift_report(after_ten(), LATER))
+        text = page(watched.world(), "/changes/one").text
+        assert reason in text
+        assert "better" in text
+
+    def test_page_explains_every_change_state(self) -> None:
+        watched = apply_advice()
+        watched.sees(LATER, quiet(LATER - 60.0))
+        assert "the loads differ" in page(watched.world(), "/changes/one").text
+        watched.sees(LATER + 300.0, advised(LATER, workers=8.0))
+        assert "Another change followed" in page(watched.world(), "/changes/one").text
+        watched.now = LATER + 2 * RULES.watch_seconds
+        assert "within a week" in page(watched.world(), "/changes/one").text
+
+    def test_no_changes_give_an_empty_page_and_no_section(self) -> None:
+        world = World()
+        world.analysed("one")
+        assert "No change" in page(world, "/changes/one").text
+        assert "changes" not in {found.get("id") for _, found in page(world, "/operators/one").elements}
+
+    def test_unknown_operator_is_404(self) -> None:
+        assert "operator 'x' is unknown" in page(World(), "/changes/x", 404).text.lower()
+
+    def test_operator_page_links_to_its_changes(self) -> None:
+        seen = page(apply_advice().world(), "/operators/one")
+        assert seen.hrefs().count("/changes/one") == 2
+        assert "measuring" in seen.text
+
+
+class TestApi:
+    def test_changes_are_paginated_newest_first(self) -> None:
+        watched = apply_advice()
+        watched.sees(LATER, advised(LATER - 60.0))
+        watched.sees(LATER + 300.0, advised(LATER + 200.0, workers=8.0))
+        client, address, states = watched.world().client(), "/api/v1/operators/one/changes?limit=1", []
+        while address:
+            answer = client.get(address).json
+            assert answer is not None
+            assert_matches_schema("/api/v1/operators/{name}/changes", answer)
+            states += [(change["state"], change["next_change"]) for change in answer["changes"]]
+            address = answer["next"]
+        assert states == [("settling", None), ("measured", LATER + 300.0)]
+
+    def test_unknown_operator_is_404(self) -> None:
+        assert World().client().get("/api/v1/operators/none/changes").status_code == 404
+
+    def test_api_and_page_export_have_the_same_changes(self) -> None:
+        client = apply_advice().world().client()
+        answer = client.get("/api/v1/operators/one/changes").json
+        assert answer is not None
+        assert json.loads(client.get("/changes/one?export=json").data)["data"]["changes"] == answer["changes"]
+
+
+@pytest.mark.parametrize(("interval", "expected"), [("5s", 5.0), ("5m", RULES.settle_seconds)])
+def test_settle_time_is_at_most_one_analysis_interval(interval: str, expected: float, tmp_path: Path) -> None:
+    flags = {"listen.port": 0, "schedule.interval": interval, "store.path": str(tmp_path / "history.db")}
+    advisor = Advisor(load_config(None, {}, flags))
+    try:
+        assert advisor.sink.changes.rules.settle_seconds == expected
+    finally:
+        advisor.stop()

@@ -1,0 +1,241 @@
+"""A change of settings leads the report of the problem that it began, and ends in a verdict and a notice."""
+
+import json
+import logging
+from functools import cache
+
+import pytest
+import yaml
+from msgspec.structs import replace
+
+from advisor.analysis.comparing.rollback import Installation
+from advisor.knowledge.versions import is_other_release
+from advisor.model.advice import Direction, keep_setting
+from advisor.model.finding import FindingCode, Severity
+from advisor.model.inputs.placement import Placement
+from advisor.model.report import Report
+from advisor.model.results.comparison import Outcome
+from advisor.report.summary import make_summary
+from advisor.service.state.history import StoreSink
+from advisor.service.state.notices import Notice, NoticeKind, Notifier, NotifyRules
+from advisor.service.state.service_state import decode_report
+from advisor.service.webhook import make_slack_body
+from advisor.simulator.parameters import QueueKind
+from tests.analysis.report_examples import CONTROLLER, example, make_example, shift_report
+from tests.messages import Mentions
+from tests.service.web.setting_changes import BEGIN, RULES, Watched, advised, before
+from tests.service.web.simulated_changes import NAME, Run, period, watch
+from tests.service.web.test_pages import page
+from tests.service.web.test_routes import assert_matches_schema
+
+
+@cache
+def lower_and_go_back(queue: QueueKind) -> Run:
+    seconds = 240.0 if queue is QueueKind.PRIORITY else 420.0
+    loads = ((8, 120.0), (1, 180.0), (8, seconds))
+    return watch(*(period(2.5, seconds, concurrency=workers, queue=queue) for workers, seconds in loads))
+
+
+@pytest.mark.parametrize("queue", [QueueKind.PRIORITY, pytest.param(QueueKind.CLASSIC, marks=pytest.mark.release)])
+def test_bad_change_and_going_back_each_end_in_their_notice(queue: QueueKind) -> None:
+    run = lower_and_go_back(queue)
+    assert [(notice.kind, notice.outcome) for notice in run.notices] == [
+        (NoticeKind.NEW, None),
+        (NoticeKind.CHANGE, Outcome.WORSE),
+        (NoticeKind.RESOLVED, None),
+        (NoticeKind.CHANGE, Outcome.BETTER),
+    ]
+    new, worse, _, better = run.notices
+    assert new.summary.startswith("Concurrency changed from 8 to 1")
+    assert new.summary == Mentions("was OK ... workers are busy")
+    assert yaml.safe_load(new.patch) == yaml.safe_load(worse.patch) == {"reconcileConcurrency": 8}
+    assert (better.patch, better.severity) == ("", Severity.INFO)
+    assert worse.link.endswith(f"/changes/{NAME}")
+    assert "\nreconcileConcurrency: 8\n" in json.loads(make_slack_body([worse]))["text"]
+    advice = next(report.advice for report in run.reports if report.change)
+    assert {name: knob.value for name, knob in advice.knobs() if knob.moves} == {"concurrency": 8.0}
+    assert (
+        'timestamp_seconds{after="8",before="1",operator="prod",setting="concurrency"}'
+        in run.world.client().get("/metrics").text
+    )
+    assert page(run.world, f"/changes/{NAME}").text == Mentions("1 -> 8 ... better ... 8 -> 1 ... worse")
+
+
+class Operator(Watched):
+    """Reports ten minutes apart, and the notices that they cause."""
+
+    def __post_init__(self) -> None:
+        self.notices: list[Notice] = []
+        self.sink = StoreSink(self.store, Notifier(NotifyRules()), self.notices.extend)
+        self.now = BEGIN
+
+    def then(self, report: Report, seconds: float = 600.0) -> Report:
+        """Pass a report whose load began a minute ago; return it as stored."""
+        self.now += seconds
+        self.sees(self.now, shift_report(report, self.now - 60.0))
+        row = self.store.latest(self.operator)
+        assert row is not None
+        return decode_report(self.store.document(row.id) or b"")
+
+    @property
+    def verdicts(self) -> list[Outcome | None]:
+        return [notice.outcome for notice in self.notices if notice.kind is NoticeKind.CHANGE]
+
+
+def running(
+    code: FindingCode,
+    *,
+    version: str = "1.7.0",
+    advice: float | None = None,
+    wait_seconds: float = 9.0,
+    **settings: float,
+) -> Report:
+    """A report with an ongoing finding and these settings; `advice` is the advised concurrency."""
+    severity = Severity.INFO if code is FindingCode.HEALTHY else Severity.CRITICAL
+    figures = {
+        f"{CONTROLLER}queue_wait_seconds_mean": wait_seconds,
+        f"{CONTROLLER}waiting_key_seconds": 300.0 * wait_seconds,
+        "demand.ready_seconds_mean": None,
+        "demand.ready_seconds_p95": None,
+    }
+    known = {name: value for name, value in settings.items() if name in ("concurrency", "qps")}
+    report = make_example(
+        figures, code=code, severity=severity, version=version, known=known, state=None, timeline=None
+    )
+    knobs = {name: keep_setting(settings.get(name, knob.current), "") for name, knob in report.advice.knobs()}
+    if advice is not None:
+        knobs["concurrency"] = replace(knobs["concurrency"], direction=Direction.RAISE, value=advice)
+    return replace(report, findings=(replace(report.findings[0], until=None),), advice=replace(report.advice, **knobs))
+
+
+OK, BUSY = FindingCode.HEALTHY, FindingCode.WORKERS_SATURATED
+
+
+@pytest.mark.parametrize(
+    ("setting", "old", "new", "code", "is_cause"),
+    [
+        ("concurrency", 8.0, 1.0, BUSY, True),
+        ("concurrency", 1.0, 8.0, BUSY, False),
+        ("concurrency", 8.0, 4.0, FindingCode.API_SERVER_SLOW, False),
+        ("concurrency", 8.0, 64.0, FindingCode.API_SERVER_SLOW, True),
+        ("concurrency", 8.0, 1.0, FindingCode.BOTTLENECK_ELSEWHERE, False),
+        ("qps", -1.0, 50.0, FindingCode.CLIENT_THROTTLED, True),
+        ("qps", 50.0, -1.0, FindingCode.CLIENT_THROTTLED, False),
+        ("cpu_cores", 1.0, 0.1, FindingCode.CPU_LIMITED, True),
+        ("memory_bytes", 2.0**30, 2.0**28, FindingCode.MEMORY_LIMITED, True),
+    ],
+)
+def test_change_leads_only_a_problem_that_it_can_cause(
+    setting: str, old: float, new: float, code: FindingCode, is_cause: bool
+) -> None:
+    operator = Operator()
+    operator.then(running(OK, **{setting: old}))
+    report = operator.then(running(code, **{setting: new}))
+    assert (report.change is not None) == is_cause
+    moves = {name: knob.value for name, knob in report.advice.knobs() if knob.moves}
+    assert moves == ({setting: old} if is_cause else {})
+
+
+def test_problem_from_before_a_change_did_not_begin_with_it() -> None:
+    operator = Operator()
+    operator.then(running(BUSY, concurrency=8.0))
+    assert operator.then(running(BUSY, concurrency=4.0)).change is None
+
+
+def test_change_leads_while_its_problem_lasts_but_no_later_one() -> None:
+    operator = Operator()
+    operator.then(running(OK, concurrency=8.0))
+    assert all(operator.then(running(BUSY, concurrency=1.0)).change for _ in range(4))
+    assert operator.verdicts == [Outcome.WORSE]
+    operator.then(running(OK, concurrency=1.0))
+    assert operator.then(running(BUSY, concurrency=1.0)).change is None
+
+
+def test_raised_setting_that_held_is_not_blamed_for_a_slow_api_server() -> None:
+    operator = Operator()
+    for workers in (1.0, 8.0, 8.0):
+        operator.then(running(OK, concurrency=workers), 300.0)
+    assert operator.then(running(FindingCode.API_SERVER_SLOW, concurrency=8.0), 200.0).change is None
+
+
+def test_patch_back_fits_how_the_operator_is_installed() -> None:
+    operator = Operator()
+    placement = Placement("ray-system", "operator", "manager", installer="manifests")
+    operator.sink.changes.installations["one"] = Installation(("--reconcile-concurrency=1",), placement)
+    operator.then(running(OK, concurrency=8.0))
+    operator.then(running(BUSY, concurrency=1.0))
+    assert operator.notices[0].patch == Mentions("kubectl --namespace ray-system patch ... --reconcile-concurrency=8")
+
+
+def test_release_is_a_change_with_its_own_way_back() -> None:
+    operator = Operator()
+    operator.then(running(OK, version="1.10"))
+    summary = make_summary(operator.then(running(FindingCode.ERROR_RETRIES, version="1.11.0")))
+    assert summary.headline.startswith("The release changed from 1.10 to 1.11.0")
+    assert summary.next_step == Mentions("release 1.10 again")
+    answer = operator.world().client().get("/api/v1/operators/one/changes").json
+    assert_matches_schema("/api/v1/operators/{name}/changes", answer)
+    assert answer["changes"][0]["release"] == {"before": "1.10", "after": "1.11.0"}
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "expected"),
+    [
+        ("1.6.1", "1.6.2", True),
+        ("1.6", "1.7+", True),
+        ("1.6", "v1.6.1", False),
+        ("1.7+", "1.8.0", False),
+        ("latest", "1.7+", False),
+    ],
+)
+def test_more_exact_version_is_no_other_release(first: str, second: str, expected: bool) -> None:
+    assert is_other_release(first, second) == is_other_release(second, first) == expected
+
+
+def test_change_that_another_one_follows_too_soon_is_not_comparable() -> None:
+    operator = Operator()
+    for workers in (1.0, 2.0, 4.0, 4.0):
+        operator.then(running(OK, concurrency=workers))
+    assert operator.verdicts == [Outcome.NOT_COMPARABLE, Outcome.NO_CLEAR_CHANGE]
+    assert operator.notices[0].summary == Mentions("1 -> 2 ... not comparable ... Another change followed")
+
+
+def test_log_has_changes_of_state_and_verdicts(caplog: pytest.LogCaptureFixture) -> None:
+    operator = Operator()
+    with caplog.at_level(logging.INFO):
+        for code, workers in ((OK, 8.0), (OK, 8.0), (BUSY, 1.0), (BUSY, 1.0)):
+            operator.then(running(code, concurrency=workers))
+    assert caplog.messages == [Mentions(text) for text in ("is OK", "8 -> 1", "is critical", "8 -> 1: worse")]
+
+
+class TestLearning:
+    @staticmethod
+    def raise_in_vain() -> Operator:
+        operator = Operator()
+        for workers, seconds in ((8.0, 3.0), (32.0, 20.0), (32.0, 20.0), (8.0, 3.0)):
+            operator.then(running(BUSY, concurrency=workers, wait_seconds=seconds))
+        assert operator.verdicts == [Outcome.WORSE]
+        assert yaml.safe_load(operator.notices[-1].patch) == {"reconcileConcurrency": 8}
+        return operator
+
+    @pytest.mark.parametrize(("wanted", "expected"), [(32.0, 8.0), (24.0, 8.0), (64.0, 8.0), (12.0, 12.0)])
+    def test_settings_that_did_worse_are_not_advised_again(self, wanted: float, expected: float) -> None:
+        report = self.raise_in_vain().then(running(BUSY, concurrency=8.0, advice=wanted))
+        assert report.advice.concurrency.value == expected
+        if expected != wanted:
+            assert (report.advice.patches, report.predictions) == ((), ())
+            assert make_summary(report).next_step == Mentions("8 -> 32 did worse here")
+
+    def test_old_changes_are_forgotten(self) -> None:
+        report = self.raise_in_vain().then(running(BUSY, concurrency=8.0, advice=32.0), RULES.memory_seconds)
+        assert report.advice.concurrency.value == 32.0
+
+    def test_measured_error_moves_the_next_forecast_towards_it(self) -> None:
+        def get_wait(report: Report) -> float:
+            return next(found.then for found in report.predictions if found.quantity == "queue_wait_seconds_mean")
+
+        operator, predicted = Operator(), get_wait(example())
+        assert get_wait(operator.then(before())) == predicted
+        for _ in range(2):
+            operator.then(advised(0.0, wait_seconds=2.0 * predicted))
+        assert 1.2 * predicted < get_wait(operator.then(before())) < 2.0 * predicted

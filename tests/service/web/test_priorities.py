@@ -1,0 +1,229 @@
+"""The priorities page and its API, for each kind of source."""
+
+import json
+
+import msgspec
+import pytest
+
+from advisor.model.finding import Confidence, Finding, FindingCode, Severity
+from advisor.model.report import Figure
+from advisor.model.signal import Quality
+from advisor.report.rendering.json_report import render_json
+from advisor.service.state.history import SampleHistory
+from advisor.sidecar.export.metrics_collector import SidecarView
+from advisor.sources.metrics.exposition_parser import Exposition, Sample
+from tests.messages import Mentions
+from tests.service.web.running_service import NOW, World, report
+from tests.service.web.sidecar_history import queue_view, store_views
+from tests.service.web.test_exports import export_page
+from tests.service.web.test_pages import HOSTILE, ParsedPage, page
+from tests.service.web.test_routes import assert_matches_schema
+from tests.sidecar.sidecar_views import full, worst_case
+
+SIDECAR = "sidecar"
+STARVED = [queue_view(("0", 2, 0.1, 10 * scrape), ("-100", 9, 15.0 * scrape, 3)) for scrape in range(5)]
+"""At priority -100 the oldest key keeps ageing, and no key is served."""
+
+
+def store_scrapes(world: World, *rows: dict[str, float], **depths: str) -> None:
+    """Store one scrape per row of values by series name.
+
+    ``depths`` maps a name in the rows to the priority of a queue depth series.
+    """
+    history = SampleHistory(world.store)
+    labels = (("controller", "raycluster"), ("instance", "o"), ("name", "raycluster"))
+    for place, row in enumerate(rows):
+        samples = [
+            Sample("workqueue_depth", tuple(sorted((*labels, ("priority", depths[name])))), value)
+            if name in depths
+            else Sample(name, labels, value)
+            for name, value in row.items()
+        ]
+        history.keep("one", world.now - 15.0 * (len(rows) - 1 - place), Exposition(samples, {}, 0, ended=True))
+
+
+def with_starvation(world: World) -> int:
+    """Store a report with a priority starvation finding."""
+    found = report("one")
+    finding = Finding(
+        code=FindingCode.PRIORITY_STARVATION,
+        title="t",
+        severity=Severity.WARNING,
+        confidence=Confidence.HIGH,
+        summary="Keys of raycluster at -100 wait.",
+        evidence=(),
+        checks=(),
+        next_steps=(),
+        subject="raycluster",
+        lost_seconds=1.0,
+        lost_ratio=0.1,
+    )
+    found = msgspec.structs.replace(found, findings=(*found.findings, finding))
+    world.analysed("one")
+    verdict = world.store.reports("one")[0].verdict
+    return world.store.add_report("one", NOW - 30.0, verdict, render_json(found).encode())
+
+
+class TestSidecar:
+    def test_each_priority_has_a_row_highest_first(self) -> None:
+        world = World(kind=SIDECAR)
+        store_views(
+            world,
+            [queue_view(("0", 2, 0.1, 10), ("-100", 9, 2.0, 1)), queue_view(("0", 1, 0.1, 40), ("-100", 7, 3.0, 11))],
+        )
+        seen = page(world, "/priorities/one")
+        high = ("0 (changes)", "1", "2", "40 ms", "100 ms", "100 ms", "30", "75%", "no", "estimated")
+        low = ("-100 (initial list, resync)", "7", "9", "40 ms", "3 s", "3 s", "10", "25%", "no", "estimated")
+        assert [tuple(row) for row in seen.rows[1:]] == [high, low]
+        assert "40 ms (40 keys" in seen.text
+        assert seen.text == Mentions("differed ... by 1")
+        assert "estimated:" in seen.text
+        assert "No:" in seen.text
+        charts = [tag for tag, found in seen.elements if tag == "svg" and found.get("class") == "chart"]
+        assert len(charts) == 3
+
+    def test_starvation_shows_priority_duration_and_finding(self) -> None:
+        world = World(kind=SIDECAR)
+        store_views(world, STARVED)
+        number = with_starvation(world)
+        seen = page(world, "/priorities/one")
+        assert seen.text == Mentions("raycluster, priority -100 ... : now, 45 s ... up to 60 s")
+        assert "priority-starvation: Keys of raycluster" in seen.text
+        assert {f"/reports/{number}", "/findings/priority-starvation"} <= set(seen.hrefs())
+
+    def test_past_starvation_is_marked_as_over(self) -> None:
+        world = World(kind=SIDECAR)
+        over = [queue_view(("0", 0, 0.0, 40), ("-100", 0, 0.0, 12))] * 2
+        store_views(world, [*STARVED, *over])
+        assert "not now, 45 s" in page(world, "/priorities/one").text
+
+    def test_classic_queue_from_sidecar_has_one_priority(self) -> None:
+        world = World(kind=SIDECAR)
+        store_views(world, [queue_view(("", 2, 0.1, served), quality=Quality.LOWER_BOUND) for served in (1, 5)])
+        seen = page(world, "/priorities/one")
+        assert seen.has_row("classic queue", "2", "2", "40 ms")
+        assert "first in, first out" in seen.text
+        assert "only one priority" in seen.text
+        assert "lower bound:" in seen.text
+
+    def test_each_controller_has_a_section(self) -> None:
+        world = World(kind=SIDECAR)
+        store_views(world, [worst_case()] * 2)
+        ids = {str(found.get("id")) for _, found in page(world, "/priorities/one").elements}
+        assert {"controller-0", "controller-1", "controller-2", "starvation", "quality"} <= ids
+
+
+class TestScraped:
+    def test_scraped_operator_has_depths_but_no_waits_by_priority(self) -> None:
+        world = World(kind="scrape")
+        names = {"high": "0", "low": "-100"}
+        total, counted = "workqueue_queue_duration_seconds_sum", "workqueue_queue_duration_seconds_count"
+        rows = [{"high": 1.0, "low": 4.0 + at, total: 2.0 * at, counted: 4.0 * at} for at in range(4)]
+        store_scrapes(world, *rows, **names)
+        seen = page(world, "/priorities/one")
+        assert seen.has_row("-100 (initial list, resync)", "7", "7", *"-----", "45 s", "exact")
+        assert "500 ms (12 keys" in seen.text
+        assert "waits only for all" in seen.text
+        assert ": now, 45 s" in seen.text
+        assert "all priorities: highest 500 ms" in seen.text
+
+    def test_scraped_classic_queue_has_one_complete_row(self) -> None:
+        world = World(kind="scrape")
+        total, counted = "workqueue_queue_duration_seconds_sum", "workqueue_queue_duration_seconds_count"
+        store_scrapes(world, *({"depth": 2.0, total: 2.0 * at, counted: 4.0 * at} for at in range(3)), depth="")
+        seen = page(world, "/priorities/one")
+        assert seen.has_row("classic queue", "2", "2", "500 ms", "-", "-", "8", "100%", "no", "exact")
+
+    def test_peak_survives_thinning_of_samples(self) -> None:
+        world = World(kind="scrape")
+        store_scrapes(world, *({"depth": 40.0 if at == 101 else 1.0} for at in range(240)), depth="0")
+        world.now += 5 * 3600.0
+        world.store.prune(world.now)
+        assert page(world, "/priorities/one?window=6h").has_row("0 (changes)", "1", "40", "-")
+
+
+class TestEmpty:
+    def test_page_falls_back_to_reports_without_samples(self) -> None:
+        world = World()
+        for minute in range(4):
+            world.analysed("one", NOW - 600.0 + 60.0 * minute, queue_wait_seconds=float(minute))
+        found = report("one")
+        name = "controllers.raycluster.depth_by_priority"
+        figures = {
+            f"{name}.-100.mean": Figure(value=2.5, unit="count", quality="exact", origin=""),
+            f"{name}.none.peak": Figure(value=7.0, unit="count", quality="exact", origin=""),
+        }
+        whole = msgspec.structs.replace(found, figures={**found.figures, **figures})
+        verdict = world.store.reports("one")[0].verdict
+        world.store.add_report("one", NOW - 30.0, verdict, render_json(whole).encode())
+        seen = page(world, "/priorities/one")
+        assert "stores reports, not samples" in seen.text
+        assert seen.has_row("raycluster", "-100", "2.5")
+        assert seen.has_row("raycluster", "classic queue", "-", "7")
+        assert "0 of 5 reports" in seen.text
+        assert "wait by report" in seen.text
+
+    @pytest.mark.parametrize(
+        ("kind", "told"),
+        [
+            (SIDECAR, "No data"),
+            ("scrape", "Fewer than two scrapes"),
+        ],
+    )
+    def test_page_without_samples_explains_by_source_kind(self, kind: str, told: str) -> None:
+        world = World(kind=kind)
+        world.analysed("one")
+        assert told in page(world, "/priorities/one").text
+
+    def test_sidecar_without_queue_suggests_a_check(self) -> None:
+        world = World(kind=SIDECAR)
+        store_views(world, [SidecarView(own=full().own)] * 2)
+        assert "can reach it" in page(world, "/priorities/one").text
+
+    def test_page_without_report_mentions_no_finding(self) -> None:
+        world = World(kind=SIDECAR)
+        store_views(world, STARVED[:2])
+        assert "finds" not in page(world, "/priorities/one").text
+
+    def test_old_samples_are_marked_stale(self) -> None:
+        world = World(kind=SIDECAR)
+        store_views(world, STARVED)
+        world.now += 600.0
+        seen = page(world, "/priorities/one")
+        assert any(tag == "p" and found.get("class") == "stale" for tag, found in seen.elements)
+        assert "10 min ago" in seen.text
+
+    def test_unknown_operator_is_404(self) -> None:
+        assert "operator 'x' is unknown" in page(World(), "/priorities/x", 404).text.lower()
+
+
+class TestApi:
+    def test_api_matches_schema_and_page_export(self) -> None:
+        world = World(kind=SIDECAR)
+        store_views(world, STARVED)
+        answer = world.client().get("/api/v1/operators/one/priorities").json
+        assert answer is not None
+        assert_matches_schema("/api/v1/operators/{name}/priorities", answer)
+        assert answer["history"]["controllers"][0]["priorities"][1]["is_starving"] is True
+        assert json.loads(export_page(world.client(), "/priorities/one", "json"))["data"] == answer
+
+    def test_answer_without_samples_matches_the_schema(self) -> None:
+        world = World()
+        world.analysed("one")
+        answer = world.client().get("/api/v1/operators/one/priorities").json
+        assert_matches_schema("/api/v1/operators/{name}/priorities", answer)
+
+
+@pytest.mark.parametrize("name", HOSTILE)
+@pytest.mark.parametrize("form", ["", "html"])
+def test_hostile_names_are_escaped(name: str, form: str) -> None:
+    world = World(kind="scrape")
+    history = SampleHistory(world.store)
+    labels = tuple(sorted({"controller": name, "name": name, "instance": "o", "priority": name}.items()))
+    for place in range(3):
+        samples = [Sample("workqueue_depth", labels, 1.0)]
+        history.keep("one", world.now - 30.0 + 15.0 * place, Exposition(samples, {}, 0, ended=True))
+    text = export_page(world.client(), "/priorities/one", form) if form else world.client().get("/priorities/one").text
+    seen = ParsedPage(text)
+    assert not seen.tags() & {"script", "img", "iframe", "object"}
+    assert name.replace("\u202e", "\ufffd") in seen.text

@@ -1,0 +1,93 @@
+"""The assembled service."""
+
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+from http.client import HTTPConnection
+from pathlib import Path
+from urllib.parse import urlencode, urlsplit
+
+import pytest
+
+from advisor.errors import AdvisorError
+from advisor.service.configuration.settings import load_config
+from advisor.service.server import Advisor
+from advisor.service.store.store import Store
+from tests.service.web.running_service import NOW
+from tests.service.web.whatif_requests import WhatIfWorld, children
+from tests.support import HANG_SECONDS, until
+
+
+@pytest.fixture
+def path(tmp_path: Path) -> Path:
+    """A history file with one analysed operator."""
+    with Store.open(tmp_path / "history.db", now=NOW) as store:
+        WhatIfWorld(store=store).watched("one")
+    return tmp_path / "history.db"
+
+
+@contextmanager
+def run_service(path: Path, **flags: object) -> Iterator[Advisor]:
+    named = {name.replace("__", "."): value for name, value in flags.items()}
+    advisor = Advisor(load_config(None, {}, {"listen.port": 0, "store.path": str(path), **named}))
+    advisor.start()
+    try:
+        yield advisor
+    finally:
+        advisor.stop()
+
+
+def send_request(
+    advisor: Advisor, method: str, address: str, given: dict[str, str] | None = None
+) -> tuple[int, str, str]:
+    """Return a response's status, Location header and text."""
+    found = urlsplit(advisor.address)
+    connection = HTTPConnection(found.hostname or "", found.port, timeout=HANG_SECONDS)
+    try:
+        headers = {"Content-Type": "application/x-www-form-urlencoded"}
+        connection.request(method, address, urlencode(given or {}), headers)
+        response = connection.getresponse()
+        return response.status, response.headers.get("Location", ""), response.read().decode()
+    finally:
+        connection.close()
+
+
+def test_stop_kills_a_running_whatif(path: Path) -> None:
+    with run_service(path) as advisor:
+        status, address, _ = send_request(advisor, "POST", "/what-if/one", {"concurrency": "4"})
+        assert status == 303
+        until(lambda: children("whatif.process"))
+        until(lambda: "Simulating" in send_request(advisor, "GET", address)[2])
+        assert send_request(advisor, "GET", "/operators/one")[0] == 200
+    assert children("whatif.process") == set()
+
+
+def test_whatifs_can_be_turned_off(path: Path) -> None:
+    with run_service(path, whatif__at_a_time=0) as advisor:
+        assert "What-if runs are disabled" in send_request(advisor, "GET", "/what-if/one")[2]
+        assert send_request(advisor, "POST", "/what-if/one", {"concurrency": "4"})[0] == 409
+
+
+def test_stop_leaves_no_thread(path: Path) -> None:
+    before = set(threading.enumerate())
+    with run_service(path) as advisor:
+        assert send_request(advisor, "GET", "/findings")[0] == 200
+        assert any(thread.name.startswith("waitress") for thread in set(threading.enumerate()) - before)
+    until(lambda: not set(threading.enumerate()) - before)
+
+
+@pytest.mark.parametrize(
+    "flags",
+    [
+        {"listen__host": "nohost.invalid"},
+        {"operators": [{"name": "one", "sidecar": {"url": "https://127.0.0.1:1", "ca_file": "/nowhere/ca.pem"}}]},
+    ],
+    ids=["unknown address", "missing file"],
+)
+def test_failed_start_leaves_no_open_history_or_thread(path, flags):
+    before = set(threading.enumerate())
+    with pytest.raises(AdvisorError), run_service(path, **flags):
+        pass
+    # SQLite removes the write-ahead log when its last connection closes.
+    assert list(path.parent.iterdir()) == [path]
+    until(lambda: not set(threading.enumerate()) - before)

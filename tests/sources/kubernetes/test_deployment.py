@@ -1,0 +1,51 @@
+"""Reading an operator's Deployment."""
+
+import msgspec
+import pytest
+
+from advisor.errors import NothingToAnalyseError
+from advisor.sources.kubernetes.api.reader import KubeError
+from advisor.sources.kubernetes.deployment import Deployment, read_config_map
+from advisor.sources.kubernetes.operators import find_operator, read_again
+from tests.sources.kubernetes.fake_api_server import ApiServer, connected, raw, served
+from tests.sources.kubernetes.operator_cluster import install_operator
+
+
+@pytest.fixture
+def api():
+    return ApiServer()
+
+
+@pytest.fixture
+def client(api, tmp_path):
+    with served(api) as address, connected(address, tmp_path) as (client, _):
+        yield client
+
+
+def test_selector_includes_expressions():
+    expressions = [
+        {"key": "app", "operator": "In", "values": ["ray", "kuberay"]},
+        {"key": "canary", "operator": "DoesNotExist"},
+    ]
+    selector = {"matchLabels": {"team": "ml"}, "matchExpressions": expressions}
+    deployment = msgspec.convert({"spec": {"selector": selector}}, Deployment)
+    assert deployment.spec.selector.format() == "team=ml,app in (ray,kuberay),!canary"
+
+
+def test_malformed_config_map_is_a_kube_error(api, client):
+    api.put(raw("ConfigMap", "settings") | {"data": ["no", "mapping"]})
+    with pytest.raises(KubeError, match="no ConfigMap"):
+        read_config_map(client, "team-a", "settings")
+
+
+def test_deleted_deployment_keeps_its_known_settings(api, client):
+    install_operator(api, "--qps=30")
+    operator = find_operator(client)
+    api.delete("Deployment", "kuberay/kuberay-operator")
+    assert read_again(client, operator) == operator
+
+
+def test_missing_operator_names_all_searched_namespaces(api, client):
+    api.refuse = lambda request: None if "/team-a/" in request.path or "/default/" in request.path else 403
+    with pytest.raises(NothingToAnalyseError, match="namespaces team-a, default: no Deployment"):
+        find_operator(client, own_namespace="team-a")

@@ -1,0 +1,102 @@
+"""Ray's logs in observations that last: the watcher and `analyze --kubernetes`."""
+
+import threading
+import time
+
+import pytest
+
+from advisor.sidecar.embedded.reason_watcher import ReasonWatcher
+from advisor.sidecar.export.collected_data import CollectedData
+from advisor.sidecar.shadow.observer import ObserverSettings
+from advisor.simulator.queueing.informer import Change, ChangeType
+from advisor.sources.kubernetes.api.client import ClientSettings, connect
+from advisor.sources.kubernetes.ray_log_watch import RayLogWatch
+from advisor.sources.recordings.pseudonyms import Pseudonyms
+from tests.cli.live_cluster import serve_cluster
+from tests.reasons.cluster import NOW, ago, container, decode, ended, make, pod, running, waiting
+from tests.sources.kubernetes.fake_api_server import ApiServer, served, write_kubeconfig
+from tests.sources.kubernetes.operator_cluster import install_operator
+from tests.support import until
+
+
+def crashing(cluster):
+    state = container(waiting("CrashLoopBackOff"), ended(30), 5)
+    return pod(state, name=f"{cluster}-head-abcde", cluster=cluster, owner=f"RayCluster/{cluster}")
+
+
+@pytest.fixture
+def api():
+    server = ApiServer()
+    server.clock_offset_seconds = NOW - time.time()
+    return server
+
+
+@pytest.fixture
+def client(api, tmp_path):
+    with served(api) as address:
+        settings = ClientSettings(kubeconfig=write_kubeconfig(tmp_path / "kubeconfig", address), qps=-1.0)
+        connected = connect(settings, threading.Event())
+        yield connected
+        connected.close()
+
+
+def test_each_round_reads_a_few_logs_and_none_twice(api, client):
+    pods = [decode(crashing(f"c-{number}")) for number in range(1000)]
+    api.previous_logs = {found.key: [(ago(31), "KeyError: 'a'")] for found in pods}
+    watch = RayLogWatch(lambda: pods, lambda *_: None)
+    for rounds in (1, 2):
+        watch.read_round(client)
+        assert len({request.path for request in api.requests}) == len(api.requests) == 4 * rounds
+        assert sum(bool(watch.get_statements(found)) for found in pods) == 4 * rounds
+
+
+def test_refusal_is_noted_with_its_rule_and_not_repeated(api, client):
+    api.refuse = lambda _: 403
+    watch = RayLogWatch(lambda: [decode(crashing(name)) for name in "abc"], lambda *_: None)
+    watch.read_round(client)
+    watch.read_round(client)
+    assert len(api.requests) == 1
+    assert "pods/log" in watch.note.message
+
+
+def test_statement_of_an_autoscaler_ends_with_its_log(api, client):
+    spec = {"enableInTreeAutoscaling": True, "workerGroupSpecs": []}
+    objects = [decode(make("RayCluster", "demo", spec=spec)), decode(pod(container(running(290)), ready=True))]
+    changed = []
+    watch = RayLogWatch(lambda: objects, lambda _time, *identity: changed.append(identity))
+    for age, count in ((3, 1), (300, 0)):
+        api.logs[objects[1].key] = [(ago(age), "Waiting for operator to remove worker w-1.")]
+        watch.read_round(client)
+        assert len(watch.get_statements(objects[0])) == count
+    assert changed == [("RayCluster", "team-a/demo")] * 2
+
+
+def test_watcher_records_only_the_quoted_line_and_pseudonyms_cover_it(api, client):
+    data, head = CollectedData(ObserverSettings()), decode(crashing("demo"))
+    api.previous_logs[head.key] = [(ago(32), "row of data"), (ago(31), "KeyError: 'private'")]
+    data.add_reason_change(NOW, Change(ChangeType.CREATE, None, head, is_initial_list=True))
+    stop = threading.Event()
+    watcher = ReasonWatcher(lambda: client, data.events, (), namespaces=None, operator=None, ray_logs=data.ray_logs)
+    thread = threading.Thread(target=watcher.run, args=(stop,))
+    thread.start()
+    try:
+        until(lambda: data.ray_logs.has_read)
+    finally:
+        stop.set()
+        thread.join()
+    *_, change = data.held(lambda: None).changes()
+    assert [stated.message for stated in change.statements if stated.message] == ["KeyError: 'private'"]
+    assert "private" not in Pseudonyms().change(change)
+
+
+def test_analyze_gives_different_errors_different_reasons(tmp_path, capsys):
+    errors = {"a": "KeyError: 'x'", "b": "KeyError: 'x'", "c": "Error: No such option: --num-gpu"}
+    with serve_cluster(tmp_path, capsys) as cluster:
+        install_operator(cluster.api)
+        for name, error in errors.items():
+            cluster.api.put(make("RayCluster", name))
+            cluster.api.put(crashing(name))
+            cluster.api.previous_logs[f"team-a/{name}-head-abcde"] = [(ago(31), error)]
+        reasons = cluster.analyze("--kubernetes")["reasons"]
+    found = [(reason["message"].splitlines()[-1], reason["object_count"]) for reason in reasons]
+    assert found == [(errors["a"], 2), (errors["c"], 1)]
