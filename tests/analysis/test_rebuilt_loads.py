@@ -9,6 +9,7 @@ from advisor import Options, RecordingSource, analyse
 from advisor.analysis.inputs.loading import load_source
 from advisor.analysis.operating_points import list_points
 from advisor.model.advice import Direction
+from advisor.model.inputs.source_data import SeriesStore
 from advisor.report.summary.next_step import make_next_step
 from advisor.simulator.fitting.reduced_load import ReducedLoad, list_sizes
 from advisor.simulator.parameters import OperatorSettings, QueueKind
@@ -53,6 +54,12 @@ def test_huge_cluster_stands_out_from_the_small_ones(tmp_path, settings, level):
     workload = Workload(arrivals=(*clusters(1, 200), *clusters(15, 2, 0.5)))
     *small, huge = sorted(list_sizes(get_point(observe(tmp_path, workload, level, settings)).workload))
     assert (len(small), huge) == (15, pytest.approx(200, rel=0.15))
+
+
+def test_equal_clusters_are_rebuilt_without_the_buckets_of_the_histogram(tmp_path):
+    source = observe(tmp_path, Workload(arrivals=clusters(30, 4)))
+    store = SeriesStore(series for series in source.store if not series.name.endswith("_bucket"))
+    assert list_sizes(get_point(replace(source, store=store)).workload) == [4] * 30
 
 
 def test_long_reconciles_without_new_clusters_are_scale_ups(tmp_path):

@@ -160,7 +160,13 @@ class Histogram:
         return increase(self._count, window)
 
     def list_observations(self, times: Sequence[float]) -> list[list[tuple[float, int]]]:
-        """Return the middle and the count of each filled bucket, for each interval between consecutive times."""
+        """Return the middle and the count of each filled bucket, for each interval between consecutive times.
+
+        Without buckets, which stores often drop, all observations of an interval have its mean.
+        """
+        if not self._buckets:
+            intervals = zip(increases(self._sum, times), increases(self._count, times), strict=True)
+            return [[(total / count, round(count))] if total and count else [] for total, count in intervals]
         found: list[list[tuple[float, int]]] = [[] for _ in times[1:]]
         low, below, sums = 0.0, [0] * len(found), increases(self._sum, times)
         for bound, curves in self._buckets.items():

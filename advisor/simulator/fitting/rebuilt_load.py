@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from itertools import accumulate, pairwise
 from operator import sub
 from statistics import fmean, median_low
-from typing import Final
+from typing import Final, NamedTuple
 
 from advisor.knowledge.defaults import LEASE_WRITES_PER_SECOND, MAX_EVENTS_PER_OBJECT
 from advisor.model.inputs.demand_trace import ClusterTrace, DemandTrace, PodTimes
@@ -100,6 +100,42 @@ def add_polled(trace: DemandTrace, activity: Activity) -> DemandTrace:
     return replace(trace, polled=tuple(item for item in standing.items() if item[1]), job_seconds=job_seconds)
 
 
+class _Writes(NamedTuple):
+    """What the RayCluster controller wrote."""
+
+    new_clusters: int
+    posts: float  # of Pods, Services and their Events
+    statuses: float
+    busy_seconds: float
+    seconds: float | None  # mean time of one, if the release exposes it
+
+
+def _count_writes(signals: OperatorSignals, activity: Activity) -> _Writes:
+    requests, main = activity.requests, signals.controller("raycluster")
+    new = {kind: _list_growth(counts)[-1] for kind, counts in activity.objects.items()}
+    clusters = round(new.pop("RayCluster", 0.0))
+    # Before 1.7, repeated Events are patches.
+    posts = requests["POST"] + (0.0 if get_settings(signals).events_as_series else requests["PATCH"])
+    return _Writes(
+        new_clusters=clusters,
+        posts=max(0.0, posts - _OWNER_POSTS * min(sum(new.values()), clusters)),
+        statuses=max(0.0, requests["PUT"] - LEASE_WRITES_PER_SECOND * activity.times[-1]),
+        busy_seconds=0.0 if main is None else main.busy_worker_seconds.or_else(0.0),
+        seconds=signals.client.write_api_seconds_mean.value,
+    )
+
+
+def _count_served(activity: Activity, reconciles: Sequence[tuple[float, float]], writes: _Writes) -> tuple[int, bool]:
+    """Return how many reconciles created Pods, and whether they were those of new clusters."""
+    # Up to every second POST is an Event, which no worker waits for.
+    most, new = min(len(reconciles), round(writes.posts / 2.0)), writes.new_clusters
+    write_seconds = writes.seconds or writes.busy_seconds / max(1.0, writes.posts / 2.0 + writes.statuses)
+    count = min(most, sum(seconds >= _CREATING_WRITES * write_seconds for seconds, _ in reconciles))
+    if new > 0 and new >= _MIN_GROWN_SHARE * count:
+        return min(new, len(reconciles), max(count, new - round(activity.depths[-1]))), True
+    return count or most, False  # with one new Pod, a reconcile is too short to stand out
+
+
 @dataclass(frozen=True, slots=True)
 class _Work:
     """The clusters that were created or scaled, in order of time."""
@@ -117,36 +153,21 @@ class _Work:
     @classmethod
     def find(cls, signals: OperatorSignals, activity: Activity, random: RandomSource) -> "_Work":
         """Find number and sizes of the clusters."""
-        settings, requests = get_settings(signals), activity.requests
-        new = {kind: _list_growth(counts)[-1] for kind, counts in activity.objects.items()}
-        grown = round(new.pop("RayCluster", 0.0))
-        posts = requests["POST"] + (0.0 if settings.events_as_series else requests["PATCH"])
-        posts -= _OWNER_POSTS * min(sum(new.values()), grown)
-        statuses = max(0.0, requests["PUT"] - LEASE_WRITES_PER_SECOND * activity.times[-1])
-        reconciles = _list_reconciles(activity, round(posts + statuses))
-        main = signals.controller("raycluster")
-        busy_seconds = 0.0 if main is None else main.busy_worker_seconds.or_else(0.0)
-        # Before 1.7 every second POST is an Event, which no worker waits for.
-        mean_seconds = signals.client.write_api_seconds_mean.value or busy_seconds / max(1.0, posts / 2.0 + statuses)
-        count = min(sum(seconds >= _CREATING_WRITES * mean_seconds for seconds, _ in reconciles), round(posts / 2.0))
-        is_new = grown > 0 and grown >= _MIN_GROWN_SHARE * count
-        if is_new:
-            count = min(grown, max(count, grown - round(activity.depths[-1])))
-        else:
-            # With one new Pod a reconcile is too short to stand out.
-            count = count or min(len(reconciles), round(posts / 2.0))
-        served = sorted(reconciles[: max(0, count)], key=lambda reconcile: reconcile[1])
-        sizes = _share_pods([seconds for seconds, _ in served], posts, is_new, as_series=settings.events_as_series)
-        waiting = max(0, grown - len(sizes)) if is_new else min(len(sizes), round(activity.depths[-1] / 2.0))
-        pods = sum(sizes) + is_new * len(sizes)
-        saturated_seconds = busy_seconds / settings.concurrency
-        is_full = 0.0 < settings.qps * saturated_seconds * _FULL_BUCKET_RATIO < pods - settings.burst
-        is_hidden = is_full and not signals.client.write_api_seconds_mean.known
-        write_seconds = busy_seconds / max(1.0, pods + is_new * len(sizes) + statuses)
-        if is_hidden and (others := reconciles[count : round(statuses)]):
+        settings, writes = get_settings(signals), _count_writes(signals, activity)
+        reconciles = _list_reconciles(activity, round(writes.posts + writes.statuses))
+        count, is_new = _count_served(activity, reconciles, writes)
+        served = sorted(reconciles[:count], key=lambda reconcile: reconcile[1])
+        durations, starts = [seconds for seconds, _ in served], [start for _, start in served]
+        sizes = _share_pods(durations, writes.posts, is_new, as_series=settings.events_as_series)
+        waiting = writes.new_clusters - count if is_new else min(count, round(activity.depths[-1] / 2.0))
+        pods = sum(sizes) + is_new * count
+        # Before 1.7 no series shows the limiter, but a full bucket lets just QPS Pods pass each second.
+        allowed = settings.burst + _FULL_BUCKET_RATIO * settings.qps * writes.busy_seconds / settings.concurrency
+        is_hidden = writes.seconds is None and settings.qps > 0.0 and pods > allowed
+        write_seconds = writes.busy_seconds / max(1.0, pods + is_new * count + writes.statuses)
+        if is_hidden and (others := reconciles[count : round(writes.statuses)]):
             # A status has its own bucket, so the reconciles that only write one do not wait for the limiter.
             write_seconds = min(write_seconds, median_low(seconds for seconds, _ in others))
-        starts = [start for _, start in served]
         return cls(
             activity,
             random,
@@ -154,9 +175,9 @@ class _Work:
             started=[0, *(bisect_left(starts, time) for time in activity.times[1:-1]), len(sizes)],
             begins=_list_begins(activity, settings.concurrency),
             is_new=is_new,
-            write_seconds=signals.client.write_api_seconds_mean.value or write_seconds or None,
+            write_seconds=writes.seconds or write_seconds or None,
             is_limiter_hidden=is_hidden,
-            pod_seconds=_estimate_pod_seconds(signals, [seconds for seconds, _ in served], sizes, is_new),
+            pod_seconds=_estimate_pod_seconds(signals, durations, sizes, is_new),
         )
 
     def make_trace(self, earliness: float) -> DemandTrace:
