@@ -50,11 +50,10 @@ _LEAKING: Final = frozenset(
 )
 _LEAKING_PREFIXES: Final = ("AWS_", "KUBERAY_ADVISOR_", "KUBERNETES_")
 
-# Makes ``scripts`` importable, and nothing else of the source tree: the product is still the installed one.
-if "scripts" not in sys.modules:
-    _scripts = ModuleType("scripts")
-    _scripts.__path__ = [str(ROOT / "scripts")]
-    sys.modules["scripts"] = _scripts
+# Makes these importable, and nothing else of the source tree: the product is still the installed one.
+for _name in {"benchmarks", "scripts"} - sys.modules.keys():
+    sys.modules[_name] = ModuleType(_name)
+    sys.modules[_name].__path__ = [str(ROOT / _name)]
 
 # A shell that runs the tests in the background leaves SIGINT ignored, and what tests start would ignore it too.
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:

@@ -51,7 +51,7 @@ def test_old_page_name_shows_its_new_place(name, capsys):
 def test_the_index_lists_pages_by_the_names_that_the_command_takes(capsys: Capture) -> None:
     assert run("docs") == 0
     names = set(re.findall(r"^- \[(.+?)\]", capsys.readouterr().out, re.MULTILINE))
-    assert {"install", "findings"} <= names <= set(find_pages())
+    assert {"install", "findings"} <= names <= {*find_pages(), *VALIDATION_PAGES}
 
 
 @pytest.mark.parametrize("words", [("install", "helm-chart"), ("install", "Helm chart"), ("install.md#helm-chart",)])

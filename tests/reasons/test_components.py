@@ -88,7 +88,7 @@ COMPONENT = Component("budgets", {"example/budgets pkg/events.go": (_DENIED,)}, 
 TRIAL = """
 import sys
 from advisor.reasons.components import COMPONENTS
-sys.path.append(sys.argv[1])
+sys.path += sys.argv[1:]
 import budgets
 COMPONENTS.append(budgets.COMPONENT)
 
@@ -110,6 +110,6 @@ for found in (live.reasons[0], cause, pasted):
 
 def test_new_component_needs_one_file_and_its_line_in_the_registry(tmp_path):
     (tmp_path / "budgets.py").write_text(TRIAL_COMPONENT)
-    done = subprocess.run([sys.executable, "-c", TRIAL, tmp_path], cwd=ROOT, capture_output=True, text=True, check=True)
+    done = subprocess.run([sys.executable, "-c", TRIAL, tmp_path, ROOT], capture_output=True, text=True, check=True)
     expected = "its budget gpus is spent|Ask for more.|kubectl describe budget gpus|platform"
     assert done.stdout.splitlines() == [expected] * 3

@@ -143,7 +143,7 @@ class PasteReader:
         unread, alarming = describe_unread(self._output.other_lines)
         signs = list_object_signs(snapshot.changes, snapshot.now, is_timed=False)
         signs[""] = "\n".join((*self._last_lines, signs.get("", "")))  # an object without a name is there, too
-        if unread and all(reason.is_vague for reason in joined) and not find_known_bugs(signs):
+        if unread and self._unread_names and all(reason.is_vague for reason in joined) and not find_known_bugs(signs):
             counted = "1 line was" if unread == 1 else f"{unread:,} lines were"
             example = alarming and f"{':' if unread == 1 else ', such as'} {_quote(alarming)}"
             notes.insert(

@@ -31,7 +31,7 @@ def test_stopped_operator_is_marked_outdated_until_it_is_back(tmp_path: Path, ca
     config = make_config(tmp_path, f"http://127.0.0.1:{port}/metrics", interval="0.1s")
     with run_service(replace(config, schedule=replace(config.schedule, interval_seconds=0.2))) as advisor:
         with serving(answer(OPERATOR_METRICS), port=port):
-            until(lambda: ">workers-saturated</a>" in get(advisor, "/")[1])
+            until(lambda: 'href="/findings/workers-saturated"' in get(advisor, "/")[1])
             until(lambda: json.loads(get(advisor, "/api/v1/operators/op0")[1])["outdated"] is None)
         until(lambda: "1 unknown" in get(advisor, "/")[1])
         until(lambda: _metric(advisor, "kuberay_advisor_analysis_failures_in_a_row") >= 2)
