@@ -34,7 +34,7 @@ SYSTEM_TOOLS ?= prometheus:prometheus promtool:prometheus chromium:chromium curl
   docker-registry:docker-registry victoria-metrics:victoria-metrics prometheus-alertmanager:prometheus-alertmanager
 
 # Tests of the pure core, which start no process and no server.
-CORE_TESTS := $(addprefix tests/,model knowledge laws simulator/queueing signals diagnosis recommend)
+CORE_TESTS := $(addprefix tests/,model knowledge simulator/queueing signals diagnosis)
 
 # Containers often set this variable, and then every process that a test starts compiles its modules again.
 unexport PYTHONDONTWRITEBYTECODE

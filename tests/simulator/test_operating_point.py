@@ -34,6 +34,10 @@ class TestWorkload:
     def test_unfinished_load_lasts_as_long_as_its_trace(self) -> None:
         assert make_workload(trace(ClusterTrace("a/b", 1.0, 1, None))).duration_seconds == 100.0
 
+    def test_scaling_of_a_new_jobs_cluster_does_not_keep_a_run_from_ending(self) -> None:
+        owned = ClusterTrace("a/j-x1", 6.0, 3, 9.0, scaled=((20.0, 5),), is_owned=True)
+        assert make_workload(trace(owned, jobs=((5.0, "a/j"),))).scalings == ()
+
     def test_cluster_of_a_job_arrives_only_with_the_job(self) -> None:
         clusters = (ClusterTrace("a/j-x1", 6.0, 3, 9.0, is_owned=True), ClusterTrace("a/plain", 7.0, 8, 9.0))
         found = make_workload(trace(*clusters, jobs=((5.0, "a/j"),)))

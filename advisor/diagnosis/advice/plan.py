@@ -45,6 +45,7 @@ if TYPE_CHECKING:
 
 _MIN_FULL_WRITES_PER_SECOND = 20.0
 _WORSE_FACTOR = 2.0
+"""Another episode needs settings of its own if its keys wait this many times as long as the simulated ones."""
 _SMALL_GAIN = "more reconcile workers would hardly shorten the wait"
 
 

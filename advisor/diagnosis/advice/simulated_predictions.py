@@ -139,19 +139,15 @@ class SimulatedLoad:
         main = now.controller(self.controller)
         if main is None or measured.busy_worker_seconds is None:
             return False
-        if self._polling is not None:
-            return _is_close(
-                main.queue_wait_seconds_mean, self._polling.queue_wait_seconds_mean, 2.0 * _CLOSE_RATIO
-            ) and (_is_close(main.reconcile_seconds_mean, self._polling.reconcile_seconds_mean, noise_seconds=0.0))
         # Near full use, a small error in the work is a large one in the queue wait.
+        if (polling := self._polling) is not None:
+            fits_wait = _is_close(main.queue_wait_seconds_mean, polling.queue_wait_seconds_mean, 2.0 * _CLOSE_RATIO)
+            return fits_wait and _is_close(main.reconcile_seconds_mean, polling.reconcile_seconds_mean, noise_seconds=0)
+        # KubeRay's metrics call a cluster provisioned once the Pods in its cache run, which may be early.
+        ready_seconds = measured.ready_seconds_mean if self._has_ready and not self.point.is_rebuilt else None
         return (
             _is_close(now.waiting_key_seconds("raycluster"), measured.waiting_key_seconds, _ROUGH_RATIO)
-            # KubeRay's metrics call a cluster provisioned once the Pods in its cache run, which may be early.
-            and (
-                self.point.is_rebuilt
-                or not self._has_ready
-                or _is_close(now.ready_seconds_mean, measured.ready_seconds_mean)
-            )
+            and _is_close(now.ready_seconds_mean, ready_seconds)
             and _is_close(now.busy_worker_seconds("raycluster"), measured.busy_worker_seconds, noise_seconds=0.0)
         )
 

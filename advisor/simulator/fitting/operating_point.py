@@ -152,7 +152,11 @@ def make_workload(trace: DemandTrace) -> Workload:
             *(Arrival(at, key, owned, kind=kind, run_seconds=job_seconds) for kind, at, key in owners),
         ),
         scalings=tuple(
-            Scaling(at, cluster.key, workers) for cluster in trace.clusters for at, workers in cluster.scaled
+            Scaling(at, cluster.key, workers)
+            for cluster in trace.clusters
+            # A new owner's cluster has another name in a run, which would wait in vain for its scaling.
+            if not (cluster.is_owned and owners and cluster.created_seconds is not None)
+            for at, workers in cluster.scaled
         ),
         deletions=tuple(
             Deletion(cluster.deleted_seconds, cluster.key)

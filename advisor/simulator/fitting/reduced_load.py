@@ -35,7 +35,7 @@ class ReducedLoad:
     """The calibration of an operating point, and runs of its load."""
 
     def __init__(self, point: OperatingPoint, random: RandomSource) -> None:
-        self.factor = _choose_factor(point.workload)
+        self.factor = _choose_factor(point.workload)  # by which runs are shorter than the load
         self._random = random
         sizes = list_sizes(point.workload)
         writes = (0 if _is_large(size, self.factor) else size + FIXED_WRITES for size in sizes)
