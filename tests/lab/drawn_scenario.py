@@ -31,7 +31,8 @@ def make_scenario(load: DrawnLoad) -> Scenario:
     for at_seconds, step in sorted(_list_steps(load, names), key=lambda timed: timed[0]):
         steps += [Step(sleep_seconds=at_seconds - now)] * (at_seconds > now) + [step]
         now = at_seconds
-    steps += [Step(sleep_seconds=max(1.0, (workload.duration_seconds or 0.0) - now)), Step(wait_ready_seconds=200.0)]
+    end_seconds = max([workload.duration_seconds or 0.0, *(writer.to_seconds for writer in workload.writers)])
+    steps += [Step(sleep_seconds=max(1.0, end_seconds - now)), Step(wait_ready_seconds=200.0)]
     return Scenario(
         description=load.name,
         injected=str(load.server),
