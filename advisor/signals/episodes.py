@@ -120,12 +120,16 @@ def _active_intervals(
     controllers: Sequence[ControllerSeries], times: Sequence[float], rules: CutRules
 ) -> Iterator[Window]:
     busy, waiting, unfinished = [0.0] * (len(times) - 1), [0.0] * len(times), [0.0] * len(times)
+    waited = [0.0] * len(busy)
     for controller in controllers:
+        waited = _sums(waited, increases(controller.wait, times))
         busy = _sums(busy, controller.busy_seconds_each(times))
         waiting = _sums(waiting, controller.backlog.get_each(times))
         unfinished = _sums(unfinished, controller.unfinished.get_each(times))
     for index, (start, end) in enumerate(pairwise(times)):
         working = busy[index] >= rules.busy_workers * (end - start)
+        # A backlog that comes and goes between two scrapes shows only in the total of the waits.
+        working |= not waiting[index] and waited[index] - busy[index] >= end - start
         if working or waiting[index + 1] > 0 or max(unfinished[index : index + 2]) >= rules.unfinished_seconds:
             yield Window(start, end)
 
