@@ -29,8 +29,6 @@ _NEGLIGIBLE_WAIT_SECONDS = 0.0005
 """A mean wait in the limiter that is a small part of even the fastest request."""
 _NO_CHANCE = 0.05
 """Relative distance of a rate from a limit up to which chance is unlikely."""
-_MIN_POSTS_PER_RECONCILE = 0.5
-"""POST requests for each reconcile from which they take more time than reconciles that change nothing."""
 _UNEXPLAINED_PART = 0.25
 """Share of busy time that completed work may leave unexplained because figures are rounded."""
 
@@ -185,12 +183,6 @@ def foreign_writer(case: Case) -> bool:
         return False
     writes = rate * case.signals.window.seconds
     return case.reconciles >= case.thresholds.passive_reconciles_per_write * max(writes, 1.0)
-
-
-def changes_dominate(case: Case) -> bool:
-    """Whether samples show that new Pods are most of the work: a resync creates nothing, and takes milliseconds."""
-    posts = case.signals.client.post_requests_per_second.or_else(0.0) * case.signals.window.seconds
-    return case.scrapes is not None and posts > _MIN_POSTS_PER_RECONCILE * max(case.reconciles, 1.0)
 
 
 def errors_dominate(case: Case) -> bool | None:

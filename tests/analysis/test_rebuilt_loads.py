@@ -124,15 +124,6 @@ def test_unknown_cpu_limit_gets_a_least_value_but_no_patch(tmp_path):
     assert not any("cpu" in patch.text for patch in report.advice.patches)
 
 
-@pytest.mark.parametrize("settings", [NEW, OLD], ids=["1.8", "1.6"])
-def test_burst_during_a_restart_is_not_taken_for_its_resync(tmp_path, settings):
-    existing = tuple(Existing(f"a/old-{index}", 1) for index in range(300))
-    workload = Workload(existing=existing, arrivals=clusters(60, 5, 0.1), restarts=(Restart(0.0),))
-    report = analyse(observe(tmp_path, workload, METRICS, settings), Options())
-    assert report.findings[0].code == "workers-saturated"
-    assert report.advice.concurrency.moves
-
-
 @pytest.mark.parametrize("count", [25, 15])
 def test_backlog_between_two_scrapes_is_found_by_the_counters(tmp_path, count):
     burst = tuple(replace(item, at_seconds=8.0) for item in clusters(count, 3))

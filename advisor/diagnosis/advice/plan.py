@@ -209,9 +209,7 @@ def _is_covered(load: Load, runs: "SimulatedLoad", worst: Load) -> bool:
 def _is_resync(diagnosis: Diagnosis) -> bool:
     """Whether an episode is the work of a start or a resync, which says nothing about what changes need."""
     is_named = any(finding.code is FindingCode.RESYNC_LOAD for finding in diagnosis.findings)
-    case = diagnosis.case
-    is_start = is_named or case.episode.kind is EpisodeKind.STARTUP
-    return case.scrapes is not None and is_start and not causes.changes_dominate(case)
+    return diagnosis.case.scrapes is not None and (is_named or diagnosis.case.episode.kind is EpisodeKind.STARTUP)
 
 
 def _is_harmless(case: Case) -> bool:

@@ -4,7 +4,6 @@ import math
 
 import msgspec
 
-from advisor.diagnosis import causes
 from advisor.diagnosis.candidates import (
     EVEN,
     LIKELY,
@@ -76,8 +75,6 @@ def _examine(case: Case) -> Finding | None:
     started = _at_start(case) or _after_restart(case)
     if started is None:
         return _with_each_period(case) or _late_period(case)
-    if causes.changes_dominate(case):
-        started = msgspec.structs.replace(started, severity=Severity.INFO)
     if not case.episode.is_rollout or case.signals.process.restarts.at_least(1.0):
         return started
     return msgspec.structs.replace(
