@@ -17,6 +17,8 @@ FINISHED_STATES: Final = frozenset({"Complete", "Failed"})
 """States of a RayJob after which nothing waits."""
 REPLACED_PHASE: Final = "Replaced"
 """Stands for the phase Failed where the input shows that another Pod has taken a Pod's place."""
+HEAD_CONDITION: Final = "HeadPodReady"
+"""A RayCluster's copy of a part of its head Pod's status."""
 RETRY_SECONDS: Final = 1060.0
 """A failed reconcile is retried after at most 1000 s."""
 _OOM_SECONDS: Final = 600.0
@@ -83,9 +85,20 @@ class Hold:
         return self.has_lasted(self.usual_seconds, now)
 
 
+def get_id(change: ObjectChange) -> ObjectId:
+    """Return kind, namespace and name."""
+    return ObjectId(change.kind, change.namespace, change.name)
+
+
+def get_owner_id(change: ObjectChange) -> ObjectId | None:
+    """Return the Ray object that owns an object, if it has one."""
+    kind, _, name = (change.owner or "").partition("/")
+    return ObjectId(kind, change.namespace, name) if name else None
+
+
 def list_holds(change: ObjectChange, operator_container: str | None = None) -> Iterator[Hold]:
     """Yield the holds of an object at the time of a change."""
-    subject = ObjectId(change.kind, change.namespace, change.name)
+    subject = get_id(change)
     is_pod = change.kind in ("Pod", OPERATOR_KIND)
     for statement, match in _list_pod_statements(change) if is_pod else _list_ray_statements(change):
         first, expires = min(change.t, statement.since or change.t), _get_expiry(change, statement, match)

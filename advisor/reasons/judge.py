@@ -21,7 +21,16 @@ from advisor.model.reason import (
 )
 from advisor.reasons.component import Stage
 from advisor.reasons.grouping import Blocked, group_reasons
-from advisor.reasons.holds import BACKOFF_SECONDS, FINISHED_STATES, RETRY_SECONDS, Hold, list_holds
+from advisor.reasons.holds import (
+    BACKOFF_SECONDS,
+    FINISHED_STATES,
+    HEAD_CONDITION,
+    RETRY_SECONDS,
+    Hold,
+    get_id,
+    get_owner_id,
+    list_holds,
+)
 from advisor.reasons.matching import match_statement
 from advisor.reasons.ranking import rank_hold
 from advisor.reasons.replacements import Replacements
@@ -29,8 +38,6 @@ from advisor.reasons.replacements import Replacements
 _OPERATOR: Final = ObjectId(OPERATOR_KIND, "", "")
 """The operator as a whole, which its log is about."""
 _KIND_BY_CONTROLLER: Final = {spec.controller: spec.key_field for spec in LOGGERS}
-_HEAD_CONDITION: Final = "HeadPodReady"
-"""A RayCluster's copy of a part of its head Pod's status."""
 _REPEAT_SECONDS: Final = 120.0
 """A list, a watch or a request for the lease that keeps failing is logged again within that time."""
 _RECONCILE_SECONDS: Final = 30.0
@@ -90,7 +97,7 @@ class Judge:
 
     def add_change(self, change: ObjectChange, fallback: ObjectId | None = None) -> None:
         """Add one change of an object; its statements hold up ``fallback`` if it belongs to no Ray object."""
-        subject = ObjectId(change.kind, change.namespace, change.name)
+        subject = get_id(change)
         held = self._follow(subject, change) or fallback
         if held is None:
             return
@@ -114,8 +121,7 @@ class Judge:
 
     def _follow(self, subject: ObjectId, change: ObjectChange) -> ObjectId | None:
         """Note the progress that a change shows; return the object that its statements hold up, if there is one."""
-        kind, _, name = (change.owner or "").partition("/")
-        owner = ObjectId(kind, change.namespace, name) if name else None
+        owner = get_owner_id(change)
         if change.kind in RAY_KINDS:
             known = self._objects.setdefault(subject, _RayObject())
             if change.event == "MODIFIED" and (known.state, known.generation) != (change.state, change.generation):
@@ -193,7 +199,7 @@ class Judge:
     def _make_past(self, held: ObjectId, hold: Hold, time: float) -> Blocked | None:
         """Return the entry of a hold that has ended; None for a symptom or a short hold."""
         last = hold.get_last(time)
-        is_indirect = hold.match.is_symptom or hold.statement.about == _HEAD_CONDITION
+        is_indirect = hold.match.is_symptom or hold.statement.about == HEAD_CONDITION
         if is_indirect or max(0.0, last - hold.first) < _PAST_FACTOR * hold.usual_seconds:
             return None
         return Blocked.from_holds(self._get_top(held), [hold], time, is_ongoing=False)
@@ -328,7 +334,7 @@ def _is_outdated(hold: Hold, known: _RayObject) -> bool:
     statement = hold.statement
     if hold.match.kind is ReasonKind.WAITS_FOR_HEAD:
         return known.is_head_ready is False  # then it is the head that needs a reason
-    if statement.about == _HEAD_CONDITION:
+    if statement.about == HEAD_CONDITION:
         return known.is_head_ready is not None
     is_event = statement.source is StatementSource.EVENT and hold.subject.kind in RAY_KINDS
     return is_event and (statement.at or 0.0) + _SKEW_SECONDS < known.progress

@@ -12,10 +12,10 @@ from msgspec import structs
 
 from advisor.model.inputs.ray_state import AUTOSCALER_CONTAINER
 from advisor.model.inputs.source_data import ObjectChange
-from advisor.model.reason import ObjectId, Reason, ReasonKind
+from advisor.model.reason import Reason, ReasonKind
 from advisor.reasons.component import ONLY_IF_PASTED
 from advisor.reasons.grouping import UNNAMED
-from advisor.reasons.holds import Hold
+from advisor.reasons.holds import Hold, get_id, get_owner_id
 from advisor.reasons.judge import Judge
 from advisor.reasons.kinds import PAGES
 from advisor.reasons.ranking import rank_reason
@@ -46,9 +46,7 @@ def judge_objects(changes: Iterable[ObjectChange], now: float, dates: Collection
 
     judge = Judge()
     for change in changes:
-        kind, _, name = (change.owner or "").partition("/")
-        own = ObjectId(change.kind, change.namespace, change.name)
-        judge.add_change(change, ObjectId(kind, change.namespace, name) if name else own)
+        judge.add_change(change, get_owner_id(change) or get_id(change))
     return judge.list_reasons(-math.inf, now, get_usual_seconds)
 
 

@@ -9,7 +9,7 @@ from msgspec import structs
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import ObjectId
 from advisor.reasons.component import Stage
-from advisor.reasons.holds import Hold
+from advisor.reasons.holds import Hold, get_id
 from advisor.reasons.matching import match_statement
 
 _MIN_LOSSES: Final = {"head": 2, "worker": 3}
@@ -75,7 +75,7 @@ class Replacements:
             self._add(hold.subject, pod, hold.statement.at or hold.first, lost)
 
     def _add_events(self, change: ObjectChange) -> None:
-        cluster = ObjectId(change.kind, change.namespace, change.name)
+        cluster = get_id(change)
         if change.event == "DELETED":
             for role in _MIN_LOSSES:
                 self._losses.pop((cluster, role), None)

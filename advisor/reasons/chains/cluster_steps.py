@@ -13,7 +13,7 @@ from advisor.model.chain import LinkKind, LinkState
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import ObjectId, StatementSource
 from advisor.model.start import PodStart, describe_phase
-from advisor.reasons.chains.snapshot import Snapshot, get_details, get_id
+from advisor.reasons.chains.snapshot import Snapshot, get_details
 from advisor.reasons.chains.step import (
     ANALYZE_COMMAND,
     START_USUAL_SECONDS,
@@ -24,12 +24,11 @@ from advisor.reasons.chains.step import (
     make_pod_step,
 )
 from advisor.reasons.component import Stage
-from advisor.reasons.holds import Hold
+from advisor.reasons.holds import HEAD_CONDITION, Hold, get_id
 from advisor.reasons.ranking import find_best_hold
 from advisor.signals.objects.pod_history import follow_start, is_deleting
 from advisor.signals.objects.start_phases import ClusterTimes, find_present_wait
 
-_HEAD_CONDITION: Final = "HeadPodReady"
 _DELETION_USUAL_SECONDS: Final = 60.0
 """After the end of its grace period."""
 _SERVE_START_SECONDS: Final = 60.0
@@ -47,7 +46,7 @@ def list_cluster_steps(snapshot: Snapshot, cluster: ObjectChange) -> Iterator[St
     subject = get_id(cluster)
     created = Step(LinkKind.CLUSTER, LinkState.DONE, "created", subject)
     pods, holds = list_ray_pods(snapshot, subject), list_explaining_holds(snapshot, cluster)
-    own = [hold for hold in holds if hold.statement.about != _HEAD_CONDITION]
+    own = [hold for hold in holds if hold.statement.about != HEAD_CONDITION]
     if cluster.state is None and cluster.observed is None and not pods and not holds:
         yield created
         yield make_operator_step(snapshot, "it has not handled the RayCluster: there is no status", cluster)
@@ -137,7 +136,7 @@ def _list_steps_by_status(cluster: ObjectChange, head_holds: Sequence[Hold]) -> 
         fix="Its Pods, which were not read, say why.",
         command=format_kubectl("describe", subject),
     )
-    if any(statement.about == _HEAD_CONDITION for statement in cluster.statements):
+    if any(statement.about == HEAD_CONDITION for statement in cluster.statements):
         yield waiting
     elif is_ready:
         yield Step(LinkKind.HEAD, LinkState.DONE, "ready, by the RayCluster's status")

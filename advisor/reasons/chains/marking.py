@@ -13,13 +13,13 @@ from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import RAY_KINDS, WORKLOAD_KIND, ObjectId, ReasonKind, SpecCheck, Statement, StatementSource
 from advisor.reasons.chains.owner_steps import list_steps
 from advisor.reasons.chains.running_steps import add_running_steps
-from advisor.reasons.chains.snapshot import Snapshot, get_id
+from advisor.reasons.chains.snapshot import Snapshot
 from advisor.reasons.chains.start_times import split_start
 from advisor.reasons.chains.step import ANALYZE_COMMAND, Step
 from advisor.reasons.component import Pattern
 from advisor.reasons.explanation import explain
 from advisor.reasons.grouping import Blocked
-from advisor.reasons.holds import FINISHED_STATES, Hold
+from advisor.reasons.holds import FINISHED_STATES, Hold, get_id
 from advisor.reasons.judge import Judge
 from advisor.reasons.matching import Match
 from advisor.reasons.ranking import find_best_hold

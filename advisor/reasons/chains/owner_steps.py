@@ -12,7 +12,7 @@ from advisor.model.chain import LinkKind, LinkState
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import ObjectId, ReasonKind, StatementSource
 from advisor.reasons.chains.cluster_steps import list_cluster_steps, list_ray_pods
-from advisor.reasons.chains.snapshot import Snapshot, get_details, get_id
+from advisor.reasons.chains.snapshot import Snapshot, get_details
 from advisor.reasons.chains.step import (
     ANALYZE_COMMAND,
     START_USUAL_SECONDS,
@@ -29,7 +29,7 @@ from advisor.reasons.chains.step import (
 )
 from advisor.reasons.component import Stage
 from advisor.reasons.explanation import explain
-from advisor.reasons.holds import FINISHED_STATES, Hold, list_holds
+from advisor.reasons.holds import FINISHED_STATES, Hold, get_id, list_holds
 from advisor.signals.objects.pod_history import is_deleting
 
 _OPERATOR_TURNS: Final = {
@@ -80,19 +80,17 @@ def _are_done(steps: Sequence[Step]) -> bool:
 
 def _make_turn_step(snapshot: Snapshot, job: ObjectChange, detail: str) -> Step:
     """Return the step of a RayJob between two attempts, which lasts until its RayCluster is gone."""
-    wanted = snapshot.get_cluster_id(job)
-    cluster = None if wanted is None else snapshot.get_object(wanted)
+    cluster = snapshot.get_cluster(job)
     if cluster is not None and is_deleting(cluster) and (step := find_object_step(snapshot, cluster)):
         return replace(step, kind=LinkKind.CLUSTER)
     if job.state != "Suspended" and "RayCluster" in snapshot.unread:
-        return Step(LinkKind.CLUSTER, LinkState.UNKNOWN, "RayClusters were not read", wanted)
+        return Step(LinkKind.CLUSTER, LinkState.UNKNOWN, "RayClusters were not read", snapshot.get_cluster_id(job))
     return make_operator_step(snapshot, detail, job)
 
 
 def _list_owned_cluster_steps(snapshot: Snapshot, top: ObjectChange) -> Iterator[Step]:
     wanted, holds = snapshot.get_cluster_id(top), list_explaining_holds(snapshot, top)
-    cluster = None if wanted is None else snapshot.get_object(wanted)
-    if cluster is not None:
+    if (cluster := snapshot.get_cluster(top)) is not None:
         own = find_object_step(snapshot, cluster)
         queue = find_queue_step(snapshot, cluster, is_admitted=snapshot.get_workload(top) is not None)
         yield from filter(None, [queue, own and replace(own, kind=LinkKind.CLUSTER)])
@@ -124,7 +122,7 @@ def _list_owned_cluster_steps(snapshot: Snapshot, top: ObjectChange) -> Iterator
 def _get_cluster_objects(snapshot: Snapshot, top: ObjectChange) -> list[ObjectChange]:
     """Return an object's RayCluster and its Pods, as far as they are known."""
     wanted = snapshot.get_cluster_id(top)
-    return [] if wanted is None else [*filter(None, [snapshot.get_object(wanted)]), *list_ray_pods(snapshot, wanted)]
+    return [] if wanted is None else [*filter(None, [snapshot.get_cluster(top)]), *list_ray_pods(snapshot, wanted)]
 
 
 def _format_submitter_log(snapshot: Snapshot, job: ObjectChange) -> str:
@@ -240,10 +238,8 @@ def _list_ended_steps(snapshot: Snapshot, job: ObjectChange) -> Iterator[Step]:
         return
     meaning, fix, command, owner = explain(hold, get_id(job))
     link = hold.match.pattern.link or (LinkKind.JOB if stated.reason == "AppFailed" else LinkKind.OBJECT)
-    if link is LinkKind.OBJECT:
-        wanted = snapshot.get_cluster_id(job)
-        if not job.ready and wanted is not None and (cluster := snapshot.get_object(wanted)) is not None:
-            yield from list_cluster_steps(snapshot, cluster)
+    if link is LinkKind.OBJECT and not job.ready and (cluster := snapshot.get_cluster(job)) is not None:
+        yield from list_cluster_steps(snapshot, cluster)
     detail = f"KubeRay ended it: {stated.reason or 'Failed'}" if hold.match.is_vague else meaning
     command = failed.command if link is LinkKind.SUBMITTER else command
     subject = get_id(job) if link is LinkKind.OBJECT else None

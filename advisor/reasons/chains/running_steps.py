@@ -11,9 +11,9 @@ from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import StatementSource
 from advisor.reasons.chains.demand import describe_totals
 from advisor.reasons.chains.scale_steps import ScaleUp, get_ray_statement
-from advisor.reasons.chains.snapshot import Snapshot, get_details, get_id
+from advisor.reasons.chains.snapshot import Snapshot, get_details
 from advisor.reasons.chains.step import Step, format_kubectl, make_operator_step
-from advisor.reasons.holds import FINISHED_STATES
+from advisor.reasons.holds import FINISHED_STATES, get_id
 
 _ENDED_JOB_STATES: Final = ("SUCCEEDED", "FAILED", "STOPPED")
 _EXIT_USUAL_SECONDS: Final = 60.0
@@ -24,15 +24,14 @@ _REPLACEMENT_SECONDS: Final = 900.0
 
 def add_running_steps(snapshot: Snapshot, top: ObjectChange, steps: Sequence[Step]) -> list[Step]:
     """Return the steps of an object with those of its scale-up, and of its end."""
-    wanted = get_id(top) if top.kind == "RayCluster" else snapshot.get_cluster_id(top)
-    cluster = None if wanted is None else snapshot.get_object(wanted)
+    cluster = snapshot.get_cluster(top)
     if top.state in FINISHED_STATES:
         return [*_add_submitter_error(snapshot, top, steps), *_list_kept_cluster(snapshot, top, cluster)]
     steps = [*_list_replacements(snapshot, top), *steps]
     place = next(
         (n for n, step in enumerate(steps, 1) if (step.kind, step.state) == (LinkKind.HEAD, LinkState.DONE)), 0
     )
-    heads = [pod for pod in snapshot.get_pods(wanted) if pod.node_type == "head"] if wanted else []
+    heads = [pod for pod in snapshot.get_pods(get_id(cluster)) if pod.node_type == "head"] if cluster else []
     if cluster is None or not place or not heads:
         return steps
     if ending := _find_ending_step(snapshot, top, cluster):

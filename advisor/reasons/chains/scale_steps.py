@@ -21,9 +21,9 @@ from advisor.reasons.chains.demand import (
     parse_replica_requests,
     parse_requests,
 )
-from advisor.reasons.chains.snapshot import Snapshot, get_details, get_id
+from advisor.reasons.chains.snapshot import Snapshot, get_details
 from advisor.reasons.chains.step import START_USUAL_SECONDS, Step, format_kubectl, get_last_change, make_operator_step
-from advisor.reasons.holds import list_holds
+from advisor.reasons.holds import get_id, list_holds
 from advisor.signals.objects.pod_history import is_deleting
 
 _REQUEST_USUAL_SECONDS: Final = 60.0
@@ -49,14 +49,15 @@ class ScaleUp:
         self._pods = snapshot.get_pods(get_id(cluster))
         self._demand = self._get(RayReason.DEMAND, RayReason.UNFULFILLED)
         # The dashboard states no time, but the driver's output may.
-        timed = (self._get(reason) for reason in (RayReason.DEMAND, RayReason.UNFULFILLED))
-        self._since = min((stated.since for stated in timed if stated and stated.since), default=None)
+        timed = [self._get(RayReason.DEMAND), self._get(RayReason.UNFULFILLED)]
         self._is_job_pending = get_details(top).work_state == "PENDING"
         self._lines = [] if self._demand is None else self._demand.message.splitlines()
         self._requests = [(request, line) for line in self._lines for request in parse_requests(line)]
         if top.kind == "RayService" and self._get(RayReason.STATUS) is None:
             message = get_details(top).work_message
             self._requests += [(request, message) for request in parse_replica_requests(message)]
+            timed += [stated for stated in top.statements if any(parse_replica_requests(stated.message))]
+        self._since = min((stated.since for stated in timed if stated and stated.since), default=None)
         ready = sum(pod.node_type == "worker" and bool(pod.ready) and not is_deleting(pod) for pod in self._pods)
         self._starting = max(0, (get_details(cluster).workers or 0) - ready)
 

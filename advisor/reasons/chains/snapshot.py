@@ -6,15 +6,10 @@ from typing import Final
 from advisor.model.inputs.source_data import ObjectChange, RayDetails
 from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, ObjectId, ReasonKind, StatementSource
 from advisor.reasons.component import ONLY_IF_PASTED
-from advisor.reasons.holds import Hold
+from advisor.reasons.holds import Hold, get_id, get_owner_id
 from advisor.reasons.judge import Judge
 
 _NO_DETAILS: Final = RayDetails()
-
-
-def get_id(change: ObjectChange) -> ObjectId:
-    """Return kind, namespace and name."""
-    return ObjectId(change.kind, change.namespace, change.name)
 
 
 def get_details(change: ObjectChange) -> RayDetails:
@@ -60,10 +55,17 @@ class Snapshot:
         return [change for change in self._ray_objects.values() if _get_parent(change) not in self._ray_objects]
 
     def get_cluster_id(self, owner: ObjectChange) -> ObjectId | None:
-        """Return the RayCluster that a status names, or else the newest one that the object owns."""
+        """Return the RayCluster that an object is, that its status names, or else the newest one that it owns."""
+        if owner.kind == "RayCluster":
+            return get_id(owner)
         owned = self._children.get((get_id(owner), "RayCluster"))
         name = get_details(owner).cluster or (owned[-1].name if owned else "")
         return ObjectId("RayCluster", owner.namespace, name) if name else None
+
+    def get_cluster(self, owner: ObjectChange) -> ObjectChange | None:
+        """Return that RayCluster, if it exists."""
+        wanted = self.get_cluster_id(owner)
+        return None if wanted is None else self.get_object(wanted)
 
     def get_workload(self, owner: ObjectChange) -> ObjectChange | None:
         """Return an object's newest Workload."""
@@ -93,5 +95,4 @@ def _is_state(hold: Hold) -> bool:
 def _get_parent(change: ObjectChange) -> ObjectId | None:
     if change.cluster:
         return ObjectId("RayCluster", change.namespace, change.cluster)
-    kind, _, name = (change.owner or "").partition("/")
-    return ObjectId(kind, change.namespace, name) if name else None
+    return get_owner_id(change)

@@ -6,7 +6,8 @@ from typing import Final
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.start import StartPhase
 from advisor.reasons.chains.cluster_steps import list_ray_pods
-from advisor.reasons.chains.snapshot import Snapshot, get_details, get_id
+from advisor.reasons.chains.snapshot import Snapshot, get_details
+from advisor.reasons.holds import get_id
 from advisor.signals.objects.start_phases import ClusterTimes, attribute_start
 
 _SKEW_SECONDS: Final = 2.0
@@ -15,9 +16,7 @@ _SKEW_SECONDS: Final = 2.0
 
 def split_start(snapshot: Snapshot, top: ObjectChange) -> dict[str, float]:
     """Return the seconds of each phase in order, by the keys of `CHAIN_PHASES`; nothing if the end is unknown."""
-    wanted = get_id(top) if top.kind == "RayCluster" else snapshot.get_cluster_id(top)
-    is_own = wanted is not None and not get_details(top).is_cluster_selected
-    cluster = snapshot.get_object(wanted) if wanted is not None and is_own else None
+    cluster = None if get_details(top).is_cluster_selected else snapshot.get_cluster(top)
     # A RayService outlives its RayClusters: its start is that of the present one.
     first = cluster if top.kind == "RayService" else top
     if first is None or first.created_at is None:

@@ -10,9 +10,9 @@ from advisor.model.chain import LinkKind, LinkState
 from advisor.model.formatting import format_names
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import WORKLOAD_KIND, ObjectId, Owner, ReasonKind, StatementSource
-from advisor.reasons.chains.snapshot import Snapshot, get_details, get_id
+from advisor.reasons.chains.snapshot import Snapshot, get_details
 from advisor.reasons.component import Stage
-from advisor.reasons.holds import Hold
+from advisor.reasons.holds import Hold, get_id
 
 ANALYZE_COMMAND: Final = "kuberay-advisor analyze --kubernetes"
 OPERATOR_USUAL_SECONDS: Final = 30.0

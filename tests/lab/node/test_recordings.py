@@ -19,3 +19,9 @@ def test_recording_gets_expected_verdict(name, capsys):
     text = capsys.readouterr().out
     assert check_report(CASES[name], json.loads(text)) == []
     assert readability.list_faults(msgspec.json.decode(text, type=Report)) == []
+
+
+def test_replica_that_no_group_can_take_waits_since_serve_said_so(capsys):
+    assert run("analyze", "--recording", str(RECORDINGS / "replica-needs-gpu"), "--output", "json") == 0
+    reason = json.loads(capsys.readouterr().out)["reasons"][0]
+    assert (reason["kind"], reason["first_seen"]) == ("demand-unmet", "2026-12-26T17:39:22Z")
