@@ -96,6 +96,9 @@ def serve_app(app: Flask, port: int = 0) -> Iterator[str]:
 
 
 def save_screenshot(page: Page, name: str) -> None:
+    """Save a picture for people to look at, if ADVISOR_SCREENSHOTS is set; no test reads it."""
+    if not os.environ.get("ADVISOR_SCREENSHOTS"):
+        return
     SCREENSHOTS.mkdir(parents=True, exist_ok=True)
     size = page.evaluate("({width: innerWidth, height: document.documentElement.scrollHeight})")
     clip: FloatRect = {

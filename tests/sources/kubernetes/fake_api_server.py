@@ -302,6 +302,7 @@ def _apply_accept_header(body: dict[str, Any], request: ReceivedRequest) -> dict
 class _Handler(BaseHTTPRequestHandler):
     server: "_Server"
     protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True  # or each body waits 40 ms for the acknowledgement of its headers
 
     def do_GET(self) -> None:
         """Serve a read, unless the test makes it hang or fail."""
@@ -451,7 +452,7 @@ class _Server(ThreadingHTTPServer):
 def served(api: ApiServer, port: int = 0) -> Iterator[str]:
     """Serve the API in a thread; yield its URL."""
     server = _Server(api, port)
-    thread = threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True)
+    thread = threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True)
     thread.start()
     try:
         yield f"http://127.0.0.1:{server.server_address[1]}"
