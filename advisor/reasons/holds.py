@@ -156,11 +156,12 @@ def _list_ray_statements(change: ObjectChange) -> Iterator[_Pair]:
 
 
 def _add_logged_error(failure: _Pair, logged: _Pair) -> _Pair:
-    """Return the failure of a RayJob with the error of its submitter, and that error's fix."""
+    """Return the failure of a RayJob with the error of its submitter, and that error's kind and fix."""
     (statement, match), (error, error_match) = failure, logged
     meaning = ": ".join(filter(None, (match.pattern.meaning, error_match.pattern.meaning)))
     pattern = replace(match.pattern, meaning=meaning, fix=error_match.pattern.fix or match.pattern.fix)
-    return structs.replace(statement, message=f"{statement.message}\n{error.message}"), match._replace(pattern=pattern)
+    match = match._replace(kind=error_match.kind if match.kind.is_vague else match.kind, pattern=pattern)
+    return structs.replace(statement, message=f"{statement.message}\n{error.message}"), match
 
 
 def _is_exit(statement: Statement) -> bool:

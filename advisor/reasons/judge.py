@@ -8,6 +8,7 @@ from typing import Final
 from msgspec import structs
 
 from advisor.knowledge.logs import LEADER_LOST_TEXT, LOGGERS, SAME_LEASE_LOSS_SECONDS
+from advisor.model.chain import LinkKind
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, Subject
 from advisor.model.reason import (
     OPERATOR_KIND,
@@ -223,7 +224,7 @@ class Judge:
                     hold = _explain(hold, cause)  # noqa: PLW2901 - the same crash, with its cause
                 if not _is_outdated(hold, known) and not _awaits_replica(hold, self._get_top(held), owner):
                     is_finished = owner.state in FINISHED_STATES and hold.subject.kind != "RayJob"
-                    yield held, hold, now < hold.expires and not is_finished
+                    yield held, _mark_final_exit(hold, owner), now < hold.expires and not is_finished
         for hold in self._replacements.list_holds():
             owner = self._objects.get(self._get_top(hold.subject), _RayObject())
             yield hold.subject, hold, now < hold.expires and owner.state not in FINISHED_STATES
@@ -327,6 +328,13 @@ def _explain(crash: Hold, cause: Hold) -> Hold:
     )
     match = cause.match._replace(pattern=replace(cause.match.pattern, usual_seconds=0.0))
     return replace(crash, statement=statement, match=match, first=min(crash.first, cause.first))
+
+
+def _mark_final_exit(hold: Hold, owner: _RayObject) -> Hold:
+    """Return the exit of a failed RayJob's submitter as that failure: it has ended, but is not over."""
+    if owner.state != "Failed" or hold.role != "submitter" or hold.statement.exit_code is None:
+        return hold
+    return replace(hold, match=hold.match._replace(pattern=replace(hold.match.pattern, link=LinkKind.SUBMITTER)))
 
 
 def _is_outdated(hold: Hold, known: _RayObject) -> bool:

@@ -50,3 +50,8 @@ def test_pasted_output_gives_reason_of_live_analysis(name, capsys):
     assert check_pasted_report(CASES[name], pasted) == []
     assert live["reasons"][0]["kind"] == CASES[name].expected.kind
     assert live["chains"][0]["cause"]["link"] == CASES[name].expected.link
+
+
+def test_pasted_exit_of_a_failed_submitter_is_the_failure_of_its_job(capsys):
+    reason = read_json(capsys, "analyze", *list_pastes(RECORDINGS / "submitter-without-ray" / FOLDER))["reasons"][0]
+    assert (reason["kind"], reason["has_failed"]) == ("container-crashes", True)
