@@ -13,14 +13,13 @@ import yaml
 from yaml.resolver import Resolver
 
 from advisor.errors import AdvisorError, InputFormatError
-from advisor.manifests.yaml_tree import LINE_BREAK, Alias, Mapping, Node, Scalar, Sequence, Value, get_line
+from advisor.manifests.yaml_tree import LINE_BREAK, STRING_TAG, Alias, Mapping, Node, Scalar, Sequence, Value, get_line
 
 _BARE: Final = re.compile(r"[A-Za-z/-][A-Za-z0-9_./:=@+-]*[A-Za-z0-9_/]|[A-Za-z/]|[0-9]+(?:m|Ki|Mi|Gi)")
 """Text that needs no quotes unless YAML resolves it to another type: flags, paths, images, quantities."""
 _LINES: Final = re.compile(r"[!-~][ -~]*(?:\n[ -~]*[!-~])+")
 """Text of several lines that a literal scalar holds unchanged."""
 _RESOLVER: Final = Resolver()
-_STRING: Final = "tag:yaml.org,2002:str"
 _RESERVED_WORDS: Final = frozenset({"y", "n", "yes", "no", "on", "off", "true", "false", "null"})
 """Words that some YAML parsers read as booleans or null."""
 
@@ -33,7 +32,7 @@ def scalar_text(value: str | float | bool | None) -> str:
     if (
         _BARE.fullmatch(value)
         and not value.startswith("---")
-        and tag == _STRING
+        and tag == STRING_TAG
         and value.lower() not in _RESERVED_WORDS
     ):
         return value
@@ -76,7 +75,7 @@ def flow_text(value: Value, *, compact: bool, step: int | None = None, inner: st
     return json.dumps(value, ensure_ascii=False, indent=step).replace("\n", f"{newline}{inner}")
 
 
-_REWRITE_HINT: Final = (
+REWRITE_HINT: Final = (
     "write the operator's Deployment out, for example with kubectl create --dry-run=client --output yaml"
 )
 _DASH: Final = re.compile(r"-[ \t]*(?:[&!]\S*[ \t]+)*$")
@@ -92,7 +91,7 @@ def get_child(mapping: Mapping, key: str) -> Node | None:
         what = "merges keys with <<" if merged else f"has a duplicate key {key!r}"
         raise InputFormatError(
             f"the mapping in line {mapping.line} {what}",
-            hint=_REWRITE_HINT,
+            hint=REWRITE_HINT,
         )
     return values[0] if values else None
 
@@ -102,7 +101,7 @@ def get_descendant(node: Node | None, *keys: str) -> Node | None:
     for key in keys:
         node = get_child(node, key) if isinstance(node, Mapping) else None
         if isinstance(node, Alias):
-            raise InputFormatError(f"*{node.name} in line {node.line} is a YAML alias", hint=_REWRITE_HINT)
+            raise InputFormatError(f"*{node.name} in line {node.line} is a YAML alias", hint=REWRITE_HINT)
     return node
 
 
@@ -148,7 +147,7 @@ class Editor:
         """Add a key after the existing ones."""
         if not mapping.flow:
             lines = block_lines({key: value}, self.step, self.dash)
-            self._insert_lines(mapping.end, self._column(mapping.entries[0][0].start), lines, key=True)
+            self._insert_lines(mapping.end, len(self.prefix(mapping.entries[0][0].start)), lines, key=True)
             return
         name, last = flow_text(key, compact=False), mapping.entries[-1] if mapping.entries else None
         colon = self._colon(mapping)
@@ -207,7 +206,7 @@ class Editor:
         index = names.index(key)
         start, end = mapping.entries[index][0].start, mapping.entries[index][1].end
         starts = [name.start for name, _ in mapping.entries]
-        alone = not self.text[self._line_start(start) : start].strip(" ")
+        alone = not self.prefix(start).strip(" ")
         if not mapping.flow and (alone or index + 1 == len(starts)):
             self.replace(self._line_start(start), self._after(end), "")
         elif not mapping.flow:
@@ -228,6 +227,10 @@ class Editor:
     def raw(self, node: Node) -> str:
         """Return the text of a node."""
         return self.text[node.start : node.end]
+
+    def prefix(self, offset: int) -> str:
+        """Return the text between the start of a line and an offset in it."""
+        return self.text[self._line_start(offset) : offset]
 
     def compact(self, mapping: Mapping) -> bool:
         """Whether a mapping is written as compact JSON, without spaces."""
@@ -279,9 +282,6 @@ class Editor:
             return ": "
         name, value = mapping.entries[0]
         return ":" if self.text[name.end : value.start] == ":" else ": "
-
-    def _column(self, offset: int) -> int:
-        return offset - self._line_start(offset)
 
     def _dash(self, offset: int) -> tuple[int, int]:
         """Return the column of an item's dash, and the start of its line."""

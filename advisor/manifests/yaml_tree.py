@@ -21,6 +21,7 @@ LOADER: Final = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 LINE_BREAK: Final = re.compile(r"\r\n|[\n\r\x85\u2028\u2029]")
 """Line ends of YAML 1.1."""
 BYTE_ORDER_MARK: Final = "\ufeff"
+STRING_TAG: Final = "tag:yaml.org,2002:str"
 _PIECE: Final = re.compile(r"(?<![^\n\r])(?:%[A-Z][^\n]*\n)*---(?=\s|\Z)")
 """Start of a document, with the directives before it; YAML allows this text nowhere else."""
 _MAX_DEPTH: Final = 200
@@ -139,13 +140,17 @@ def _node(events: Iterator[Any], event: Any, depth: int) -> Node:
 
 
 def get_value(node: Node) -> object:
-    """Return the content without its formatting; the last of duplicate keys wins."""
+    """Return the content without its formatting; the last of duplicate keys wins.
+
+    A string or null is Python's own. Any other scalar, and an alias, is a pair of its type and its text.
+    """
     match node:
         case Mapping(entries=entries):
-            return {repr(get_value(key)): get_value(value) for key, value in entries}
+            pairs = ((get_value(key), get_value(value)) for key, value in entries)
+            return {key if isinstance(key, str) else (repr(key),): value for key, value in pairs}
         case Sequence(items=items):
             return [get_value(item) for item in items]
         case Scalar(tag=tag, value=value):
-            return tag, value
+            return None if node.null else value if tag == STRING_TAG else (tag, value)
         case Alias(name=name):
             return "*", name

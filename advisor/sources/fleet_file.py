@@ -4,7 +4,6 @@ All errors in the file itself are reported before any source is read.
 """
 
 import shlex
-from collections.abc import Callable
 from hashlib import sha256
 from pathlib import Path
 from typing import Annotated, Any, Final, Literal
@@ -13,7 +12,6 @@ from urllib.parse import quote
 import msgspec
 from msgspec import Meta
 
-from advisor.errors import AdvisorError
 from advisor.model.inputs.source_data import Setup
 from advisor.sources.files.profiles import check_profile, make_profile_absolute
 from advisor.sources.forms import FileSpec
@@ -24,7 +22,8 @@ from advisor.sources.prometheus.http.authentication import Access, Address
 from advisor.sources.prometheus.promql import Matcher
 from advisor.sources.specs import LiveSpec, PrometheusSpec, ScrapeSpec, SidecarSpec, SourceSpec, Text
 from advisor.sources.text.log_time import parse_duration
-from advisor.sources.text.strict_yaml import YamlFormat, add_place
+from advisor.sources.text.strict_yaml import YamlFormat, report_at
+from advisor.sources.text.typed_values import make_value_error
 from advisor.sources.text.user_text import is_printable
 
 SCHEMA: Final = "kuberay-advisor/fleet/v1"
@@ -100,9 +99,10 @@ def _entries(document: dict[str, Any], folder: Path) -> tuple[FleetEntry, ...]:
     msgspec.convert({**document, **stand_in}, FleetSpec)
     assert isinstance(operators, list)
     defaults = document.get("defaults") or {}
-    entries = [
-        _with_place(f"$.operators[{place}]", _entry, operator, defaults) for place, operator in enumerate(operators)
-    ]
+    entries = []
+    for place, operator in enumerate(operators):
+        with report_at(f"$.operators[{place}]"):
+            entries.append(check_entry(_resolve_paths(_entry(operator, defaults), folder)))
     seen: dict[str, int] = {}
     for place, entry in enumerate(entries):
         stem = file_stem(entry.name).casefold()
@@ -110,19 +110,9 @@ def _entries(document: dict[str, Any], folder: Path) -> tuple[FleetEntry, ...]:
             first = entries[seen[stem]].name
             same = "is used twice" if first == entry.name else f"makes the same file name as {first!r}"
             message = f"the name {entry.name!r} {same}, first in operators[{seen[stem]}]"
-            raise msgspec.ValidationError(f"{message} - at `$.operators[{place}].name`")
+            raise make_value_error(message, f"$.operators[{place}].name")
         seen[stem] = place
-    return tuple(
-        _with_place(f"$.operators[{place}]", check_entry, _resolve_paths(entry, folder))
-        for place, entry in enumerate(entries)
-    )
-
-
-def _with_place(place: str, make: Callable[..., FleetEntry], *arguments: object) -> FleetEntry:
-    try:
-        return make(*arguments)
-    except msgspec.ValidationError as error:
-        raise msgspec.ValidationError(add_place(str(error), place)) from error
+    return tuple(entries)
 
 
 def _entry(given: object, defaults: dict[str, Any]) -> FleetEntry:
@@ -171,39 +161,32 @@ def check_entry(entry: FleetEntry) -> FleetEntry:
     if entry.facts is not None and (entry.version is not None or entry.args):
         raise msgspec.ValidationError("version and args belong into the facts file")
     if entry.name != entry.name.strip() or not is_printable(entry.name):
-        raise msgspec.ValidationError("a name has no blanks around it and only printable characters - at `$.name`")
+        raise make_value_error("a name has no blanks around it and only printable characters", "$.name")
     if entry.prometheus is not None:
         _check_prometheus(entry.prometheus)
     if entry.scrape is not None:
-        _check("$.scrape.urls", scrape_plan, entry.scrape)
+        with report_at("$.scrape.urls"):
+            scrape_plan(entry.scrape)
     if entry.profile is not None:
-        _check("$.profile", check_profile, entry.profile)
-    args = entry.args
-    if isinstance(args, str):
-        args = _check("$.args", lambda text: tuple(shlex.split(text)), args)
+        with report_at("$.profile"):
+            check_profile(entry.profile)
+    with report_at("$.args"):
+        args = tuple(shlex.split(entry.args)) if isinstance(entry.args, str) else entry.args
     return msgspec.structs.replace(entry, args=args)
-
-
-def _check(place: str, make: Callable[[Any], Any], value: object) -> Any:
-    """Convert a value, naming its path in errors."""
-    try:
-        return make(value)
-    except AdvisorError as error:
-        hint = f" ({error.hint})" if error.hint else ""
-        raise msgspec.ValidationError(f"{error.message}{hint} - at `{place}`") from None
-    except ValueError as error:
-        raise msgspec.ValidationError(f"{error} - at `{place}`") from None
 
 
 def _check_prometheus(spec: PrometheusSpec) -> None:
     if spec.url is None:
-        raise msgspec.ValidationError("a url is needed here, or in defaults.prometheus - at `$.prometheus`")
-    address = _check("$.prometheus.url", Address.parse, spec.url)
-    access = _check("$.prometheus", make_access, spec)
-    _check("$.prometheus", access.with_url_user, address)
-    _check("$.prometheus.last", parse_duration, spec.last)
+        raise make_value_error("a url is needed here, or in defaults.prometheus", "$.prometheus")
+    with report_at("$.prometheus.url"):
+        address = Address.parse(spec.url)
+    with report_at("$.prometheus"):
+        make_access(spec).with_url_user(address)
+    with report_at("$.prometheus.last"):
+        parse_duration(spec.last)
     for place, text in enumerate(spec.matchers):
-        _check(f"$.prometheus.matchers[{place}]", Matcher.parse, text)
+        with report_at(f"$.prometheus.matchers[{place}]"):
+            Matcher.parse(text)
 
 
 def make_access(spec: PrometheusSpec) -> Access:

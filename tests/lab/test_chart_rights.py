@@ -158,7 +158,7 @@ def test_all_that_the_product_reads_is_allowed(installed: Installed, client: Kub
             client.list_page(Selection(kind, namespace))
             client.watch(Selection(kind, namespace), "", 1).close()
     assert make_pod_finder(client, OPERATOR_NAMESPACE)() is None
-    client.list_page(Selection(PODS, OPERATOR_NAMESPACE, OPERATOR_SELECTORS[0]))
+    client.list_page(Selection(PODS.select(OPERATOR_SELECTORS[0]), OPERATOR_NAMESPACE))
     with pytest.raises(KubeError) as no_pod:
         client.pod_log(OPERATOR_NAMESPACE, "nobody")
     assert no_pod.value.status == 404

@@ -87,7 +87,7 @@ def test_read_only_role_allows_all_reads(plane: ApiOnly, client: KubeClient) -> 
     for kind in KINDS.values():
         client.list_page(Selection(kind))
         client.watch(Selection(kind), "", 1).close()
-    assert b'"rbac"' in client.get(Selection(KINDS["RayCluster"], "team-a"), "rbac")
+    assert b'"rbac"' in client.get(Selection(KINDS["RayCluster"], "team-a"), "rbac", bytes)
     with pytest.raises(KubeError) as no_pod:
         client.pod_log("team-a", "nobody")
     assert no_pod.value.status == 404

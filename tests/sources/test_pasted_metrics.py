@@ -109,3 +109,8 @@ def test_sample_times_distinguish_recording_from_paste(tmp_path: Path) -> None:
 def test_date_header_keeps_its_time_zone(tmp_path):
     (scrape,), _ = read(tmp_path, HEADERS.replace("18:30:05 GMT", "20:30:05 +0200") + BUSY)
     assert scrape.answered == 1798137005.0
+
+
+def test_date_outside_of_the_calendar_is_ignored(tmp_path):
+    (scrape,), _ = read(tmp_path, HEADERS.replace("2026", "9" * 20) + BUSY)
+    assert scrape.answered is None

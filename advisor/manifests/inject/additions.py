@@ -6,18 +6,15 @@ addition. If it was null, the record keeps its original text.
 
 import copy
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Final
+from typing import Any, Final
 
 import msgspec
 
 from advisor.errors import InputFormatError
 from advisor.manifests.inject.operator import Manifest
 from advisor.manifests.inject.options import ANNOTATION
-from advisor.manifests.text_editor import Editor, get_child, get_scalar
+from advisor.manifests.text_editor import Editor, get_child, get_items, get_scalar
 from advisor.manifests.yaml_tree import Alias, Mapping, Node, Scalar, Sequence, Value
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 _ALIAS_HINT: Final = "replace the YAML alias (*name) with its value"
 
@@ -87,35 +84,27 @@ def _check_parent(value: Node, kind: type[Mapping | Sequence], key: str, aliased
 
 
 def remove_addition(
-    editor: Editor,
-    parent: Mapping,
-    path: tuple[str, ...],
-    wanted: "Callable[[Node, Node | None], bool]",
-    traces: Traces,
-) -> bool:
-    """Remove an addition and the parents created for it; return whether it was present.
+    editor: Editor, parent: Mapping, path: tuple[str, ...], traces: Traces, text: str, *keys: str
+) -> None:
+    """Remove an addition, if it is present, and the parents created for it.
 
-    ``wanted`` gets an item and None, or a key and its value, and returns whether that is the addition.
+    The addition is the key or item that is ``text``, or with ``keys`` the item that has it at that path.
     """
     levels: list[tuple[Mapping, str]] = []
     node: Node | None = parent
     for key in path:
         if not isinstance(node, Mapping):
-            return False
+            return
         levels.append((node, key))
         node = get_child(node, key)
-    pairs = _list_pairs(node)
-    index = next((place for place, pair in enumerate(pairs) if wanted(*pair)), None)
-    if index is None or node is None:
-        return False
-    _cut(editor, levels, node, index, traces)
-    return True
+    index = next((place for place, child in enumerate(_list_children(node)) if get_scalar(child, *keys) == text), None)
+    if index is not None and node is not None:
+        _cut(editor, levels, node, index, traces)
 
 
-def _list_pairs(node: Node | None) -> list[tuple[Node, Node | None]]:
-    if isinstance(node, Sequence):
-        return [(item, None) for item in node.items]
-    return list(node.entries) if isinstance(node, Mapping) else []
+def _list_children(node: Node | None) -> tuple[Node, ...]:
+    """Return the keys of a mapping, or the items of a list."""
+    return tuple(key for key, _ in node.entries) if isinstance(node, Mapping) else get_items(node)
 
 
 def _cut(editor: Editor, levels: list[tuple[Mapping, str]], node: Node, index: int, traces: Traces) -> None:
@@ -123,7 +112,7 @@ def _cut(editor: Editor, levels: list[tuple[Mapping, str]], node: Node, index: i
 
     Parents that were in the original manifest stay, as ``{}`` or ``[]``.
     """
-    for depth in range(len(levels) - 1, -1, -1) if len(_list_pairs(node)) == 1 else ():
+    for depth in range(len(levels) - 1, -1, -1) if len(_list_children(node)) == 1 else ():
         mapping, key = levels[depth]
         made_above = any(above in traces.created or above in traces.was for _, above in levels[:depth])
         if key in traces.was:
@@ -148,7 +137,7 @@ def _cut_key(editor: Editor, levels: list[tuple[Mapping, str]], depth: int) -> N
 
 def _cut_child(editor: Editor, levels: list[tuple[Mapping, str]], node: Node, index: int) -> None:
     """Cut an item or key; a block without others becomes ``[]`` or ``{}``."""
-    if isinstance(node, Sequence | Mapping) and not node.flow and len(_list_pairs(node)) == 1:
+    if isinstance(node, Sequence | Mapping) and not node.flow and len(_list_children(node)) == 1:
         editor.restore(*levels[-1], "[]" if isinstance(node, Sequence) else "{}")
     elif isinstance(node, Sequence):
         editor.cut_item(node, index)
@@ -164,58 +153,35 @@ def make_expected_content(before: object, places: list[tuple[tuple[str | int, ..
     """
     after = copy.deepcopy(before)
     for place, addition in places:
-        node: object = after
+        node: Any = after
         for step in place:
-            node = _get_step(node, step)
+            node = node[step]
         for index, key in enumerate(addition.path):
-            assert isinstance(node, dict)
-            name = _make_key(key)
-            value = node.get(name)
-            if value is None or (isinstance(value, tuple) and value[0] == "tag:yaml.org,2002:null"):
-                node[name] = make_plain(addition.wrap(len(addition.path) - index - 1))
+            if node.get(key) is None:
+                node[key] = make_plain(addition.wrap(len(addition.path) - index - 1))
                 break
-            node = value
+            node = node[key]
         else:
-            _insert(node, addition)
+            if addition.entry is None:
+                node.insert(0 if addition.front else len(node), make_plain(addition.item))
+            else:
+                node[addition.entry[0]] = make_plain(addition.entry[1])
     return after
-
-
-def _insert(node: object, addition: Addition) -> None:
-    if isinstance(node, list):
-        node.insert(0 if addition.front else len(node), make_plain(addition.item))
-    elif isinstance(node, dict) and addition.entry is not None:
-        node[_make_key(addition.entry[0])] = make_plain(addition.entry[1])
-
-
-def _get_step(node: object, step: str | int) -> object:
-    if isinstance(node, list) and isinstance(step, int):
-        return node[step]
-    assert isinstance(node, dict)
-    return node[_make_key(str(step))]
-
-
-def _make_key(key: str) -> str:
-    return repr(("tag:yaml.org,2002:str", key))
 
 
 def make_plain(value: Value) -> object:
     """Convert a value to the form of `yaml_tree.get_value`."""
     match value:
         case dict():
-            return {_make_key(key): make_plain(item) for key, item in value.items()}
+            return {key: make_plain(item) for key, item in value.items()}
         case list():
             return [make_plain(item) for item in value]
-        case bool():
-            return "tag:yaml.org,2002:bool", str(value).lower()
-        case int() | float():
-            return f"tag:yaml.org,2002:{type(value).__name__}", str(value)
-        case None:
-            return "tag:yaml.org,2002:null", "null"
-        case str():
-            return "tag:yaml.org,2002:str", value
+        case bool() | int() | float():
+            return f"tag:yaml.org,2002:{type(value).__name__}", str(value).lower()
+    return value
 
 
-_VERSION = 1
+RECORD_VERSION: Final = 1
 
 
 class Record(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
@@ -248,6 +214,6 @@ def read_record(deployment: Manifest) -> Record | None:
         record = msgspec.json.decode(text, type=Record)
     except msgspec.DecodeError as error:
         raise InputFormatError(f"the annotation {ANNOTATION} is damaged: {error}", hint=hint) from error
-    if record.version != _VERSION:
+    if record.version != RECORD_VERSION:
         raise InputFormatError(f"another release wrote the annotation {ANNOTATION}", hint=hint)
     return record

@@ -10,7 +10,8 @@ from typing import Final
 
 from advisor.knowledge.defaults import METRICS_PORT
 from advisor.manifests.inject.operator import Mount, Workload
-from advisor.manifests.inject.options import SIDECAR_NAME, SIDECAR_PORT, Options, parse_cores, parse_mebibytes
+from advisor.manifests.inject.options import SIDECAR_NAME, SIDECAR_PORT, Options, parse_mebibytes
+from advisor.manifests.quantity import parse_kubernetes_quantity
 from advisor.manifests.yaml_tree import Value
 
 PORT_NAME: Final = "advisor"
@@ -69,7 +70,7 @@ def _list_arguments(
     words = ["sidecar", f"--log-file={log.path}"]
     if metrics is not None:
         words.append(f"--operator-metrics=http://{metrics[0]}:{metrics[1]}/metrics")
-    cores = parse_cores(workload.cpu_limit or "")
+    cores = parse_kubernetes_quantity(workload.cpu_limit)
     if cores is not None and cores > 0:
         words.append(f"--operator-cpu-limit={cores:g}")
     words += [f"--namespace={name}" for name in namespaces]

@@ -5,12 +5,13 @@ the additions must restore the input, character by character.
 """
 
 import posixpath
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final, TypeAlias
 
 from advisor.errors import InputFormatError, SettingsError
 from advisor.manifests.inject.additions import (
+    RECORD_VERSION,
     Addition,
     Record,
     Traces,
@@ -33,14 +34,12 @@ from advisor.manifests.inject.operator import (
     read_workload,
 )
 from advisor.manifests.inject.options import ANNOTATION, SIDECAR_NAME, Options
-from advisor.manifests.text_editor import Editor, get_child, get_items, get_scalar
-from advisor.manifests.yaml_tree import Mapping, Node, Scalar, Sequence, Value, get_value
+from advisor.manifests.text_editor import REWRITE_HINT, Editor, get_child, get_items, get_scalar
+from advisor.manifests.yaml_tree import Mapping, Scalar, Sequence, Value, get_value
 
-_UNSAFE = "is written in a form in which the sidecar cannot be added and removed safely"
 _POD: Final = ("spec", "template", "spec")
 _POD_PATH, _ANNOTATIONS = "spec.template.spec", "spec.template.metadata.annotations"
 _Place: TypeAlias = tuple[tuple[str | int, ...], Addition]
-_REWRITE_HINT = "rewrite the operator's Deployment, for example with kubectl create --dry-run=client --output yaml"
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,7 +77,7 @@ def inject(text: str, options: Options) -> InjectionResult:
     result, new_record = _add_sidecar(base, operator, workload, plan, options)
     restored, _ = _remove_sidecar(result, find_operator(list(result.manifests), options), new_record)
     if restored.text != base.text:
-        raise InputFormatError(f"the Deployment {operator.deployment.title} {_UNSAFE}", hint=_REWRITE_HINT)
+        raise _make_unsafe_error(operator.deployment)
     changed = not _has_same_content(original, result)
     return InjectionResult(
         text=result.text if changed else text,
@@ -99,11 +98,16 @@ def remove(text: str, options: Options) -> InjectionResult:
     result, missed = _remove_sidecar(original, operator, record)
     deployment = find_operator(list(result.manifests), options).deployment
     if read_record(deployment) is not None or SIDECAR_NAME in _list_container_names(deployment):
-        raise InputFormatError(f"the Deployment {deployment.title} {_UNSAFE}", hint=_REWRITE_HINT)
+        raise _make_unsafe_error(deployment)
     warnings = (f"{missed}, which is not in the input and keeps it",) if missed else ()
     return InjectionResult(
         result.text, deployment.title, changed=True, changes=removed_changes(record), warnings=warnings
     )
+
+
+def _make_unsafe_error(deployment: Manifest) -> InputFormatError:
+    problem = "is written in a form in which the sidecar cannot be added and removed safely"
+    return InputFormatError(f"the Deployment {deployment.title} {problem}", hint=REWRITE_HINT)
 
 
 def _reject_conflicts(operator: FoundOperator, options: Options) -> None:
@@ -165,7 +169,7 @@ def _add_sidecar(
         )
     result = base.replace(editors.results())
     if any(_values(result, piece) != value for piece, value in wanted.items()):
-        raise InputFormatError(f"the Deployment {deployment.title} {_UNSAFE}", hint=_REWRITE_HINT)
+        raise _make_unsafe_error(deployment)
     return result, record
 
 
@@ -205,7 +209,7 @@ def _get_list_name(options: Options) -> str:
 def _make_record(operator: FoundOperator, plan: LogPlan, options: Options, traces: Traces) -> Record:
     configuration = plan.configuration
     return Record(
-        version=1,
+        version=RECORD_VERSION,
         container=get_scalar(operator.container, "name") or "",
         list=_get_list_name(options),
         volume=plan.volume,
@@ -246,14 +250,13 @@ class _Editors:
 
 def _detect_indents(operator: FoundOperator, editor: Editor) -> tuple[int, int]:
     """Return the indentation of mappings and lists in the operator's Pod."""
-    text, pod = editor.text, operator.deployment.pod()
+    pod = operator.deployment.pod()
     names = {name.value: name for name, _ in pod.entries if isinstance(name, Scalar)}
     key, outer = names["containers"], operator.deployment.get("spec", "template")
     outer_name = outer.entries[0][0] if isinstance(outer, Mapping) else key
 
     def column(offset: int) -> int:
-        start = max(text.rfind("\n", 0, offset), text.rfind("\r", 0, offset)) + 1
-        line = text[start:offset]
+        line = editor.prefix(offset)
         return len(line) - len(line.lstrip(" "))
 
     step = column(key.start) - column(outer_name.start)
@@ -276,18 +279,14 @@ def _remove_sidecar(stream: Stream, operator: FoundOperator, record: Record | No
     template, pod = deployment.get("spec", "template"), deployment.pod()
     assert isinstance(template, Mapping)
 
-    def named(name: str, key: str = "name") -> Callable[[Node, Node | None], bool]:
-        """Match a mapping by one of its fields, or a scalar or key by its text."""
-        return lambda node, _: get_scalar(node, *filter(None, [key])) == name
-
-    remove_addition(editor, template, ("metadata", "annotations"), named(ANNOTATION, ""), traces)
-    remove_addition(editor, pod, (record.list,), named(SIDECAR_NAME), traces)
+    remove_addition(editor, template, ("metadata", "annotations"), traces, ANNOTATION)
+    remove_addition(editor, pod, (record.list,), traces, SIDECAR_NAME, "name")
     if record.volume:
-        remove_addition(editor, pod, ("volumes",), named(record.volume), traces)
+        remove_addition(editor, pod, ("volumes",), traces, record.volume, "name")
     if record.mount:
-        remove_addition(editor, operator_container, ("volumeMounts",), named(record.mount, "mountPath"), traces)
+        remove_addition(editor, operator_container, ("volumeMounts",), traces, record.mount, "mountPath")
     if record.argument:
-        remove_addition(editor, operator_container, ("args",), named(record.argument, ""), traces)
+        remove_addition(editor, operator_container, ("args",), traces, record.argument)
     missed = ""
     if record.config:
         name, _, key = record.config.partition("/")

@@ -93,7 +93,7 @@ def add_log_file(editor: Editor, configuration: Configuration, path: str) -> str
     line = f'{text[start:offset]}{_FIELD}: "{path}"\n'
     places = _locate_characters(editor.text, configuration)
     if configuration.scalar.block:
-        indent = _get_indent(editor.text, places[start])
+        indent = editor.prefix(places[start])
         at = places[start] - len(indent)
         editor.insert(at, f"{indent}{line.rstrip()}{editor.newline(at)}")
     else:
@@ -110,7 +110,7 @@ def remove_log_file(editor: Editor, configuration: Configuration, path: str) -> 
     start = text.rfind("\n", 0, names[_FIELD].start) + 1
     end = text.find("\n", start) + 1 or len(text)
     places = _locate_characters(editor.text, configuration)
-    indent = _get_indent(editor.text, places[start]) if configuration.scalar.block else ""
+    indent = editor.prefix(places[start]) if configuration.scalar.block else ""
     editor.cut(places[start] - len(indent), places[end - 1] + len(_break_at(editor.text, places[end - 1])))
     return True
 
@@ -118,12 +118,6 @@ def remove_log_file(editor: Editor, configuration: Configuration, path: str) -> 
 def _break_at(text: str, offset: int) -> str:
     """Return the line end at an offset, which may be an escape."""
     return "\\n" if text[offset] == "\\" else "\r\n" if text[offset : offset + 2] == "\r\n" else text[offset]
-
-
-def _get_indent(text: str, place: int) -> str:
-    """Return the text between the start of a line and an offset in it."""
-    start = max(text.rfind("\n", 0, place), text.rfind("\r", 0, place)) + 1
-    return text[start:place]
 
 
 def _escape(text: str) -> str:
@@ -263,7 +257,7 @@ def _list_warnings(workload: Workload, log: Log, options: Options) -> Iterator[s
     if volume is not None:
         limits.insert(0, (f"the volume {volume.name} has sizeLimit {volume.size_limit}", volume.size_limit))
     for what, limit in limits:
-        mebibytes = parse_mebibytes(limit or "")
+        mebibytes = parse_mebibytes(limit)
         if mebibytes is not None and mebibytes < _FULL_MEBIBYTES:
             yield f"{what}, and KubeRay keeps up to 11 files of 500 MB: when the limit is reached the Pod is evicted"
     if workload.flag("config") and workload.flag("log-file-path"):

@@ -1,11 +1,11 @@
 """Options of the sidecar injection."""
 
-import math
 import re
 from dataclasses import dataclass
 from typing import Final
 
 from advisor.errors import SettingsError
+from advisor.manifests.quantity import parse_kubernetes_quantity
 
 ANNOTATION: Final = "kuberay-advisor/sidecar"
 """Annotation of the Pod template that records the additions."""
@@ -17,13 +17,6 @@ _MIN_MEBIBYTES: Final = 48
 """The sidecar's --memory-limit is two thirds of the container's, and must be at least 32 MiB."""
 _MAX_PORT: Final = 65_535
 _MAX_CORES: Final = 1024.0
-_QUANTITY: Final = re.compile(r"([0-9]+(?:\.[0-9]+)?|\.[0-9]+)(m|Ki|[MGTPE]i|[kMGTPE]|[eE][+-]?[0-9]+|)")
-_FACTORS: Final = {"m": 1e-3, "": 1.0} | {
-    f"{prefix}{kind}": float(base**power)
-    for power, prefix in enumerate("kMGTPE", start=1)
-    for kind, base in (("", 1000), ("i", 1024))
-}
-_FACTORS["Ki"] = _FACTORS.pop("ki")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -48,10 +41,10 @@ class Options:
             raise SettingsError(f"{self.image!r} is not an image name", where="--image")
         if not 0 < self.port <= _MAX_PORT:
             raise SettingsError(f"{self.port} is not a port number", where="--port")
-        cores, mebibytes = parse_cores(self.cpu), parse_mebibytes(self.memory)
+        cores, mebibytes = parse_kubernetes_quantity(self.cpu), parse_mebibytes(self.memory)
         if cores is None or not 0 < cores <= _MAX_CORES:
             raise SettingsError(f"{self.cpu!r} is not a CPU quantity such as 100m", where="--cpu")
-        if mebibytes is None or not _MIN_MEBIBYTES <= mebibytes < math.inf:
+        if mebibytes is None or mebibytes < _MIN_MEBIBYTES:
             message = f"{self.memory!r} is not a quantity such as 192Mi, or is below {_MIN_MEBIBYTES}Mi"
             raise SettingsError(message, where="--memory")
         folder, name = self.log_folder, self.log_name
@@ -66,16 +59,7 @@ class Options:
         return f"{self.log_folder or '/var/log/kuberay'}/{self.log_name or 'operator.log'}"
 
 
-def parse_cores(quantity: str) -> float | None:
-    """Return the cores of a CPU quantity, None if it is invalid."""
-    match = _QUANTITY.fullmatch(quantity)
-    if match is None:
-        return None
-    number, unit = match.groups()
-    return float(number) * _FACTORS[unit] if unit in _FACTORS else float(number + unit)
-
-
-def parse_mebibytes(quantity: str) -> float | None:
+def parse_mebibytes(quantity: str | None) -> float | None:
     """Return the mebibytes of a memory or storage quantity, None if it is invalid."""
-    number = parse_cores(quantity)
+    number = parse_kubernetes_quantity(quantity)
     return None if number is None else number / 1024**2

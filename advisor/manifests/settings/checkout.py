@@ -10,7 +10,7 @@ from typing import Final
 
 from advisor.diagnosis.advice.patches import format_advised_values
 from advisor.errors import InputFormatError, InputNotFoundError, NothingToAnalyseError, SettingsError
-from advisor.manifests.inject.options import parse_cores
+from advisor.manifests.quantity import parse_kubernetes_quantity
 from advisor.manifests.settings.files import Files
 from advisor.manifests.settings.helm.gitops import YAML_SUFFIXES, list_releases
 from advisor.manifests.settings.helm.mention import find_mention, make_unedited_release
@@ -91,7 +91,7 @@ class Checkout:
                 continue
             slot.write(text)
             written = _recognise(self._files, self._name, request)(setting)
-            if parse_cores(written.present or "") != parse_cores(text):
+            if parse_kubernetes_quantity(written.present) != parse_kubernetes_quantity(text):
                 raise SettingsError(
                     f"a new value of {setting} would have no effect here", where=str(slot.place), hint="set it by hand"
                 )
@@ -176,7 +176,8 @@ def _is_reached(slot: Slot, text: str, knob: KnobAdvice) -> bool:
     if slot.present is None:
         return False
     present, advised = (
-        math.inf if argument.startswith("-") else parse_cores(argument) for argument in (slot.present, text)
+        math.inf if argument.startswith("-") else parse_kubernetes_quantity(argument)
+        for argument in (slot.present, text)
     )
     if present is None or advised is None:
         raise SettingsError(

@@ -81,7 +81,7 @@ def _list_users(files: Files, name: str, values: YamlFile, request: PatchRequest
 
 def _list_generated_files(kustomization: YamlFile) -> Iterator[str]:
     """Yield the files that a kustomization puts into ConfigMaps and Secrets."""
-    root = kustomization.list_documents()[0]
+    root = kustomization.root
     for generator in (*root.list_items("configMapGenerator"), *root.list_items("secretGenerator")):
         for entry in generator.list_items("files"):
             yield resolve_path(kustomization.name, str(entry.value).rpartition("=")[2])

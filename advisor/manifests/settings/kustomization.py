@@ -29,7 +29,7 @@ _UNSEEN: Final = "The operator's Deployment is not in the checkout: check the re
 def find_kustomization_slot(file: YamlFile, files: Files, setting: str, request: PatchRequest) -> Slot:
     """Return a setting's slot; the running operator's arguments and names are assumed for a remote base."""
     operator, target_name = _build_operator(file, files, request.placement)
-    patches = file.list_documents()[0].at("patches")
+    patches = file.root.at("patches")
     if not (operator.deployment or operator.release or operator.remote_base):
         hint = f"name {operator.release_file or 'the file that installs it'}"
         raise NothingToAnalyseError("the kustomization has no KubeRay operator", where=file.name, hint=hint)

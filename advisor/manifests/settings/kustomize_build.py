@@ -45,7 +45,7 @@ def open_file_or_kustomization(path: str, files: Files) -> YamlFile | None:
 
 def is_kustomization(file: YamlFile) -> bool:
     """Whether a file is a kustomization, by its name or its API group."""
-    version = str(file.list_documents()[0].get("apiVersion"))
+    version = str(file.root.get("apiVersion"))
     return posixpath.basename(file.name) in KUSTOMIZATION_NAMES or version.startswith("kustomize.config.k8s.io/")
 
 
@@ -81,7 +81,7 @@ class BuiltOperator:
         """Follow a kustomization."""
         if depth > _MAX_DEPTH:
             raise InputFormatError("the kustomization includes itself", where=file.name)
-        root = file.list_documents()[0]
+        root = file.root
         was_found = bool(self.deployment or self.release)
         for entry in (item for key in ("resources", "bases", "components") for item in root.list_items(key)):
             self._read_resource(entry, depth)

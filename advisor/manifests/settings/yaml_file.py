@@ -54,6 +54,11 @@ class YamlFile:
         """The text with all changes."""
         return self._mark + "".join(self._pieces)
 
+    @property
+    def root(self) -> "Place":
+        """The first document."""
+        return self.list_documents()[0]
+
     def list_documents(self) -> list["Place"]:
         """Return the documents that are not empty, or else the last one."""
         places = [Place(self, index) for index in range(len(self.values))]

@@ -153,9 +153,9 @@ def _select_pods(pod: LogPod) -> list[Selection]:
     if pod.name:
         return [Selection(replace(OPERATOR_PODS, field_selector=f"metadata.name={pod.name}"), pod.namespace)]
     if pod.selector:
-        return [Selection(OPERATOR_PODS, pod.namespace, pod.selector)]
+        return [Selection(OPERATOR_PODS.select(pod.selector), pod.namespace)]
     exclusions = [selector.replace("=", "!=") for selector in OPERATOR_SELECTORS]
     return [
-        Selection(OPERATOR_PODS, pod.namespace, ",".join((selector, *exclusions[:index])))
+        Selection(OPERATOR_PODS.select(",".join((selector, *exclusions[:index]))), pod.namespace)
         for index, selector in enumerate(OPERATOR_SELECTORS)
     ]

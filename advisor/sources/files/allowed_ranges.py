@@ -5,7 +5,8 @@ from pathlib import Path
 import msgspec
 
 from advisor.model.results.gate import AllowedRange, AllowedRanges
-from advisor.sources.text.strict_yaml import YamlFormat, add_place
+from advisor.sources.text.strict_yaml import YamlFormat
+from advisor.sources.text.typed_values import make_value_error
 
 _FORMAT = YamlFormat("file with allowed ranges", AllowedRanges, "`kuberay-advisor docs analyze allowed-ranges`")
 
@@ -18,10 +19,10 @@ def read_allowed_ranges(path: Path) -> dict[str, AllowedRange]:
 def _check(file: AllowedRanges) -> dict[str, AllowedRange]:
     """Refuse a file that would allow everything or nothing."""
     if not file.figures:
-        raise msgspec.ValidationError(add_place("needs at least one figure", "$.figures"))
+        raise make_value_error("needs at least one figure", "$.figures")
     for name, figure in file.figures.items():
         if figure.least is None and figure.most is None:
-            raise msgspec.ValidationError(add_place("needs least, most or both", f"$.figures.{name}"))
+            raise make_value_error("needs least, most or both", f"$.figures.{name}")
         if figure.least is not None and figure.most is not None and figure.least > figure.most:
-            raise msgspec.ValidationError(add_place("least is above most", f"$.figures.{name}"))
+            raise make_value_error("least is above most", f"$.figures.{name}")
     return file.figures

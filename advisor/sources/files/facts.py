@@ -10,7 +10,8 @@ import msgspec
 
 from advisor.knowledge.profiles import PROFILES, get_profile
 from advisor.model.inputs.facts import ControllerFacts, Facts
-from advisor.sources.text.strict_yaml import YamlFormat, add_place
+from advisor.sources.text.strict_yaml import YamlFormat, report_at
+from advisor.sources.text.typed_values import make_value_error
 
 _FORMAT = YamlFormat(
     "facts file",
@@ -30,13 +31,11 @@ def _convert(document: dict[str, Any]) -> Facts:
     # Check each controller separately, so that an error names it.
     controllers = document.get("controllers")
     for name, controller in controllers.items() if isinstance(controllers, dict) else ():
-        try:
+        with report_at(f"$.controllers.{name}"):
             msgspec.convert(controller, ControllerFacts)
-        except msgspec.ValidationError as error:
-            raise msgspec.ValidationError(add_place(str(error), f"$.controllers.{name}")) from error
     facts = msgspec.convert(document, Facts)
     profile = facts.operator.profile
     if profile is not None and get_profile(profile) is None:
         names = ", ".join(profile.name for profile in PROFILES)
-        raise msgspec.ValidationError(f"there is no profile {profile!r}: there are {names} - at `$.operator.profile`")
+        raise make_value_error(f"there is no profile {profile!r}: there are {names}", "$.operator.profile")
     return facts

@@ -24,6 +24,7 @@ from advisor.sources.files.workload_spec import (
     WorldSpec,
 )
 from advisor.sources.text.strict_yaml import YamlFormat
+from advisor.sources.text.typed_values import make_value_error
 
 _FORMAT = YamlFormat(
     "workload file", WorkloadSpec, "`kuberay-advisor docs formats workload-file`", instead="was a recording meant?"
@@ -63,10 +64,6 @@ def read_workload(path: Path) -> WorkloadFile:
     return _FORMAT.read(path, lambda document: _Builder(msgspec.convert(document, WorkloadSpec)).build())
 
 
-def _reject(message: str, place: str) -> msgspec.ValidationError:
-    return msgspec.ValidationError(f"{message} - at `{place}`")
-
-
 class _Builder:
     """Expands named groups into single objects and events."""
 
@@ -89,7 +86,7 @@ class _Builder:
         cron_jobs = self._cron_jobs()
         scalings, deletions, writers = self._scalings(), self._deletions(), self._writers()
         if spec.duration_seconds is None and not self.arrivals:
-            raise _reject("is needed where nothing is created, as the run would not end", "$.duration_seconds")
+            raise make_value_error("is needed where nothing is created, as the run would not end", "$.duration_seconds")
         events: tuple[Arrival | Scaling | Deletion, ...] = (*self.arrivals, *scalings, *deletions)
         last = max((event.at_seconds for event in events), default=0.0)
         workload = Workload(
@@ -114,16 +111,16 @@ class _Builder:
                 pods += group.count * (1 + group.workers)
                 if objects > _MAX_OBJECTS or pods > _MAX_PODS:
                     message = f"with all before it more than {_MAX_OBJECTS:,} objects or {_MAX_PODS:,} Pods"
-                    raise _reject(message, f"$.{section}.{name}.count")
+                    raise make_value_error(message, f"$.{section}.{name}.count")
 
     def _settings(self) -> OperatorSettings:
         operator = self.spec.operator
         if operator.qps == 0:
-            raise _reject("0 blocks every request; a value below 0 disables the limiter", "$.operator.qps")
+            raise make_value_error("0 blocks every request; a value below 0 disables the limiter", "$.operator.qps")
         queue = QueueKind(operator.queue)
         if queue is QueueKind.CLASSIC and (newer := operator.gates - {"raycronjob"}):
             message = f"{min(newer)} came with KubeRay 1.7, whose queue is priority"
-            raise _reject(message, "$.operator.gates")
+            raise make_value_error(message, "$.operator.gates")
         return OperatorSettings(
             concurrency=operator.concurrency,
             qps=-1.0 if operator.qps < 0 else operator.qps,
@@ -142,13 +139,15 @@ class _Builder:
         for name, job in self.spec.cron_jobs.items():
             place = f"$.cron_jobs.{name}"
             if "raycronjob" not in self.spec.operator.gates:
-                raise _reject("these need raycronjob in $.operator.gates", place)
+                raise make_value_error("these need raycronjob in $.operator.gates", place)
             keys = self._keys("cron_jobs", name, job)
             self.objects[name] = []
             ends = self.spec.duration_seconds or _LIMIT_SECONDS
             runs = max(0.0, ends - job.from_seconds) / job.every_seconds * len(keys)
             if runs > _MAX_OBJECTS or runs * (1 + job.workers) > _MAX_PODS:
-                raise _reject(f"more than {_MAX_OBJECTS:,} RayJobs or {_MAX_PODS:,} Pods", f"{place}.every_seconds")
+                raise make_value_error(
+                    f"more than {_MAX_OBJECTS:,} RayJobs or {_MAX_PODS:,} Pods", f"{place}.every_seconds"
+                )
             cron_jobs.extend(
                 CronJob(
                     key,
@@ -166,7 +165,7 @@ class _Builder:
 
     def _keys(self, section: str, name: str, spec: ExistingSpec | ArrivalSpec | CronJobSpec) -> list[str]:
         if name in self.objects:
-            raise _reject("other objects already have this name", f"$.{section}.{name}")
+            raise make_value_error("other objects already have this name", f"$.{section}.{name}")
         namespaces = spec.namespaces
         return [f"{namespaces[index % len(namespaces)]}/{name}-{index}" for index in range(spec.count)]
 
@@ -174,7 +173,7 @@ class _Builder:
         keys = self._keys("existing", name, spec)
         self.objects[name] = [_Object(key, spec.kind, 0.0) for key in keys]
         if spec.run_seconds is not None and spec.kind != "RayJob":
-            raise _reject(f"belongs to RayJobs, not to a {spec.kind}", f"$.existing.{name}.run_seconds")
+            raise make_value_error(f"belongs to RayJobs, not to a {spec.kind}", f"$.existing.{name}.run_seconds")
         self.existing.extend(Existing(key, spec.workers, spec.groups, spec.kind, spec.run_seconds) for key in keys)
 
     def _add_arrivals(self, section: str, name: str, spec: ArrivalSpec) -> None:
@@ -195,7 +194,7 @@ class _Builder:
         start, rate, over = paced.from_seconds, paced.per_second, paced.over_seconds
         is_random = paced.spacing == "random"
         if rate is not None and over is not None:
-            raise _reject("per_second and over_seconds exclude each other", f"{place}.over_seconds")
+            raise make_value_error("per_second and over_seconds exclude each other", f"{place}.over_seconds")
         if rate is not None:
             gaps = [self.random.expovariate(rate) if is_random else 1.0 / rate for _ in range(count - 1)]
             return [start + at for at in accumulate(gaps, initial=0.0)]
@@ -206,10 +205,10 @@ class _Builder:
 
     def _get_objects(self, name: str, count: int | None, place: str) -> list[_Object]:
         if not self.objects.get(name):
-            raise _reject(f"{name!r} names no objects of this file", f"{place}.of")
+            raise make_value_error(f"{name!r} names no objects of this file", f"{place}.of")
         objects = self.objects[name]
         if count is not None and count > len(objects):
-            raise _reject(f"{name!r} has {len(objects)} objects", f"{place}.count")
+            raise make_value_error(f"{name!r} has {len(objects)} objects", f"{place}.count")
         return objects[:count]
 
     def _scalings(self) -> list[Scaling]:
@@ -228,7 +227,7 @@ class _Builder:
             gone = {deletion.key for deletion in deletions}
             for at, target in self._when(removal, self._get_objects(removal.of, removal.count, place), place):
                 if target.key in gone:
-                    raise _reject(f"{target.key} is deleted already", f"{place}.of")
+                    raise make_value_error(f"{target.key} is deleted already", f"{place}.of")
                 deletions.append(Deletion(at, target.key, target.kind))
         return sorted(deletions, key=lambda step: step.at_seconds)
 
@@ -237,7 +236,7 @@ class _Builder:
         for at, target in zip(times, objects, strict=True):
             if at < target.at_seconds:
                 message = f"{target.key} is created at {target.at_seconds:g} s, after {at:g} s"
-                raise _reject(message, f"{place}.from_seconds")
+                raise make_value_error(message, f"{place}.from_seconds")
             yield at, target
 
     def _writers(self) -> list[Writer]:
@@ -247,9 +246,9 @@ class _Builder:
             objects = _only_clusters(self._get_objects(writer.of, writer.count, place), place)
             seconds = writer.to_seconds - writer.from_seconds
             if seconds <= 0:
-                raise _reject(f"not after from_seconds ({writer.from_seconds:g})", f"{place}.to_seconds")
+                raise make_value_error(f"not after from_seconds ({writer.from_seconds:g})", f"{place}.to_seconds")
             if seconds * writer.writes_per_second > _MAX_WRITES:
-                raise _reject(f"more than {_MAX_WRITES:,} writes in all", f"{place}.writes_per_second")
+                raise make_value_error(f"more than {_MAX_WRITES:,} writes in all", f"{place}.writes_per_second")
             keys = tuple(cluster.key for cluster in objects)
             writers.append(Writer(keys, writer.writes_per_second, writer.from_seconds, writer.to_seconds))
         return writers
@@ -257,7 +256,7 @@ class _Builder:
 
 def _only_clusters(objects: list[_Object], place: str) -> list[_Object]:
     if objects[0].kind != "RayCluster":
-        raise _reject(f"names a {objects[0].kind}; only RayClusters can be", f"{place}.of")
+        raise make_value_error(f"names a {objects[0].kind}; only RayClusters can be", f"{place}.of")
     return objects
 
 
@@ -267,7 +266,7 @@ def _world(spec: WorkloadSpec) -> WorldParameters:
         factors: tuple[float, ...] = getattr(world, name)
         mean = sum(factors) / len(factors)
         if abs(mean - 1.0) > _MEAN_TOLERANCE:
-            raise _reject(f"the factors have a mean of {mean:.3g}, not 1", f"$.world.{name}")
+            raise make_value_error(f"the factors have a mean of {mean:.3g}, not 1", f"$.world.{name}")
     work = 1.0 / world.server_requests_per_second
     return WorldParameters(
         request_seconds=_delays(world, work),
@@ -280,7 +279,7 @@ def _world(spec: WorkloadSpec) -> WorldParameters:
 
 def _faults(faults: FaultSpec) -> Faults:
     if faults.to_seconds is not None and faults.to_seconds <= faults.from_seconds:
-        raise _reject(f"not after from_seconds ({faults.from_seconds:g})", "$.faults.to_seconds")
+        raise make_value_error(f"not after from_seconds ({faults.from_seconds:g})", "$.faults.to_seconds")
     return Faults(**asdict(faults) | {"pod_refused_namespace": faults.pod_refused_namespace or ""})
 
 
@@ -292,6 +291,8 @@ def _delays(world: WorldSpec, work: float) -> dict[str, float]:
         seconds = seconds_by_verb.get(verb, world.request_seconds)
         if seconds <= work:
             message = f"{seconds:g} s is no more than the server's own work on a request ({work:g} s)"
-            raise _reject(message, f"$.world.request_seconds{f'_by_verb.{verb}' if verb in seconds_by_verb else ''}")
+            raise make_value_error(
+                message, f"$.world.request_seconds{f'_by_verb.{verb}' if verb in seconds_by_verb else ''}"
+            )
         delays[verb] = seconds - work
     return delays

@@ -10,9 +10,9 @@ from pathlib import Path
 from tempfile import TemporaryDirectory, mkdtemp
 from typing import Final, NamedTuple, cast
 
-from advisor.errors import AdvisorError, InputError, InputNotFoundError
+from advisor.errors import AdvisorError, InputError
 from advisor.sources.forms.contents import Contents, FileForm, InputFile
-from advisor.sources.text.text_stream import copy_stream
+from advisor.sources.text.text_stream import copy_stream, make_read_error
 
 FORMS: Final = (
     "facts",
@@ -93,7 +93,5 @@ def _make_input_file(spec: FileSpec, scratch: Path) -> InputFile:
         with nullcontext(sys.stdin.buffer) if is_stdin else spec.path.open("rb") as pipe:
             copy_stream(pipe, copy)
     except OSError as error:
-        raise InputNotFoundError(
-            f"cannot be accessed: {error.strerror}", where=str(spec.path), hint="check the path and its permissions"
-        ) from error
+        raise make_read_error(spec.path, error) from error
     return InputFile(copy)

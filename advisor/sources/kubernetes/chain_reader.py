@@ -25,6 +25,7 @@ from advisor.sources.kubernetes.api.client import ClientSettings, KubeClient, co
 from advisor.sources.kubernetes.api.permissions import describe_failure, format_rule, is_forbidden
 from advisor.sources.kubernetes.api.reader import KubeError
 from advisor.sources.kubernetes.kinds import (
+    CLUSTER_LABEL,
     KINDS,
     PODS,
     PULL_EVENTS,
@@ -152,7 +153,7 @@ class _Reader:
         for top in tops:
             cluster = top.name if top.kind == "RayCluster" else top.details.cluster if top.details else ""
             if _NAME.fullmatch(cluster):
-                requests.append(self._start(replace(PODS, selector=f"{PODS.selector}={cluster}")))
+                requests.append(self._start(PODS.select(f"{CLUSTER_LABEL}={cluster}")))
                 requests += [] if top.kind == "RayCluster" else [self._start(KINDS["RayCluster"], name=cluster)]
             if _has_submitter(top):
                 requests.append(self._start(select_submitters(top.name)))
@@ -197,7 +198,7 @@ class _Reader:
         uids = {obj.uid for obj in queued if not any(owner.kind == "RayJob" for owner in obj.owners)}
         selector = f"{_WORKLOAD_LABEL}={min(uids)}" if len(uids) == 1 else ""
         for kind in WORKLOADS if uids else ():
-            result = self._fetch(replace(kind, selector=selector), "", is_whole=True)
+            result = self._fetch(kind.select(selector), "", is_whole=True)
             if result.error is None or result.error.status != HTTPStatus.NOT_FOUND:
                 return result
         return _Result(WORKLOADS[0])
@@ -209,21 +210,15 @@ class _Reader:
         """Get the object of a name, or list all; only the first page unless ``is_whole``."""
         decoder, selection = ObjectDecoder(kind), Selection(kind, self._query.namespace)
         objects: list[ObservedObject] = []
-        token = ""
         try:
             if name:
-                body = self._client.get(selection, name, timeout_seconds=_TIMEOUT_SECONDS)
-                if (obj := decoder.object(body)) is None:
-                    raise KubeError(
-                        f"the response is no {kind.name}", where=f"GET {kind.path(selection.namespace, name)}"
-                    )
+                obj = self._client.get(selection, name, decoder.object, timeout_seconds=_TIMEOUT_SECONDS)
                 return _Result(kind, [obj])
-            while True:
-                page = decoder.page(self._client.list_page(selection, token, timeout_seconds=_TIMEOUT_SECONDS))
+            for page in self._client.list_pages(selection, decoder.object, timeout_seconds=_TIMEOUT_SECONDS):
                 objects += page.objects
-                token = page.continue_token
-                if not token or not is_whole:
-                    return _Result(kind, objects, is_cut=bool(token), skipped=decoder.skipped)
+                if not is_whole:
+                    break
+            return _Result(kind, objects, is_cut=bool(page.continue_token), skipped=decoder.skipped)
         except KubeError as error:
             if is_forbidden(error):
                 error.hint = f"this rule of a Role allows it: {_format_rule(kind)}"
@@ -291,9 +286,8 @@ def _list_changes(
         listed = Change(ChangeType.CREATE, None, obj, is_initial_list=True)
         change = as_object_change(now, listed, pulls.get_start, warnings.get_statements)
         assert change is not None
-        job = next((owner.name for owner in obj.owners if owner.kind == "Job"), None)
-        is_submitter = job is not None and change.node_type is None
-        yield msgspec.structs.replace(change, owner=f"RayJob/{job}", cluster=None) if is_submitter else change
+        is_submitter = obj.job is not None and change.node_type is None
+        yield msgspec.structs.replace(change, owner=f"RayJob/{obj.job}", cluster=None) if is_submitter else change
 
 
 def _name_cluster(chain: Chain, settings: ClientSettings) -> Chain:

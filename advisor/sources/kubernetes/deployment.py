@@ -1,6 +1,7 @@
 """The fields that are read from a Deployment, and expansion of variables in its arguments."""
 
 import re
+from functools import partial
 from typing import Final
 
 import msgspec
@@ -8,7 +9,8 @@ import msgspec
 from advisor.model.inputs.placement import Installer
 from advisor.sources.kubernetes.api.client import KubeClient
 from advisor.sources.kubernetes.api.reader import KubeError
-from advisor.sources.kubernetes.kinds import CONFIG_MAPS
+from advisor.sources.kubernetes.kinds import CONFIG_MAPS, Selection
+from advisor.sources.text.json_text import decode_json
 
 _VARIABLE: Final = re.compile(r"\$\(([^()]+)\)")
 _REQUIREMENTS: Final = {"In": "{} in ({})", "NotIn": "{} notin ({})", "Exists": "{}", "DoesNotExist": "!{}"}
@@ -23,6 +25,7 @@ class _Metadata(_Struct, frozen=True):
     name: str = ""
     namespace: str = ""
     labels: dict[str, str] | None = None
+    annotations: dict[str, str] | None = None
 
 
 class _Port(_Struct, frozen=True):
@@ -100,6 +103,7 @@ class _PodSpec(_Struct, frozen=True):
 class Pod(_Struct, frozen=True):
     """A Pod or a Pod template."""
 
+    metadata: _Metadata = _Metadata()
     spec: _PodSpec = _PodSpec()
 
 
@@ -173,11 +177,8 @@ class _ConfigMap(_Struct, frozen=True):
 
 def read_config_map(client: KubeClient, namespace: str, name: str) -> dict[str, str]:
     """Return the data of a ConfigMap, or raise a KubeError."""
-    answer = client.get_text(CONFIG_MAPS.path(namespace, name), "ConfigMap", timeout_seconds=_CONFIG_TIMEOUT_SECONDS)
-    try:
-        return msgspec.json.decode(answer, type=_ConfigMap).data or {}
-    except msgspec.DecodeError as error:
-        raise KubeError(f"the response is no ConfigMap: {error}") from error
+    selection, decode = Selection(CONFIG_MAPS, namespace), partial(decode_json, schema=_ConfigMap)
+    return client.get(selection, name, decode, timeout_seconds=_CONFIG_TIMEOUT_SECONDS).data or {}
 
 
 def expand_variables(client: KubeClient, namespace: str, container: Container, text: str) -> str:

@@ -107,14 +107,9 @@ class Reflector:
     def list_objects(self) -> None:
         """List once, or raise a KubeError; `run` then starts with the watch."""
         objects: list[ObservedObject] = []
-        token = ""
-        while True:
-            # Page by page: the text of a page is about ten times as large as what is kept of it.
-            page = self._decoder.page(self._client.list_page(self._selection, token))
+        for page in self._client.list_pages(self._selection, self._decoder.object):
             objects += page.objects
-            if not (token := page.continue_token):
-                break
-            if self._by_page:
+            if self._by_page and page.continue_token:
                 self._receiver.listed(self._clock(), objects)
                 objects = []
         if not page.version:

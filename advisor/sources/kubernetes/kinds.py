@@ -22,7 +22,10 @@ RAY_GROUP: Final = "ray.io"
 KUBERAY_CONTROLLER: Final = "ray.io/kuberay-operator"
 """KubeRay skips objects with any other ``spec.managedBy`` (controllers/ray/utils, ManagedByExternalController)."""
 CREATED_BY_KUBERAY: Final = "app.kubernetes.io/created-by=kuberay-operator"
-_KEPT_LABELS: Final = frozenset({"ray.io/cluster", "ray.io/group", "ray.io/node-type"})
+CLUSTER_LABEL: Final = "ray.io/cluster"
+GROUP_LABEL: Final = "ray.io/group"
+NODE_TYPE_LABEL: Final = "ray.io/node-type"
+_KEPT_LABELS: Final = frozenset({CLUSTER_LABEL, GROUP_LABEL, NODE_TYPE_LABEL})
 
 _JSON: Final = "application/json"
 _AS: Final = "application/json;as={};g=meta.k8s.io;v=v1"
@@ -48,6 +51,10 @@ class Kind:
         """Labels that are kept; None keeps all."""
         return None if self.is_ray else _KEPT_LABELS
 
+    def select(self, labels: str) -> "Kind":
+        """Return the kind with another label selector."""
+        return replace(self, selector=labels)
+
     def path(self, namespace: str = "", name: str = "") -> str:
         """Return the path of all objects, of those in one namespace, or of one object."""
         group = f"apis/{self.group}" if self.group else "api"
@@ -63,19 +70,13 @@ class Kind:
 
 @dataclass(frozen=True, slots=True)
 class Selection:
-    """Objects of a kind, by namespace and labels."""
+    """The objects of a kind in one namespace, or in all."""
 
     kind: Kind
     namespace: str = ""
-    selector: str | None = None  # None takes the kind's own
-
-    @property
-    def labels(self) -> str:
-        """The label selector in effect."""
-        return self.kind.selector if self.selector is None else self.selector
 
 
-PODS: Final = Kind(name="Pod", group="", plural="pods", selector="ray.io/cluster")
+PODS: Final = Kind(name="Pod", group="", plural="pods", selector=CLUSTER_LABEL)
 
 KINDS: Final[Mapping[str, Kind]] = MappingProxyType(
     {
@@ -114,7 +115,7 @@ CONFIG_MAPS: Final = Kind(name="ConfigMap", group="", plural="configmaps")
 
 def select_submitters(job: str = "") -> Kind:
     """Return the Pods of one Job, or of all; a submitter Job has its RayJob's name."""
-    return replace(PODS, selector=f"job-name={job}" if job else "job-name")
+    return PODS.select(f"job-name={job}" if job else "job-name")
 
 
 _NOTHING: Mapping[str, str] = MappingProxyType({})
@@ -166,15 +167,21 @@ class ObservedObject:
         """``namespace/name``."""
         return f"{self.namespace}/{self.name}"
 
+    @property
+    def node_type(self) -> str | None:
+        """The role of a RayCluster's Pod: head or worker."""
+        return self.labels.get(NODE_TYPE_LABEL)
+
+    @property
+    def job(self) -> str | None:
+        """The name of the Job that owns it."""
+        return next((owner.name for owner in self.owners if owner.kind == "Job"), None)
+
 
 def get_cluster_key(one: ObservedObject) -> str | None:
     """Return the key of the RayCluster that an object's label names."""
-    name = one.labels.get("ray.io/cluster")
+    name = one.labels.get(CLUSTER_LABEL)
     return f"{one.namespace}/{name}" if name else None
-
-
-_CLUSTER_LABEL = "ray.io/cluster"
-_NODE_TYPE_LABEL = "ray.io/node-type"
 
 
 StartLookup = Callable[[ObservedObject], PodStart | None]
@@ -208,8 +215,8 @@ def as_object_change(
         observed=obj.observed_generation,
         phase=obj.phase,
         ready=obj.ready,
-        cluster=obj.labels.get(_CLUSTER_LABEL) if is_pod else None,
-        node_type=obj.labels.get(_NODE_TYPE_LABEL) if is_pod else None,
+        cluster=obj.labels.get(CLUSTER_LABEL) if is_pod else None,
+        node_type=obj.node_type if is_pod else None,
         pod_start=obj.pod_start if get_start is None else get_start(obj),
         created_at=obj.created,
         owner=None if is_pod else next(owners, None),

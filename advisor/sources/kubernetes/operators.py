@@ -2,11 +2,12 @@
 
 import posixpath
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
+from functools import partial
 from http import HTTPStatus
-from typing import Final, TypeVar
+from typing import Final
 
 import msgspec
 import yaml
@@ -17,17 +18,17 @@ from advisor.knowledge.defaults import CONFIGURATION_FIELDS, METRICS_PORT, OPERA
 from advisor.knowledge.profile import Profile, matches_pattern
 from advisor.knowledge.profiles import KUBERAY, PROFILES
 from advisor.manifests.inject.operator import Mount, find_mount
-from advisor.manifests.inject.options import parse_cores
+from advisor.manifests.quantity import parse_kubernetes_quantity
 from advisor.model.inputs.source_data import ReadNote, Setup
 from advisor.sources.kubernetes.api.client import KubeClient
-from advisor.sources.kubernetes.api.permissions import describe_failure, format_rule
+from advisor.sources.kubernetes.api.permissions import describe_failure, format_rule, is_forbidden
 from advisor.sources.kubernetes.api.reader import KubeError
 from advisor.sources.kubernetes.deployment import Container, Deployment, expand_variables, read_config_map
 from advisor.sources.kubernetes.kinds import CONFIG_MAPS, DEPLOYMENTS, KINDS, Selection
-from advisor.sources.kubernetes.objects.decoding import ObjectList
 from advisor.sources.kubernetes.pod_log import OPERATOR_SELECTORS
+from advisor.sources.text.json_text import decode_json
 
-_T = TypeVar("_T")
+_decode_deployment: Final = partial(decode_json, schema=Deployment)
 _PORT: Final = re.compile(r".*:(\d+)")
 _METRICS_PORT_NAMES: Final = ("metrics", "http-metrics", "http-prom", "monitoring")
 _USED_FLAGS: Final = ("config", "watch-namespace", "metrics-addr", "metrics-bind-address")
@@ -110,10 +111,11 @@ def _list_deployments(
     deployments: list[Deployment] = []
     try:
         for selector in selectors:
-            if deployments := list(_list(reader, Selection(DEPLOYMENTS, namespace, selector), Deployment)):
+            selection = Selection(DEPLOYMENTS.select(selector), namespace)
+            if deployments := list(reader.list_objects(selection, _decode_deployment)):
                 break
     except KubeError as error:
-        if error.status != HTTPStatus.FORBIDDEN:
+        if not is_forbidden(error):
             raise
         names = () if namespace else dict.fromkeys(filter(None, (own_namespace, *_USUAL_NAMESPACES)))
         with ThreadPoolExecutor(len(_USUAL_NAMESPACES) + 1) as pool:
@@ -126,23 +128,6 @@ def _list_deployments(
             raise KubeError(error.message, where=error.where, hint=hint, status=error.status) from error
         return [deployment for listed in readable.values() for deployment in listed], list(readable)
     return deployments, [namespace] if namespace else []
-
-
-def _list(reader: KubeClient, selection: Selection, kind: type[_T]) -> Iterator[_T]:
-    """Yield all objects of a selection; those of an unknown form are left out."""
-    token = ""
-    while True:
-        try:
-            page = msgspec.json.decode(reader.list_page(selection, token), type=ObjectList[msgspec.Raw])
-        except msgspec.DecodeError as error:
-            raise KubeError(f"the answer is no list of {selection.kind.plural}: {error}") from error
-        for item in page.items or ():
-            try:
-                yield msgspec.json.decode(item, type=kind)
-            except msgspec.DecodeError:
-                continue
-        if not (token := page.metadata.next):
-            return
 
 
 def _recognise(deployment: Deployment, profiles: Sequence[Profile], name: str) -> _Candidate | None:
@@ -200,8 +185,9 @@ def _has_served_clusters(reader: KubeClient, namespace: str) -> bool:
     class Cluster(msgspec.Struct):
         status: dict[str, msgspec.Raw] | None = None
 
+    clusters = reader.list_objects(Selection(KINDS["RayCluster"], namespace), partial(decode_json, schema=Cluster))
     try:
-        return any(cluster.status for cluster in _list(reader, Selection(KINDS["RayCluster"], namespace), Cluster))
+        return any(cluster.status for cluster in clusters)
     except KubeError:
         return False
 
@@ -209,10 +195,10 @@ def _has_served_clusters(reader: KubeClient, namespace: str) -> bool:
 def read_again(reader: KubeClient, operator: InstalledOperator) -> InstalledOperator:
     """Return an operator's present settings, or the known ones if they cannot be read."""
     try:
-        answer = reader.get(Selection(DEPLOYMENTS, operator.namespace), operator.name)
-        candidate = _recognise(msgspec.json.decode(answer, type=Deployment), (operator.profile,), operator.name)
-    except (KubeError, msgspec.DecodeError):
+        deployment = reader.get(Selection(DEPLOYMENTS, operator.namespace), operator.name, _decode_deployment)
+    except KubeError:
         return operator
+    candidate = _recognise(deployment, (operator.profile,), operator.name)
     return operator if candidate is None else _read_operator(reader, candidate)
 
 
@@ -261,7 +247,9 @@ def _read_operator(reader: KubeClient, candidate: _Candidate) -> InstalledOperat
             command_length=len(container.command or ()),
         ),
         limits={
-            name: value for name in ("cpu", "memory") if (value := parse_cores(str(limits.get(name, "")))) is not None
+            name: value
+            for name in ("cpu", "memory")
+            if (value := parse_kubernetes_quantity(limits.get(name))) is not None
         },
         watched_namespaces=tuple(dict.fromkeys(filter(None, watched.split(",")))),
         replica_failure=deployment.replica_failure,

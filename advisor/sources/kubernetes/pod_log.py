@@ -9,34 +9,26 @@ import re
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from datetime import UTC, datetime
+from datetime import datetime
 from http import HTTPStatus
 from math import ceil
 from random import random as evenly
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import msgspec
 
 from advisor.knowledge.defaults import CONTAINER_NAME
+from advisor.model.formatting import format_instant
 from advisor.sources.kubernetes.api.client import KubeClient
 from advisor.sources.kubernetes.api.reader import KubeError, SilenceError, Wait, split_lines
+from advisor.sources.kubernetes.deployment import Pod
 from advisor.sources.kubernetes.informer import make_backoff
 from advisor.sources.kubernetes.kinds import PODS, ObservedObject, Selection
 from advisor.sources.kubernetes.objects.decoding import ObjectDecoder
+from advisor.sources.text.json_text import decode_json
 
 _DEFAULT_CONTAINER = "kubectl.kubernetes.io/default-container"
 """Annotation with the name of a Pod's main container."""
-
-
-def _choose_container(pod: dict[str, Any]) -> str:
-    """Return the container with the log, "" for a Pod with only one.
-
-    Among several, prefer the one that the Pod's annotation names, then the one named as in KubeRay's chart, then the
-    first, as kubectl does.
-    """
-    names: list[str] = [container["name"] for container in pod["spec"].get("containers") or ()]
-    wanted = ((pod["metadata"].get("annotations") or {}).get(_DEFAULT_CONTAINER), CONTAINER_NAME)
-    return next((name for name in wanted if name in names), names[0]) if len(names) > 1 else ""
 
 
 OPERATOR_SELECTORS = (
@@ -58,6 +50,22 @@ class LogSource(NamedTuple):
     container: str
 
 
+def _decode_source(body: bytes | msgspec.Raw) -> LogSource | None:
+    observed, pod = ObjectDecoder(PODS).object(body), decode_json(body, Pod)
+    return None if observed is None or pod is None else LogSource(observed, _choose_container(pod))
+
+
+def _choose_container(pod: Pod) -> str:
+    """Return the container with the log, "" for a Pod with only one.
+
+    Among several, prefer the one that the Pod's annotation names, then the one named as in KubeRay's chart, then the
+    first, as kubectl does.
+    """
+    names = [container.name for container in pod.spec.containers]
+    wanted = ((pod.metadata.annotations or {}).get(_DEFAULT_CONTAINER), CONTAINER_NAME)
+    return next((name for name in wanted if name in names), names[0]) if len(names) > 1 else ""
+
+
 def make_pod_finder(
     client: KubeClient, namespace: str, selectors: Sequence[str] = OPERATOR_SELECTORS
 ) -> Callable[[], LogSource | None]:
@@ -66,18 +74,13 @@ def make_pod_finder(
     The selectors are tried one after the other until there are running Pods. Of several a ready one is preferred, then
     the newest, since the leader is unknown.
     """
-    decoder = ObjectDecoder(PODS)
 
     def find() -> LogSource | None:
         for selector in selectors:
-            listed = client.list_page(Selection(PODS, namespace, selector))
-            pods = decoder.page(listed).objects
-            running = [pod for pod in pods if pod.phase == "Running" and pod.deleting_since is None]
+            sources = client.list_objects(Selection(PODS.select(selector), namespace), _decode_source)
+            running = [found for found in sources if found.pod.phase == "Running" and found.pod.deleting_since is None]
             if running:
-                chosen = max(running, key=lambda pod: (bool(pod.ready), pod.created or 0.0))
-                sent = msgspec.json.decode(listed)["items"]
-                whole = next(pod for pod in sent if pod["metadata"]["uid"] == chosen.uid)
-                return LogSource(chosen, _choose_container(whole))
+                return max(running, key=lambda found: (bool(found.pod.ready), found.pod.created or 0.0))
         return None
 
     return find
@@ -86,13 +89,11 @@ def make_pod_finder(
 def get_pod(client: KubeClient, namespace: str, name: str) -> LogSource | None:
     """Return the Pod with a name, or None."""
     try:
-        answer = client.get(Selection(PODS, namespace), name)
+        return client.get(Selection(PODS, namespace), name, _decode_source)
     except KubeError as error:
         if error.status == HTTPStatus.NOT_FOUND:
             return None
         raise
-    pod = ObjectDecoder(PODS).object(answer)
-    return None if pod is None else LogSource(pod, _choose_container(msgspec.json.decode(answer)))
 
 
 class PodLog:
@@ -248,7 +249,7 @@ class _LastLine:
     def second(self) -> str:
         """Return the second from which to continue, in RFC 3339; "" before the first line."""
         order = _order(self.stamp)
-        return "" if order is None else datetime.fromtimestamp(order[0], UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+        return "" if order is None else format_instant(order[0])
 
     def resume(self) -> None:
         """Expect repeated lines, up to the last one."""

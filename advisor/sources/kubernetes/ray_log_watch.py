@@ -3,21 +3,20 @@
 import math
 import time
 from collections.abc import Callable, Iterable, Sequence
-from http import HTTPStatus
 from typing import Final, NamedTuple
 
 from advisor.model.inputs.ray_state import RayReason
 from advisor.model.inputs.source_data import ReadNote
 from advisor.model.reason import Statement
 from advisor.sources.kubernetes.api.client import KubeClient
-from advisor.sources.kubernetes.api.permissions import describe_failure, is_forbidden
+from advisor.sources.kubernetes.api.permissions import LOG_RULE, describe_failure, is_forbidden
 from advisor.sources.kubernetes.api.reader import KubeError, Wait
 from advisor.sources.kubernetes.kinds import PODS, ObservedObject, get_cluster_key
 from advisor.sources.kubernetes.ray_logs import (
-    LOG_RULE,
     MAX_ERROR_LOGS,
     UNREADY_SECONDS,
     choose_suspects,
+    is_log_gone,
     list_suspects,
     read_autoscaler,
     read_error,
@@ -139,7 +138,7 @@ class RayLogWatch:
         scaled = {
             obj.key for obj in objects if obj.details and obj.details.scaling and obj.details.scaling.has_autoscaler
         }
-        ready = (pod for pod in objects if pod.ready and pod.labels.get("ray.io/node-type") == "head")
+        ready = (pod for pod in objects if pod.ready and pod.node_type == "head")
         heads = {key: pod for pod in ready if (key := get_cluster_key(pod) or "") in scaled}
         known, self._autoscalers = self._autoscalers, {key: self._autoscalers.get(key, _UNREAD) for key in heads}
         for key in (key for key, reading in known.items() if reading.statements and key not in heads):
@@ -166,7 +165,7 @@ class RayLogWatch:
     def _note_failure(self, error: KubeError, pod: ObservedObject) -> None:
         if is_forbidden(error):
             self._refused_at[pod.namespace] = time.monotonic()
-        if error.status not in (HTTPStatus.BAD_REQUEST, HTTPStatus.NOT_FOUND):
+        if not is_log_gone(error):
             self.note = ReadNote(where="Ray's logs", message=describe_failure(error, LOG_RULE))
 
 

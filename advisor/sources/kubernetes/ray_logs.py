@@ -10,16 +10,20 @@ import msgspec
 from advisor.model.inputs.ray_state import AUTOSCALER_CONTAINER, INIT_CONTAINER, RayReason
 from advisor.model.reason import Statement, StatementSource
 from advisor.sources.kubernetes.api.client import KubeClient
-from advisor.sources.kubernetes.api.permissions import format_rule
 from advisor.sources.kubernetes.api.reader import KubeError
-from advisor.sources.kubernetes.kinds import PODS, ObservedObject, Selection, select_submitters
+from advisor.sources.kubernetes.kinds import (
+    GROUP_LABEL,
+    PODS,
+    ObservedObject,
+    Selection,
+    select_submitters,
+)
 from advisor.sources.kubernetes.objects.decoding import ObjectDecoder
 from advisor.sources.logs.ray.autoscaler_state import list_autoscaler_statements
 from advisor.sources.logs.ray.error_lines import find_error
 from advisor.sources.logs.ray.log_lines import LogLine, parse_lines
+from advisor.sources.text.json_text import decode_json
 
-LOG_RULE: Final = format_rule(PODS, "get", "log")
-DASHBOARD_RULE: Final = format_rule(PODS, "get", "proxy")
 MAX_ERROR_LOGS: Final = 4
 _TAIL_LINES: Final = 1000
 """After a process has exited, Ray appends up to 400 lines of its logs."""
@@ -57,7 +61,7 @@ def list_suspects(pod: ObservedObject, now: float) -> Iterator[Suspect]:
         is_waiting = state.reason == "Running" and now - (state.since or now) >= UNREADY_SECONDS
         has_exited = state.exit_code is not None and state.exit_reason not in ("OOMKilled", "StartError")
         # A worker that the autoscaler has drained exits once.
-        if is_waiting or (has_exited and (state.reason or state.count > 1 or _get_role(pod) != "worker")):
+        if is_waiting or (has_exited and (state.reason or state.count > 1 or pod.node_type != "worker")):
             yield Suspect(pod, state)
     started = pod.pod_start.started if pod.pod_start else None
     if not states and pod.phase == "Running" and started is not None and now - started >= UNREADY_SECONDS:
@@ -68,22 +72,21 @@ def choose_suspects(suspects: Iterable[Suspect], limit: int = MAX_ERROR_LOGS) ->
     """Return one suspect of each group; first those that fail in different ways, then heads, then the newest."""
     groups: dict[object, Suspect] = {}
     for suspect in sorted(
-        suspects, key=lambda suspect: (_get_role(suspect.pod) == "worker", -(suspect.pod.created or 0))
+        suspects, key=lambda suspect: (suspect.pod.node_type == "worker", -(suspect.pod.created or 0))
     ):
         pod, state = suspect
         owners = tuple(owner.name for owner in pod.owners)
-        groups.setdefault(
-            (pod.namespace, owners, pod.labels.get("ray.io/group"), state.about, state.exit_code), suspect
-        )
+        groups.setdefault((pod.namespace, owners, pod.labels.get(GROUP_LABEL), state.about, state.exit_code), suspect)
     different: dict[object, Suspect] = {}
     for suspect in groups.values():
-        different.setdefault((_get_role(suspect.pod), suspect.state.about, suspect.state.exit_code), suspect)
+        different.setdefault((suspect.pod.node_type, suspect.state.about, suspect.state.exit_code), suspect)
     first = list(different.values())[:limit]
     return [*first, *(suspect for suspect in groups.values() if suspect not in first)][:limit]
 
 
-def _get_role(pod: ObservedObject) -> str:
-    return pod.labels.get("ray.io/node-type", "")
+def is_log_gone(error: KubeError) -> bool:
+    """Whether a request failed only because the log or its Pod does not exist."""
+    return error.status in (HTTPStatus.BAD_REQUEST, HTTPStatus.NOT_FOUND)
 
 
 def read_error(client: KubeClient, suspect: Suspect) -> str:
@@ -94,7 +97,7 @@ def read_error(client: KubeClient, suspect: Suspect) -> str:
         try:
             lines = _read_log(client, pod, state.about, _TAIL_LINES, is_previous=is_previous)
         except KubeError as error:
-            if error.status in (HTTPStatus.BAD_REQUEST, HTTPStatus.NOT_FOUND):  # the log or the Pod is gone
+            if is_log_gone(error):
                 continue
             raise
         if errors := find_error(lines, has_failed=has_failed):
@@ -104,11 +107,9 @@ def read_error(client: KubeClient, suspect: Suspect) -> str:
 
 def read_submitter(client: KubeClient, job: ObservedObject) -> list[Statement]:
     """Return the error of a RayJob's newest submitter, as a statement about the RayJob."""
-    kind = select_submitters(job.name)
-    page = client.list_page(Selection(kind, job.namespace), timeout_seconds=_LOG_TIMEOUT_SECONDS)
-    suspects = (
-        suspect for pod in ObjectDecoder(kind).page(page).objects for suspect in list_suspects(pod, client.now())
-    )
+    selection = Selection(select_submitters(job.name), job.namespace)
+    pods = client.list_objects(selection, ObjectDecoder(PODS).object, timeout_seconds=_LOG_TIMEOUT_SECONDS)
+    suspects = (suspect for pod in pods for suspect in list_suspects(pod, client.now()))
     return [
         msgspec.structs.replace(suspect.make_statement(error), subject=f"Pod/{suspect.pod.name}")
         for suspect in choose_suspects(suspects, 1)
@@ -137,11 +138,10 @@ def read_dashboard(client: KubeClient, head: ObservedObject, port: int) -> list[
     """
     path = f"{PODS.path(head.namespace, head.name)}:{port}/proxy/api/cluster_status"
     body = client.get_text(path, "Pod/proxy", timeout_seconds=_DASHBOARD_TIMEOUT_SECONDS, format="1")
-    try:
-        text = msgspec.json.decode(body, type=_StatusResponse).data.cluster_status or ""
-    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
-        raise KubeError("the response is no status of Ray") from error
-    lines = parse_lines(text[:_MAX_BYTES].splitlines())
+    status = decode_json(body, _StatusResponse)
+    if status is None:
+        raise KubeError("the response is no status of Ray")
+    lines = parse_lines((status.data.cluster_status or "")[:_MAX_BYTES].splitlines())
     return list_autoscaler_statements([line._replace(time=None) for line in lines])
 
 
@@ -149,13 +149,12 @@ def _read_log(
     client: KubeClient, pod: ObservedObject, container: str, line_count: int, *, is_previous: bool = False
 ) -> list[LogLine]:
     try:
-        body = client.get_text(
-            f"{PODS.path(pod.namespace, pod.name)}/log",
-            "Pod/log",
+        body = client.get_log(
+            pod.namespace,
+            pod.name,
+            container,
             timeout_seconds=_LOG_TIMEOUT_SECONDS,
-            container=container,
             previous="true" if is_previous else "",
-            timestamps="true",
             tailLines=str(line_count),
             limitBytes=str(_MAX_BYTES),
         )

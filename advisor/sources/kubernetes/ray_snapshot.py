@@ -11,14 +11,13 @@ from advisor.model.inputs.ray_state import RayReason, Scaling
 from advisor.model.inputs.source_data import ReadNote
 from advisor.model.reason import Statement, StatementSource
 from advisor.sources.kubernetes.api.client import KubeClient
-from advisor.sources.kubernetes.api.permissions import describe_failure
+from advisor.sources.kubernetes.api.permissions import LOG_RULE, PROXY_RULE, describe_failure
 from advisor.sources.kubernetes.api.reader import KubeError
 from advisor.sources.kubernetes.kinds import PODS, ObservedObject, get_cluster_key
 from advisor.sources.kubernetes.ray_logs import (
-    DASHBOARD_RULE,
-    LOG_RULE,
     Suspect,
     choose_suspects,
+    is_log_gone,
     list_suspects,
     read_autoscaler,
     read_dashboard,
@@ -65,7 +64,7 @@ class RaySnapshot:
         notes = self._error_notes | (self._state_notes if needs_state else {})
         if all(
             name in notes and rule in notes[name].message
-            for name, rule in ((_LOGS, LOG_RULE), (_DASHBOARD, DASHBOARD_RULE))
+            for name, rule in ((_LOGS, LOG_RULE), (_DASHBOARD, PROXY_RULE))
         ):
             message = notes.pop(_LOGS).message.replace('"pods/log"', '"pods/log", "pods/proxy"')
             notes[_DASHBOARD] = ReadNote(where="Ray's logs and dashboard", message=message)
@@ -76,9 +75,7 @@ class RaySnapshot:
         jobs = {obj.name: obj.details for obj in self._objects if obj.kind == "RayJob" and obj.details}
         submitted = {name for name, details in jobs.items() if details.work_state != "FAILED"}
         pods = (
-            pod
-            for pod in self._objects
-            if pod.kind == PODS.name and (get_cluster_key(pod) or _get_job(pod) in submitted)
+            pod for pod in self._objects if pod.kind == PODS.name and (get_cluster_key(pod) or pod.job in submitted)
         )
         now = self._client.now()
         for suspect in choose_suspects(suspect for pod in pods for suspect in list_suspects(pod, now)):
@@ -86,8 +83,8 @@ class RaySnapshot:
 
     def _list_state_reads(self) -> Iterator[tuple[ObservedObject, Callable[[], list[Statement]]]]:
         ready = [pod for pod in self._objects if pod.kind == PODS.name and pod.ready]
-        heads = {get_cluster_key(pod): pod for pod in ready if pod.labels.get("ray.io/node-type") == "head"}
-        submitters = {_get_job(pod): pod for pod in self._objects if pod.phase in ("Running", "Succeeded")}
+        heads = {get_cluster_key(pod): pod for pod in ready if pod.node_type == "head"}
+        submitters = {pod.job: pod for pod in self._objects if pod.phase in ("Running", "Succeeded")}
         jobs = {obj.details.cluster: obj for obj in self._objects if obj.kind == "RayJob" and obj.details}
         ended = {name for name, job in jobs.items() if job.state in ("Complete", "Failed")}
         clusters = [
@@ -118,7 +115,7 @@ class RaySnapshot:
         try:
             return read_autoscaler(self._client, pod, *container)
         except KubeError as failure:
-            if failure.status not in (HTTPStatus.BAD_REQUEST, HTTPStatus.NOT_FOUND):
+            if not is_log_gone(failure):
                 self._state_notes[_LOGS] = ReadNote(where=_LOGS, message=describe_failure(failure, LOG_RULE))
             return []
 
@@ -136,7 +133,7 @@ class RaySnapshot:
             status = read_dashboard(self._client, head, scaling.dashboard_port)
         except KubeError as failure:
             wants_token = failure.status == HTTPStatus.UNAUTHORIZED or "authentication token" in failure.message
-            message = "not read, since it wants a token" if wants_token else describe_failure(failure, DASHBOARD_RULE)
+            message = "not read, since it wants a token" if wants_token else describe_failure(failure, PROXY_RULE)
             self._state_notes[_DASHBOARD] = ReadNote(where=_DASHBOARD, message=message)
             return logged
         return [*logged, *status]
@@ -158,7 +155,3 @@ def _count_clusters(events: Sequence[ObservedObject]) -> Iterator[tuple[str, Sta
                 source=StatementSource.RAY, reason=reason, message=last.message, since=since, at=last.at, count=count
             ),
         )
-
-
-def _get_job(pod: ObservedObject) -> str | None:
-    return next((owner.name for owner in pod.owners if owner.kind == "Job"), None)

@@ -12,6 +12,7 @@ from typing import Any, Final
 
 import msgspec
 
+from advisor.sources.text.json_text import decode_json
 from advisor.sources.text.text_stream import LineLimit, LineReader
 
 _FRONT: Final = b'{"level":'
@@ -79,9 +80,8 @@ class EnvelopeRemover:
 
     def _open_json(self, line: bytes) -> Iterable[bytes] | None:
         """Return the lines within a JSON line; None if it is something else."""
-        try:
-            document = msgspec.json.decode(line)
-        except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
+        document = decode_json(line, object)
+        if document is None:
             return None
         if isinstance(document, dict) and "msg" in document:
             return (line,)

@@ -15,7 +15,7 @@ from advisor.model.inputs.source_data import LogRecord, ReadNote, Subject
 from advisor.model.signal import Window
 from advisor.signals.objects.log_signals import LogDigest
 from advisor.sources.logs.operator_log import LogParser
-from advisor.sources.text.log_time import LogClock, parse_delay
+from advisor.sources.text.log_time import STAMP, LogClock, parse_delay
 
 _HOUR_SECONDS: Final = 3600.0
 _SHORTEST_SECONDS: Final = 60.0
@@ -29,7 +29,7 @@ _THROTTLED: Final = re.compile(
 """client-go's message on a wait in its limiter, in any log format."""
 _LEASE: Final = re.compile(f"{LEADER_LOST_TEXT}|{LEASE_RENEW_FAILED_TEXT}", re.IGNORECASE)
 _GROUP: Final = re.compile(r"/apis/([\w-]+(?:\.[\w-]+)+)/")
-_STAMP: Final = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:?\d\d)?")
+_STAMP: Final = re.compile(STAMP)
 _KLOG_TIME: Final = re.compile(r"\b[IWEF](\d{4}) (\d\d:\d\d:\d\d\.\d+)")
 _LEAP_YEAR: Final = 2000
 _ORDERLY: Final = re.compile(r"after stop sequence was engaged|context canceled")

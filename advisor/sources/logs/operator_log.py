@@ -43,6 +43,7 @@ from advisor.sources.text.log_time import LogClock, parse_delay
 
 BACKOFF = "requeue"
 """Detail of an end after which the key is requeued with backoff."""
+ERROR_LEVELS = ("error", "dpanic", "panic", "fatal")
 
 _FRONT = re.compile(
     rb'\{"level":"(?P<level>[^"\\]*)","ts":"(?P<ts>[^"\\]*)","logger":"(?P<logger>[^"\\]*)","msg":"(?P<msg>[^"\\]*)",'
@@ -61,7 +62,6 @@ _POD_DELETED_MESSAGES = ("Randomly deleting Pod", "Deleted worker Pod for RayClu
 _THROTTLES = tuple((throttle, re.compile(throttle.pattern)) for throttle in THROTTLE_MESSAGES)
 _THROTTLE_PREFIXES = tuple(throttle.prefix for throttle in THROTTLE_MESSAGES)
 _SURROGATES = re.compile("[\ud800-\udfff]")
-_ERROR_LEVELS = ("error", "dpanic", "panic", "fatal")
 _SHOWN_BYTES = 80
 _CACHE_SIZE, _HEAD_CACHE_SIZE = 4096, 16
 """Cache sizes for owners and messages, and for the text before the time; a log has few at a time."""
@@ -116,22 +116,22 @@ def decode_fields(line: bytes) -> dict[str, Any]:
     return fields
 
 
-def _text(value: object) -> str:
+def as_text(value: object) -> str:
     """Return a text without lone surrogates, which cannot be encoded; "" for other types."""
     return _SURROGATES.sub("\N{REPLACEMENT CHARACTER}", value) if isinstance(value, str) else ""
 
 
 def _owner(logger: object, fields: dict[str, Any]) -> _Owner:
-    spec = LOGGER_TO_CONTROLLER.get(_text(logger))
+    spec = LOGGER_TO_CONTROLLER.get(as_text(logger))
     if spec is None:
         return _Owner()
     key = fields.get(spec.key_field)
     named = key if isinstance(key, dict) else {}
     return _Owner(
         spec.controller,
-        _text(named.get("namespace")),
-        _text(named.get("name")),
-        _text(fields.get(RECONCILE_ID_FIELD)),
+        as_text(named.get("namespace")),
+        as_text(named.get("name")),
+        as_text(fields.get(RECONCILE_ID_FIELD)),
     )
 
 
@@ -166,7 +166,7 @@ def _verbose_meaning(message: str) -> _Meaning:
 
 
 def _meaning_by_fields(message: str, fields: dict[str, Any]) -> _Meaning:
-    error = _text(fields.get("error"))
+    error = as_text(fields.get("error"))
     if message == ERROR_MESSAGE:
         return _Meaning(Subject.CONFLICT if is_conflict(error) else Subject.ERROR, detail=error)
     if message == REQUEUE_MESSAGE:
@@ -177,7 +177,7 @@ def _meaning_by_fields(message: str, fields: dict[str, Any]) -> _Meaning:
         return _Meaning(Subject.WORKERS_STARTED, detail=str(fields.get(WORKERS_STARTED_COUNT_FIELD, "")))
     if error == LEADER_LOST_TEXT:
         return _Meaning(Subject.LEADER_LOST)
-    return _expectation(_text(fields.get(EXPECTATION_FIELD)), fields)
+    return _expectation(as_text(fields.get(EXPECTATION_FIELD)), fields)
 
 
 def _expectation(expectation: str, fields: dict[str, Any]) -> _Meaning:
@@ -185,7 +185,7 @@ def _expectation(expectation: str, fields: dict[str, Any]) -> _Meaning:
     if expectation.startswith(HEAD_EXPECTATION_TEXT):
         return _Meaning(Subject.EXPECTATION, detail=_HEAD_GROUP)
     if expectation.startswith(GROUP_EXPECTATION_TEXT):
-        return _Meaning(Subject.EXPECTATION, detail=_text(fields.get(_EXPECTATION_GROUP_FIELD)))
+        return _Meaning(Subject.EXPECTATION, detail=as_text(fields.get(_EXPECTATION_GROUP_FIELD)))
     return _PLAIN
 
 
@@ -201,7 +201,7 @@ def _throttle(message: str, fields: dict[str, Any]) -> _Meaning:
             delay, verb, url = match.group("delay", "verb", "url") if match else (None, "", "")
         seconds = parse_delay(delay)
         if seconds is not None:
-            return _Meaning(Subject.THROTTLED, seconds, f"{_text(verb)} {_text(url)}")
+            return _Meaning(Subject.THROTTLED, seconds, f"{as_text(verb)} {as_text(url)}")
     return _PLAIN
 
 
@@ -338,15 +338,15 @@ class LogParser:
     def _other(self, line: bytes) -> LogRecord | None:
         """Parse a JSON line with other fields or another field order, such as one about leader election."""
         fields = decode_fields(line)
-        message, level = fields.get("msg"), _text(fields.get("level"))
+        message, level = fields.get("msg"), as_text(fields.get("level"))
         if not isinstance(message, str):
             raise ValueError(line)
-        meaning = _meaning_by_message(level.encode(), _text(message).encode())
+        meaning = _meaning_by_message(level.encode(), as_text(message).encode())
         if meaning is None or meaning is _PLAIN:
             meaning = _meaning_by_fields(message, fields)
         owner = _owner(fields.get("logger"), fields)
-        if meaning is _PLAIN and not owner.name and level in _ERROR_LEVELS:
-            parts = (_text(message), _text(fields.get("error") or fields.get("panic")))
+        if meaning is _PLAIN and not owner.name and level in ERROR_LEVELS:
+            parts = (as_text(message), as_text(fields.get("error") or fields.get("panic")))
             meaning = _Meaning(Subject.FAILURE, detail=": ".join(filter(None, parts)))
         time = self._clock.seconds(fields.get("ts"))
         return _make_record(time, owner, meaning) if owner.name or meaning is not _PLAIN else None

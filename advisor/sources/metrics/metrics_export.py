@@ -4,7 +4,6 @@ The formats are JSON responses of Prometheus's API, Grafana's CSV, and ``promtoo
 """
 
 import csv
-import json
 import re
 from collections.abc import Iterable, Iterator
 from datetime import datetime
@@ -16,6 +15,7 @@ import msgspec
 from advisor.errors import InputFormatError
 from advisor.sources.metrics.openmetrics_reader import QUOTED_NAME, parse_series_key
 from advisor.sources.metrics.openmetrics_writer import series_key
+from advisor.sources.text.json_text import list_json_documents
 from advisor.sources.text.log_time import to_seconds, to_unix_seconds
 from advisor.sources.text.text_stream import LineReader
 
@@ -71,17 +71,12 @@ def _name_first(line: bytes) -> bytes:
 
 def _read_answers(text: str, reader: LineReader) -> Iterator[bytes]:
     """Yield the samples of one or several JSON documents."""
-    decoder, position = json.JSONDecoder(), 0
-    text = text.strip()
-    while position < len(text):
-        try:
-            document, position = decoder.raw_decode(text, position)
+    try:
+        for document in list_json_documents(text):
             for series in _find_series(document):
                 yield from _answer_lines(msgspec.convert(series, _Answer), reader)
-        except (ValueError, RecursionError, TypeError) as error:
-            raise _refuse(reader, f"is no answer of Prometheus's API: {error}") from error
-        while text[position : position + 1].isspace():
-            position += 1
+    except (ValueError, RecursionError, TypeError) as error:
+        raise _refuse(reader, f"is no answer of Prometheus's API: {error}") from error
     yield b"# EOF"
 
 

@@ -3,7 +3,6 @@
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
-from email.utils import parsedate_to_datetime
 from itertools import islice
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -14,7 +13,7 @@ from advisor.errors import InputFormatError
 from advisor.model.inputs.source_data import ReadNote, Selection
 from advisor.sources.metrics.exposition_parser import ExpositionParser, Sample, UnusableExpositionError
 from advisor.sources.metrics.openmetrics_reader import SAMPLE
-from advisor.sources.text.log_time import to_unix_seconds
+from advisor.sources.text.log_time import parse_http_date
 from advisor.sources.text.text_stream import LineReader
 from advisor.sources.text.user_text import straighten_quotes
 
@@ -107,7 +106,7 @@ def _runs(lines: Iterable[bytes], skipped: list[int]) -> Iterator[_Run]:
         if match is None:
             skipped.append(number)
             date = _DATE.match(line)
-            answered = answered if date is None else _unix_time(date[1])
+            answered = answered if date is None else parse_http_date(date[1].decode("ascii", "replace"))
             continue
         family = _PARTS.sub("", match["name"].decode())
         if match["key"] in run.keys or family < run.family or answered is not None:
@@ -152,11 +151,3 @@ def _sample(line: bytes) -> re.Match[bytes] | None:
     except ValueError:
         return None
     return match
-
-
-def _unix_time(text: bytes) -> float | None:
-    """Parse the time in an HTTP header, None where it is invalid."""
-    try:
-        return to_unix_seconds(parsedate_to_datetime(text.decode("ascii", "replace").strip()))
-    except ValueError:
-        return None

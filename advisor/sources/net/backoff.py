@@ -1,10 +1,9 @@
 """Pauses between attempts: exponential back-off and ``Retry-After``."""
 
 from collections.abc import Callable
-from email.utils import parsedate_to_datetime
 from typing import Final
 
-from advisor.sources.text.log_time import to_unix_seconds
+from advisor.sources.text.log_time import parse_http_date
 
 _MAX_DOUBLINGS: Final = 30
 
@@ -48,7 +47,5 @@ def retry_after_seconds(text: str | None, now: float | None = None) -> float | N
     """
     if text is None or text.strip().isdecimal():
         return None if text is None else float(text)
-    try:
-        return None if now is None else max(0.0, to_unix_seconds(parsedate_to_datetime(text)) - now)
-    except ValueError:
-        return None
+    until = parse_http_date(text)
+    return None if now is None or until is None else max(0.0, until - now)

@@ -10,6 +10,8 @@ from typing import Any, Final
 
 import msgspec
 
+from advisor.sources.text.json_text import decode_json
+
 _POLL_SECONDS: Final = 0.1
 
 
@@ -36,9 +38,8 @@ class _ExecCredential(msgspec.Struct):
 
 def decode_status(output: bytes) -> ExecStatus:
     """Return the status in a plugin's output; an empty one for other text, since an error could quote a secret."""
-    with suppress(msgspec.DecodeError, UnicodeDecodeError, RecursionError):
-        return msgspec.json.decode(output, type=_ExecCredential).status
-    return ExecStatus()
+    credential = decode_json(output, _ExecCredential)
+    return ExecStatus() if credential is None else credential.status
 
 
 def run_program(command: Sequence[str], is_over: Callable[[], bool], **options: Any) -> tuple[int, bytes] | None:

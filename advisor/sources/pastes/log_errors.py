@@ -12,6 +12,7 @@ from advisor.model.reason import ReasonKind, Statement, StatementSource
 from advisor.reasons.judge import Judge
 from advisor.reasons.matching import Match, explain_harmless, match_statement
 from advisor.sources.kubernetes.objects.statuses import cut_message
+from advisor.sources.logs.operator_log import ERROR_LEVELS, as_text
 from advisor.sources.pastes.log_lines import KlogTime, read_fields
 from advisor.sources.text.log_time import LogClock
 
@@ -23,13 +24,11 @@ _EMPTY_MESSAGES: Final = (ERROR_MESSAGE, "Reconciliation error", "Error reconcil
 """Generic messages that add nothing to the field ``error``."""
 _LOGGED_EVENT: Final = re.compile(r"(?:events\s+)?(?:Normal|Warning)")
 """Before 1.0 the operator also logged its Events, at debug level."""
-_ERROR_LEVELS: Final = frozenset({"error", "dpanic", "panic", "fatal"})
 _RECONCILE_START: Final = re.compile(r"reconciling (?:RayCluster|RayJob|RayService|the cluster component)", re.I)
 """The first line of a reconcile before KubeRay 1.1, which had no reconcile IDs."""
 _WAITING_STATES: Final = ("", "New", "Initializing")
 _FROM_PARSER: Final = frozenset({Subject.ERROR, Subject.FAILURE, Subject.LEADER_LOST})
 _SAME_RECONCILE_SECONDS: Final = 0.1
-_SURROGATES: Final = re.compile("[\ud800-\udfff]")
 
 
 class _Key(NamedTuple):
@@ -109,7 +108,7 @@ class LogErrors:
         match = match_statement(statement)
         if match is None:
             self._count_harmless(explain_harmless(statement) or "", text)
-        elif (level in _ERROR_LEVELS and " " in text) or _is_failure(match, level, has_error=bool(error)):
+        elif (level in ERROR_LEVELS and " " in text) or _is_failure(match, level, has_error=bool(error)):
             self._add_error(self._make_record(Subject.ERROR, key, reconcile_id, statement.message), match)
 
     def _count_harmless(self, meaning: str, text: str) -> None:
@@ -190,8 +189,7 @@ def _shows_progress(fields: dict[str, Any], kind: ReasonKind) -> bool:
 
 def _get_text(fields: dict[str, Any], *names: str) -> str:
     """Return the first of the fields that is a text."""
-    text = next((value for value in map(fields.get, names) if value and isinstance(value, str)), "")
-    return _SURROGATES.sub("\N{REPLACEMENT CHARACTER}", text)
+    return next(filter(None, (as_text(fields.get(name)) for name in names)), "")
 
 
 @lru_cache(maxsize=4096)

@@ -9,8 +9,8 @@ from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 
 from advisor.sources.logs.operator_log import decode_fields
+from advisor.sources.text.log_time import STAMP
 
-STAMP: Final = r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:?\d\d)?"
 _LEVELS: Final = r"DEBUG|INFO|WARN|ERROR|DPANIC|PANIC|FATAL|LEVEL\(-\d+\)"
 _LOGGER: Final = r"setup|klog|KubeAPIWarningLogger|[A-Za-z]+(?:[.-][A-Za-z]+)+"
 _CONSOLE: Final = re.compile(

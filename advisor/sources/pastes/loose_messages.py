@@ -12,6 +12,7 @@ from advisor.model.reason import OPERATOR_KIND, ObjectId, ReasonKind, Statement,
 from advisor.reasons.matching import Match, find_quoted_message, match_statement
 from advisor.sources.kubernetes.objects.statuses import cut_message
 from advisor.sources.pastes import names
+from advisor.sources.pastes.kubectl.parts import make_change
 from advisor.sources.pastes.kubectl.pod_rows import FAILURES
 from advisor.sources.pastes.text import NAME, join_wrapped, parse_kind
 
@@ -61,11 +62,11 @@ def list_loose_messages(
     for subject in dict.fromkeys(subject for subject, _ in best):
         own = (text for (other, _), (_, text) in best.items() if other == subject)
         statements = tuple(_make_statement(text, subject) for text in own)
-        yield ObjectChange(t=now, event="EXISTING", statements=statements, **subject._asdict())
+        yield make_change(subject, now, statements=statements)
     for subject, status in () if best else mentioned.items():
         source = StatementSource.STATUS if status == "Evicted" else StatementSource.CONTAINER
         statement = Statement(source=source, reason=status, message="named in a sentence")
-        yield ObjectChange(t=now, event="EXISTING", statements=(statement,), **subject._asdict())
+        yield make_change(subject, now, statements=(statement,))
 
 
 def add_loose_messages(changes: list[ObjectChange], lines: Sequence[tuple[str, ObjectId]]) -> None:

@@ -12,7 +12,7 @@ from advisor.reasons.holds import drop_superseded
 from advisor.reasons.matching import is_understood
 from advisor.sources.pastes import names
 from advisor.sources.pastes.kubectl.event_statements import list_event_statements
-from advisor.sources.pastes.kubectl.parts import PastedEvent, PastedObject
+from advisor.sources.pastes.kubectl.parts import PastedEvent, PastedObject, make_change
 from advisor.sources.pastes.relations import Relations
 
 _ORDER: Final = ("RayService", "RayJob", "RayCluster")
@@ -103,8 +103,7 @@ def _shift_view(view: PastedObject, now: float) -> PastedObject:
         msgspec.structs.replace(statement, since=_shift(statement.since, now), at=_shift(statement.at, now))
         for statement in view.change.statements
     )
-    created = _shift(view.change.created_at, now)
-    return replace(view, change=msgspec.structs.replace(view.change, statements=statements, created_at=created))
+    return view.with_fields(statements=statements, created_at=_shift(view.change.created_at, now))
 
 
 def _shift_event(event: PastedEvent, now: float) -> PastedEvent:
@@ -120,7 +119,7 @@ def _merge(views: Sequence[PastedObject], events: Sequence[PastedEvent], now: fl
     merged: dict[ObjectId, PastedObject] = {}
     for view in views:
         subject = identities[view.subject]
-        named = replace(view, change=msgspec.structs.replace(view.change, **subject._asdict()))
+        named = view.with_fields(**subject._asdict())
         merged[subject] = _join(merged[subject], named) if subject in merged else named
     by_subject: dict[ObjectId, list[PastedEvent]] = {}
     for event in events:
@@ -131,13 +130,13 @@ def _merge(views: Sequence[PastedObject], events: Sequence[PastedEvent], now: fl
         for pod in pods:
             by_subject.setdefault(pod, []).extend(of_group)
     for subject, own in by_subject.items():
-        change = ObjectChange(t=0.0, event="EXISTING", **subject._asdict())
+        change = make_change(subject)
         pasted = merged.get(subject) or PastedObject(change=change, is_listed=own[0].is_listed, has_status=False)
         statements = (*list_event_statements(own, pasted, now), *pasted.change.statements)
         statements = drop_superseded(
             msgspec.structs.replace(pasted.change, t=now, pod_start=None, statements=statements)
         )
-        merged[subject] = replace(pasted, change=msgspec.structs.replace(pasted.change, statements=statements))
+        merged[subject] = pasted.with_fields(statements=statements)
     return merged
 
 

@@ -11,6 +11,7 @@ from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import ObjectId, Statement, StatementSource
 from advisor.sources.logs.ray.pasted_logs import list_ray_statements
 from advisor.sources.pastes import names
+from advisor.sources.pastes.kubectl.parts import make_change
 from advisor.sources.pastes.objects import PastedState
 
 
@@ -46,7 +47,7 @@ def add_ray_texts(snapshot: PastedState, texts: Sequence[RayText]) -> None:
         ]
         alike = {(changes[index].namespace, names.get_parent(changes[index].name) or index) for index in own}
         if len(alike if is_error else own) != 1:
-            changes.append(ObjectChange(t=snapshot.now, event="EXISTING", **subject._asdict()))
+            changes.append(make_change(subject, snapshot.now))
             own = [-1]
         for index in own:
             added = replace(statement, since=None if statement.since is None else snapshot.now + statement.since)

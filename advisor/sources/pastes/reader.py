@@ -21,14 +21,14 @@ from advisor.sources.logs.log_envelope import LOG_LIMIT, EnvelopeRemover, is_new
 from advisor.sources.logs.log_excerpt import LogExcerpt, summarise_log
 from advisor.sources.pastes.kubectl.blocks import KubectlOutput
 from advisor.sources.pastes.log_errors import ROUTINE, LogErrors
-from advisor.sources.pastes.log_lines import STAMP, is_other_program
+from advisor.sources.pastes.log_lines import is_other_program
 from advisor.sources.pastes.loose_messages import add_loose_messages, describe_unread, list_loose_messages
 from advisor.sources.pastes.objects import PastedState, make_snapshot
 from advisor.sources.pastes.ray_texts import RayText, add_ray_texts, list_ray_texts
 from advisor.sources.pastes.reason_times import add_logged_times, add_stated_times
 from advisor.sources.pastes.splitter import FIRST_BYTES, LAST_BYTES, Splitter
 from advisor.sources.pastes.text import clean_line
-from advisor.sources.text.log_time import LogClock
+from advisor.sources.text.log_time import STAMP, LogClock
 from advisor.sources.text.text_stream import LineReader
 
 _MAX_KEPT_LINES: Final = 20_000

@@ -12,7 +12,7 @@ from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, Object
 from advisor.reasons.holds import REPLACED_PHASE
 from advisor.reasons.matching import match_statement
 from advisor.sources.pastes import names
-from advisor.sources.pastes.kubectl.parts import PastedObject
+from advisor.sources.pastes.kubectl.parts import PastedObject, make_change
 from advisor.sources.pastes.text import parse_kind
 
 _RELATED_KINDS: Final = frozenset(
@@ -39,15 +39,12 @@ class Relations:
     def list_linked(self) -> Iterator[PastedObject]:
         """Yield each object with its owner, and the RayClusters of which only Pods were pasted."""
         for subject, pasted in self._objects.items():
-            change = pasted.change
             if subject.kind == "Pod":
-                yield replace(pasted, change=self._link_pod(change))
+                yield replace(pasted, change=self._link_pod(pasted.change))
             else:
-                owner = change.owner or self._find_owner(subject)
-                yield replace(pasted, change=msgspec.structs.replace(change, owner=owner))
+                yield pasted.with_fields(owner=pasted.change.owner or self._find_owner(subject))
         for subject in sorted(self._clusters - self._objects.keys()):
-            change = ObjectChange(t=0.0, event="EXISTING", owner=self._find_owner(subject), **subject._asdict())
-            yield PastedObject(change=change, has_status=False)
+            yield PastedObject(change=make_change(subject, owner=self._find_owner(subject)), has_status=False)
 
     def is_related(self, pasted: PastedObject) -> bool:
         """Whether an object may be Ray's or the operator's; if no name looks like Ray's, any object may be."""

@@ -1,8 +1,7 @@
 """Client of a Prometheus-compatible store, with limits and cost records."""
 
 import datetime as dt
-import enum
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from random import Random
 from typing import Final, Self
@@ -21,47 +20,7 @@ from advisor.sources.prometheus.http.tls import Trust
 from advisor.sources.prometheus.http.transport import Transport
 from advisor.sources.prometheus.ranges import Chunk, aligned, gather
 
-__all__ = ["BuildInfo", "PrometheusClient", "Query", "Result", "StoreKind", "recognise_store"]
-
-
-class StoreKind(enum.StrEnum):
-    """Kinds of stores."""
-
-    PROMETHEUS = "Prometheus"
-    THANOS = "Thanos"
-    MIMIR = "Mimir"
-    CORTEX = "Cortex"
-    VICTORIAMETRICS = "VictoriaMetrics"
-    UNKNOWN = "unknown"
-
-
-@dataclass(frozen=True, slots=True)
-class BuildInfo:
-    """Kind and version of a store; the version is "" where unknown."""
-
-    kind: StoreKind
-    version: str
-
-
-_BY_APPLICATION: Final = ((StoreKind.MIMIR, "mimir"), (StoreKind.CORTEX, "cortex"), (StoreKind.THANOS, "thanos"))
-
-
-def recognise_store(data: Mapping[str, object]) -> BuildInfo:
-    """Recognise a store by its build information.
-
-    Mimir and Cortex return their name. VictoriaMetrics returns only a version, of the Prometheus that it emulates.
-    Thanos returns the same keys as Prometheus, with a version below 1.
-    """
-    version = str(data.get("version") or "")
-    application = str(data.get("application") or "").lower()
-    if application:
-        kind = next((kind for kind, name in _BY_APPLICATION if name in application), StoreKind.UNKNOWN)
-        return BuildInfo(kind, version)
-    if set(data) == {"version"}:
-        return BuildInfo(StoreKind.VICTORIAMETRICS, "")
-    if version.startswith("0."):
-        return BuildInfo(StoreKind.THANOS, version)
-    return BuildInfo(StoreKind.PROMETHEUS if version else StoreKind.UNKNOWN, version)
+__all__ = ["PrometheusClient", "Query", "Result"]
 
 
 _REFUSED: Final = frozenset({400, 422})

@@ -13,6 +13,7 @@ from typing import Final
 from advisor.errors import UnknownNameError
 from advisor.model.inputs.source_data import Series
 from advisor.signals.samples.instances import get_instance
+from advisor.sources.prometheus.http.query_result import SeriesKey, make_series_key
 from advisor.sources.prometheus.promql import Matcher
 
 COMPARED: Final = ("process_cpu_seconds_total", "process_start_time_seconds")
@@ -66,10 +67,10 @@ class Copies:
         """Return one copy of each series: the chosen one, or else the longest."""
         if not self.others:
             return list(found)
-        copies: dict[tuple[str, frozenset[tuple[str, str]]], list[Series]] = {}
+        copies: dict[SeriesKey, list[Series]] = {}
         for series in found:
-            rest = frozenset(item for item in series.labels.items() if item[0] not in self.labels)
-            copies.setdefault((series.name, rest), []).append(series)
+            rest = {label: value for label, value in series.labels.items() if label not in self.labels}
+            copies.setdefault(make_series_key(series.name, rest), []).append(series)
         selected: list[Series] = []
         for group in copies.values():
             chosen = [series for series in group if get_values(series.labels, self.labels) in self.chosen]

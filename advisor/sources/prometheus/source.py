@@ -3,7 +3,6 @@
 Counters are read as raw values, so that the same code as for recordings computes increases and resets.
 """
 
-import datetime as dt
 from array import array
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterable, Sequence
@@ -12,6 +11,7 @@ from dataclasses import replace
 from typing import Final
 
 from advisor.errors import NothingToAnalyseError, StoreError
+from advisor.model.formatting import format_instant
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, ReadNote, Selection, Series, SeriesStore, Setup
 from advisor.model.signal import Window
 from advisor.model.signals import EpisodeKind
@@ -266,8 +266,7 @@ class PrometheusSource:
         older = self._probe(before - PROBE_SECONDS, before, "1h")
         self._client.source_resolution = ""
         if older:
-            until = dt.datetime.fromtimestamp(before, dt.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
-            self._add_note(f"older samples are down-sampled, and not read: --until {until} reads them")
+            self._add_note(f"older samples are down-sampled, and not read: --until {format_instant(before)} reads them")
 
     def _note_interval_change(self, samples: Iterable[Series], interval: float) -> None:
         """Add a note if the scrape interval changed within the range."""

@@ -3,9 +3,9 @@
 The times come from the objects themselves: creation, status and deletion.
 """
 
-import json
 import re
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from datetime import datetime
 from functools import partial
 from itertools import chain
@@ -15,13 +15,13 @@ import msgspec
 
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.sources.kubernetes.objects.statuses import PodStatus, RayStatus
+from advisor.sources.text.json_text import JsonLineParser, decode_json, list_json_documents
 from advisor.sources.text.log_time import SECONDS_BELOW, to_seconds, to_unix_seconds
 from advisor.sources.text.text_stream import LineReader
 
 _FRONT: Final = re.compile(rb'\{"t":\s*\d')
 _MAX_DOCUMENT_BYTES: Final = 64 << 20
 _YAML: Final = re.compile(rb"(?:---|apiVersion:|kind:|items:|- apiVersion:)")
-_BLANKS: Final = re.compile(r"\s*")
 _EVENTS: Final = {"ADDED": "ADDED", "MODIFIED": "MODIFIED", "DELETED": "DELETED"}
 
 
@@ -40,32 +40,18 @@ class _Object(msgspec.Struct):
     status: dict[str, Any] | None = None
 
 
-class ChangeParser:
+class ChangeParser(JsonLineParser[ObjectChange]):
     """Parses lines with object changes."""
 
-    reason = "not JSON of the expected form"
-
     def __init__(self) -> None:
-        self.lines = 0
-        self.unreadable = 0
+        super().__init__(ObjectChange)
         self.unit = "seconds"
-        self._decoder = msgspec.json.Decoder(ObjectChange)
 
-    def records(self, lines: Iterable[bytes]) -> Iterator[ObjectChange]:
-        """Yield the changes of all valid lines."""
-        for line in lines:
-            if not line:
-                continue
-            self.lines += 1
-            try:
-                change = self._decoder.decode(line)
-            except (msgspec.DecodeError, RecursionError):
-                self.unreadable += 1
-                continue
-            if change.t >= SECONDS_BELOW:
-                time, self.unit = to_seconds(change.t)
-                change = msgspec.structs.replace(change, t=time)
-            yield change
+    def _check(self, record: ObjectChange) -> ObjectChange:
+        if record.t < SECONDS_BELOW:
+            return record
+        time, self.unit = to_seconds(record.t)
+        return msgspec.structs.replace(record, t=time)
 
 
 class ChangeLines:
@@ -82,14 +68,14 @@ class ChangeLines:
             if _FRONT.match(line) or not line:
                 yield line
                 continue
-            document = _decode(line)
+            document = decode_json(line, object)
             if document is None and (_YAML.match(line) or line[:1] in (b"{", b"[")):
                 yield from self._read_whole(chain((line,), lines))
             else:
                 yield from self._convert(document, line)
         if self._reader.rest and not _FRONT.match(self._reader.rest):
             rest, self._reader.rest = self._reader.rest, b""
-            yield from self._convert(_decode(rest), rest)
+            yield from self._convert(decode_json(rest, object), rest)
 
     def _read_whole(self, lines: Iterable[bytes]) -> Iterator[bytes]:
         """Parse all lines as one text and yield its changes; yield the lines unchanged if that fails."""
@@ -130,26 +116,12 @@ class ChangeLines:
         return map(msgspec.json.encode, changes) if changes else (line,)
 
 
-def _decode(line: bytes) -> Any:
-    try:
-        return msgspec.json.decode(line)
-    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
-        return None
-
-
 def _decode_all(data: bytes) -> Iterator[Any]:
     """Yield the JSON or YAML documents of a text, up to the first error."""
     text = data.decode("utf-8", "replace")
-    position = _BLANKS.match(text).end()  # type: ignore[union-attr] # it always matches
-    if text[position : position + 1] in ("{", "["):
-        decoder = json.JSONDecoder()
-        while position < len(text):
-            try:
-                document, position = decoder.raw_decode(text, position)
-            except (ValueError, RecursionError):
-                return
-            yield document
-            position = _BLANKS.match(text, position).end()  # type: ignore[union-attr]
+    if text.lstrip().startswith(("{", "[")):
+        with suppress(ValueError, RecursionError):
+            yield from list_json_documents(text)
         return
     import yaml  # slow to import
 

@@ -26,7 +26,9 @@ from advisor.sources.logs.operator_log import LogParser
 from advisor.sources.metrics.metrics_export import sample_lines
 from advisor.sources.metrics.openmetrics_reader import read_openmetrics
 from advisor.sources.recordings.object_export import ChangeLines, ChangeParser
-from advisor.sources.text.text_stream import LineLimit, LineReader, plain_text
+from advisor.sources.text.json_text import JSON_ERRORS, JsonLineParser
+from advisor.sources.text.log_time import SECONDS_BELOW
+from advisor.sources.text.text_stream import LineLimit, LineReader, make_read_error, plain_text
 
 _TAIL_LINES: Final = 2000
 _METRICS = ("metrics.om.gz", "metrics.om")
@@ -41,8 +43,6 @@ _CHANGES_LIMIT = LineLimit(
 )
 _CHANGES_ENDINGS = (".json", ".jsonl", ".ndjson", ".yaml", ".yml")
 _RECOGNISED_LINES = 50
-_MAX_UNIX_SECONDS = 1e11
-"""A larger time is in another unit."""
 
 _Record_co = TypeVar("_Record_co", covariant=True)
 _Record = TypeVar("_Record")
@@ -60,28 +60,14 @@ class _Parser(Protocol[_Record_co]):
         """Yield records of the readable lines, and count the others."""
 
 
-class _RecordParser:
-    """Parses log records as a sidecar serves them, one JSON object per line."""
-
-    reason = "not JSON of the expected form"
+class _RecordParser(JsonLineParser[LogRecord]):
+    """Parses log records as a sidecar serves them."""
 
     def __init__(self) -> None:
-        self._decoder = msgspec.json.Decoder(LogRecord)
-        self.lines = 0
-        self.unreadable = 0
+        super().__init__(LogRecord)
 
-    def records(self, lines: Iterable[bytes]) -> Iterator[LogRecord]:
-        """Yield records of the readable lines, and count the others."""
-        for line in filter(bytes.strip, lines):
-            self.lines += 1
-            try:
-                record = self._decoder.decode(line)
-            except (ValueError, RecursionError):
-                record = None
-            if record is not None and 0.0 <= record.time < _MAX_UNIX_SECONDS:
-                yield record
-            else:
-                self.unreadable += 1
+    def _check(self, record: LogRecord) -> LogRecord | None:
+        return record if 0.0 <= record.time < SECONDS_BELOW else None
 
 
 def _can_parse(path: Path, parser: _Parser[LogRecord]) -> bool:
@@ -124,9 +110,7 @@ class RecordingSource:
         except (FileNotFoundError, NotADirectoryError, ValueError) as error:
             raise InputNotFoundError("no such file or folder", where=str(path), hint="check the path") from error
         except OSError as error:
-            raise InputNotFoundError(
-                f"cannot be accessed: {error.strerror}", where=str(path), hint="check the path and its permissions"
-            ) from error
+            raise make_read_error(path, error) from error
         unpacked = unpack_archive(path) if path.is_file() else None
         if unpacked is not None:
             finalize(self, rmtree, unpacked)
@@ -223,7 +207,7 @@ class RecordingSource:
             return Setup()
         try:
             members = msgspec.json.decode(plain_text(path.read_bytes()), type=dict[str, msgspec.Raw])
-        except (OSError, msgspec.DecodeError, RecursionError) as error:
+        except (OSError, *JSON_ERRORS) as error:
             self._note(path, f"skipped: {error}")
             return Setup()
         known: dict[str, Any] = {}
@@ -231,7 +215,7 @@ class RecordingSource:
             if field.encode_name in members:
                 try:
                     known[field.name] = msgspec.json.decode(members[field.encode_name], type=field.type)
-                except msgspec.DecodeError as error:
+                except JSON_ERRORS as error:
                     self._note(path, f"{field.encode_name} skipped: {error}")
         # Earlier releases did not write the key, and named the Deployment only in recordings of a cluster.
         known["has_live_log"] = self._log is None and known.get("has_live_log", bool(known.get("deployment")))

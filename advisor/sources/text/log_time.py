@@ -9,9 +9,11 @@ _UNITS: Final = ((1e17, 1e9, "nanoseconds"), (1e14, 1e6, "microseconds"), (1e11,
 SECONDS_BELOW: Final = _UNITS[-1][0]
 """Larger timestamps have a finer unit: in seconds, this would be the year 5138."""
 
-_STAMP = re.compile(r"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)\.(\d{3})(Z|[+-]\d\d:?\d\d)")
+STAMP: Final = r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:?\d\d)?"
+"""Pattern of an ISO 8601 time."""
+_ZAP_STAMP = re.compile(r"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)\.(\d{3})(Z|[+-]\d\d:?\d\d)")
 _MILLISECONDS_AT, _ZONE_AT = 20, 23
-"""Positions of the milliseconds and the zone in a text that matches `_STAMP`."""
+"""Positions of the milliseconds and the zone in a text that matches `_ZAP_STAMP`."""
 _UNIT_SECONDS = {"h": 3600.0, "m": 60.0, "s": 1.0, "ms": 1e-3, "us": 1e-6, "µs": 1e-6, "μs": 1e-6, "ns": 1e-9}
 _DAYS_AND_WEEKS = re.compile(r"(\d+(?:\.\d+)?)([dw])")
 _HOURS = {"d": 24, "w": 168}
@@ -57,6 +59,24 @@ def to_unix_seconds(moment: datetime) -> float:
     return (moment if moment.tzinfo is not None else moment.replace(tzinfo=UTC)).timestamp()
 
 
+def parse_iso_time(text: str) -> float | None:
+    """Parse an ISO 8601 time to Unix seconds; None if it is invalid."""
+    try:
+        return to_unix_seconds(datetime.fromisoformat(text))
+    except (ValueError, OverflowError):
+        return None
+
+
+def parse_http_date(text: str) -> float | None:
+    """Parse the time in an HTTP header to Unix seconds; None if it is invalid."""
+    from email.utils import parsedate_to_datetime  # slow to import
+
+    try:
+        return to_unix_seconds(parsedate_to_datetime(text))
+    except (ValueError, OverflowError):
+        return None
+
+
 class LogClock:
     """Parses the times of one log, caching the current second."""
 
@@ -72,7 +92,7 @@ class LogClock:
                 milliseconds = stamp[_MILLISECONDS_AT:_ZONE_AT]
                 if milliseconds.isascii() and milliseconds.isdigit():
                     return self._second_begins + int(milliseconds) / 1000.0
-            match = _STAMP.fullmatch(stamp)
+            match = _ZAP_STAMP.fullmatch(stamp)
             if match is None:
                 return self._parse(stamp)
             second, zone = f"{match[1]}.", match[3]

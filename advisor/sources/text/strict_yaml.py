@@ -1,7 +1,8 @@
 """Strict reader of small YAML files, with errors that name the place."""
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, TypeVar, cast
@@ -9,8 +10,9 @@ from typing import Any, TypeVar, cast
 import msgspec
 import yaml
 
-from advisor.errors import InputFormatError, InputNotFoundError, nearest
-from advisor.sources.text.typed_values import PlainText, drop_empty, fit_values
+from advisor.errors import AdvisorError, InputFormatError, InputNotFoundError, nearest
+from advisor.sources.text.text_stream import make_read_error
+from advisor.sources.text.typed_values import PlainText, drop_empty, fit_values, make_value_error
 from advisor.sources.text.user_text import clean_text, is_printable, straighten_quotes, strip_curly_quotes
 
 _Result = TypeVar("_Result")
@@ -128,9 +130,7 @@ def load_document(path: Path, *, kind: str, largest_bytes: int, instead: str = "
     except IsADirectoryError as error:
         raise InputNotFoundError(f"is a folder, and no {kind}", where=str(path), hint=instead) from error
     except OSError as error:
-        raise InputNotFoundError(
-            f"cannot be read: {error.strerror}", where=str(path), hint="check the path and its permissions"
-        ) from error
+        raise make_read_error(path, error) from error
     if len(data) > largest_bytes:
         message = f"is longer than {largest_bytes // 1024} KiB, which no {kind} is"
         raise InputFormatError(message, where=str(path), hint=instead)
@@ -168,6 +168,19 @@ def validation_error(
         hint = f"{key} belongs to another place; {hint}" if key in known else nearest(key, sorted(known), hint)
     line = find_line(path, message)
     return InputFormatError(explain_message(message), where=f"{path}:{line}" if line else str(path), hint=hint)
+
+
+@contextmanager
+def report_at(place: str) -> Iterator[None]:
+    """Turn the errors of a block that checks a value into a ValidationError with the value's path."""
+    try:
+        yield
+    except msgspec.ValidationError as error:
+        raise msgspec.ValidationError(add_place(str(error), place)) from None
+    except AdvisorError as error:
+        raise make_value_error(error.message + (f" ({error.hint})" if error.hint else ""), place) from None
+    except ValueError as error:
+        raise make_value_error(str(error), place) from None
 
 
 def add_place(message: str, place: str) -> str:
@@ -230,10 +243,10 @@ def reject_invalid_values(value: object, place: str = "$") -> None:
     if isinstance(value, int | float):
         if value != value or abs(value) > _LARGEST_FIGURE or 0 < abs(value) < _SMALLEST_FIGURE:  # nan
             shown = f"{value:g}" if isinstance(value, float) else "an integer of that size"
-            raise msgspec.ValidationError(f"{shown} is no figure; leave out what is unknown - at `{place}`")
+            raise make_value_error(f"{shown} is no figure; leave out what is unknown", place)
     elif isinstance(value, str):
         if not is_printable(value):
-            raise msgspec.ValidationError(f"the text {value!a:.40} cannot be shown - at `{place}`")
+            raise make_value_error(f"the text {value!a:.40} cannot be shown", place)
     elif isinstance(value, dict):
         for key, item in value.items():
             reject_invalid_values(key, f"{place}.{key!a}")

@@ -134,9 +134,7 @@ class LineReader:
         try:
             file = self.path.open("rb")
         except OSError as error:
-            raise InputNotFoundError(
-                f"cannot be opened: {error.strerror}", where=str(self.path), hint="check the path and its permissions"
-            ) from error
+            raise make_read_error(self.path, error) from error
         with file:
             self._file_bytes = fstat(file.fileno()).st_size
             first = self._read(file)
@@ -181,6 +179,12 @@ class LineReader:
         yield decoder.flush()
         if not whole and self.problem is None:
             self.problem = f"cut off after line {self.lines}: the compressed data has no end"
+
+
+def make_read_error(path: Path, error: OSError) -> InputNotFoundError:
+    """Return the error for a file that cannot be opened or read."""
+    hint = "check the path and its permissions"
+    return InputNotFoundError(f"cannot be read: {error.strerror}", where=str(path), hint=hint)
 
 
 def _convert_to_utf8(chunks: Iterator[bytes]) -> Iterator[bytes]:

@@ -29,6 +29,11 @@ class PlainText(str):
     __slots__ = ()
 
 
+def make_value_error(message: str, place: str) -> msgspec.ValidationError:
+    """Return an error about the value at a path such as ``$.operator.qps``, in the form of msgspec's own."""
+    return msgspec.ValidationError(f"{message} - at `{place}`")
+
+
 def fit_values(value: object, kind: inspect.Type, place: str = "$", key: str = "") -> object:
     """Convert the scalars of a document to the types of its schema, or raise a ValidationError with the path.
 
@@ -53,7 +58,7 @@ def fit_values(value: object, kind: inspect.Type, place: str = "$", key: str = "
     try:
         return _fit_scalar(value, options, key)
     except ValueError as error:
-        raise msgspec.ValidationError(f"{error} - at `{place}`") from None
+        raise make_value_error(str(error), place) from None
 
 
 def drop_empty(value: object) -> object:

@@ -92,7 +92,7 @@ def test_clock_follows_api_server_but_not_proxied_pod(tmp_path):
 
     with serving(respond) as server, connected(server.url.removesuffix("/metrics"), tmp_path) as (client, _):
         client.get_text("/metrics", "Pod/proxy")
-        assert client.clock_offset_seconds == 0.0
+        assert client.now() == pytest.approx(time.time(), abs=30)
         client.list_page(Selection(PODS))
-        assert client.clock_offset_seconds == pytest.approx(-3600, abs=30)
+        assert client.now() == pytest.approx(time.time() - 3600, abs=30)
         assert client.now() == pytest.approx(time.time() - 3600, abs=30)

@@ -58,7 +58,7 @@ def test_services_and_jobs_are_read_as_metadata_only(
     api.put(raw(kind, "a"))
     selection = Selection(KINDS[kind])
     assert (b"SPEC" in client.list_page(selection)) is not is_partial
-    assert (b"SPEC" in client.get(Selection(KINDS[kind], "team-a"), "a")) is not is_partial
+    assert (b"SPEC" in client.get(Selection(KINDS[kind], "team-a"), "a", bytes)) is not is_partial
     stream = client.watch(selection, "1", 1)
     assert (b"SPEC" in next(iter(stream))) is not is_partial
     stream.close()
@@ -67,9 +67,9 @@ def test_services_and_jobs_are_read_as_metadata_only(
 def test_every_request_is_a_get_and_is_counted(api: ApiServer, client: KubeClient) -> None:
     api.put(raw("RayCluster", "a"))
     client.list_page(CLUSTERS)
-    client.get(Selection(KINDS["RayCluster"], "team-a"), "a")
+    client.get(Selection(KINDS["RayCluster"], "team-a"), "a", bytes)
     with pytest.raises(KubeError, match="404") as missing:
-        client.get(Selection(KINDS["RayCluster"], "team-a"), "b")
+        client.get(Selection(KINDS["RayCluster"], "team-a"), "b", bytes)
     assert missing.value.status == 404
     client.watch(CLUSTERS, "1", 1).close()
     client.pod_log("team-a", "p").close()

@@ -3,13 +3,14 @@
 import contextlib
 import json
 from collections.abc import Mapping
+from functools import partial
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor.simulator.queueing.object_store import EventType, OwnerReference, WatchEvent
-from advisor.sources.kubernetes.api.reader import KubeError
+from advisor.sources.kubernetes.api.reader import KubeError, decode_page
 from advisor.sources.kubernetes.kinds import KINDS, PODS, ObservedObject, Writer
 from advisor.sources.kubernetes.objects.decoding import Bookmark, ObjectDecoder
 from tests.sources.kubernetes.fake_api_server import owned_by, raw
@@ -107,7 +108,8 @@ def test_services_without_a_ray_owner_are_dropped_and_not_counted() -> None:
     decoder = ObjectDecoder(KINDS["Service"])
     strange = raw("Service", "s", resourceVersion="1", ownerReferences=owned_by("Deployment", "d"))
     own = raw("Service", "t", resourceVersion="1", ownerReferences=owned_by("RayService", "r"))
-    page = decoder.page(json.dumps({"metadata": {"resourceVersion": "9"}, "items": [strange, own]}).encode())
+    body = {"metadata": {"resourceVersion": "9"}, "items": [strange, own]}
+    page = decode_page(json.dumps(body).encode(), "services", decoder.object)
     assert [obj.name for obj in page.objects] == ["t"]
     line = json.dumps({"type": "MODIFIED", "object": strange}).encode()
     assert decoder.event(line) == Bookmark("1")
@@ -131,7 +133,7 @@ def test_undecodable_object_is_skipped_without_losing_its_page(broken: object) -
         "metadata": {"resourceVersion": "9", "continue": "more"},
         "items": [raw("Pod", "a", resourceVersion="1"), broken, raw("Pod", "b", resourceVersion="2")],
     }
-    page = decoder.page(json.dumps(body).encode())
+    page = decode_page(json.dumps(body).encode(), "pods", decoder.object)
     assert [obj.name for obj in page.objects] == ["a", "b"]
     assert (page.version, page.continue_token) == ("9", "more")
     assert decoder.skipped == 1
@@ -140,7 +142,7 @@ def test_undecodable_object_is_skipped_without_losing_its_page(broken: object) -
 @pytest.mark.parametrize("body", [b"", b"{}", b"[]", b'{"metadata": {}, "items": 3}', b"\xff\xfe", b"<html>"])
 def test_non_list_body_is_an_error(body: bytes) -> None:
     with pytest.raises(KubeError, match="no list of pods"):
-        ObjectDecoder(PODS).page(body)
+        decode_page(body, "pods", ObjectDecoder(PODS).object)
 
 
 def test_watch_lines_decode_to_events_and_bookmarks() -> None:
@@ -175,7 +177,7 @@ def test_undecodable_event_still_advances_the_version() -> None:
 @given(st.binary(max_size=200))
 def test_no_bytes_break_the_decoder(line: bytes) -> None:
     decoder = ObjectDecoder(KINDS["RayCluster"])
-    for decode in (decoder.event, decoder.page, decoder.object):
+    for decode in (decoder.event, partial(decode_page, plural="any", decode=decoder.object), decoder.object):
         with contextlib.suppress(KubeError):
             decode(line)
 
@@ -209,6 +211,6 @@ JSON = st.recursive(
 @given(st.dictionaries(st.sampled_from(["type", "object", "metadata", "items"]), JSON, max_size=4))
 def test_no_json_breaks_the_decoder(body: dict[str, object]) -> None:
     decoder = ObjectDecoder(PODS)
-    for decode in (decoder.event, decoder.page, decoder.object):
+    for decode in (decoder.event, partial(decode_page, plural="any", decode=decoder.object), decoder.object):
         with contextlib.suppress(KubeError):
             decode(json.dumps(body).encode())

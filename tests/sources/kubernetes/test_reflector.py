@@ -240,19 +240,17 @@ def test_watch_resumes_after_a_server_outage(api: ApiServer, tmp_path: Path) -> 
     assert not run.thread.is_alive()
 
 
-def test_a_list_without_a_version_is_tried_again() -> None:
-    copy = RecordingSink()
+def test_a_list_without_a_version_is_tried_again(tmp_path: Path) -> None:
+    api, copy = ApiServer(), RecordingSink()
+    api.page = lambda *_: {"metadata": {}, "items": []}
     waits: list[float] = []
-
-    class Versionless:
-        def list_page(self, *_: object) -> bytes:
-            return b'{"metadata": {}, "items": []}'
 
     def wait(seconds: float) -> bool:
         waits.append(seconds)
         return len(waits) > 4
 
-    Reflector(Versionless(), CLUSTERS, copy, wait, random=lambda: 0.0).run()
+    with served(api) as address, connected(address, tmp_path) as (client, _):
+        Reflector(client, CLUSTERS, copy, wait, random=lambda: 0.0).run()
     assert copy.lists == 0
     assert "has no version" in copy.failures[0]
 

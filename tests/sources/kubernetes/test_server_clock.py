@@ -36,7 +36,7 @@ def test_agreeing_clocks_give_exactly_local_time(offset_seconds, seed):
     world = World(offset_seconds, seed)
     for _ in range(50):
         world.request(world.random.choice([0.01, 5.0]))
-        assert (world.clock.now(), world.clock.offset_seconds) == (world.local_time(), 0.0)
+        assert world.clock.now() == world.local_time()
 
 
 @pytest.mark.parametrize("seed", range(5))
@@ -50,7 +50,7 @@ def test_offset_narrows_and_time_increases(offset_seconds, seed):
         readings.append(world.clock.now())
         assert readings[-1] == pytest.approx(world.server_time(), abs=0.6)
     assert readings == sorted(set(readings))
-    assert world.clock.offset_seconds == pytest.approx(offset_seconds, abs=0.1)
+    assert readings[-1] == pytest.approx(world.server_time(), abs=0.1)
 
 
 @pytest.mark.parametrize("step_seconds", [-600.0, 600.0])

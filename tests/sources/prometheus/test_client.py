@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from advisor.errors import SettingsError, StoreQueryError, StoreUnreachableError
-from advisor.sources.prometheus.client import BuildInfo, PrometheusClient, Query, StoreKind, recognise_store
+from advisor.sources.prometheus.client import PrometheusClient, Query
 from advisor.sources.prometheus.http.authentication import Access, Address
 from advisor.sources.prometheus.http.limits import Limits
 from advisor.sources.prometheus.http.secret import Secret
@@ -226,28 +226,6 @@ class TestIndex:
             assert len(client.series(["up"], 1.0, 2.0)) == 5
             assert len(client.warnings) == 1
         assert [request.params["match[]"] for request in store.requests] == [["up"], ["up{a='b'}"], ["up"]]
-
-
-@pytest.mark.parametrize(
-    ("data", "info"),
-    [
-        (
-            {"version": "2.42.0+ds", "revision": "r", "branch": "b", "buildDate": "", "goVersion": "go1.19"},
-            BuildInfo(StoreKind.PROMETHEUS, "2.42.0+ds"),
-        ),
-        ({"version": "0.36.1", "revision": "r", "goVersion": "go1.22"}, BuildInfo(StoreKind.THANOS, "0.36.1")),
-        (
-            {"application": "Grafana Mimir", "version": "2.14.0", "features": {"ruler_config_api": "true"}},
-            BuildInfo(StoreKind.MIMIR, "2.14.0"),
-        ),
-        ({"application": "Cortex", "version": "1.16.0"}, BuildInfo(StoreKind.CORTEX, "1.16.0")),
-        ({"version": "2.24.0"}, BuildInfo(StoreKind.VICTORIAMETRICS, "")),
-        ({"application": "something", "version": "1"}, BuildInfo(StoreKind.UNKNOWN, "1")),
-        ({}, BuildInfo(StoreKind.UNKNOWN, "")),
-    ],
-)
-def test_store_kind_is_recognised_from_build_info(data: dict[str, object], info: BuildInfo) -> None:
-    assert recognise_store(data) == info
 
 
 class TestProxies:

@@ -76,4 +76,4 @@ def _read_copy(files: Files, folder: str) -> ChartSource | None:
 
 def _open(files: Files, folder: str, name: str) -> Place | None:
     file = files.open_yaml(posixpath.join(folder, name))
-    return None if file is None else file.list_documents()[0]
+    return None if file is None else file.root

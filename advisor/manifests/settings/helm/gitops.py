@@ -126,7 +126,7 @@ def _list_argo_files(files: Files, source: Place) -> Iterator[Layer]:
         for root in files.list_folders_above(source.file.name, REPOSITORY_DEPTH):
             with suppress(InputError):
                 if file := files.open_yaml(posixpath.join(root, path)):
-                    yield YamlLayer(file.list_documents()[0], is_writable=False)
+                    yield YamlLayer(file.root, is_writable=False)
                     break
 
 
@@ -243,7 +243,7 @@ def _make_helmfile_release(files: Files, entry: Place, chart: ChartSource) -> Re
 def _open_plain_values(files: Files, item: Place) -> Place | None:
     path = resolve_path(item.file.name, item.value)
     file = files.open_yaml(path) if path.endswith(YAML_SUFFIXES) else None
-    return None if file is None else file.list_documents()[0]
+    return None if file is None else file.root
 
 
 _READERS: Final[Mapping[str, Callable[[Files, Place], Iterator[Release]]]] = {

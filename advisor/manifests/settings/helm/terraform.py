@@ -144,7 +144,7 @@ class _Resource:
     def _read_values(self, item: Expression) -> YamlLayer | _ObjectLayer | None:
         if hcl.get_group(item, "heredoc"):
             text = dedent("\n".join(item[0].text.splitlines()[1:-1]))
-            return YamlLayer(YamlFile(self._where, text).list_documents()[0], is_writable=False)
+            return YamlLayer(YamlFile(self._where, text).root, is_writable=False)
         for function in ("yamlencode", "jsonencode", "file", "templatefile"):
             call = hcl.get_call(item, function)
             argument = next(iter(hcl.list_items(call)), ()) if call else ()
@@ -152,7 +152,7 @@ class _Resource:
                 return _ObjectLayer(self._file, self._where, body)
             path = self._variables.evaluate(argument)
             if path and (file := self._files.open_yaml(resolve_path(self._file.name, path))):
-                return YamlLayer(file.list_documents()[0], is_writable=function == "file")
+                return YamlLayer(file.root, is_writable=function == "file")
         return None
 
     def _list_set_slots(self) -> Iterator[tuple[str, Slot]]:

@@ -1,6 +1,6 @@
 """Client of the API server; it sends GET requests only.
 
-Responses are returned undecoded, since decoding unused fields would cost most of the sidecar's CPU budget.
+Callers decode the responses, since decoding unused fields would cost most of the sidecar's CPU budget.
 """
 
 import contextlib
@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from http import HTTPStatus
 from pathlib import Path
-from typing import Final
+from typing import Final, TypeVar
 
 from advisor.errors import make_install_hint
 from advisor.simulator.queueing.rate_limiters import DEFAULT_CLIENT_BURST, DEFAULT_CLIENT_QPS, ClientBuckets
@@ -22,7 +22,10 @@ from advisor.sources.kubernetes.api.credentials import Credential
 from advisor.sources.kubernetes.api.kubeconfig import load_access
 from advisor.sources.kubernetes.api.reader import (
     AnswerStream,
+    Decode,
     KubeError,
+    Page,
+    decode_page,
     get_retry_pause_seconds,
     make_error,
     make_failure,
@@ -30,11 +33,12 @@ from advisor.sources.kubernetes.api.reader import (
 )
 from advisor.sources.kubernetes.api.server_clock import ServerClock
 from advisor.sources.kubernetes.api.transport import Transport
-from advisor.sources.kubernetes.kinds import Selection
+from advisor.sources.kubernetes.kinds import PODS, Selection
 from advisor.sources.net.failures import FAILURES
 from advisor.sources.net.http_client import Deadline, Response, read_body
 
 _LOG: Final = logging.getLogger(__name__)
+_T = TypeVar("_T")
 PAGE_OBJECTS: Final = 500
 PORT_FORWARD_VERBS: Final = ("get", "create")
 """RBAC verbs on pods/portforward. A WebSocket starts as a GET; since Kubernetes 1.35 it needs `create` as well.
@@ -147,11 +151,6 @@ class KubeClient:
         """Return Unix time by the API server's clock; the local time until a response shows that they differ."""
         return self._clock.now()
 
-    @property
-    def clock_offset_seconds(self) -> float:
-        """The API server's time minus the local time; 0 if they agree within a second."""
-        return self._clock.offset_seconds
-
     def list_page(
         self, selection: Selection, continue_token: str = "", *, timeout_seconds: float | None = None
     ) -> bytes:
@@ -159,12 +158,32 @@ class KubeClient:
         parameters = {
             "limit": str(PAGE_OBJECTS),
             "continue": continue_token,
-            "labelSelector": selection.labels,
+            "labelSelector": selection.kind.selector,
             "fieldSelector": selection.kind.field_selector,
         }
         kind = selection.kind
         path = kind.path(selection.namespace)
         return self._get_body((kind.name, "list"), path, parameters, kind.accept(is_list=True), timeout_seconds)
+
+    def list_pages(
+        self, selection: Selection, decode: Decode[_T], *, timeout_seconds: float | None = None
+    ) -> Iterator[Page[_T]]:
+        """Yield a list page by page, since the text of a page is about ten times as large as what is kept of it."""
+        token = ""
+        while True:
+            page = decode_page(
+                self.list_page(selection, token, timeout_seconds=timeout_seconds), selection.kind.plural, decode
+            )
+            yield page
+            if not (token := page.continue_token):
+                return
+
+    def list_objects(
+        self, selection: Selection, decode: Decode[_T], *, timeout_seconds: float | None = None
+    ) -> Iterator[_T]:
+        """Yield the objects of all pages."""
+        for page in self.list_pages(selection, decode, timeout_seconds=timeout_seconds):
+            yield from page.objects
 
     def watch(self, selection: Selection, version: str, seconds: int) -> AnswerStream:
         """Stream the events after a version, one per line, with bookmarks; the server stops after ``seconds``."""
@@ -174,7 +193,7 @@ class KubeClient:
             "allowWatchBookmarks": "true",
             "resourceVersion": version,
             "timeoutSeconds": str(seconds),
-            "labelSelector": selection.labels,
+            "labelSelector": selection.kind.selector,
             "fieldSelector": selection.kind.field_selector,
         }
         accept = kind.accept(is_list=False)
@@ -194,13 +213,24 @@ class KubeClient:
             "sinceTime": since_time,
             "sinceSeconds": "" if since_seconds is None else str(since_seconds),
         }
-        return self._stream(("Pod/log", "get"), f"/api/v1/namespaces/{namespace}/pods/{name}/log", parameters, "*/*")
+        return self._stream(("Pod/log", "get"), f"{PODS.path(namespace, name)}/log", parameters, "*/*")
 
-    def get(self, selection: Selection, name: str, *, timeout_seconds: float | None = None) -> bytes:
+    def get_log(
+        self, namespace: str, name: str, container: str, *, timeout_seconds: float | None = None, **parameters: str
+    ) -> bytes:
+        """Return the part of a Pod's log that the parameters select; lines and container as in `pod_log`."""
+        parameters |= {"container": container, "timestamps": "true"}
+        path = f"{PODS.path(namespace, name)}/log"
+        return self.get_text(path, "Pod/log", timeout_seconds=timeout_seconds, **parameters)
+
+    def get(self, selection: Selection, name: str, decode: Decode[_T], *, timeout_seconds: float | None = None) -> _T:
         """Return one object; the error's status is 404 if there is none."""
         kind = selection.kind
         path = kind.path(selection.namespace, name)
-        return self._get_body((kind.name, "get"), path, {}, kind.accept(is_list=False), timeout_seconds)
+        obj = decode(self._get_body((kind.name, "get"), path, {}, kind.accept(is_list=False), timeout_seconds))
+        if obj is None:
+            raise KubeError(f"the response is no {kind.name}", where=f"GET {path}")
+        return obj
 
     def get_text(self, path: str, kind: str, *, timeout_seconds: float | None = None, **parameters: str) -> bytes:
         """Return a plain text, such as metrics behind the server's proxy; the kind is for limiter and counts."""
@@ -214,7 +244,7 @@ class KubeClient:
             message = f"a port-forward needs the extra `kubernetes`: {error}"
             raise KubeError(message, hint=make_install_hint("kubernetes")) from error
 
-        target = f"/api/v1/namespaces/{namespace}/pods/{pod}/portforward"
+        target = f"{PODS.path(namespace, pod)}/portforward"
         parameters, headers = {"ports": str(port)}, make_upgrade_headers()
         request = _Request("Pod/portforward", "get", target, parameters, headers, _READ_SECONDS, timeout_seconds)
         with self._open(request) as response, response:

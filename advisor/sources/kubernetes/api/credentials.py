@@ -30,13 +30,12 @@ class Credential:
 
 
 class Credentials:
-    """The current credential; thread-safe, and only one thread at a time runs a plugin.
+    """The current credential; one thread at a time may use it.
 
     A credential that cannot be used is a ValueError, and a plugin that fails is a KubeError.
     """
 
     def __init__(self, user: User, cluster: Cluster, cancellation: threading.Event) -> None:
-        self._lock = threading.Lock()
         self._fetch: Callable[[], Credential] = lambda: _read_credential(user)
         # Read now, so that a missing file is an error at the start.
         self.initial = self._current = self._fetch()
@@ -49,10 +48,9 @@ class Credentials:
 
     def get(self, refused: Credential | None = None) -> Credential:
         """Return the credential; it is fetched again if it has expired, or is the one that was refused."""
-        with self._lock:
-            if self._current is refused or time.time() > self._current.expires_at:
-                self._current = self._fetch()
-            return self._current
+        if self._current is refused or time.time() > self._current.expires_at:
+            self._current = self._fetch()
+        return self._current
 
 
 def make_impersonation_headers(user: User) -> list[tuple[str, bytes]]:

@@ -4,7 +4,7 @@ import contextlib
 import ssl
 from collections.abc import Callable, Iterable, Iterator
 from http import HTTPStatus
-from typing import Final, Self
+from typing import Final, Generic, NamedTuple, Self, TypeVar
 
 import msgspec
 
@@ -12,6 +12,7 @@ from advisor.errors import InputError
 from advisor.sources.net.backoff import retry_after_seconds
 from advisor.sources.net.failures import FAILURES, Hints, explain_failure
 from advisor.sources.net.http_client import BodyError, Deadline, Response, limit_size, read_body
+from advisor.sources.text.json_text import JSON_ERRORS, decode_json
 
 LONGEST_LINE_BYTES = 16 * 1024 * 1024
 """A line of a watch is one object, which etcd limits to about 1.5 MB."""
@@ -20,6 +21,10 @@ MAX_RESPONSE_BYTES = 64 * 1024 * 1024
 
 Wait = Callable[[float], bool]
 """Sleeps for the given seconds or until a stop is requested; returns True after a stop."""
+
+_T = TypeVar("_T")
+Decode = Callable[[bytes | msgspec.Raw], _T | None]
+"""Decodes one object; returns None if it is invalid or not wanted."""
 
 
 class KubeError(InputError):
@@ -148,6 +153,34 @@ def get_retry_pause_seconds(answer: Response) -> float | None:
     return retry_after_seconds(answer.headers.get("Retry-After")) if is_transient else None
 
 
+class _ListMetadata(msgspec.Struct):
+    version: str = msgspec.field(default="", name="resourceVersion")
+    continue_token: str = msgspec.field(default="", name="continue")
+
+
+class _List(msgspec.Struct):
+    metadata: _ListMetadata
+    items: list[msgspec.Raw] | None = None
+
+
+class Page(NamedTuple, Generic[_T]):
+    """One page of a list; its token is "" at the end of the list."""
+
+    objects: list[_T]
+    version: str
+    continue_token: str
+
+
+def decode_page(body: bytes, plural: str, decode: Decode[_T]) -> Page[_T]:
+    """Decode one page without the objects that ``decode`` rejects; a KubeError if it is no list."""
+    try:
+        listed = msgspec.json.decode(body, type=_List)
+    except JSON_ERRORS as error:
+        raise KubeError(f"the response is no list of {plural}: {error}") from error
+    objects = [obj for item in listed.items or () if (obj := decode(item)) is not None]
+    return Page(objects, listed.metadata.version, listed.metadata.continue_token)
+
+
 class Status(msgspec.Struct):
     """The API server's description of an error."""
 
@@ -157,6 +190,5 @@ class Status(msgspec.Struct):
 
 
 def _message(text: bytes) -> str:
-    with contextlib.suppress(msgspec.DecodeError, UnicodeDecodeError):
-        return msgspec.json.decode(text, type=Status).message
-    return " ".join(text[:200].decode("utf-8", "replace").split())
+    status = decode_json(text, Status)
+    return " ".join(text[:200].decode("utf-8", "replace").split()) if status is None else status.message

@@ -4,10 +4,9 @@ import math
 import threading
 import time
 from collections.abc import Callable
-from email.utils import parsedate_to_datetime
 from typing import Final
 
-from advisor.sources.text.log_time import to_unix_seconds
+from advisor.sources.text.log_time import parse_http_date
 
 RESOLUTION_SECONDS: Final = 1.0
 """A Date header has whole seconds, rounded down."""
@@ -33,21 +32,14 @@ class ServerClock:
 
     def observe(self, date: str | None, sent_at: float) -> None:
         """Narrow the estimate by a response that has just arrived; ``sent_at`` is its request's monotonic time."""
-        try:
-            stamp = to_unix_seconds(parsedate_to_datetime(date or ""))
-        except (ValueError, OverflowError):
+        stamp = parse_http_date(date or "")
+        if stamp is None:
             return
         low, high = stamp - self._monotonic(), stamp + RESOLUTION_SECONDS - sent_at
         with self._lock:
             # The intersection; where clocks have drifted so that there is none, the nearest end of the new bounds.
             self._low = min(max(self._low, low), high)
             self._high = max(min(self._high, high), low)
-
-    @property
-    def offset_seconds(self) -> float:
-        """The server's time minus the local time; 0 while they are not known to differ."""
-        with self._lock:
-            return self._estimate_offset(self._wall(), self._monotonic())
 
     def now(self) -> float:
         """Return the time, which never decreases after the first fast response."""

@@ -1,11 +1,11 @@
-"""Decodes lists and watch events to observed objects."""
+"""Decodes objects and watch events to observed objects."""
 
 import hashlib
 from collections.abc import Iterator, Mapping
 from datetime import datetime
 from functools import lru_cache
 from types import MappingProxyType
-from typing import Any, Generic, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 import msgspec
 
@@ -14,8 +14,14 @@ from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, Statem
 from advisor.reasons.components import kueue
 from advisor.simulator.queueing.object_store import EventType, OwnerReference, WatchEvent
 from advisor.sources.kubernetes.api.reader import KubeError, Status
-from advisor.sources.kubernetes.kinds import KUBERAY_CONTROLLER, Kind, ObservedObject, Writer, list_last_managers
-from advisor.sources.kubernetes.objects import unknown_fields
+from advisor.sources.kubernetes.kinds import (
+    KUBERAY_CONTROLLER,
+    NODE_TYPE_LABEL,
+    Kind,
+    ObservedObject,
+    Writer,
+    list_last_managers,
+)
 from advisor.sources.kubernetes.objects.spec_checks import RaySpec, check_spec
 from advisor.sources.kubernetes.objects.statuses import (
     QUEUE_LABEL,
@@ -25,6 +31,8 @@ from advisor.sources.kubernetes.objects.statuses import (
     cut_message,
     to_timestamp,
 )
+from advisor.sources.kubernetes.objects.unknown_fields import find_unknown_fields
+from advisor.sources.text.json_text import JSON_ERRORS, decode_json
 
 _DIGEST_BYTES = 8
 _MAX_UNKNOWN = 5
@@ -163,21 +171,6 @@ class _KubeEvent(_Other, rename="camel"):
 _ITEMS = {"Pod": _Pod, OPERATOR_KIND: _Pod, "Event": _KubeEvent, WORKLOAD_KIND: _Workload}
 
 
-class _ListMetadata(msgspec.Struct):
-    resource_version: str = msgspec.field(default="", name="resourceVersion")
-    next: str = msgspec.field(default="", name="continue")
-
-
-_T = TypeVar("_T")
-
-
-class ObjectList(msgspec.Struct, Generic[_T]):
-    """One page of objects as the API server sends it."""
-
-    metadata: _ListMetadata
-    items: list[_T] | None = None
-
-
 class _Event(msgspec.Struct):
     type: str
     object: msgspec.Raw = msgspec.Raw()
@@ -189,14 +182,6 @@ class _VersionMetadata(msgspec.Struct, rename="camel"):
 
 class _Versioned(msgspec.Struct):
     metadata: _VersionMetadata
-
-
-class Page(NamedTuple):
-    """One page of a list; its token is "" at the end of the list."""
-
-    objects: list[ObservedObject]
-    version: str
-    continue_token: str
 
 
 class Bookmark(NamedTuple):
@@ -212,32 +197,18 @@ class ObjectDecoder:
         self._kind = kind
         item = _RayObject if kind.is_ray else _ITEMS.get(kind.name, _Other)
         self._item: msgspec.json.Decoder[_RayObject | _Pod | _Other] = msgspec.json.Decoder(item)
-        self._list: msgspec.json.Decoder[ObjectList[_RayObject | _Pod | _Other]] = msgspec.json.Decoder(
-            ObjectList[item]  # type: ignore[valid-type] # chosen above
-        )
-        self._raw_list = msgspec.json.Decoder(ObjectList[msgspec.Raw])
         self._event = msgspec.json.Decoder(_Event)
         self._versioned = msgspec.json.Decoder(_Versioned)
         self.skipped = 0  # invalid objects and events
-
-    def page(self, body: bytes) -> Page:
-        """Decode one page without invalid objects; a KubeError if it is no list."""
-        try:
-            listed = self._list.decode(body)
-        except (msgspec.DecodeError, UnicodeDecodeError):
-            return self._page_by_object(body)
-        items = zip(listed.items or (), unknown_fields.find_in_page(self._kind.name, body), strict=False)
-        objects = [obj for item, unknown in items if (obj := self._make_observed(item, unknown)) is not None]
-        return Page(objects, listed.metadata.resource_version, listed.metadata.next)
 
     def object(self, body: bytes | msgspec.Raw) -> ObservedObject | None:
         """Decode one object; None if it is invalid, or not one of KubeRay's."""
         try:
             item = self._item.decode(body)
-        except (msgspec.DecodeError, UnicodeDecodeError):
+        except JSON_ERRORS:
             self.skipped += 1
             return None
-        return self._make_observed(item, unknown_fields.find_in_object(self._kind.name, body))
+        return self._make_observed(item, find_unknown_fields(self._kind.name, body))
 
     def convert(self, document: Mapping[str, Any]) -> ObservedObject | None:
         """Convert a parsed object whose numbers may be texts; a msgspec.ValidationError if it is invalid."""
@@ -253,18 +224,10 @@ class ObjectDecoder:
             obj = None if kind is None else self.object(event.object)
             if kind is None or obj is None:
                 return Bookmark(self._versioned.decode(event.object).metadata.resource_version)
-        except (msgspec.DecodeError, UnicodeDecodeError):
+        except JSON_ERRORS:
             self.skipped += 1
             return None
         return WatchEvent(kind, obj, None) if kind is EventType.DELETED else WatchEvent(kind, None, obj)
-
-    def _page_by_object(self, body: bytes) -> Page:
-        try:
-            listed = self._raw_list.decode(body)
-        except (msgspec.DecodeError, UnicodeDecodeError) as error:
-            raise KubeError(f"the response is no list of {self._kind.plural}: {error}") from error
-        objects = [obj for item in listed.items or () if (obj := self.object(item)) is not None]
-        return Page(objects, listed.metadata.resource_version, listed.metadata.next)
 
     def _make_observed(self, item: _RayObject | _Pod | _Other, unknown: tuple[str, ...] = ()) -> ObservedObject | None:
         metadata = item.metadata
@@ -341,7 +304,7 @@ def _read_status(item: _RayObject | _Pod | _Other, kind: str) -> dict[str, Any]:
     match item:
         case _Pod(status=PodStatus() as pod):
             created = item.metadata.creation_timestamp
-            is_head = (item.metadata.labels or {}).get("ray.io/node-type") == "head"
+            is_head = (item.metadata.labels or {}).get(NODE_TYPE_LABEL) == "head"
             return {
                 "phase": None if pod.phase is None else _intern(pod.phase),
                 "ready": pod.is_ready,
@@ -442,8 +405,5 @@ def _writers(managed: list[_ManagedFields] | None) -> tuple[Writer, ...]:
 
 
 def _error(body: msgspec.Raw) -> KubeError:
-    try:
-        status = msgspec.json.decode(body, type=Status)
-    except (msgspec.DecodeError, UnicodeDecodeError):
-        status = Status(message="an invalid error")
+    status = decode_json(body, Status) or Status(message="an invalid error")
     return KubeError(f"the watch has ended: {status.message or status.reason}", status=status.code)

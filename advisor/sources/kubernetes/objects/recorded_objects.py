@@ -8,7 +8,7 @@ from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.start import PodStart
 from advisor.simulator.queueing.informer import Change, ChangeType
 from advisor.simulator.queueing.object_store import OwnerReference
-from advisor.sources.kubernetes.kinds import ObservedObject
+from advisor.sources.kubernetes.kinds import CLUSTER_LABEL, NODE_TYPE_LABEL, ObservedObject
 
 
 def _make_ready(start: PodStart, time: float) -> PodStart:
@@ -51,7 +51,7 @@ class RecordedObjects:
 
 def _make_observed(change: ObjectChange, version: int, created: float | None, start: PodStart | None) -> ObservedObject:
     """Return the object of a line; the label of its cluster names its owner."""
-    labels = {"ray.io/cluster": change.cluster, "ray.io/node-type": change.node_type}
+    labels = {CLUSTER_LABEL: change.cluster, NODE_TYPE_LABEL: change.node_type}
     return ObservedObject(
         kind=change.kind,
         namespace=change.namespace,

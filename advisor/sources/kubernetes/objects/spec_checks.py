@@ -9,15 +9,11 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final
 
+from advisor.manifests.quantity import parse_kubernetes_quantity
 from advisor.model.inputs.ray_state import HEAD_GROUP, NodeGroup, Scaling
 from advisor.model.reason import SpecCheck, Statement, StatementSource
 from advisor.sources.kubernetes.objects.statuses import RayStatus, cut_message
-from advisor.sources.logs.ray.cluster_spec import (
-    ClusterSpec,
-    HeadGroupSpec,
-    parse_custom_resources,
-    parse_kubernetes_quantity,
-)
+from advisor.sources.logs.ray.cluster_spec import ClusterSpec, HeadGroupSpec, parse_custom_resources
 
 _MAX_NAME_CHARACTERS: Final = {"RayCluster": 53, "RayJob": 47, "RayService": 47}
 _PROBED_PORTS: Final = {"dashboard-port": "8265", "dashboard-agent-listen-port": "52365"}

@@ -11,14 +11,9 @@ from typing import Any, Final
 
 import msgspec
 
+from advisor.manifests.quantity import parse_kubernetes_quantity
 from advisor.model.inputs.ray_state import HEAD_GROUP, NodeGroup, Scaling
 
-_QUANTITY: Final = re.compile(r"(\d{1,20}\.?\d{0,20}(?:e[+-]?\d{1,2})?|\.\d{1,20})(m|[kMGTPE]|[KMGTPE]i)?")
-_FACTORS: Final = {
-    "m": 1e-3,
-    **{letter: 1000.0**power for power, letter in enumerate("kMGTPE", 1)},
-    **{f"{letter}i": 1024.0**power for power, letter in enumerate("KMGTPE", 1)},
-}
 _CONTAINER_RESOURCES: Final = (
     (re.compile(r"cpu"), "CPU"),
     (re.compile(r"memory"), "memory"),
@@ -31,12 +26,6 @@ _CUSTOM_RESOURCE: Final = re.compile(r"""([\w./:-]{1,200})\\*["']\s*:\s*([\d.e]+
 """An entry of the parameter ``resources``, which is JSON within one or two layers of a shell's quotes."""
 _UNLIMITED: Final = 2**31 - 1
 _MAX_TO_DELETE: Final = 20
-
-
-def parse_kubernetes_quantity(value: object) -> float | None:
-    """Parse a quantity such as ``500m`` or ``2Gi``; None if it is none."""
-    match = _QUANTITY.fullmatch(str(value).strip())
-    return None if match is None else float(match[1]) * _FACTORS.get(match[2], 1.0)
 
 
 def parse_custom_resources(value: object) -> list[tuple[str, str]]:

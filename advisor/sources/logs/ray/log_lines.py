@@ -6,11 +6,12 @@ and python/ray/_private/worker.py (print_worker_logs).
 
 import re
 from collections.abc import Iterable
-from contextlib import suppress
-from datetime import UTC, datetime
 from typing import Final, NamedTuple
 
 import msgspec
+
+from advisor.sources.text.json_text import decode_json
+from advisor.sources.text.log_time import parse_iso_time
 
 MAX_QUOTED_CHARACTERS: Final = 360
 _MAX_LINE_CHARACTERS: Final = 4000
@@ -113,25 +114,15 @@ class _Entry(msgspec.Struct):
 
 def _split_prefix(text: str) -> tuple[str, str, str]:
     """Return a line's message, level and timestamp; "" for what it lacks."""
-    if text.lstrip().startswith('{"'):
-        with suppress(msgspec.DecodeError, RecursionError, UnicodeError):
-            entry = msgspec.json.decode(text, type=_Entry)
-            if entry.levelname or entry.source_type:
-                return (
-                    _CONTROL.sub("", " ".join(entry.message.split())),
-                    entry.levelname or entry.severity,
-                    entry.asctime,
-                )
+    entry = decode_json(text, _Entry) if text.lstrip().startswith('{"') else None
+    if entry is not None and (entry.levelname or entry.source_type):
+        return _CONTROL.sub("", " ".join(entry.message.split())), entry.levelname or entry.severity, entry.asctime
     prefix = next(filter(None, (pattern.match(text) for pattern in _FORMATS)), None)
     return (text, "", "") if prefix is None else (text[prefix.end() :], prefix["level"], prefix["time"] or "")
 
 
 def _parse_time(stamp: str) -> float | None:
-    try:
-        moment = datetime.fromisoformat(stamp)
-    except ValueError:
-        return None
-    return moment.replace(tzinfo=moment.tzinfo or UTC).timestamp() if 2000 < moment.year < 2200 else None
+    return parse_iso_time(stamp) if "2001" <= stamp[:4] < "2200" else None
 
 
 def mask_secrets(text: str) -> str:

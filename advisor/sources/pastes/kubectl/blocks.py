@@ -5,8 +5,6 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
-import msgspec
-
 from advisor.model.reason import ObjectId, StatementSource
 from advisor.sources.logs.ray.pasted_logs import BLOCK_END
 from advisor.sources.pastes.kubectl import describe, events, pod_rows, tables
@@ -158,7 +156,7 @@ class KubectlOutput:
 
 def _drop_spec_checks(view: PastedObject) -> PastedObject:
     statements = tuple(stated for stated in view.change.statements if stated.source is not StatementSource.SPEC)
-    return replace(view, change=msgspec.structs.replace(view.change, statements=statements))
+    return view.with_fields(statements=statements)
 
 
 def _list_log_entries(tree: Any) -> Iterator[str | dict[str, Any]]:

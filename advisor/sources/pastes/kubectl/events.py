@@ -10,8 +10,8 @@ from typing import Final
 
 from advisor.model.reason import ObjectId
 from advisor.sources.pastes.kubectl.parts import AGE, PastedEvent, parse_age
-from advisor.sources.pastes.log_lines import STAMP
 from advisor.sources.pastes.text import NAME, parse_kind
+from advisor.sources.text.log_time import STAMP
 
 _SEEN: Final = rf"(?P<last>{AGE})(?:\s+\(x(?P<count>\d{{1,9}}) over (?P<first>{AGE})\))?(?!\S)"
 _ROW: Final = re.compile(

@@ -3,11 +3,11 @@
 import re
 from collections.abc import Iterator
 from contextlib import suppress
-from datetime import datetime
 from typing import Any, Final
 
 import msgspec
 
+from advisor.manifests.quantity import parse_kubernetes_quantity
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import RAY_KINDS, WORKLOAD_KIND, ObjectId, Statement, StatementSource
 from advisor.simulator.queueing.informer import Change, ChangeType
@@ -15,9 +15,7 @@ from advisor.sources.kubernetes.kinds import KINDS, Kind, ObservedObject, as_obj
 from advisor.sources.kubernetes.objects.decoding import ObjectDecoder
 from advisor.sources.pastes import names
 from advisor.sources.pastes.kubectl.parts import PastedEvent, PastedObject
-from advisor.sources.pastes.log_lines import STAMP
-from advisor.sources.text.log_time import to_unix_seconds
-from advisor.sources.text.typed_values import parse_quantity
+from advisor.sources.text.log_time import STAMP, parse_iso_time
 
 _MARKS: Final = {
     "RayJob": {"jobDeploymentStatus", "jobStatus", "jobId"},
@@ -162,7 +160,7 @@ def _read_object(manifest: dict[str, Any], subject: ObjectId, *, is_listed: bool
     runs = {run for container in containers for key in ("state", "lastState") for run in _as_dict(container.get(key))}
     specs = _as_list(_as_dict(manifest.get("spec")).get("containers"))
     own = next((spec for spec in (*specs, *containers) if names.is_operator(_as_text(spec.get("name")))), None)
-    times = (_parse_time(stamp) for stamp in re.findall(STAMP, str((status, stated))))
+    times = map(parse_iso_time, re.findall(STAMP, str((status, stated))))
     return PastedObject(
         change=change,
         is_listed=is_listed,
@@ -170,7 +168,7 @@ def _read_object(manifest: dict[str, Any], subject: ObjectId, *, is_listed: bool
         is_scheduled=bool(runs) or change.phase == "Running",
         has_started=bool(runs & {"running", "terminated"}),
         has_status=bool(status),
-        latest=max(filter(None, times), default=None),
+        latest=max((time for time in times if time and time > 0.0), default=None),
         memory_limit_bytes=_get_memory_limit(own or next(iter(specs), {})),
     )
 
@@ -195,15 +193,9 @@ def _omit_restarts(statement: Statement) -> Statement:
     return msgspec.structs.replace(statement, reason=statement.reason or "Terminated", message=message, exit_code=None)
 
 
-def _parse_time(stamp: str) -> float | None:
-    with suppress(ValueError, OverflowError):
-        return max(0.0, to_unix_seconds(datetime.fromisoformat(stamp)))
-    return None
-
-
 def _get_memory_limit(container: dict[str, Any]) -> float | None:
     limit = _as_text(_as_dict(_as_dict(container.get("resources")).get("limits")).get("memory"))
-    return parse_quantity(limit, "memory_limit_bytes") if re.fullmatch(r"\d{1,6}[MG]i?", limit) else None
+    return parse_kubernetes_quantity(limit) if re.fullmatch(r"\d{1,6}[MG]i?", limit) else None
 
 
 def _list_group_statements(status: dict[str, Any]) -> Iterator[Statement]:

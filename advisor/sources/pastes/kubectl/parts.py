@@ -1,8 +1,10 @@
 """Results of the readers of kubectl's output, and a parser of kubectl's ages."""
 
 import re
-from dataclasses import dataclass
-from typing import Final
+from dataclasses import dataclass, replace
+from typing import Any, Final
+
+import msgspec
 
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import ObjectId
@@ -31,6 +33,10 @@ class PastedObject:
         """Kind, namespace and name."""
         return ObjectId(self.change.kind, self.change.namespace, self.change.name)
 
+    def with_fields(self, **fields: Any) -> "PastedObject":
+        """Return the view with some fields of its change replaced."""
+        return replace(self, change=msgspec.structs.replace(self.change, **fields))
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PastedEvent:
@@ -46,6 +52,11 @@ class PastedEvent:
     reporter: str = ""
     has_ages: bool = True
     is_listed: bool = False
+
+
+def make_change(subject: ObjectId, time: float = 0.0, **fields: Any) -> ObjectChange:
+    """Return an object as a list from the API server would show it."""
+    return ObjectChange(t=time, event="EXISTING", **subject._asdict(), **fields)
 
 
 def parse_age(age: str | None) -> float | None:

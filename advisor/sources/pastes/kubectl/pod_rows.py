@@ -2,17 +2,15 @@
 
 import re
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 from typing import Final
 
 import msgspec
 
 from advisor.model.formatting import format_names
-from advisor.model.inputs.source_data import ObjectChange
-from advisor.model.reason import Statement, StatementSource
+from advisor.model.reason import ObjectId, Statement, StatementSource
 from advisor.sources.pastes import names
 from advisor.sources.pastes.kubectl import tables
-from advisor.sources.pastes.kubectl.parts import AGE, PastedObject
+from advisor.sources.pastes.kubectl.parts import AGE, PastedObject, make_change
 from advisor.sources.pastes.text import NAME, Command
 
 FAILURES: Final = (
@@ -68,7 +66,7 @@ def read_columns(line: str, header: str, command: Command) -> PastedObject | Non
     row = tables.read_row(f"{columns.get('NAMESPACE', '')} {name} {counts} {status} {restarts} {age}", "", command)
     if row is None or ready or status != "Running":
         return row
-    return replace(row, change=msgspec.structs.replace(row.change, ready=None))
+    return row.with_fields(ready=None)
 
 
 def list_extra_heads(table: Sequence[PastedObject]) -> Iterator[PastedObject]:
@@ -82,9 +80,7 @@ def list_extra_heads(table: Sequence[PastedObject]) -> Iterator[PastedObject]:
         if len(pods) > 1:
             message = f"{len(pods)} head Pods are listed: {format_names(pods, 3)}"
             statements = (Statement(source=StatementSource.STATUS, message=message),)
-            change = ObjectChange(
-                t=0.0, event="EXISTING", kind="RayCluster", namespace=namespace, name=name, statements=statements
-            )
+            change = make_change(ObjectId("RayCluster", namespace, name), statements=statements)
             yield PastedObject(change=change, has_status=False)
 
 
@@ -113,7 +109,7 @@ class PodHistory:
         earlier = self._exits.get(key)
         if earlier is None or statement is None or "OOMKilled" not in earlier.change.statements[0].reason:
             return row
-        return replace(row, change=msgspec.structs.replace(pod, statements=(_add_kill(statement),)))
+        return row.with_fields(statements=(_add_kill(statement),))
 
 
 def _add_kill(statement: Statement) -> Statement:

@@ -8,12 +8,11 @@ import re
 from collections.abc import Callable
 from typing import Any, Final, NamedTuple
 
-from advisor.model.inputs.source_data import ObjectChange
-from advisor.model.reason import WORKLOAD_KIND, Statement, StatementSource
+from advisor.model.reason import WORKLOAD_KIND, ObjectId, Statement, StatementSource
 from advisor.sources.pastes import names
-from advisor.sources.pastes.kubectl.parts import AGE, PastedObject, parse_age
-from advisor.sources.pastes.log_lines import STAMP
+from advisor.sources.pastes.kubectl.parts import AGE, PastedObject, make_change, parse_age
 from advisor.sources.pastes.text import NAME, Command, parse_kind
+from advisor.sources.text.log_time import STAMP
 
 _HEADER: Final = re.compile(
     r"\s*(?:(?:NAMESPACE\s+)?(?:NAME|POD)\s+[A-Z][A-Z()/_ \t-]+|(?:[A-Z_-]+\s\s+)+NAME(?:\s+[A-Z_-]+)*)"
@@ -66,7 +65,7 @@ def read_row(line: str, header: str, command: Command) -> PastedObject | None:
     """Return the object of a row; None if the line is not a row of a relevant kind."""
     pod = _POD.match(line)
     if pod is not None:
-        change = _make_change("Pod", pod["namespace"] or command.namespace, pod["name"], **_read_pod(pod))
+        change = make_change(ObjectId("Pod", pod["namespace"] or command.namespace, pod["name"]), **_read_pod(pod))
         status = pod["status"].removeprefix("Init:")
         return PastedObject(
             change=change,
@@ -88,16 +87,12 @@ def read_row(line: str, header: str, command: Command) -> PastedObject | None:
     if kind not in _READERS or (age is None and not (kind == "RayService" and header and len(cells) <= 3)):
         return None
     row = _Row(cells[1:], parse_age(age), _split_columns(line, header))
-    change = _make_change(kind, namespace, named["name"], created_at=row.created, **_READERS[kind](row))
+    change = make_change(ObjectId(kind, namespace, named["name"]), created_at=row.created, **_READERS[kind](row))
     return PastedObject(change=change, has_ages=True)
 
 
 def _is_generated(cell: str) -> bool:
     return cell not in _CLUSTER_STATES and re.fullmatch(r"[a-z][a-z0-9.-]*", cell) is not None
-
-
-def _make_change(kind: str, namespace: str, name: str, **fields: Any) -> ObjectChange:
-    return ObjectChange(t=0.0, event="EXISTING", kind=kind, namespace=namespace, name=name, **fields)
 
 
 def _find_kind(cells: list[str], header: str, command: Command) -> str:

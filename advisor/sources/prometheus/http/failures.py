@@ -8,13 +8,12 @@ from dataclasses import dataclass
 from http import HTTPStatus
 from typing import Final
 
-import msgspec
-
 from advisor.errors import StoreAccessError, StoreAnswerError, StoreError, StoreQueryError, StoreUnreachableError
 from advisor.sources.net.failures import Hints, explain_failure
 from advisor.sources.net.http_client import LONGEST, Deadline, make_plain
 from advisor.sources.prometheus.http.credentials import SentHeaders
 from advisor.sources.prometheus.http.response_envelope import Envelope, decode_envelope
+from advisor.sources.text.json_text import JSON_ERRORS
 
 OK: Final = 200
 OVERLOADED: Final = frozenset({429, 502, 503, 504})
@@ -178,7 +177,7 @@ def _classify_error_status(received: ReceivedResponse, purpose: str, credentials
     status = received.status
     if status in (HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN):
         return _classify_access(received, credentials)
-    with suppress(msgspec.DecodeError, RecursionError):
+    with suppress(*JSON_ERRORS):
         envelope = decode_envelope(received.body)
         if envelope.status == "error":
             return make_api_error(envelope, received, purpose)

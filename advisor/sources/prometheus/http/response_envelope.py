@@ -2,7 +2,7 @@
 
 import math
 from array import array
-from typing import Any, Final
+from typing import Any, Final, Generic, TypeVar
 
 import msgspec
 
@@ -38,48 +38,30 @@ class _Data(msgspec.Struct):
     result: msgspec.Raw
 
 
-_Value = tuple[float, float]
-_Text = tuple[float, str]
+_Number = TypeVar("_Number", float, str)
+"""The API writes values as strings. msgspec converts them fastest, but not all of them, such as "+Inf"."""
 
 
-class _Buckets(msgspec.Struct):
-    count: float
-    sum: float
-    buckets: list[tuple[int, float, float, float]] = []
+class _Buckets(msgspec.Struct, Generic[_Number]):
+    count: _Number
+    sum: _Number
+    buckets: list[tuple[int, _Number, _Number, _Number]] = []
 
 
-class _TextBuckets(msgspec.Struct):
-    count: str
-    sum: str
-    buckets: list[tuple[int, str, str, str]] = []
-
-
-class _EncodedSeries(msgspec.Struct):
-    """A series whose encoded values are all valid JSON numbers."""
-
+class _EncodedSeries(msgspec.Struct, Generic[_Number]):
     metric: dict[str, str]
-    value: _Value | None = None
-    values: list[_Value] = []
-    histogram: tuple[float, _Buckets] | None = None
-    histograms: list[tuple[float, _Buckets]] = []
-
-
-class _TextEncodedSeries(msgspec.Struct):
-    """A series with values such as "+Inf", which are not JSON numbers."""
-
-    metric: dict[str, str]
-    value: _Text | None = None
-    values: list[_Text] = []
-    histogram: tuple[float, _TextBuckets] | None = None
-    histograms: list[tuple[float, _TextBuckets]] = []
+    value: tuple[float, _Number] | None = None
+    values: list[tuple[float, _Number]] = []
+    histogram: tuple[float, _Buckets[_Number]] | None = None
+    histograms: list[tuple[float, _Buckets[_Number]]] = []
 
 
 _ENVELOPE: Final = msgspec.json.Decoder(Envelope)
 _DATA: Final = msgspec.json.Decoder(_Data)
 _MANY: Final = msgspec.json.Decoder(list[msgspec.Raw] | None)
-_ENCODED: Final = msgspec.json.Decoder(_EncodedSeries, strict=False)
-_TEXT_ENCODED: Final = msgspec.json.Decoder(_TextEncodedSeries)
-_SCALAR: Final = msgspec.json.Decoder(_Text)
+_ENCODED: Final = msgspec.json.Decoder(_EncodedSeries[float], strict=False)
+_TEXT_ENCODED: Final = msgspec.json.Decoder(_EncodedSeries[str])
+_SCALAR: Final = msgspec.json.Decoder(tuple[float, str])
 _SERIES: Final = msgspec.json.Decoder(list[dict[str, str]] | None)
 
 
@@ -112,35 +94,15 @@ def _result(data: _Data) -> Result:
     if data.resultType in ("vector", "matrix"):
         # One at a time, so that only one series is in memory in decoded form.
         for raw in _MANY.decode(data.result) or ():
-            collector.add(_decode_series(raw))
+            try:
+                collector.add(_ENCODED.decode(raw))
+            except msgspec.ValidationError:
+                collector.add(_TEXT_ENCODED.decode(raw))
     elif data.resultType == "scalar":
-        collector.add(_EncodedSeries({}, value=_number(_SCALAR.decode(data.result))))
+        collector.add(_EncodedSeries({}, value=_SCALAR.decode(data.result)))
     else:
         raise ValueError(f"a result of type {data.resultType!r} holds no series")
     return collector.result()
-
-
-def _decode_series(raw: msgspec.Raw) -> _EncodedSeries:
-    try:
-        return _ENCODED.decode(raw)
-    except msgspec.ValidationError:
-        text = _TEXT_ENCODED.decode(raw)
-    return _EncodedSeries(
-        text.metric,
-        None if text.value is None else _number(text.value),
-        list(map(_number, text.values)),
-        None if text.histogram is None else (text.histogram[0], _numbers(text.histogram[1])),
-        [(time, _numbers(histogram)) for time, histogram in text.histograms],
-    )
-
-
-def _number(value: _Text) -> _Value:
-    return value[0], float(value[1])
-
-
-def _numbers(text: _TextBuckets) -> _Buckets:
-    buckets = [(rule, float(low), float(high), float(count)) for rule, low, high, count in text.buckets]
-    return _Buckets(float(text.count), float(text.sum), buckets)
 
 
 class _SeriesCollector:
@@ -152,7 +114,7 @@ class _SeriesCollector:
         self._nan = 0
         self._infinite = 0
 
-    def add(self, encoded: _EncodedSeries) -> None:
+    def add(self, encoded: _EncodedSeries[_Number]) -> None:
         labels = encoded.metric
         name = labels.pop(_NAME, "")
         pairs = encoded.values if encoded.value is None else [encoded.value]
@@ -165,14 +127,14 @@ class _SeriesCollector:
                 HistogramSeries(name, labels, times, [_histogram(histogram) for _, histogram in histograms])
             )
 
-    def _add_values(self, name: str, labels: dict[str, str], pairs: list[_Value]) -> None:
-        values = array("d", [value for _, value in pairs])
+    def _add_values(self, name: str, labels: dict[str, str], pairs: list[tuple[float, _Number]]) -> None:
+        values = array("d", [float(value) for _, value in pairs])
         # A finite sum proves that all values are finite, and is much faster than a check of each.
         if not math.isfinite(sum(values)):
             self._nan += sum(map(math.isnan, values))
             self._infinite += sum(map(math.isinf, values))
-            pairs = [pair for pair in pairs if math.isfinite(pair[1])]
-            values = array("d", [value for _, value in pairs])
+            pairs = [pair for pair in pairs if math.isfinite(float(pair[1]))]
+            values = array("d", [float(value) for _, value in pairs])
         if pairs:
             self._series.append(Series(name, labels, array("d", [time for time, _ in pairs]), values))
 
@@ -180,9 +142,9 @@ class _SeriesCollector:
         return Result(tuple(self._series), tuple(self._histograms), self._nan, self._infinite)
 
 
-def _histogram(encoded: _Buckets) -> Histogram:
+def _histogram(encoded: _Buckets[_Number]) -> Histogram:
     buckets = tuple(
-        Bucket(low, high, count, has_low=rule in _WITH_LOW, has_high=rule in _WITH_HIGH)
+        Bucket(float(low), float(high), float(count), has_low=rule in _WITH_LOW, has_high=rule in _WITH_HIGH)
         for rule, low, high, count in encoded.buckets
     )
-    return Histogram(encoded.count, encoded.sum, buckets)
+    return Histogram(float(encoded.count), float(encoded.sum), buckets)

@@ -11,7 +11,6 @@ from random import Random
 from typing import Any, Final
 from urllib.parse import urlencode
 
-import msgspec
 import requests
 
 from advisor.errors import StoreUnreachableError
@@ -35,6 +34,7 @@ from advisor.sources.prometheus.http.query_result import Result
 from advisor.sources.prometheus.http.request_cost import Cost, Ledger, get_purpose
 from advisor.sources.prometheus.http.response_envelope import decode_data, decode_envelope
 from advisor.sources.prometheus.http.transport import Transport, read_body
+from advisor.sources.text.json_text import JSON_ERRORS
 
 _POSTED: Final = frozenset({"/api/v1/query", "/api/v1/query_range", "/api/v1/series"})
 _MAX_REDIRECTS: Final = 3
@@ -212,22 +212,17 @@ class PrometheusSession(requests.Session):
         return read_body(response, most, cost, self._clock.monotonic, cut=not succeeded)
 
     def _check_response(self, received: ReceivedResponse, call: _Call, cost: Cost) -> CheckedResponse | Failure:
-        outcome = classify_response(received, cost.purpose, self._credentials.description) or self._decode(
-            received, call, cost
-        )
+        begin = self._clock.monotonic()
+        failure = classify_response(received, cost.purpose, self._credentials.description)
+        try:
+            outcome = failure or self._read_answer(received, call, cost)
+        except (*JSON_ERRORS, ValueError) as error:
+            outcome = make_reading_error(error, received)
+        cost.parse_seconds += self._clock.monotonic() - begin
         if isinstance(outcome, CheckedResponse):
             return outcome
         retry_after = retry_after_seconds(received.headers.get("Retry-After"), self._clock.wall())
         return replace(outcome, retry_after=retry_after)
-
-    def _decode(self, received: ReceivedResponse, call: _Call, cost: Cost) -> CheckedResponse | Failure:
-        begin = self._clock.monotonic()
-        try:
-            return self._read_answer(received, call, cost)
-        except (msgspec.DecodeError, ValueError, RecursionError) as error:
-            return make_reading_error(error, received)
-        finally:
-            cost.parse_seconds += self._clock.monotonic() - begin
 
     def _read_answer(self, received: ReceivedResponse, call: _Call, cost: Cost) -> CheckedResponse | Failure:
         """Decode a response; may raise DecodeError, ValueError or RecursionError."""

@@ -9,9 +9,8 @@ from typing import Final
 from advisor.model.formatting import format_age
 from advisor.model.inputs.source_data import ReadNote
 from advisor.sources.kubernetes.api.client import KubeClient
-from advisor.sources.kubernetes.api.permissions import describe_failure, format_rule, is_forbidden
+from advisor.sources.kubernetes.api.permissions import LOG_RULE, describe_failure, is_forbidden
 from advisor.sources.kubernetes.api.reader import KubeError, Wait
-from advisor.sources.kubernetes.kinds import PODS
 from advisor.sources.kubernetes.pod_log import LogSource, PodLog, parse_time, split_time
 
 PAST_SECONDS: Final = 600
@@ -72,7 +71,7 @@ class ContainerLog:
     def make_note(self, *, is_ready: bool) -> ReadNote | None:
         """Return what is missing so far and why, None if nothing is; only a ready Pod must have a log to follow."""
         if self._error is not None and is_forbidden(self._error):
-            return ReadNote(where="the log", message=describe_failure(self._error, format_rule(PODS, "get", "log")))
+            return ReadNote(where="the log", message=describe_failure(self._error, LOG_RULE))
         message = self._shortfall
         if not self.has_past:
             message = "not read: the kubelet had not answered yet"
@@ -95,9 +94,7 @@ class ContainerLog:
 
     def _get(self, **parameters: str) -> bytes:
         pod, container = self._source
-        path = f"{PODS.path(pod.namespace, pod.name)}/log"
-        parameters |= {"container": container, "timestamps": "true"}
-        return self._client.get_text(path, "Pod/log", timeout_seconds=None, **parameters)
+        return self._client.get_log(pod.namespace, pod.name, container, timeout_seconds=None, **parameters)
 
     def _write(self, lines: bytes) -> None:
         with self._path.open("ab") as file:

@@ -4,20 +4,20 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import partial
 from http import HTTPStatus
+from random import random
 from typing import Final
 
 from advisor.model.inputs.source_data import ReadNote
 from advisor.sources.kubernetes.api.client import KubeClient
 from advisor.sources.kubernetes.api.permissions import describe_failure, format_rule, is_forbidden
 from advisor.sources.kubernetes.api.reader import KubeError
-from advisor.sources.kubernetes.informer import Receiver, Reflector
+from advisor.sources.kubernetes.informer import Receiver, Reflector, make_backoff
 from advisor.sources.kubernetes.kinds import Kind, Selection
 from advisor.sources.recordings.live.tasks import Tasks
 
 _ALL_NAMESPACES: Final = ""
 _MAX_SEPARATE_NAMESPACES: Final = 3
 """More namespaces are filtered out of one watch of the cluster, since each watch takes a connection."""
-_RETRY_SECONDS: Final = 1.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -28,7 +28,6 @@ class WatchTarget:
     versions: Sequence[Kind]  # the first one that is served is watched
     namespaces: Sequence[str] = ()  # empty for all
     fallback_namespaces: Sequence[str] = ()  # instead of all, if the user may not read all
-    selector: str | None = None
     is_optional: bool = False  # no note if its CRD is not installed
 
 
@@ -102,7 +101,7 @@ class KindWatch:
             self._tasks.start(partial(self._run, namespace, scope))
 
     def _run(self, namespace: str, scope: _Scope) -> None:
-        pause_seconds = _RETRY_SECONDS
+        backoff = make_backoff(random)
         while scope.reflector is None:
             try:
                 scope.reflector = self._list(namespace)
@@ -112,15 +111,15 @@ class KindWatch:
                 if is_forbidden(error) and namespace == _ALL_NAMESPACES:
                     self._start_in(self._target.namespaces or self._target.fallback_namespaces)
                 scope.error = error
-                if is_forbidden(error) or error.status == HTTPStatus.NOT_FOUND or self._tasks.wait(pause_seconds):
+                is_final = is_forbidden(error) or error.status == HTTPStatus.NOT_FOUND
+                if is_final or self._tasks.wait(backoff.next_seconds(error.retry_after_seconds)):
                     return
-                pause_seconds *= 2
         scope.reflector.run()
 
     def _list(self, namespace: str) -> Reflector:
         """List the first version that is served."""
         for kind in self._target.versions:
-            selection = Selection(kind, namespace, self._target.selector)
+            selection = Selection(kind, namespace)
             reflector = Reflector(
                 self._client, selection, self._make_receiver(), self._tasks.wait, clock=self._client.now
             )

@@ -84,7 +84,7 @@ class ObjectChanges:
         target = partial(WatchTarget, namespaces=watched, fallback_namespaces=(*own, client.namespace))
         self.operator_watch = watch(
             WatchTarget(
-                title="the operator's Pods", versions=(OPERATOR_PODS,), namespaces=own, selector=operator.pod_selector
+                title="the operator's Pods", versions=(OPERATOR_PODS.select(operator.pod_selector),), namespaces=own
             ),
             partial(self._add_cache, self._operator_caches, own),
         )

@@ -1,23 +1,23 @@
 """Scrapes one Pod of the operator, through the API server's proxy or a port-forward."""
 
+from functools import partial
 from http import HTTPStatus
 from typing import Final
-
-import msgspec
 
 from advisor.model.inputs.source_data import ReadNote
 from advisor.model.inputs.source_data import Selection as SeriesSelection
 from advisor.sources.kubernetes.api.client import PORT_FORWARD_VERBS, KubeClient
-from advisor.sources.kubernetes.api.permissions import describe_failure, format_rule, is_forbidden
+from advisor.sources.kubernetes.api.permissions import PROXY_RULE, describe_failure, format_rule, is_forbidden
 from advisor.sources.kubernetes.api.reader import KubeError
 from advisor.sources.kubernetes.deployment import Pod
 from advisor.sources.kubernetes.kinds import PODS, Kind, Selection
 from advisor.sources.kubernetes.operators import InstalledOperator
 from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser, Sample, UnusableExpositionError
+from advisor.sources.text.json_text import decode_json
 
 _PROXY, _PORT_FORWARD = "pods/proxy", "port-forward"
 _RULES: Final = {
-    _PROXY: format_rule(PODS, "get", "proxy"),
+    _PROXY: PROXY_RULE,
     _PORT_FORWARD: format_rule(PODS, ", ".join(PORT_FORWARD_VERBS), "portforward"),
 }
 _FIRST_TIMEOUT_SECONDS: Final = 1.0
@@ -128,7 +128,7 @@ class PodMetrics:
         namespace, port = self._operator.namespace, self._operator.metrics_port
         if route == _PORT_FORWARD:
             return self._client.get_forwarded(namespace, self._pod, port, "/metrics", timeout_seconds=_TIMEOUT_SECONDS)
-        path = f"/api/v1/namespaces/{namespace}/pods/{self._pod}:{port}/proxy/metrics"
+        path = f"{PODS.path(namespace, self._pod)}:{port}/proxy/metrics"
         seconds = _TIMEOUT_SECONDS if self.succeeded or self.failed else _FIRST_TIMEOUT_SECONDS
         return self._client.get_text(path, "Pod/proxy", timeout_seconds=seconds)
 
@@ -147,8 +147,5 @@ class PodMetrics:
         return exposition
 
     def _find_node(self) -> str:
-        answer = self._client.get(Selection(PODS, self._operator.namespace), self._pod)
-        try:
-            return msgspec.json.decode(answer, type=Pod).spec.node_name
-        except msgspec.DecodeError as error:
-            raise KubeError(f"the response is no Pod: {error}") from error
+        pod = self._client.get(Selection(PODS, self._operator.namespace), self._pod, partial(decode_json, schema=Pod))
+        return pod.spec.node_name
