@@ -48,7 +48,7 @@ def ours(path: Path) -> float:
     """Measure the sidecar from the file to the top keys."""
     begin = time.process_time()
     observer = Observer(ObserverSettings(has_watches=False))
-    reader = LogReader(lambda: FileFollower(path, from_start=True), [observer.add_log_batch], CpuBudget(4.0))
+    reader = LogReader(lambda: FileFollower(path, from_start=True), observer.add_log_batch, CpuBudget(4.0))
     now = 0.0
     for lines in _polled(path):
         reader.read(lines)

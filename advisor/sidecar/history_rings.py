@@ -203,7 +203,6 @@ class Ring:
         self._names = _Names()
         self.sample_count = 0
         self._references = 0
-        self.refused = 0  # samples dropped because their scrapes had too many series
         self._lock = threading.Lock()
 
     @property
@@ -256,7 +255,6 @@ class Ring:
 
     def _append(self, time: float, samples: list[Sample]) -> None:
         kept = samples[: self._bounds.most_series]
-        self.refused += len(samples) - len(kept)
         identities = tuple((sample.name, sample.labels) for sample in kept)
         columns = self._rows[-1].columns if self._rows else None
         if columns is None or columns.identities != identities:
@@ -285,26 +283,16 @@ class Ring:
             self._references -= len(columns.identities)
 
 
-@dataclass(frozen=True, slots=True)
-class _Gauges:
-    """Gauges of one scrape by controller."""
-
-    time: float
-    depth: dict[str, float]
-    active_workers: dict[str, float]
-    longest_running_seconds: dict[str, float]
-
-
 class Peaks:
     """Thread-safe peaks of the last minute."""
 
     def __init__(self) -> None:
-        self._scrapes: deque[_Gauges] = deque()
+        self._scrapes: deque[tuple[float, PeaksView]] = deque()
         self._lock = threading.Lock()
 
     def take(self, time: float, exposition: Exposition) -> None:
         """Add a scrape."""
-        gauges = _Gauges(time, {}, {}, {})
+        gauges = PeaksView()
         parts = {
             "workqueue_depth": gauges.depth,
             "controller_runtime_active_workers": gauges.active_workers,
@@ -319,16 +307,16 @@ class Peaks:
                 part[controller] = part.get(controller, 0.0) + sample.value
         with self._lock:
             # Later times come from before the clock was set back.
-            while self._scrapes and self._scrapes[-1].time >= time:
+            while self._scrapes and self._scrapes[-1][0] >= time:
                 self._scrapes.pop()
-            while self._scrapes and self._scrapes[0].time < time - _PEAK_SECONDS:
+            while self._scrapes and self._scrapes[0][0] < time - _PEAK_SECONDS:
                 self._scrapes.popleft()
-            self._scrapes.append(gauges)
+            self._scrapes.append((time, gauges))
 
     def view(self, now: float) -> PeaksView:
         """Return the peaks of the last minute, empty without scrapes."""
         with self._lock:
-            recent = [gauges for gauges in self._scrapes if now - _PEAK_SECONDS <= gauges.time]
+            recent = [gauges for time, gauges in self._scrapes if now - _PEAK_SECONDS <= time]
         return PeaksView(
             depth=_largest(gauges.depth for gauges in recent),
             active_workers=_largest(gauges.active_workers for gauges in recent),

@@ -129,8 +129,6 @@ class CpuBudget:
     """
 
     def __init__(self, cores: float = 0.05, *, burst_seconds: float = 2.0, longest_pause_seconds: float = 1.0) -> None:
-        if min(cores, burst_seconds, longest_pause_seconds) <= 0.0:
-            raise ValueError("CPU budget, burst and longest pause must be above 0")
         self._cores = cores
         self._burst = burst_seconds
         self._longest = longest_pause_seconds
@@ -166,8 +164,6 @@ class MemoryGuard:
     _WELL_BELOW = 0.85
 
     def __init__(self, limit_bytes: int) -> None:
-        if limit_bytes <= 0:
-            raise ValueError("the memory limit must be above 0")
         self._limit = limit_bytes
         self._changed = float("-inf")
         self.share = 1.0

@@ -7,9 +7,8 @@ import logging
 import math
 import threading
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import dataclass
-from functools import partial
 
 from advisor.model.inputs.source_data import Selection
 from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser, UnusableExpositionError
@@ -25,7 +24,7 @@ class PacingRules:
     """Limits of the scrape interval and of its cost.
 
     Raises:
-        ValueError: a value is not positive, or the longest interval is shorter than the default.
+        ValueError: the longest interval is shorter than the default.
     """
 
     default_seconds: float = 5.0
@@ -38,9 +37,7 @@ class PacingRules:
     """Share of that limit that all scrapes may use; at the defaults, 50 ms for each scrape."""
 
     def __post_init__(self) -> None:
-        """Reject invalid values."""
-        if min(self.default_seconds, self.cpu_limit_cores, self.cpu_share) <= 0.0:
-            raise ValueError("the interval, the CPU limit and its share must be above 0")
+        """Reject an interval above the longest."""
         if self.longest_seconds < self.default_seconds:
             raise ValueError(f"the interval must be at most {self.longest_seconds:g} s")
 
@@ -177,8 +174,8 @@ class Scraper:
         selection: Selection,
         *,
         rules: PacingRules | None = None,
-        on_scrape: Sequence[OnScrape] = (),
-        on_restart: Sequence[OnRestart] = (),
+        on_scrape: OnScrape = lambda _time, _exposition: None,
+        on_restart: OnRestart = lambda _time: None,
         clock: Clock | None = None,
     ) -> None:
         self._endpoint = endpoint
@@ -186,8 +183,8 @@ class Scraper:
         self._wide = selection
         self._narrow = Selection(selection.names, {})
         self._pacing = ScrapePacing(rules or PacingRules())
-        self._on_scrape = tuple(on_scrape)
-        self._on_restart = tuple(on_restart)
+        self._on_scrape = on_scrape
+        self._on_restart = on_restart
         self._clock = clock or Clock()
         self._restarts = RestartWatch()
         self._due = self._wide_due = float("-inf")
@@ -208,11 +205,7 @@ class Scraper:
             self.once()
 
     def once(self) -> None:
-        """Scrape once and call the listeners.
-
-        Raises:
-            Exception: the first error of a listener, after all were called.
-        """
+        """Scrape once and call the listeners, whose errors are raised."""
         began, stamp = self._clock.monotonic(), round(self._clock.wall(), 3)
         # The first scrapes skip per-object series: they measure the operator's cost with the least work here.
         is_wide = self.ok >= _FIRST_NARROW_SCRAPES and began >= self._wide_due
@@ -250,17 +243,8 @@ class Scraper:
         return _ScrapeResult(exposition, error, seconds, response.size_bytes, time.thread_time() - cpu_began)
 
     def _notify(self, stamp: float, exposition: Exposition) -> None:
-        """Call all listeners, even if one of them fails."""
         values = {sample.name: sample.value for sample in exposition.samples if sample.name in (_START, _CPU)}
-        calls = [partial(listener, stamp, exposition) for listener in self._on_scrape]
         start = values.get(_START)
         if start is not None and self._restarts.look(stamp, start, values.get(_CPU, 0.0)):
-            calls = [*(partial(restarted, start) for restarted in self._on_restart), *calls]
-        failures: list[Exception] = []
-        for call in calls:
-            try:
-                call()
-            except Exception as error:  # noqa: BLE001 - raised again below
-                failures.append(error)
-        if failures:
-            raise failures[0]
+            self._on_restart(start)
+        self._on_scrape(stamp, exposition)

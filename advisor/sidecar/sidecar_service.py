@@ -1,12 +1,9 @@
 """Creates and connects the sidecar's components."""
 
-import threading
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import replace
-from pathlib import Path
-
-from prometheus_client.registry import CollectorRegistry
+from functools import partial
 
 from advisor.sidecar.embedded.embedded_operator import EmbeddedSettings, ObjectWatcher
 from advisor.sidecar.embedded.reason_watcher import ReasonWatcher
@@ -15,13 +12,13 @@ from advisor.sidecar.export.metrics_collector import SidecarCollector, SidecarVi
 from advisor.sidecar.export.server import ServedData, Server
 from advisor.sidecar.log.file_follower import FileFollower, StreamFollower, stdin_chunks
 from advisor.sidecar.log.log_reader import LogReader
-from advisor.sidecar.log.operator_log import OperatorLog, find_operator_pod, make_client_settings
+from advisor.sidecar.log.operator_log import OperatorLog, find_operator_pod, make_client, make_client_settings
 from advisor.sidecar.process import Component, CpuBudget, Lifecycle, SelfView
 from advisor.sidecar.scraper import Scraper
 from advisor.sidecar.settings import Settings
 from advisor.sidecar.shadow.observer import ObserverSettings
 from advisor.signals.samples.series_names import SELECTION
-from advisor.sources.kubernetes.api.client import RequestCounts, check_client, connect
+from advisor.sources.kubernetes.api.client import RequestCounts, check_client
 from advisor.sources.kubernetes.kinds import KINDS
 from advisor.sources.net.endpoint import Endpoint
 
@@ -57,35 +54,33 @@ class Sidecar:
         if settings.log_pod is not None:
             self._pod_log = OperatorLog(settings, settings.log_pod, self._data.add_previous_log)
         self._reason_watcher = _make_reason_watcher(settings, self._data, self._pod_log)
-        self._object_watcher = _make_object_watcher(settings, self._data) if settings.watch else None
+        self._object_watcher = _make_object_watcher(settings, self._data)
         self._budget = CpuBudget(settings.cpu_budget_cores)
         self._log = None
         if (open_log := _make_log_opener(settings, self._pod_log)) is not None:
-            self._log = LogReader(open_log, (self._data.add_log_batch,), self._budget, life.clock)
+            self._log = LogReader(open_log, self._data.add_log_batch, self._budget, life.clock)
         self._scraper = Scraper(
             Endpoint.parse(settings.operator_metrics),
             SELECTION,
             rules=settings.pacing(),
-            on_scrape=(self._data.add_scrape,),
-            on_restart=(self._data.observer.add_restart,),
+            on_scrape=self._data.add_scrape,
+            on_restart=self._data.observer.add_restart,
         )
         life.on_share.append(self._data.resize)
         life.on_tick.append(self._data.observer.advance)
         life.on_jump.append(self._data.observer.reset_clock)
-        server = Server(settings.host, settings.port, self._make_served_data(settings))
+        server = Server(settings.host, settings.port, self._make_served_data())
         parts = (self._log, self._object_watcher, self._reason_watcher, self._scraper, server)
         self.components: list[Component] = [part for part in parts if part is not None]
 
-    def _make_served_data(self, settings: Settings) -> ServedData:
-        registry = CollectorRegistry()
-        registry.register(SidecarCollector(self.view, settings.most_series))
+    def _make_served_data(self) -> ServedData:
         get_start = None if self._object_watcher is None else self._object_watcher.get_start
         return ServedData(
-            registry=registry,
+            registry=SidecarCollector(self.view, self._settings.most_series),
             held=self._data.held(lambda: self._scraper.interval_seconds, get_start, self._get_outage_time),
             is_alive=lambda: self._life.is_alive and self._log_missing_seconds() <= _LOG_PATIENCE_SECONDS,
             is_ready=lambda: self._log_missing_seconds() == 0.0,
-            problem=lambda: self._explain_missing_log(settings.log_file),
+            problem=self._explain_missing_log,
             list_unreadable=lambda: list(self._explain_unreadable_inputs()),
         )
 
@@ -95,8 +90,7 @@ class Sidecar:
     def _explain_unreadable_inputs(self) -> Iterator[str]:
         if self._scraper.error or not self._scraper.ok:
             yield f"cannot scrape the operator at {self._scraper.url}: {self._scraper.error or 'no response yet'}"
-        log_problem = self._explain_missing_log(self._settings.log_file)
-        if problem := log_problem if self._pod_log is None else self._pod_log.problem:
+        if problem := self._explain_missing_log() if self._pod_log is None else self._pod_log.problem:
             yield f"cannot read the operator's log: {problem}"
         if self._object_watcher is not None and (kinds := sorted(KINDS.keys() - self._synced_kinds())):
             yield f"cannot list {', '.join(kinds)}: check the CRDs and RBAC rules; the sidecar's log has the error"
@@ -106,9 +100,10 @@ class Sidecar:
         since = None if self._log is None else self._log.missing_since
         return 0.0 if since is None else max(self._life.clock.monotonic() - since, 1e-3)
 
-    def _explain_missing_log(self, path: Path | None) -> str:
+    def _explain_missing_log(self) -> str:
         if self._log is None or not self._log_missing_seconds():
             return ""
+        path = self._settings.log_file
         hint = "" if path is None else f". Does the operator run with --log-file-path={path}?"
         return f"nothing to read: {self._log.problem}{hint}"
 
@@ -147,11 +142,11 @@ class Sidecar:
         return () if self._object_watcher is None else self._object_watcher.synced_kinds()
 
 
-def _make_object_watcher(settings: Settings, data: CollectedData) -> ObjectWatcher:
+def _make_object_watcher(settings: Settings, data: CollectedData) -> ObjectWatcher | None:
+    if not settings.watch:
+        return None
     embedded = EmbeddedSettings(workers=settings.reconcile_concurrency, namespaces=settings.namespaces)
-    return ObjectWatcher(
-        lambda: connect(make_client_settings(settings), threading.Event()), embedded, data.add_change, data.key_state
-    )
+    return ObjectWatcher(partial(make_client, settings), embedded, data.add_change, data.key_state)
 
 
 def _make_reason_watcher(settings: Settings, data: CollectedData, log: OperatorLog | None) -> ReasonWatcher | None:
@@ -159,7 +154,7 @@ def _make_reason_watcher(settings: Settings, data: CollectedData, log: OperatorL
     if operator is None and not settings.watch:
         return None
     return ReasonWatcher(
-        lambda: connect(make_client_settings(settings), threading.Event()),
+        partial(make_client, settings),
         data.events,
         (data.add_reason_change,) if log is None else (data.add_reason_change, log.read_previous),
         namespaces=settings.namespaces if settings.watch else None,

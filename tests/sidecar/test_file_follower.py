@@ -80,7 +80,6 @@ class TestLines:
         assert follower.poll() == []
         log.write(b"lf\nnext")
         assert follower.poll() == [b"half"]
-        assert follower.lines == 1
 
     def test_a_line_that_is_too_long_is_dropped_and_counted(self, log: RotatingLog) -> None:
         follower = FileFollower(log.path, from_start=False, longest_line_bytes=10)
@@ -94,7 +93,6 @@ class TestLines:
         log.write(b"z" * 8 + b"\nb\n")
         assert follower.poll() == [b"b"]
         assert follower.dropped_long_lines == 2
-        assert follower.lines == 3
 
     def test_poll_is_limited_and_reports_the_backlog(self, log: RotatingLog) -> None:
         log.write(b"".join(b"%09d\n" % number for number in range(1000)))

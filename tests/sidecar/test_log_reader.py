@@ -51,7 +51,7 @@ class TestReading:
     def test_a_file_is_read_as_it_grows(self, tmp_path: Path) -> None:
         path, received = tmp_path / "operator.log", list[LogBatch]()
         path.write_bytes(line(1, "Reconciling Ingress") + b"no JSON\n")
-        run = ReaderThread(LogReader(lambda: FileFollower(path, from_start=True), [received.append], CpuBudget(4.0)))
+        run = ReaderThread(LogReader(lambda: FileFollower(path, from_start=True), received.append, CpuBudget(4.0)))
         until(lambda: subjects(received) == [Subject.LINE])
         with path.open("ab") as file:
             file.write(line(2, "Unconditional requeue after", seconds=300) + CONTENT)
@@ -64,13 +64,17 @@ class TestReading:
         assert run.reader.problem == ""
 
     def test_missing_file_is_reported_once(self, tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
-        run = ReaderThread(LogReader(lambda: FileFollower(tmp_path / "no.log", from_start=True), [], CpuBudget()))
+        run = ReaderThread(
+            LogReader(lambda: FileFollower(tmp_path / "no.log", from_start=True), lambda _: None, CpuBudget())
+        )
         until(lambda: "does not exist yet" in run.reader.problem)
         run.end()
         assert sum("does not exist yet" in line for line in caplog.messages) == 1
 
     def test_unknown_log_format_shows_a_line(self) -> None:
-        run = ReaderThread(LogReader(lambda: StreamFollower(lambda _: iter([b"one two\n"] * 3)), [], CpuBudget(4.0)))
+        run = ReaderThread(
+            LogReader(lambda: StreamFollower(lambda _: iter([b"one two\n"] * 3)), lambda _: None, CpuBudget(4.0))
+        )
         run.thread.join(HANG_SECONDS)
         assert "one two" in run.reader.problem
         assert run.reader.lines == {"parsed": 0, "unreadable": 3, "dropped": 0}
@@ -78,7 +82,7 @@ class TestReading:
     def test_reader_ends_with_its_stream(self) -> None:
         received = list[LogBatch]()
         pieces = [line(1, "Reconciling Ingress"), line(2, "updateRayClusterStatus")]
-        run = ReaderThread(LogReader(lambda: StreamFollower(lambda _: iter(pieces)), [received.append], CpuBudget(4.0)))
+        run = ReaderThread(LogReader(lambda: StreamFollower(lambda _: iter(pieces)), received.append, CpuBudget(4.0)))
         run.thread.join(HANG_SECONDS)
         assert not run.thread.is_alive()
         assert subjects(received) == [Subject.LINE, Subject.LAST_LINE]
@@ -90,7 +94,7 @@ class TestReading:
         def fail(_: LogBatch) -> None:
             raise ValueError("no")
 
-        reader = LogReader(lambda: FileFollower(path, from_start=True), [fail], CpuBudget(4.0))
+        reader = LogReader(lambda: FileFollower(path, from_start=True), fail, CpuBudget(4.0))
         for _ in range(2):
             with pytest.raises(ValueError, match="no"):
                 reader.run(threading.Event())
@@ -102,7 +106,7 @@ class TestReading:
         budget = CpuBudget(0.001, burst_seconds=0.001, longest_pause_seconds=0.2)
         received = list[LogBatch]()
         run = ReaderThread(
-            LogReader(lambda: FileFollower(path, from_start=True, most_bytes=10_000), [received.append], budget)
+            LogReader(lambda: FileFollower(path, from_start=True, most_bytes=10_000), received.append, budget)
         )
         until(lambda: budget.throttled_seconds > 0.3)
         assert run.reader.is_behind

@@ -264,10 +264,6 @@ def test_each_family_is_described_once() -> None:
     assert [section for section in Section for exposed in EXPOSED if exposed.section is section] == [
         exposed.section for exposed in EXPOSED
     ]
-    registry = CollectorRegistry()
-    registry.register(SidecarCollector(full))
-    with pytest.raises(ValueError, match="Duplicated timeseries"):
-        registry.register(SidecarCollector(full))
 
 
 def test_every_documented_family_is_exposed() -> None:

@@ -54,7 +54,9 @@ def test_unchanged_object_outlasts_ring_until_deleted():
     expected = [(1.0, "EXISTING", "stuck"), (3.0, "MODIFIED", "other"), (4.0, "MODIFIED", "other")]
     assert [(change.t, change.event, change.name) for change in ring.changes()] == expected
     ring.add(5.0, Change(ChangeType.DELETE, POD, None))
-    assert [(change.event, change.name) for change in ring.changes(since=6.0)] == [("EXISTING", "other")]
+    for seconds in (6.0, 7.0):
+        ring.add(seconds, Change(ChangeType.UPDATE, other, other))
+    assert [change.name for change in ring.changes()] == ["other", "other"]
 
 
 def test_long_messages_shorten_history():

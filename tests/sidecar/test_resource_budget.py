@@ -45,11 +45,6 @@ class TestCpuBudget:
         assert all(0.0 <= pause <= 1.0 for pause in pauses)
         assert budget.throttled_seconds == pytest.approx(sum(pauses))
 
-    @pytest.mark.parametrize("name", ["cores", "burst_seconds", "longest_pause_seconds"])
-    def test_zero_budget_is_refused(self, name: str) -> None:
-        with pytest.raises(ValueError, match="must be above 0"):
-            CpuBudget(**{name: 0.0})
-
 
 class TestMemoryGuard:
     def test_memory_below_the_limit_keeps_full_share(self) -> None:
@@ -70,7 +65,3 @@ class TestMemoryGuard:
         assert not any(guard.look(now, 90 * MIB) for now in range(31, 2000))
         assert [now for now in range(2000, 4000) if guard.look(now, 50 * MIB)] == [2000, 2300]
         assert guard.share == 1.0
-
-    def test_zero_memory_limit_is_refused(self) -> None:
-        with pytest.raises(ValueError, match="must be above 0"):
-            MemoryGuard(0)

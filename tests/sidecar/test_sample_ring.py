@@ -32,7 +32,7 @@ class TestRing:
         ring.take(15.0, gauges(a=3.0))
         ring.take(20.0, gauges(b=4.0, a=5.0))
         assert read_samples(ring) == {"a": [(10.0, 1.0), (15.0, 3.0), (20.0, 5.0)], "b": [(10.0, 2.0), (20.0, 4.0)]}
-        assert (ring.span(), ring.sample_count, ring.refused) == ((10.0, 20.0), 5, 0)
+        assert (ring.span(), ring.sample_count) == ((10.0, 20.0), 5)
 
     def test_labels_distinguish_series(self) -> None:
         ring = Ring()
@@ -68,7 +68,6 @@ class TestRing:
         ring = Ring(RingBounds(most_series=3))
         ring.take(1.0, gauges(a=1.0, b=1.0, c=1.0, d=1.0, e=1.0))
         assert set(read_samples(ring)) == {"a", "b", "c"}
-        assert ring.refused == 2
 
     def test_changing_labels_stay_within_the_byte_bound(self) -> None:
         ring = Ring(RingBounds(most_bytes=100_000))

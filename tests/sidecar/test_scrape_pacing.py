@@ -22,11 +22,6 @@ class TestRules:
         interval = ScrapePacing(received).record_cost(took)
         assert true.cpu_seconds(took) <= true.cpu_share * true.cpu_limit_cores * interval * (1 + 1e-9)
 
-    @pytest.mark.parametrize("name", ["default_seconds", "cpu_limit_cores", "cpu_share"])
-    def test_zero_rule_values_are_refused(self, name: str) -> None:
-        with pytest.raises(ValueError, match="must be above 0"):
-            PacingRules(**{name: 0.0})
-
     def test_default_interval_above_the_maximum_is_refused(self) -> None:
         with pytest.raises(ValueError, match="at most 60 s"):
             PacingRules(default_seconds=61.0)

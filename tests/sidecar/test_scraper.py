@@ -75,8 +75,8 @@ def run_scraper(
         scraper = Scraper(
             server.endpoint,
             selection,
-            on_scrape=[listener.take],
-            on_restart=[listener.add_restart],
+            on_scrape=listener.take,
+            on_restart=listener.add_restart,
             clock=clock or FastClock(),
         )
         scraper.run(listener.stop)
@@ -134,7 +134,7 @@ class TestScraper:
         listener = Listener(2)
         with serving(slow) as server:
             scraper = Scraper(
-                server.endpoint, SELECTION, rules=PacingRules(cpu_share=0.02), on_scrape=[listener.take], clock=clock
+                server.endpoint, SELECTION, rules=PacingRules(cpu_share=0.02), on_scrape=listener.take, clock=clock
             )
             scraper.once()
             assert scraper.interval_seconds == 5.0
@@ -203,7 +203,7 @@ class TestFailures:
     def test_bad_response_is_counted_and_not_delivered(self, behave: Behaviour, error: str) -> None:
         listener = Listener()
         with serving(behave) as server:
-            scraper = Scraper(server.endpoint, SELECTION, on_scrape=[listener.take])
+            scraper = Scraper(server.endpoint, SELECTION, on_scrape=listener.take)
             scraper.once()
         assert listener.scrapes == []
         assert (scraper.error, scraper.failed) == (Mentions(error), 1)
@@ -239,34 +239,18 @@ class TestFailures:
         assert scraper.error == Mentions("within 0.3 s")
         assert scraper.interval_seconds > 20.0
 
-    def test_failing_listener_affects_neither_others_nor_interval(self) -> None:
+    def test_failing_listener_does_not_shorten_the_interval(self) -> None:
         listener = Listener(3)
-        clock = FastClock()
 
-        def fail(*_: object) -> None:
+        def fail(time: float, exposition: Exposition) -> None:
+            listener.take(time, exposition)
             raise RuntimeError("no")
 
         with serving(answer(process(1.0, 1.0))) as server:
-            scraper = Scraper(server.endpoint, SELECTION, on_scrape=[fail, listener.take], clock=clock)
+            scraper = Scraper(server.endpoint, SELECTION, on_scrape=fail, clock=FastClock())
             _repeat_until(listener.stop, lambda: scraper.run(listener.stop))
         times = [time for time, _ in listener.scrapes]
         assert [round(time - times[0], 3) for time in times] == [0.0, 5.0, 10.0]
-
-    def test_failing_restart_listener_does_not_lose_the_scrape(self) -> None:
-        listener = Listener(2)
-
-        def fail(_: float) -> None:
-            raise RuntimeError("no")
-
-        now = FastClock().wall()
-        with serving(sequence([process(now - 9.0, 5.0), process(now + 1.0, 0.0)])) as server:
-            scraper = Scraper(
-                server.endpoint, SELECTION, on_scrape=[listener.take], on_restart=[fail], clock=FastClock()
-            )
-            scraper.once()
-            with pytest.raises(RuntimeError):
-                scraper.once()
-        assert len(listener.scrapes) == 2
 
 
 def _repeat_until(stop: threading.Event, act: Callable[[], object]) -> None:

@@ -71,9 +71,11 @@ class TestFewKeys:
         tracker.add(reconcile("a/one", 100.0, -5.0))
         assert tracker.view(100.0).totals[0].busy_seconds == 0.0
 
-    def test_zero_places_are_refused(self) -> None:
-        with pytest.raises(ValueError, match="at least 1"):
-            TopKeyTracker(places=0)
+    def test_without_places_all_load_is_in_the_rest(self) -> None:
+        tracker = TopKeyTracker(places=0)
+        tracker.add(reconcile("a/one", 100.0, 2.0))
+        view = tracker.view(200.0)
+        assert (view.totals, [rest.busy_seconds for rest in view.rest]) == ((), [2.0])
 
 
 class TestPlaces:
@@ -228,7 +230,3 @@ class TestAgingTop:
         top.add(96.0, "b", 1)
         top.add(50.0, "c", 1)
         assert top.sums(0.0) == ({"a": 1, "b": 1}, 2)
-
-    def test_pane_longer_than_the_window_is_refused(self) -> None:
-        with pytest.raises(ValueError, match="pane"):
-            AgingTop(seconds=1.0, pane_seconds=2.0)

@@ -60,10 +60,6 @@ class SidecarCollector(Collector):
         self._take = take
         self._max_series = max_series
 
-    def describe(self) -> Iterator[Metric]:
-        """Return all families without samples, so that duplicate registration fails."""
-        return (family.empty() for family in ALL)
-
     def collect(self) -> Iterator[Metric]:
         """Return all families that have samples."""
         return iter(make_families(self._take(), self._max_series))

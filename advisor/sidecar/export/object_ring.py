@@ -95,11 +95,11 @@ class ObjectRing:
             return [entry.observed for by_name in self._latest.values() for entry in by_name.values()]
 
     def changes(
-        self, since: float = -math.inf, get_start: StartLookup | None = None, get_events: EventLookup | None = None
+        self, get_start: StartLookup | None = None, get_events: EventLookup | None = None
     ) -> Iterator[ObjectChange]:
-        """Yield the changes from a Unix time on, in order; objects without one come first, as EXISTING."""
+        """Yield the changes in order; objects without one come first, as EXISTING."""
         with self._lock:
-            recent = [entry for entry in self._entries if entry.time >= since]
+            recent = list(self._entries)
             latest = [entry for by_name in self._latest.values() for entry in by_name.values()]
         served = set(map(id, recent))
         unchanged = [

@@ -8,6 +8,7 @@ hot-key (docs/findings), over the last minute.
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
+from functools import partial
 
 from advisor.diagnosis.thresholds import Thresholds
 from advisor.knowledge.logs import LOGGERS
@@ -33,6 +34,7 @@ _MIN_TURNS = 3
 """Reconciles needed for a comparison while other keys wait."""
 _HOLD_SECONDS = 30.0
 """How long a key stays hot after it last met the conditions, so that a scrape each 30 s sees it."""
+_make_top = partial(AgingTop, seconds=_WINDOW_SECONDS, pane_seconds=_PANE_SECONDS)
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,8 +63,8 @@ class _Heat:
 class _Controller:
     """Recent reconciles of one controller, and its hot keys."""
 
-    busy: AgingTop
-    runs: AgingTop
+    busy: AgingTop = field(default_factory=_make_top)
+    runs: AgingTop = field(default_factory=_make_top)
     hot: dict[str, _Heat] = field(default_factory=dict)
 
 
@@ -88,7 +90,7 @@ class HotKeys:
     """
 
     def __init__(self) -> None:
-        self._controllers: defaultdict[str, _Controller] = defaultdict(self._make_controller)
+        self._controllers = defaultdict[str, _Controller](_Controller)
         self._writers = _Writers()
 
     def add(self, reconcile: Reconcile) -> None:
@@ -141,10 +143,6 @@ class HotKeys:
             ]
         return tuple(sorted(hot_keys, key=lambda hot_key: (hot_key.since, hot_key.controller, hot_key.key)))
 
-    def _make_controller(self) -> _Controller:
-        busy, runs = (AgingTop(seconds=_WINDOW_SECONDS, pane_seconds=_PANE_SECONDS) for _ in range(2))
-        return _Controller(busy, runs)
-
     @staticmethod
     def _work(controller: _Controller, now: float, seconds: float, running: list[RunningReconcile]) -> _Work:
         since = controller.busy.since(now, seconds)
@@ -193,7 +191,7 @@ class _Writers:
     """Parts of one update, which can be divided evenly among managers."""
 
     def __init__(self) -> None:
-        self._by_manager = AgingTop(seconds=_WINDOW_SECONDS, pane_seconds=_PANE_SECONDS, capacity=64)
+        self._by_manager = _make_top(capacity=64)
 
     def add(self, now: float, observed: ObservedObject) -> None:
         """Count an update of an object."""

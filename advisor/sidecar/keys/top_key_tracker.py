@@ -193,8 +193,6 @@ class TopKeyTracker:
     """
 
     def __init__(self, places: int = DEFAULT_PLACES) -> None:
-        if places < 1:
-            raise ValueError(f"places must be at least 1, not {places}")
         self._most = places
         self._ranking = _Ranking()
         self._busy = TopKeys(max(_BOUNDED, 4 * places))
@@ -235,7 +233,7 @@ class TopKeyTracker:
 
     def _review(self) -> None:
         """Replace the lightest top keys by clearly heavier ones."""
-        if len(self._places) < self._most:
+        if not self._places or len(self._places) < self._most:
             return
         shares = self._ranking.shares()
         least = _MIN_SHARE / self._most
@@ -267,8 +265,6 @@ class AgingTop:
     """
 
     def __init__(self, *, seconds: float, pane_seconds: float, capacity: int = 32) -> None:
-        if not 0.0 < pane_seconds <= seconds:
-            raise ValueError("pane_seconds must be above 0 and at most seconds")
         self._pane_seconds = pane_seconds
         self._panes_kept = -int(-seconds // pane_seconds) + 1
         self._capacity = capacity

@@ -79,11 +79,6 @@ class FileFollower:
         self.problem: str | None = None
 
     @property
-    def lines(self) -> int:
-        """Number of returned lines."""
-        return self._cutter.lines
-
-    @property
     def dropped_long_lines(self) -> int:
         """Number of lines that were too long."""
         return self._cutter.dropped
@@ -318,16 +313,10 @@ class StreamFollower:
         self._waiting: deque[bytes | None] = deque()
         self._is_read = False
         self.ended = False  # whether the stream has ended and all lines were returned
-        self.bytes = 0
         self.behind_bytes = 0
         self.problem: str | None = None
         self._thread = threading.Thread(target=self._keep_reading, name="log stream", daemon=True)
         self._thread.start()
-
-    @property
-    def lines(self) -> int:
-        """Number of returned lines."""
-        return self._cutter.lines
 
     @property
     def dropped_long_lines(self) -> int:
@@ -342,7 +331,6 @@ class StreamFollower:
             if data is None:
                 self._cutter.forget()
             else:
-                self.bytes += len(data)
                 lines += self._cutter.feed(data)
         if is_over and not self.ended:
             lines += self._cutter.finish()

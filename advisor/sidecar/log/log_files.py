@@ -222,7 +222,6 @@ class LineCutter:
         self._begun: list[bytes] = []
         self._begun_bytes = 0
         self._skipping = False
-        self.lines = 0
         self.dropped = 0
 
     def feed(self, data: bytes) -> list[bytes]:
@@ -243,17 +242,13 @@ class LineCutter:
             whole = len(lines)
             lines = [line for line in lines if len(line) <= self._longest]
             self.dropped += whole - len(lines)
-        self.lines += len(lines)
         return lines
 
     def finish(self) -> list[bytes]:
         """Return an unfinished line at the end of a file."""
         rest = b"".join(self._begun)
         self.forget()
-        if not rest:
-            return []
-        self.lines += 1
-        return [rest]
+        return [rest] if rest else []
 
     def forget(self) -> None:
         """Drop an unfinished line; the next byte starts a new one."""
@@ -262,7 +257,7 @@ class LineCutter:
         self._skipping = False
 
     def skip_line(self) -> None:
-        """Ignore the bytes up to the next line end, without counting a line."""
+        """Ignore the bytes up to the next line end."""
         self.forget()
         self._skipping = True
 

@@ -107,9 +107,6 @@ class LogBatch:
     is_behind: bool = False
 
 
-OnLog = Callable[[LogBatch], None]
-
-
 class LogReader:
     """A component that reads one log.
 
@@ -122,12 +119,12 @@ class LogReader:
     def __init__(
         self,
         open_follower: Callable[[], FileFollower | StreamFollower],
-        on_log: Sequence[OnLog],
+        on_log: Callable[[LogBatch], None],
         budget: CpuBudget,
         clock: Clock | None = None,
     ) -> None:
         self._open = open_follower
-        self._on_log = tuple(on_log)
+        self._on_log = on_log
         self._budget = budget
         self._clock = clock or Clock()
         self._parser = LogParser(repeats=False)
@@ -184,7 +181,7 @@ class LogReader:
         self.problem = problem
 
     def read(self, lines: Sequence[bytes]) -> None:
-        """Parse lines and pass the batch to the listeners."""
+        """Parse lines and pass the batch to the listener."""
         # Few lines are verbose; a slice is the fastest check for the others.
         dumps = [line for line in lines if line[:_VERBOSE_BYTES] == _VERBOSE_FRONT and is_queue_content(line)]
         contents = [content for line in dumps if (content := queue_content(line)) is not None]
@@ -194,6 +191,4 @@ class LogReader:
         records = condense_records(self._parser.records(others))
         if records:
             self.last_time = records[-1].time
-        batch = LogBatch(records, contents, self.is_behind)
-        for notify in self._on_log:
-            notify(batch)
+        self._on_log(LogBatch(records, contents, self.is_behind))

@@ -32,6 +32,11 @@ def make_client_settings(settings: Settings) -> ClientSettings:
     return ClientSettings(kubeconfig=settings.kubeconfig, qps=settings.qps, burst=settings.burst)
 
 
+def make_client(settings: Settings) -> KubeClient:
+    """Return a new client of the API server."""
+    return connect(make_client_settings(settings), threading.Event())
+
+
 def find_operator_pod(settings: Settings) -> LogPod | None:
     """Return which Pods are the operator's, with their namespace; None if that is unknown."""
     pod = settings.operator_pod or settings.log_pod
@@ -86,7 +91,7 @@ class OperatorLog:
         path = f"{PODS.path(pod.namespace, pod.name)}/log"
         lines = str(_PREVIOUS_LINES)
         try:
-            with closing(connect(make_client_settings(self._settings), threading.Event())) as client:
+            with closing(make_client(self._settings)) as client:
                 text = client.get_text(
                     path, "Pod/log", container=statement.about, previous="true", timestamps="true", tailLines=lines
                 )

@@ -54,15 +54,7 @@ def parse_gauges(samples: Iterable[Sample]) -> Mapping[str, Gauges]:
             depths.setdefault(name, {})[labels.get("priority", "")] = sample.value
         else:
             values.setdefault(name, {})[_FIELDS[sample.name]] = sample.value
-    return {
-        name: Gauges(
-            depths=depths.get(name, {}),
-            active_workers=(fields := values.get(name, {})).get("active_workers"),
-            max_workers=fields.get("max_workers"),
-            reconcile_seconds=fields.get("reconcile_seconds"),
-        )
-        for name in values.keys() | depths.keys()
-    }
+    return {name: Gauges(depths=depths.get(name, {}), **values.get(name, {})) for name in values.keys() | depths.keys()}
 
 
 _LAST_LINE_SECONDS = 1.0

@@ -169,8 +169,7 @@ class ShadowController:
         else:
             self._queue.add(min(now_ns, self._started_ns), self._low(), key)
         taken = self._queue.take(now_ns, key)
-        if taken is None:
-            raise RuntimeError(f"{key} was added and is not there")
+        assert taken is not None
         return taken
 
     def end_reconcile(self, event: ReconcileEnded) -> str:
