@@ -1,5 +1,6 @@
 """The operators to watch, as the config file lists them."""
 
+import re
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any, Final
@@ -18,6 +19,8 @@ from advisor.sources.text.strict_yaml import add_place, explain_message, reject_
 
 DEFAULTS: Final = "defaults"
 _MASK: Final = "***"
+_USER: Final = re.compile(r"://[^/]*@")
+_QUERY: Final = re.compile(r"\?.*")
 _MAX_OPERATORS: Final = 10_000
 _PLACEHOLDER_URL: Final = "http://localhost:1"
 _MIN_INTERVAL_SECONDS, _MAX_INTERVAL_SECONDS = 1.0, 600.0
@@ -124,8 +127,6 @@ def _checked_defaults(given: object) -> dict[str, dict[str, Any]]:
 def _parse_operator(
     given: object, defaults: dict[str, dict[str, Any]], folder: Path, last_seconds: float
 ) -> OperatorSpec:
-    if isinstance(given, OperatorSpec):
-        return given
     if not isinstance(given, dict):
         raise msgspec.ValidationError("must be a table with a name and a source")
     reject_invalid_values(given)
@@ -243,10 +244,5 @@ def _mask(name: str, value: object) -> str:
 
 
 def _without_user(url: str) -> str:
-    scheme, separator, rest = url.partition("://")
-    authority, slash, path = rest.partition("/")
-    if not separator:
-        return url
     # A query string may hold a secret, as user information does.
-    path = path.partition("?")[0] + (f"?{_MASK}" if "?" in path else "")
-    return f"{scheme}://{f'{_MASK}@' if '@' in authority else ''}{authority.rpartition('@')[2]}{slash}{path}"
+    return _USER.sub(f"://{_MASK}@", _QUERY.sub(f"?{_MASK}", url), count=1) if "://" in url else url

@@ -231,7 +231,7 @@ def load_config(file: Path | None, environ: Mapping[str, str], flags: Mapping[st
     values: dict[str, Any] = {name: value for name, (value, _) in given.items()}
     origins = {name: origin for name, (_, origin) in given.items()}
     _reject_contradictions(values, origins)
-    operators, origins[OPERATORS] = _operators(config_file, flags, values["schedule.last"], has_file=file is not None)
+    operators, origins[OPERATORS] = _operators(config_file, flags, values["schedule.last"])
     config = Config(
         listen=ListenSettings(**_section(values, "listen")),
         login=LoginSettings(**_section(values, "login")),
@@ -294,11 +294,11 @@ def _from_flags(flags: Mapping[str, object]) -> dict[str, tuple[Any, str]]:
 
 
 def _operators(
-    file: ConfigFile, flags: Mapping[str, object], last_seconds: float, *, has_file: bool
+    file: ConfigFile, flags: Mapping[str, object], last_seconds: float
 ) -> tuple[tuple[OperatorSpec, ...], str]:
     given, origin, where, folder = flags.get(OPERATORS), "flags", "flags", Path.cwd()
     if given is None:
-        if not has_file or (file.operators is None and file.defaults is None):
+        if file.operators is None and file.defaults is None:
             return (), _DEFAULT
         given, origin = file.operators or [], f"file {file.where(OPERATORS)}"
         where, folder = str(file.path), file.path.parent

@@ -162,7 +162,6 @@ def test_operator_flags_replace_operators_of_the_file(file: Path) -> None:
     assert one.prometheus is not None
     assert (one.prometheus.namespace, one.prometheus.tenant) == ("ray", "platform")
     assert config.origins["operators"] == "flags"
-    assert load_config(None, {}, {"operators": config.operators}).operators == config.operators
 
 
 @pytest.mark.parametrize(
@@ -289,6 +288,11 @@ def test_printed_config_has_value_and_origin_of_each_setting(file: Path) -> None
         assert secret not in text
         assert secret not in repr(config.operators)
     assert "X-Key:***" in text
+
+
+def test_query_is_masked_in_a_url_without_a_path() -> None:
+    operators = [{"name": "a", "scrape": {"urls": ["http://x:8080?token=one@two"]}}]
+    assert "urls=http://x:8080?*** " in print_config(load_config(None, {}, {"operators": operators}))
 
 
 def test_token_commands_are_masked(tmp_path: Path) -> None:
