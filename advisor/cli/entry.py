@@ -17,7 +17,7 @@ from advisor.errors import AdvisorError, OutputError
 from advisor.sources.net.interruption import wake_on_signal
 
 FOUND = 1
-"""The condition of ``--fail-on`` holds."""
+"""The condition of ``--fail-on`` or ``--fail-on-worse`` holds, or a check failed."""
 FAULT = AdvisorError.exit_code
 INTERRUPTED = 130
 READER_LEFT = 141

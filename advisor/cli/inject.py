@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from advisor import __version__
+from advisor.cli.options.option_types import PATH
 from advisor.errors import InputError, InputFormatError, InputNotFoundError
 
 if TYPE_CHECKING:
@@ -19,10 +20,10 @@ _option = functools.partial(click.option, show_default=True)
 
 
 @click.command(context_settings={"auto_envvar_prefix": "KUBERAY_ADVISOR_INJECT"})
-@click.argument("file", required=False, type=click.Path(path_type=Path))
+@click.argument("file", required=False, type=PATH)
 @click.option(
     "--out",
-    type=click.Path(path_type=Path),
+    type=PATH,
     metavar="FILE",
     help="Write to a file atomically, instead of standard output.",
 )

@@ -5,7 +5,7 @@ import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 import click
 
@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 
     from advisor.analysis.inputs.loading import Progress
 
+_Result = TypeVar("_Result")
 _PROGRESS_DELAY_SECONDS = 1.0
 """Shorter runs show nothing, so that they do not flicker."""
 
@@ -50,10 +51,11 @@ def delayed_progress(first: str) -> Iterator["Progress"]:
         TERMINAL.set_display(None)
 
 
-def show_document(
+def show_result(
+    result: _Result,
     form: str,
-    make_document: Callable[[], Document],
-    make_json: Callable[[], str],
+    make_document: Callable[[_Result], Document],
+    make_json: Callable[[_Result], str] | None = None,
     *,
     verbose: bool = False,
     file: Path | None = None,
@@ -62,9 +64,14 @@ def show_document(
     if file is None and form == "text" and (console := _get_terminal()):
         from advisor.report.rendering.text_renderer import print_document
 
-        print_document(make_document(), console, verbose=verbose)
+        print_document(make_document(result), console, verbose=verbose)
         return
-    text = make_json() if form == "json" else render_document(make_document(), form, verbose=verbose)
+    if form == "json":
+        from advisor.report.rendering.json_report import format_json
+
+        text = (make_json or format_json)(result)
+    else:
+        text = render_document(make_document(result), form, verbose=verbose)
     if file is None:
         click.echo(text, nl=False)
     else:

@@ -14,9 +14,9 @@ import pytest
 from advisor.analysis import Options
 from advisor.analysis.engines.base import ENGINES
 from advisor.analysis.fleet import REPORT_FORMS
-from advisor.cli.analyzing.analyze import ReportOutput, output_options
 from advisor.cli.analyzing.fleet_command import FleetRequest, run_fleet
 from advisor.cli.options import fleet_options as fleetoptions
+from advisor.cli.options import option_types
 from advisor.cli.options.fleet_options import FleetOptions, fleet_options
 from advisor.sources.fleet_file import FleetEntry
 from tests.analysis.fleet_examples import CALM, SATURATED, InlineEngine, facts, make_fleet
@@ -45,26 +45,20 @@ def make_request(
     return FleetRequest(entries, folder, form, Options(), how, **other)
 
 
-def parse_options(*args: str) -> tuple[FleetOptions | None, ReportOutput]:
-    found: list[tuple[FleetOptions | None, ReportOutput]] = []
-
+def parse_options(*args: str) -> FleetOptions | None:
     @click.command()
     @fleet_options
-    @output_options
-    def command(fleet: FleetOptions | None, output: ReportOutput) -> None:
-        found.append((fleet, output))
+    def command(fleet: FleetOptions | None) -> FleetOptions | None:
+        return fleet
 
-    command.main(list(args), standalone_mode=False)
-    return found[0]
+    return command.main(list(args), standalone_mode=False)
 
 
-def test_options_are_parsed_into_fleet_options(tmp_path: Path) -> None:
-    assert parse_options()[0] is None
-    assert parse_options("--fleet", "f.yaml")[0] == FleetOptions(Path("f.yaml"), None, 120.0, False, None, "local")
+def test_options_are_parsed_into_fleet_options() -> None:
+    assert parse_options() is None
+    assert parse_options("--fleet", "f.yaml") == FleetOptions(Path("f.yaml"), None, 120.0, False, None, "local")
     given = ("--jobs", "8", "--timeout", "5m", "--fresh", "--report-form", "html", "--engine", "ray")
-    fleet, output = parse_options("--all", *given, "--out", str(tmp_path))
-    assert fleet == FleetOptions(None, 8, 300.0, True, "html", "ray")
-    assert output.file == tmp_path
+    assert parse_options("--all", *given) == FleetOptions(None, 8, 300.0, True, "html", "ray")
 
 
 @pytest.mark.parametrize(
@@ -78,7 +72,6 @@ def test_options_are_parsed_into_fleet_options(tmp_path: Path) -> None:
         (("--engine", "ray"), "--engine belongs to"),
         (("--fleet", "a", "--jobs", "0"), "not in the range"),
         (("--fleet", "a", "--timeout", "long"), "'long' is no duration"),
-        (("--fleet", "a", "--out", "/no/such/folder/out"), "there is no folder /no/such/folder."),
     ],
 )
 def test_conflicting_options_are_refused(args: tuple[str, ...], message: str) -> None:
@@ -88,7 +81,7 @@ def test_conflicting_options_are_refused(args: tuple[str, ...], message: str) ->
 
 
 def test_option_choices_match_engines_and_report_formats() -> None:
-    assert fleetoptions._ENGINES == ENGINES
+    assert option_types.ENGINES == ENGINES
     assert set(fleetoptions._FORMS) == set(REPORT_FORMS)
 
 
@@ -117,6 +110,7 @@ def test_fleet_file_is_analysed_with_set_and_fail_on(tmp_path: Path, capsys: pyt
     [
         (("--fleet", "f.yaml", "--recording", "a"), 2, "--fleet FILE goes without an input."),
         (("--fleet", "f.yaml", "--version", "1.7.0"), 2, "--fleet FILE goes without an input."),
+        (("--fleet", "a", "--out", "/no/such/folder/out"), 2, "there is no folder /no/such/folder."),
         (("--all",), 2, "--all belongs to --prometheus URL."),
         (("--fleet", "/no/such/fleet.yaml", "--out", "out"), 3, "/no/such/fleet.yaml: cannot be read"),
     ],

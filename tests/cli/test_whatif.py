@@ -11,8 +11,7 @@ from typing import Any, Final
 import jsonschema
 import pytest
 
-from advisor.analysis.engines.base import ENGINES, OnFinished, Result, Task, equal_weight
-from advisor.cli.forecasting.whatif import _ENGINES
+from advisor.analysis.engines.base import OnFinished, Result, Task, equal_weight
 from tests.cli.served import serving
 from tests.messages import Mentions
 from tests.support import ROOT, run
@@ -246,10 +245,6 @@ def test_terminal_gets_colour_and_verbose_adds_the_model(
 def test_invalid_options_exit_with_2(args: tuple[str, ...], message: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert run("whatif", *args) == 2
     assert " ".join(capsys.readouterr().err.split()) == Mentions(message)
-
-
-def test_engine_choices_match_the_engines() -> None:
-    assert _ENGINES == ENGINES
 
 
 def test_missing_ray_gives_an_install_hint(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:

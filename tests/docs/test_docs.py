@@ -12,7 +12,6 @@ import pytest
 
 from advisor import errors
 from advisor.cli import entry
-from advisor.cli.analyzing.compare import WORSE
 from advisor.cli.commands import cli
 from advisor.cli.entry import FOUND
 from advisor.cli.manual import split_sections
@@ -85,7 +84,7 @@ def test_each_exit_code_is_documented() -> None:
     page = read_section("analyze", "exit-codes")
     rows = {int(code) for code in re.findall(r"^\| (\d+) \|", page, re.MULTILINE)}
     tree = {var.exit_code for var in vars(errors).values() if isinstance(var, type) and issubclass(var, AdvisorError)}
-    assert rows == {0, FOUND, WORSE, entry.INTERRUPTED, entry.READER_LEFT, entry.TERMINATED, *tree}
+    assert rows == {0, FOUND, entry.INTERRUPTED, entry.READER_LEFT, entry.TERMINATED, *tree}
 
 
 def test_the_readme_shows_demo_and_test() -> None:

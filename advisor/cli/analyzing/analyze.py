@@ -1,9 +1,7 @@
 """The command ``analyze``: reads an input and prints a report."""
 
-from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import Any
 
 import click
 
@@ -13,74 +11,30 @@ from advisor.cli.analyzing.first_answer import FirstAnswerPrinter
 from advisor.cli.entry import FOUND
 from advisor.cli.options.fleet_options import FleetOptions, fleet_options
 from advisor.cli.options.input_options import StderrReporter, input_options, require_input
-from advisor.cli.options.option_types import option_group, output_option
-from advisor.cli.output import delayed_progress, show_document
+from advisor.cli.options.option_types import PATH, check_out, output_option, set_option
+from advisor.cli.output import delayed_progress, show_result
 from advisor.model.finding import Severity
 from advisor.model.inputs.policy import Policy
-from advisor.model.report import Report
 from advisor.report.documents.report import make_report_document
 from advisor.report.renderers import FORMS, render
 from advisor.sources.specs import KubernetesSpec, PrometheusSpec, SourceSpec
 
 
-@dataclass(frozen=True, slots=True)
-class ReportOutput:
-    """Format and file of a report; standard output if there is no file."""
-
-    form: str
-    file: Path | None
-    verbose: bool
-
-    def show(self, report: Report) -> None:
-        """Write or print the report: text is styled on a terminal, plain elsewhere."""
-        if self.file is not None and self.file.is_dir():
-            raise click.UsageError(f"--out: {self.file} is a folder; name a file in it.")
-        document, as_json = partial(make_report_document, report), partial(render, report, "json")
-        show_document(self.form, document, as_json, verbose=self.verbose, file=self.file)
-
-
-def _take_output(values: dict[str, Any]) -> ReportOutput:
-    form, file, verbose = (values.pop(name) for name in ("form", "file", "verbose"))
-    if file is not None and not file.absolute().parent.is_dir():
-        raise click.UsageError(f"--out: there is no folder {file.absolute().parent}.")
-    # With many operators the folder gets a file for each.
-    if file is not None and file.is_dir() and values.get("fleet") is None:
-        raise click.UsageError(f"--out: {file} is a directory.")
-    return ReportOutput(form, file, verbose)
-
-
-output_options = option_group(
-    "output",
-    (
-        output_option("Format of the report.", "text", *FORMS, argument="form"),
-        click.option(
-            "--out",
-            "file",
-            type=click.Path(path_type=Path),
-            metavar="FILE",
-            help="Write the report to a file atomically, instead of standard output; a folder for many.",
-        ),
-        click.option("--verbose", "-v", is_flag=True, help="Show where each figure comes from, and what is not known."),
-    ),
-    _take_output,
-)
-"""Adds the argument ``output``. It reads ``fleet``, so it must come after ``fleet_options``."""
-
-
 @click.command()
 @input_options
 @fleet_options
-@output_options
+@output_option("Format of the report.", "text", *FORMS, argument="form")
+@click.option(
+    "--out",
+    type=PATH,
+    metavar="FILE",
+    help="Write the report to a file atomically, instead of standard output; a folder for many.",
+)
+@click.option("--verbose", "-v", is_flag=True, help="Show where each figure comes from, and what is not known.")
 @click.option(
     "--explain-queries", is_flag=True, help="Print the queries to --prometheus with their cost, and send none."
 )
-@click.option(
-    "--set",
-    "assignments",
-    multiple=True,
-    metavar="SECTION.NAME=VALUE",
-    help="Change a threshold, a bound of the advice or a cut rule, e.g. thresholds.wait_target_seconds=10.",
-)
+@set_option("Change a threshold, a bound of the advice or a cut rule, e.g. thresholds.wait_target_seconds=10.")
 @click.option(
     "--cautious", is_flag=True, help="Advise a small step for one bottleneck, instead of all settings together."
 )
@@ -92,7 +46,7 @@ output_options = option_group(
 @click.option(
     "--write-patch",
     "patched",
-    type=click.Path(path_type=Path),
+    type=PATH,
     metavar="PATH",
     help="Write the advised settings into this values file, chart, kustomization, manifest, helmfile or Terraform "
     "file, and print a summary for the commit instead of the report; --out saves the report.",
@@ -101,7 +55,9 @@ def analyze(
     *,
     given: SourceSpec,
     fleet: FleetOptions | None,
-    output: ReportOutput,
+    form: str,
+    out: Path | None,
+    verbose: bool,
     explain_queries: bool,
     assignments: tuple[str, ...],
     cautious: bool,
@@ -112,6 +68,7 @@ def analyze(
 
     Each FILE is recognised by its content: a recording, a scrape, a log or facts. - is standard input.
     """
+    check_out(out, may_be_folder=fleet is not None)
     if explain_queries:
         if not isinstance(given.live, PrometheusSpec):
             raise click.UsageError("--explain-queries belongs to --prometheus URL.")
@@ -121,35 +78,35 @@ def analyze(
         return 0
     options = override(Options(policy=Policy(cautious=cautious)), assignments)
     if patched is not None:
-        _check_patched(patched, output, is_fleet=fleet is not None)
+        _check_patched(patched, form, out, is_fleet=fleet is not None)
     if fleet is not None:
         from advisor.cli.analyzing.fleet_command import FleetRequest, list_entries, run_fleet
 
-        return run_fleet(FleetRequest(list_entries(fleet, given), output.file, output.form, options, fleet, fail_on))
+        return run_fleet(FleetRequest(list_entries(fleet, given), out, form, options, fleet, fail_on))
     require_input(given)
     answer = FirstAnswerPrinter(options, isinstance(given.live, KubernetesSpec) and given.live.seconds is None)
     with delayed_progress("reading") as progress:
         loaded = open_source(given, StderrReporter(progress), answer=answer)
         report = make_report(loaded, options)
-    if patched is None or output.file is not None:
-        output.show(report)
+    if patched is None or out is not None:
+        show_result(report, form, make_report_document, partial(render, form="json"), verbose=verbose, file=out)
     if patched is not None:
         from advisor.cli.analyzing.write_patch import write_patch
 
-        saved = output.file if output.form == "json" else None
+        saved = out if form == "json" else None
         click.echo(write_patch(patched, report, loaded.args, given, saved, loaded.placement), nl=False)
     failing_rank = -1 if fail_on is None else Severity(fail_on).rank
     return FOUND if any(finding.severity.rank <= failing_rank for finding in report.findings) else 0
 
 
-def _check_patched(path: Path, output: ReportOutput, *, is_fleet: bool) -> None:
+def _check_patched(path: Path, form: str, out: Path | None, *, is_fleet: bool) -> None:
     """Reject a wrong use of --write-patch before the observation, which can take minutes."""
     from advisor.cli.analyzing.write_patch import open_checkout
 
     if is_fleet:
         raise click.UsageError("--write-patch changes the files of one operator; select one.")
-    if output.file is None and output.form not in ("text", "markdown"):
-        raise click.UsageError(f"--write-patch prints a summary; give --out FILE for the report as {output.form}.")
-    if output.file is not None and output.file.resolve() == path.resolve():
+    if out is None and form not in ("text", "markdown"):
+        raise click.UsageError(f"--write-patch prints a summary; give --out FILE for the report as {form}.")
+    if out is not None and out.resolve() == path.resolve():
         raise click.UsageError(f"--out would overwrite {path}, the file of --write-patch.")
     open_checkout(path)

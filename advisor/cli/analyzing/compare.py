@@ -1,5 +1,6 @@
 """The command ``compare``: did a change of settings help?"""
 
+from functools import partial
 from pathlib import Path
 
 import click
@@ -9,38 +10,28 @@ from advisor.analysis import Options, make_report, override
 from advisor.analysis.comparing.comparison import compare_reports
 from advisor.analysis.inputs.loading import Progress
 from advisor.analysis.inputs.source_opening import open_source
+from advisor.cli.entry import FOUND
 from advisor.cli.options.input_options import StderrReporter, profile_option
-from advisor.cli.options.option_types import output_option
-from advisor.cli.output import delayed_progress, show_document
+from advisor.cli.options.option_types import PATH, output_option, set_option
+from advisor.cli.output import delayed_progress, show_result
 from advisor.errors import InputFormatError, InputNotFoundError
 from advisor.model.inputs.source_data import Setup
 from advisor.model.report import Report
 from advisor.model.results.comparison import Outcome
 from advisor.report.documents.comparison import make_comparison_document
-from advisor.report.rendering.json_report import format_json
 from advisor.sources.forms import FileSpec
 from advisor.sources.specs import SourceSpec
 from advisor.sources.text.text_stream import plain_text
 
-WORSE = 1
-"""Exit code of ``--fail-on-worse`` for a worse outcome, and of ``gate`` for a failed check."""
-_PATH = click.Path(path_type=Path)
-
 
 @click.command()
-@click.argument("before", type=_PATH)
-@click.argument("after", type=_PATH)
+@click.argument("before", type=PATH)
+@click.argument("after", type=PATH)
 @output_option("Format of the comparison.", "text", "json", "markdown", "html")
 @profile_option
 @click.option("--verbose", "-v", is_flag=True, help="Also show unchanged figures, noise and unknown figures.")
 @click.option("--fail-on-worse", is_flag=True, help="Exit with code 1 if it got worse.")
-@click.option(
-    "--set",
-    "assignments",
-    multiple=True,
-    metavar="SECTION.NAME=VALUE",
-    help="Change a setting of the comparison or of the analyses, e.g. comparison.tolerance=0.2.",
-)
+@set_option("Change a setting of the comparison or of the analyses, e.g. comparison.tolerance=0.2.")
 def compare(
     before: Path,
     after: Path,
@@ -60,10 +51,8 @@ def compare(
     with delayed_progress("reading") as progress:
         first, second = (load_report(path, options, progress, overrides) for path in (before, after))
     comparison = compare_reports(first, second, options.comparison)
-    show_document(
-        output, lambda: make_comparison_document(comparison, verbose=verbose), lambda: format_json(comparison)
-    )
-    return WORSE if fail_on_worse and comparison.outcome is Outcome.WORSE else 0
+    show_result(comparison, output, partial(make_comparison_document, verbose=verbose))
+    return FOUND if fail_on_worse and comparison.outcome is Outcome.WORSE else 0
 
 
 def load_report(path: Path, options: Options, progress: Progress, overrides: Setup) -> Report:

@@ -14,9 +14,11 @@ from advisor.analysis.inputs.fleet_sources import find_entries
 from advisor.analysis.options import Options
 from advisor.cli.entry import FOUND, INTERRUPTED
 from advisor.cli.options.fleet_options import FleetOptions
-from advisor.cli.output import delayed_progress, show_document
+from advisor.cli.output import delayed_progress, show_result
 from advisor.model.finding import Severity
 from advisor.model.results.fleet import Fleet
+from advisor.report.documents.fleet import make_fleet_document
+from advisor.report.rendering.json_report import render_fleet_json
 from advisor.report.report_wording import format_utc
 from advisor.sources.fleet_file import FleetEntry, read_fleet
 from advisor.sources.specs import PrometheusSpec, SourceSpec
@@ -75,7 +77,7 @@ def run_fleet(request: FleetRequest) -> int:
             f"{run.reused} of {total} operators were analysed before, as of {began} UTC; --fresh analyses them again",
             err=True,
         )
-    _show(run.fleet, request.form)
+    show_result(run.fleet, request.form, make_fleet_document, render_fleet_json)
     if is_interrupted:
         done, total = len(run.fleet.operators), len(request.entries)
         click.echo(
@@ -84,13 +86,6 @@ def run_fleet(request: FleetRequest) -> int:
         )
         return INTERRUPTED
     return _exit_code(run.fleet, request.fail_on)
-
-
-def _show(fleet: Fleet, form: str) -> None:
-    from advisor.report.documents.fleet import make_fleet_document
-    from advisor.report.rendering.json_report import render_fleet_json
-
-    show_document(form, lambda: make_fleet_document(fleet), lambda: render_fleet_json(fleet))
 
 
 def _exit_code(fleet: Fleet, fail_on: str | None) -> int:

@@ -7,19 +7,18 @@ import click
 
 from advisor.analysis import Options
 from advisor.analysis.inputs.loading import Progress
-from advisor.cli.analyzing.compare import WORSE, load_report
-from advisor.cli.options.option_types import output_option
-from advisor.cli.output import delayed_progress, show_document
+from advisor.cli.analyzing.compare import load_report
+from advisor.cli.entry import FOUND
+from advisor.cli.options.option_types import PATH, output_option
+from advisor.cli.output import delayed_progress, show_result
 from advisor.model.inputs.source_data import Setup
 from advisor.model.report import Report
 
-_PATH = click.Path(path_type=Path)
-
 
 @click.command()
-@click.argument("allowed", type=_PATH)
-@click.argument("measured", type=_PATH, required=False)
-@click.option("--workload", type=_PATH, metavar="FILE", help="Run a workload file in the simulator instead.")
+@click.argument("allowed", type=PATH)
+@click.argument("measured", type=PATH, required=False)
+@click.option("--workload", type=PATH, metavar="FILE", help="Run a workload file in the simulator instead.")
 @output_option("Format of the result.", "text", "json", "markdown")
 def gate(*, allowed: Path, measured: Path | None, workload: Path | None, output: str) -> int:
     """Check an operator's figures against allowed ranges, for a pipeline.
@@ -31,7 +30,6 @@ def gate(*, allowed: Path, measured: Path | None, workload: Path | None, output:
         raise click.UsageError("Give either MEASURED or --workload FILE.")
     from advisor.analysis.comparing.gate import check_ranges
     from advisor.report.documents.gate import make_gate_document
-    from advisor.report.rendering.json_report import format_json
     from advisor.sources.files.allowed_ranges import read_allowed_ranges
 
     ranges = read_allowed_ranges(allowed)
@@ -42,8 +40,8 @@ def gate(*, allowed: Path, measured: Path | None, workload: Path | None, output:
             assert measured is not None
             report = load_report(measured, Options(), progress, Setup())
     checked = check_ranges(report, ranges)
-    show_document(output, lambda: make_gate_document(checked), lambda: format_json(checked))
-    return 0 if all(check.is_allowed for check in checked) else WORSE
+    show_result(checked, output, make_gate_document)
+    return 0 if all(check.is_allowed for check in checked) else FOUND
 
 
 def _simulate(path: Path, progress: Progress) -> Report:

@@ -9,6 +9,7 @@ import click
 
 from advisor.analysis.inputs.loading import Progress
 from advisor.cli.options.input_options import GIVE_LIVE_INPUT, StderrReporter, live_options
+from advisor.cli.options.option_types import EXISTING_FILE, PATH
 from advisor.cli.output import delayed_progress
 from advisor.knowledge.profiles import get_profile
 from advisor.model.inputs.source_data import ReadNote
@@ -20,14 +21,12 @@ from advisor.sources.recordings.pseudonyms import Pseudonyms
 from advisor.sources.recordings.recorder import Recorder, RecordingDetails
 from advisor.sources.specs import KubernetesSpec, PrometheusSpec, ScrapeSpec, SourceSpec
 
-_FILE = click.Path(exists=True, dir_okay=False, readable=True, path_type=Path)
-
 
 @click.command()
 @live_options
-@click.option("--out", type=click.Path(path_type=Path), required=True, metavar="DIR", help="A new or empty folder.")
-@click.option("--log", type=_FILE, metavar="FILE", help="The operator's log, copied when the scraping is over.")
-@click.option("--objects", type=_FILE, metavar="FILE", help="Object changes as JSON lines, copied likewise.")
+@click.option("--out", type=PATH, required=True, metavar="DIR", help="A new or empty folder.")
+@click.option("--log", type=EXISTING_FILE, metavar="FILE", help="The operator's log, copied when the scraping is over.")
+@click.option("--objects", type=EXISTING_FILE, metavar="FILE", help="Object changes as JSON lines, copied likewise.")
 @click.option("--all-series", is_flag=True, help="Keep every series, not only those that an analysis reads.")
 @click.option(
     "--pseudonyms",

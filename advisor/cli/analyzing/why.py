@@ -1,5 +1,6 @@
 """The command ``why``: what does a Ray object wait for?"""
 
+from functools import partial
 from pathlib import Path
 
 import click
@@ -26,7 +27,7 @@ def why(
     Name one, such as rayjob/train. Without a name it lists all in the namespace that are not ready. It only reads,
     and only in that namespace.
     """
-    from advisor.cli.output import show_document
+    from advisor.cli.output import show_result
     from advisor.report.documents.chain import make_chain_document
     from advisor.sources.kubernetes.api.client import ClientSettings
     from advisor.sources.kubernetes.chain_reader import ChainQuery, read_chains
@@ -35,10 +36,4 @@ def why(
         raise click.UsageError("Name one object, or none for all that are not ready.")
     query = ChainQuery.parse("/".join(words), namespace or "")
     report = read_chains(ClientSettings(kubeconfig=kubeconfig, context=context or ""), query)
-
-    def make_json() -> str:
-        from advisor.report.rendering.json_report import format_json
-
-        return format_json(report)
-
-    show_document(output, lambda: make_chain_document(report, is_named=bool(query.name)), make_json)
+    show_result(report, output, partial(make_chain_document, is_named=bool(query.name)))

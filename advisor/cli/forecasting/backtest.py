@@ -6,23 +6,21 @@ from typing import TYPE_CHECKING
 import click
 
 from advisor.analysis.inputs.loading import Progress
-from advisor.cli.options.option_types import output_option
-from advisor.cli.output import delayed_progress, show_document
+from advisor.cli.options.option_types import PATH, output_option
+from advisor.cli.output import delayed_progress, show_result
 
 if TYPE_CHECKING:
     from advisor.simulator.fitting.operating_point import OperatingPoint
 
-_PATH = click.Path(path_type=Path)
-
 
 @click.command()
-@click.argument("targets", nargs=-1, required=True, type=_PATH, metavar="DIR...")
+@click.argument("targets", nargs=-1, required=True, type=PATH, metavar="DIR...")
 @click.option(
     "--calibrate",
     "calibration",
     multiple=True,
     required=True,
-    type=_PATH,
+    type=PATH,
     metavar="DIR",
     help="A recording to calibrate on; one option for each.",
 )
@@ -36,13 +34,12 @@ def backtest(targets: tuple[Path, ...], calibration: tuple[Path, ...], draws: in
     """
     from advisor.analysis.operating_points import backtest as run_backtest
     from advisor.report.documents.backtest import make_backtest_document
-    from advisor.report.rendering.json_report import format_json
 
     with delayed_progress("reading") as progress:
         calibrated_on = [_load_point(path, progress) for path in calibration]
         points = [_load_point(path, progress) for path in targets]
         rows = list(run_backtest(calibrated_on, points, draws=draws, progress=progress))
-    show_document(output, lambda: make_backtest_document(rows), lambda: format_json(rows))
+    show_result(rows, output, make_backtest_document)
 
 
 def _load_point(path: Path, progress: Progress) -> "OperatingPoint":

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 import click
 
 from advisor.cli.options.option_types import Duration, NumberRange, output_option, reject_stray_options
-from advisor.cli.output import delayed_progress, show_document
+from advisor.cli.output import delayed_progress, show_result
 
 if TYPE_CHECKING:
     from advisor.analysis.whatif.sizing import PlannedLoad
@@ -88,7 +88,6 @@ def size(
     """
     from advisor.analysis.whatif.sizing import PlannedLoad, size_operator
     from advisor.analysis.whatif.sizing_document import make_sizing_document
-    from advisor.report.rendering.json_report import format_json
 
     counts = {"RayCluster": clusters, "RayJob": running_jobs, "RayService": running_services}
     given = [(kind, count) for kind, count in counts.items() if count]
@@ -116,7 +115,7 @@ def size(
     _reject_impossible(load, per_day or 0)
     with delayed_progress("simulating") as progress:
         sizing = size_operator(load, progress)
-    show_document(output, lambda: make_sizing_document(sizing), lambda: format_json(sizing))
+    show_result(sizing, output, make_sizing_document)
 
 
 def _reject_impossible(load: "PlannedLoad", per_day: int) -> None:

@@ -12,8 +12,8 @@ from advisor.analysis.inputs.source_opening import open_source
 from advisor.analysis.options import Options
 from advisor.cli.entry import INTERRUPTED
 from advisor.cli.options.input_options import StderrReporter, override_options, scrape_options
-from advisor.cli.options.option_types import NumberRange, option_group, output_option
-from advisor.cli.output import delayed_progress, show_document
+from advisor.cli.options.option_types import ENGINES, PATH, NumberRange, check_out, option_group, output_option
+from advisor.cli.output import delayed_progress, show_result
 from advisor.model.inputs.source_data import Setup
 from advisor.sources.forms import FileSpec
 from advisor.sources.specs import ScrapeSpec, SourceSpec
@@ -22,7 +22,6 @@ if TYPE_CHECKING:
     from advisor.analysis.inputs.loading import LoadedInput
     from advisor.analysis.whatif.scenario import Scenario
 
-_PATH = click.Path(path_type=Path)
 _FIRST_SEED = 1
 
 
@@ -93,7 +92,7 @@ whatif_inputs = option_group(
         click.option(
             "--recording",
             "recordings",
-            type=_PATH,
+            type=PATH,
             multiple=True,
             metavar="PATH",
             help="A recording to calibrate on; the load of the first one is tried. Two with different concurrency "
@@ -103,11 +102,11 @@ whatif_inputs = option_group(
         override_options,
         click.option(
             "--workload",
-            type=_PATH,
+            type=PATH,
             metavar="FILE",
             help="A workload file: a load to try, and a world if nothing is observed.",
         ),
-        click.option("--facts", type=_PATH, metavar="FILE", help="A facts file with a batch, or with rates and means."),
+        click.option("--facts", type=PATH, metavar="FILE", help="A facts file with a batch, or with rates and means."),
     ),
     _take_inputs,
 )
@@ -115,8 +114,6 @@ whatif_inputs = option_group(
 
 _Value = TypeVar("_Value")
 _MIN_TARGET_SECONDS = 0.001
-_ENGINES = ("local", "ray")
-"""As in advisor.analysis.engines.base, which is not imported to list the commands."""
 
 
 class _List(click.ParamType[tuple[_Value, ...]], Generic[_Value]):
@@ -183,7 +180,7 @@ def _parse_positive(text: str) -> float:
     metavar="SECONDS",
     help="Mean queue wait that is good enough.",
 )
-@click.option("--engine", type=click.Choice(_ENGINES), default="local", show_default=True, help="Where forecasts run.")
+@click.option("--engine", type=click.Choice(ENGINES), default="local", show_default=True, help="Where forecasts run.")
 @click.option("--workers", type=click.IntRange(1, 1024), help="Forecasts at a time.  [default: as many as cores]")
 @output_option("Format of the result.", "text", "json", "markdown", "html", argument="form")
 @click.option(
@@ -208,8 +205,7 @@ def whatif(
     file; a recording with --objects is best. Every combination of the settings is tried, along with the current ones.
     Ctrl-C shows what is finished.
     """
-    if file is not None and not file.absolute().parent.is_dir():
-        raise click.UsageError(f"--out: there is no folder {file.absolute().parent}.")
+    check_out(file)
     from advisor.analysis.engines.base import get_engine
     from advisor.analysis.whatif.forecast import ForecastRequest, WhatIfInterruptedError, forecast_settings
     from advisor.simulator.forecast import GridAxes
@@ -228,9 +224,8 @@ def whatif(
         except WhatIfInterruptedError as error:
             result, code = error.finished, INTERRUPTED
     from advisor.analysis.whatif.rendering import make_whatif_document
-    from advisor.report.rendering.json_report import format_json
 
-    show_document(form, lambda: make_whatif_document(result), lambda: format_json(result), verbose=verbose, file=file)
+    show_result(result, form, make_whatif_document, verbose=verbose, file=file)
     if code == INTERRUPTED:
         click.echo("interrupted", err=True)
     return code

@@ -6,12 +6,10 @@ from typing import Any, Final
 
 import click
 
-from advisor.cli.options.option_types import Duration, option_group, reject_stray_options, select_input
+from advisor.cli.options.option_types import ENGINES, PATH, Duration, option_group, reject_stray_options, select_input
 
-_ENGINES: Final = ("local", "ray")
-"""As in advisor.analysis.engines.base, which is not imported to list the commands."""
 _FORMS: Final = ("markdown", "html", "text")
-"""As in advisor.analysis.fleet, for the same reason."""
+"""As in advisor.analysis.fleet, which is not imported to list the commands."""
 _DEFAULT_SECONDS: Final = 120.0
 
 
@@ -44,7 +42,7 @@ fleet_options = option_group(
         click.option(
             "--fleet",
             "fleet_file",
-            type=click.Path(path_type=Path),
+            type=PATH,
             metavar="FILE",
             callback=select_input,
             help="A fleet file: many operators, a report of each in --out DIR, and one summary.",
@@ -66,7 +64,7 @@ fleet_options = option_group(
         click.option(
             "--report-form", type=click.Choice(_FORMS), help="Write each report in this format as well as JSON."
         ),
-        click.option("--engine", type=click.Choice(_ENGINES), help="Where operators are analysed.  [default: local]"),
+        click.option("--engine", type=click.Choice(ENGINES), help="Where operators are analysed.  [default: local]"),
     ),
     _take_fleet,
 )

@@ -2,7 +2,6 @@
 
 import shlex
 from collections.abc import Callable
-from pathlib import Path
 from typing import Any, Final
 
 import click
@@ -10,6 +9,8 @@ import click
 from advisor.analysis.inputs.loading import Progress
 from advisor.cli.entry import KUBECTL_PLUGIN
 from advisor.cli.options.option_types import (
+    EXISTING_FILE,
+    PATH,
     Command,
     Duration,
     NumberRange,
@@ -25,8 +26,6 @@ from advisor.sources.forms import FileSpec
 from advisor.sources.specs import KubernetesSpec, LiveSpec, PrometheusSpec, ScrapeSpec, SidecarSpec, SourceSpec
 from advisor.sources.text.log_time import SECONDS_BELOW
 
-_PATH: Final = click.Path(path_type=Path)
-_FILE: Final = click.Path(exists=True, dir_okay=False, readable=True, path_type=Path)
 _SHARED: Final = ("headers", "bearer_token_file", "ca_file", "insecure")
 """Options of --scrape that --prometheus and --sidecar use as well."""
 
@@ -70,8 +69,8 @@ scrape_options = option_group(
         ),
         click.option("--interval", type=Duration(), metavar="DURATION", help="Time between scrapes.  [default: 2s]"),
         click.option("--header", "headers", multiple=True, metavar="'NAME: VALUE'", help="An additional HTTP header."),
-        click.option("--bearer-token-file", type=_FILE, metavar="FILE", help="File with a bearer token."),
-        click.option("--ca-file", type=_FILE, metavar="FILE", help="CA certificates to trust, as PEM."),
+        click.option("--bearer-token-file", type=EXISTING_FILE, metavar="FILE", help="File with a bearer token."),
+        click.option("--ca-file", type=EXISTING_FILE, metavar="FILE", help="CA certificates to trust, as PEM."),
         click.option("--insecure", is_flag=True, help="Do not check the certificate."),
     ),
     _take_scrape,
@@ -140,13 +139,13 @@ prometheus_options = option_group(
             "--match", "matchers", multiple=True, metavar="MATCHER", help='An additional matcher, such as env="prod".'
         ),
         click.option("--user", metavar="NAME", help="Basic authentication."),
-        click.option("--password-file", type=_FILE, metavar="FILE", help="File with the password of --user."),
+        click.option("--password-file", type=EXISTING_FILE, metavar="FILE", help="File with the password of --user."),
         click.option(
             "--token-command", metavar="'COMMAND'", help="Prints a bearer token; runs again if it is refused."
         ),
         click.option("--tenant", metavar="ID", help="The tenant of a Mimir or Cortex (X-Scope-OrgID)."),
-        click.option("--client-cert", type=_FILE, metavar="FILE", help="A client certificate, as PEM."),
-        click.option("--client-key", type=_FILE, metavar="FILE", help="Its key, if it is in a separate file."),
+        click.option("--client-cert", type=EXISTING_FILE, metavar="FILE", help="A client certificate, as PEM."),
+        click.option("--client-key", type=EXISTING_FILE, metavar="FILE", help="Its key, if it is in a separate file."),
         click.option("--sigv4-region", metavar="REGION", help="Sign requests for AWS; needs the extra aws."),
     ),
     _take_prometheus,
@@ -213,7 +212,9 @@ kubernetes_options = option_group(
             help="The operator in the cluster of your kubeconfig: its metrics, log, settings and objects are read "
             "through the API server for 3 minutes, or --for. Without --for, analyze stops once the cause is certain.",
         ),
-        click.option("--kubeconfig", type=_FILE, metavar="FILE", help="Instead of $KUBECONFIG and ~/.kube/config."),
+        click.option(
+            "--kubeconfig", type=EXISTING_FILE, metavar="FILE", help="Instead of $KUBECONFIG and ~/.kube/config."
+        ),
         click.option("--context", metavar="NAME", help="A context of the kubeconfig.  [default: the current one]"),
         click.option("--operator", metavar="NAME", help="The operator's Deployment, if it is not found automatically."),
     ),
@@ -223,7 +224,7 @@ kubernetes_options = option_group(
 
 
 def _file_option(form: str, metavar: str, help: str) -> Callable[[Command], Command]:
-    return click.option(f"--{form}", type=_PATH, multiple=True, metavar=metavar, callback=select_input, help=help)
+    return click.option(f"--{form}", type=PATH, multiple=True, metavar=metavar, callback=select_input, help=help)
 
 
 def _take_files(values: dict[str, Any]) -> tuple[FileSpec, ...]:
@@ -239,7 +240,7 @@ def _take_files(values: dict[str, Any]) -> tuple[FileSpec, ...]:
 _file_options = option_group(
     "files",
     (
-        click.argument("paths", nargs=-1, type=_PATH, metavar="[FILE]...", callback=select_input),
+        click.argument("paths", nargs=-1, type=PATH, metavar="[FILE]...", callback=select_input),
         _file_option(
             "recording",
             "PATH",

@@ -3,6 +3,7 @@
 import functools
 import math
 from collections.abc import Callable, Sequence
+from pathlib import Path
 from typing import Any
 
 import click
@@ -11,6 +12,10 @@ from advisor.sources.text.log_time import parse_duration
 
 Command = Callable[..., object]
 
+PATH = click.Path(path_type=Path)
+EXISTING_FILE = click.Path(exists=True, dir_okay=False, readable=True, path_type=Path)
+ENGINES = ("local", "ray")
+"""As in advisor.analysis.engines.base, which is not imported to list the commands."""
 _MIN_SECONDS = 0.1
 _MAX_PORT = 65_535
 _HAS_INPUT = "advisor.has_input"
@@ -65,6 +70,19 @@ class Address(click.ParamType[tuple[str, int]]):
 def output_option(help: str, *forms: str, argument: str = "output") -> Callable[[Command], Command]:
     """Return the option ``--output``; the first form is the default."""
     return click.option("--output", argument, type=click.Choice(forms), default=forms[0], show_default=True, help=help)
+
+
+def set_option(help: str) -> Callable[[Command], Command]:
+    """Return the option ``--set``."""
+    return click.option("--set", "assignments", multiple=True, metavar="SECTION.NAME=VALUE", help=help)
+
+
+def check_out(path: Path | None, *, may_be_folder: bool = False) -> None:
+    """Reject an ``--out`` that cannot be written, before work that can take minutes."""
+    if path is not None and not path.absolute().parent.is_dir():
+        raise click.UsageError(f"--out: there is no folder {path.absolute().parent}.")
+    if path is not None and path.is_dir() and not may_be_folder:
+        raise click.UsageError(f"--out: {path} is a directory; name a file in it.")
 
 
 def option_group(

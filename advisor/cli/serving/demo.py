@@ -7,7 +7,10 @@ from typing import TYPE_CHECKING
 
 import click
 
+from advisor.cli.entry import FOUND, log_to_stderr
 from advisor.cli.options.option_types import Duration
+from advisor.cli.output import show_result
+from advisor.report.document_model import Document, Headline, Section, Table
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -20,7 +23,6 @@ _PORT = 8095
 _TICK_SECONDS = 0.1
 _CHECK_START = 1_767_225_600.0
 """2026-01-01 00:00 UTC; any time will do, since it is not shown."""
-_CHECK_FAILED = 1
 
 
 @click.command()
@@ -73,24 +75,22 @@ def _check() -> int:
         finally:
             operator.end()
     judged = judge(story, seen)
-    click.echo(_format_table(judged))
-    return 0 if all(result.is_right for result in judged) else _CHECK_FAILED
+    show_result(judged, "text", _make_document)
+    return 0 if all(result.is_right for result in judged) else FOUND
 
 
-def _format_table(judged: "Sequence[Judgement]") -> str:
-    rows = [("chapter", "expected", "found", "after", "")]
+def _make_document(judged: "Sequence[Judgement]") -> Document:
+    rows = []
     for result in judged:
         found = "no analysis" if result.found is None else result.found.value
         after = "" if result.after_seconds is None else f"{result.after_seconds:.0f} s"
         verdict = "right" if result.is_right else "WRONG"
         rows.append((result.chapter.name, result.chapter.expected.value, found, after, verdict))
-    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    lines = ("  ".join(text.ljust(width) for text, width in zip(row, widths, strict=True)) for row in rows)
-    return "\n".join(line.rstrip() for line in lines)
+    table = Table("Chapters", ("chapter", "expected", "found", "after", ""), rows)
+    return Document(Headline(), [Section("", [table])])
 
 
 def _run(port: int | None, *, opens: bool, seconds: float | None) -> int:
-    from advisor.cli.entry import log_to_stderr
     from advisor.cli.serving.live_demo import LiveDemo
     from advisor.service.demo.demo_operator import WatchIntervals
     from advisor.service.demo.story import Story

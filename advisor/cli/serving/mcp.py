@@ -13,7 +13,7 @@ from advisor.analysis.inputs.loading import ignore_progress
 from advisor.analysis.inputs.source_opening import open_source
 from advisor.cli.options.fleet_options import FleetOptions
 from advisor.cli.options.input_options import StderrReporter, input_options, require_input, take_shared
-from advisor.cli.options.option_types import option_group, select_input
+from advisor.cli.options.option_types import option_group, select_input, set_option
 from advisor.errors import SettingsError, make_install_hint
 from advisor.model.inputs.source_data import Setup
 from advisor.sources.specs import KubernetesSpec, PrometheusSpec, ScrapeSpec, SourceSpec
@@ -60,7 +60,7 @@ _service_option = option_group(
 @input_options
 @click.option("--fleet", type=_PATH, metavar="FILE", callback=select_input, help="A fleet file: many operators.")
 @click.option("--before", type=_PATH, help="A recording, facts file or JSON report from before a change.")
-@click.option("--set", "assignments", multiple=True, metavar="SECTION.NAME=VALUE", help="As for analyze.")
+@set_option("As for analyze.")
 @click.option("--call", "tool", metavar="TOOL", help="Print the answer of one tool, such as diagnose, and end.")
 @click.option("--with", "arguments", multiple=True, metavar="NAME=VALUE", help="An argument of that tool.")
 def mcp(

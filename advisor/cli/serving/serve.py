@@ -10,13 +10,14 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from advisor.cli.options.option_types import PATH
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from advisor.service.configuration.settings import Config
     from advisor.service.server import Advisor
 
-_FILE = click.Path(path_type=Path)
 _NAME = "kuberay"
 _END, _RELOAD = "end", "again"
 
@@ -24,7 +25,7 @@ _END, _RELOAD = "end", "again"
 @click.command()
 @click.option(
     "--config",
-    type=_FILE,
+    type=PATH,
     envvar="KUBERAY_ADVISOR_CONFIG",
     metavar="FILE",
     help="Settings and operators as TOML; see `kuberay-advisor docs service configuration`.",
@@ -38,7 +39,7 @@ _END, _RELOAD = "end", "again"
 @click.option(
     "--listen-port", type=click.IntRange(0, 65535), help="Port to serve at; 8095 by default, 0 for a free one."
 )
-@click.option("--store-path", type=_FILE, metavar="FILE", help="The history database.")
+@click.option("--store-path", type=PATH, metavar="FILE", help="The history database.")
 @click.option("--schedule-interval", metavar="DURATION", help="Time between analyses; 5m by default.")
 @click.option("--print-config", is_flag=True, help="Print each setting with its value and origin, and exit.")
 def serve(**requested: Any) -> int:

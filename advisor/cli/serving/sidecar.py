@@ -3,13 +3,12 @@
 import functools
 from collections.abc import Iterator
 from contextlib import contextmanager
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
 
 from advisor.cli.entry import log_to_stderr
-from advisor.cli.options.option_types import Address, Duration, NumberRange
+from advisor.cli.options.option_types import PATH, Address, Duration, NumberRange
 
 if TYPE_CHECKING:
     from queue import SimpleQueue
@@ -18,7 +17,14 @@ if TYPE_CHECKING:
 
 _STOP_TIMEOUT_SECONDS = 1.7
 """Time to stop after a signal; then the process exits in any case."""
-_FILE = click.Path(path_type=Path)
+_FIELDS = {
+    "scrape_interval": "scrape_interval_seconds",
+    "operator_cpu_limit": "operator_cpu_limit_cores",
+    "namespace": "namespaces",
+    "cpu_budget": "cpu_budget_cores",
+    "max_series": "most_series",
+}
+"""Fields of the settings that differ from their option's name, which is also that of its environment variable."""
 _option = functools.partial(click.option, show_default=True)
 
 
@@ -34,7 +40,7 @@ _option = functools.partial(click.option, show_default=True)
     metavar="CORES",
     help="The operator's CPU limit; scrapes take at most 10 % of it, and are rarer where they would take more.",
 )
-@_option("--log-file", type=_FILE, metavar="PATH", help="Follow the operator's log file.")
+@_option("--log-file", type=PATH, metavar="PATH", help="Follow the operator's log file.")
 @_option("--log-stdin", is_flag=True, help="Read the operator's log from standard input.")
 @_option(
     "--log-pod",
@@ -54,7 +60,7 @@ _option = functools.partial(click.option, show_default=True)
 @_option("--watch/--no-watch", default=True, help="Watch Ray objects, their Pods and Events, for queues and reasons.")
 @_option("--ray-logs", is_flag=True, help="Quote errors from the logs of Ray's failing containers and autoscalers.")
 @_option("--namespace", multiple=True, metavar="NAME", help="Watch this namespace only; may be repeated.")
-@_option("--kubeconfig", type=_FILE, metavar="FILE", help="How to reach the API server from outside a Pod.")
+@_option("--kubeconfig", type=PATH, metavar="FILE", help="How to reach the API server from outside a Pod.")
 @_option(
     "--qps",
     type=NumberRange(0.0, 10_000.0, min_open=True),
@@ -141,27 +147,8 @@ def _listen_for_stop() -> Iterator["SimpleQueue[None]"]:
 def _settings(requested: dict[str, Any]) -> "Settings":
     from advisor.sidecar.settings import LogPod, Settings
 
-    host, port = requested["listen"]
-    return Settings(
-        operator_metrics=requested["operator_metrics"],
-        scrape_interval_seconds=requested["scrape_interval"],
-        operator_cpu_limit_cores=requested["operator_cpu_limit"],
-        log_file=requested["log_file"],
-        log_stdin=requested["log_stdin"],
-        log_pod=None if requested["log_pod"] is None else LogPod.parse(requested["log_pod"]),
-        operator_pod=None if requested["operator_pod"] is None else LogPod.parse(requested["operator_pod"]),
-        from_start=requested["from_start"],
-        watch=requested["watch"],
-        ray_logs=requested["ray_logs"],
-        namespaces=requested["namespace"],
-        kubeconfig=requested["kubeconfig"],
-        qps=requested["qps"],
-        burst=requested["burst"],
-        reconcile_concurrency=requested["reconcile_concurrency"],
-        keys=requested["keys"],
-        cpu_budget_cores=requested["cpu_budget"],
-        memory_limit_bytes=requested["memory_limit"] << 20,
-        host=host,
-        port=port,
-        most_series=requested["max_series"],
-    )
+    values = {_FIELDS.get(name, name): value for name, value in requested.items()}
+    values["host"], values["port"] = values.pop("listen")
+    values["memory_limit_bytes"] = values.pop("memory_limit") << 20
+    values |= {name: LogPod.parse(values[name]) for name in ("log_pod", "operator_pod") if values[name] is not None}
+    return Settings(**values)
