@@ -128,7 +128,9 @@ def _mark_periods(report: Report) -> list[EpisodeReport]:
     return [*periods, EpisodeReport(episode=marked, findings=(), lost_seconds=0.0, is_verdict=True)]
 
 
-def draw_charts(charts: Iterable[Chart], prefix: str) -> Markup:
+def draw_charts(charts: Iterable[Chart], prefix: str, *, fewest_named: int = 2) -> Markup:
     """Draw charts in a grid; "" if there are none. ``prefix`` makes their IDs unique on a page."""
-    figures = blocks(draw_figure(chart, f"{prefix}-{index}") for index, chart in enumerate(charts))
+    figures = blocks(
+        draw_figure(chart, f"{prefix}-{index}", fewest_named=fewest_named) for index, chart in enumerate(charts)
+    )
     return figures and element("div", figures, class_="charts")

@@ -1,7 +1,6 @@
 """The running service: joins configuration, store, scheduler, pages and HTTP server."""
 
 import logging
-import math
 import random
 import secrets
 import threading
@@ -23,7 +22,7 @@ from advisor.analysis.whatif.runner import RunLimits, WhatIfRunner
 from advisor.errors import OutputError
 from advisor.service.configuration.settings import Config, WhatIfSettings
 from advisor.service.scheduling.scheduler import Scheduler
-from advisor.service.scheduling.targets import WatchPlan, make_watch_plan
+from advisor.service.scheduling.targets import AnalysisContext, WatchPlan, make_watch_plan
 from advisor.service.state.history import SampleHistory, StoreSink, load_sent_notices
 from advisor.service.state.lost_operators import LostOperators
 from advisor.service.state.notices import Notice, Notifier
@@ -72,7 +71,6 @@ class Advisor:
         self._kinds: dict[str, str] = {}
         self._webhooks: dict[WebhookSettings, Webhook] = {}
         self._scraping = threading.Event()
-        self._stale_seconds = math.inf
         self._access = _make_access(config, config.listen.host)
         self._watched = WatchPlan((), ())
         service = Service(
@@ -81,7 +79,7 @@ class Advisor:
             self._clock.wall,
             lambda name: self._kinds.get(name, "prometheus"),
             self._explain_not_stored,
-            lambda: self._stale_seconds,
+            lambda: _STALE_INTERVALS * self._schedule.interval_seconds,
             self.list_issues,
             whatif_runner=self._whatifs,
             change_rules=lambda: self.sink.changes.rules,
@@ -118,22 +116,22 @@ class Advisor:
         Operators that stay keep their state, and waiting notices go to the new webhook of the same kind. If a
         configured file cannot be read, nothing changes.
         """
-        plan = make_watch_plan(
-            config.operators,
-            config.schedule,
+        context = AnalysisContext(
             Options(),
-            history=self._history,
+            config.schedule.timeout_seconds,
+            config.schedule.last_seconds,
+            clock=self._clock,
             snapshots=self.store,
+            get_settings=self._history.get_settings,
             objects=self.objects,
             installations=self.sink.changes.installations,
-            clock=self._clock,
         )
+        plan = make_watch_plan(config.operators, context, self._history)
         self._access = _make_access(config, self._host)
         self.store.retention = config.store
         self._notifier.rules = config.notify
         self._notifier.service_url = config.notify.service_url or f"http://{_get_link_host(self._host)}:{self._port}"
         self._schedule = config.schedule
-        self._stale_seconds = _STALE_INTERVALS * config.schedule.interval_seconds
         self._replace_webhooks(make_webhooks(config.notify))
         # With short analysis intervals changes settle sooner.
         self.sink.changes.rules = ChangeRules(
@@ -145,7 +143,7 @@ class Advisor:
         self._watched = plan
         self._scraping = until = threading.Event()
         for scrape in plan.scrapes:
-            threading.Thread(target=scrape.run, args=(until,), name=f"scrape {scrape.name}", daemon=True).start()
+            threading.Thread(target=scrape.run, args=(until,), name=scrape.name, daemon=True).start()
 
     def stop(self) -> None:
         """Stop everything within a few seconds."""
@@ -195,7 +193,7 @@ class Advisor:
         before, after = dict(self._webhooks), {}
         for wanted_settings in wanted:
             known = before.pop(wanted_settings, None)
-            after[wanted_settings] = known or Webhook(wanted_settings, random.random, self._clock)
+            after[wanted_settings] = known or Webhook(wanted_settings, random.random)
             if known is None:
                 after[wanted_settings].start()
         self._webhooks = after

@@ -5,6 +5,7 @@ The URL is a secret: it is read from its file for each notice, and no error or l
 
 import logging
 import threading
+import time
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
@@ -19,7 +20,6 @@ from advisor.model.reason import Owner
 from advisor.report.rendering.markup import printable
 from advisor.service.configuration.settings import NotificationSettings
 from advisor.service.state.notices import Notice, NoticeKind
-from advisor.sources.metrics.scraping import Clock
 from advisor.sources.net.backoff import Backoff, retry_after_seconds
 from advisor.sources.net.http_client import Deadline, send_request
 from advisor.sources.net.http_url import HttpUrl
@@ -30,6 +30,7 @@ _MAX_WAITING: Final = 200
 _MAX_SLACK_NOTICES: Final = 20
 _MAX_SLACK_TEXT_LENGTH: Final = 600
 _MAX_URL_BYTES: Final = 8192
+_HEADERS: Final = {"Content-Type": "application/json", "User-Agent": "kuberay-advisor", "Connection": "close"}
 _SUCCESS: Final = range(200, 300)
 _RETRY_STATUSES: Final = frozenset({408, 425, 429, *range(500, 600)})
 _JITTER: Final = (0.5, 1.5)
@@ -131,10 +132,9 @@ class _RequestFailedError(Exception):
 class Webhook:
     """Sends notices one batch after the other; `random` spreads the pauses."""
 
-    def __init__(self, settings: WebhookSettings, random: Callable[[], float], clock: Clock | None = None) -> None:
+    def __init__(self, settings: WebhookSettings, random: Callable[[], float]) -> None:
         self._settings = settings
         self._random = random
-        self._clock = clock or Clock()
         self._lock = threading.Lock()
         self._waiting: deque[Notice] = deque()
         self._figures = WebhookFigures()
@@ -225,8 +225,10 @@ class Webhook:
         """Send one request, or raise a _RequestFailedError."""
         settings = self._settings
         url = _read_url(settings.url_file)
+        deadline = Deadline(time.monotonic, settings.timeout_seconds, settings.timeout_seconds)
         try:
-            status, retry_seconds = _post_body(url, settings.body(batch), settings.timeout_seconds, self._clock)
+            with send_request("POST", url, _HEADERS, deadline, body=settings.body(batch)) as response:
+                status, retry_seconds = response.status, retry_after_seconds(response.headers.get("Retry-After")) or 0.0
         except TimeoutError:
             raise _RequestFailedError(f"no answer within {settings.timeout_seconds:g} s") from None
         except OSError as error:
@@ -253,11 +255,3 @@ def _read_url(url_file: Path) -> HttpUrl:
         with suppress(ValueError):
             return HttpUrl.parse(text)
     raise _RequestFailedError(f"the file {url_file} holds no http or https URL on one line")
-
-
-def _post_body(url: HttpUrl, body: bytes, seconds: float, clock: Clock) -> tuple[int, float]:
-    """Send a POST; return the status, and the seconds of its ``Retry-After``."""
-    headers = {"Content-Type": "application/json", "User-Agent": "kuberay-advisor", "Connection": "close"}
-    deadline = Deadline(clock.monotonic, seconds, seconds)
-    with send_request("POST", url, headers, deadline, body=body) as response:
-        return response.status, retry_after_seconds(response.headers.get("Retry-After")) or 0.0

@@ -24,7 +24,7 @@ from advisor.errors import AdvisorError, NothingToAnalyseError
 from advisor.model.report import Report
 from advisor.model.results.whatif import WhatIf
 from advisor.report.report_wording import format_utc
-from advisor.service.mcp.background import run_in_background
+from advisor.service.background import run_in_background
 from advisor.service.mcp.operators import (
     MAX_LISTED,
     WAIT_SECONDS,

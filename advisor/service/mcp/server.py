@@ -13,8 +13,8 @@ from mcp.server.stdio import stdio_server
 from mcp.server.streamable_http_manager import StreamableHTTPSessionManager
 
 from advisor import __version__
+from advisor.service.background import run_in_background
 from advisor.service.mcp.answer_text import DATA_NOTICE, join_answer
-from advisor.service.mcp.background import run_in_background
 from advisor.service.mcp.operators import ToolCallError
 from advisor.service.mcp.resources import RESOURCES
 from advisor.service.mcp.tools import TOOLS

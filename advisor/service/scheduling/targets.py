@@ -7,16 +7,13 @@ at its time limit. Only samples that the service has stored itself are analysed 
 import logging
 import threading
 from collections.abc import Callable, Sequence
-from contextlib import closing
+from concurrent.futures import wait
 from dataclasses import dataclass, field, replace
-from queue import Empty, SimpleQueue
 from typing import Final, NamedTuple, Protocol
 
 from advisor.analysis import LoadedInput, Options, load_source, make_report
 from advisor.analysis.comparing.rollback import Installation
-from advisor.analysis.engines.base import TaskOutcome
-from advisor.analysis.engines.local import LocalEngine
-from advisor.analysis.inputs.fleet_sources import find_entries, get_observation_seconds
+from advisor.analysis.inputs.fleet_sources import find_entries
 from advisor.analysis.inputs.loading import Source
 from advisor.analysis.inputs.rollouts import NO_HISTORY, SettingsHistory, start_at_last_rollout
 from advisor.analysis.inputs.source_opening import open_source
@@ -25,9 +22,9 @@ from advisor.errors import AdvisorError, InputNotFoundError, NothingToAnalyseErr
 from advisor.model.report import Report
 from advisor.model.signal import Window
 from advisor.report.report_wording import format_utc
+from advisor.service.background import run_in_background, run_in_worker
 from advisor.service.configuration.operators import OperatorSpec
-from advisor.service.configuration.settings import ScheduleSettings
-from advisor.service.scheduling.background_scraper import BackgroundScraper, ScrapeSelection
+from advisor.service.scheduling.background_scraper import BackgroundScraper
 from advisor.service.scheduling.scheduler import Target
 from advisor.service.state.history import SampleHistory
 from advisor.service.state.object_index import ObjectIndex, ObjectList
@@ -66,10 +63,10 @@ class AnalysisResult(NamedTuple):
     """A report, and a what-if snapshot or the reason why there is none."""
 
     report: Report
-    snapshot: bytes | None
+    objects: ObjectList
+    installation: Installation
+    snapshot: bytes | None = None
     missing: str = ""
-    objects: ObjectList | None = None
-    installation: Installation = Installation()
 
 
 RunAnalysis = Callable[[AnalysisTask, float, threading.Event], AnalysisResult]
@@ -89,7 +86,7 @@ def _analyse(loaded: LoadedInput, task: AnalysisTask, *, with_snapshot: bool = T
     objects = ObjectList.from_report(report)._replace(chains=loaded.list_all_chains(), starts=starts, is_complete=True)
     rollout = max(loaded.observed.rollouts, default=None) if isinstance(loaded.observed, Observations) else None
     installation = Installation(loaded.args, loaded.placement, loaded.observed.choice.profile, rollout)
-    result = AnalysisResult(report, None, objects=objects, installation=installation)
+    result = AnalysisResult(report, objects, installation)
     if not with_snapshot:
         return result
     try:
@@ -104,24 +101,12 @@ def run_in_process(task: AnalysisTask, seconds: float, stop: threading.Event) ->
     An AdvisorError says why there is no result: the task raised it or was stopped, or its process died or took too
     long.
     """
-    outcomes: SimpleQueue[TaskOutcome[AnalysisResult]] = SimpleQueue()
-
-    def attempt() -> None:
-        try:
-            with closing(LocalEngine(1).attempt(analyse_task, [task], [seconds])) as attempts:
-                for _, outcome in attempts:
-                    outcomes.put(outcome)
-        except Exception as error:  # noqa: BLE001 - raised in the waiting thread
-            outcomes.put(TaskOutcome(error=error))
-
     # A waiting engine cannot be stopped, so it waits in a daemon thread. An abandoned one ends at its time limit or
     # with the service.
-    threading.Thread(target=attempt, name=f"engine {task.spec.name}", daemon=True).start()
+    future = run_in_background(lambda: run_in_worker(analyse_task, task, seconds), f"engine {task.spec.name}")
     while not stop.is_set():
-        try:
-            return outcomes.get(timeout=_POLL_SECONDS).get()
-        except Empty:
-            continue
+        if wait([future], _POLL_SECONDS).done:
+            return future.result()
     raise AdvisorError("stopped", where=task.spec.name)
 
 
@@ -129,8 +114,7 @@ def run_in_process(task: AnalysisTask, seconds: float, stop: threading.Event) ->
 class AnalysisContext:
     """Parameters that all analyses of a service share.
 
-    `timeout_seconds` does not include scraping. `last_seconds` is the time range of stored samples. What-if snapshots
-    are dropped without a store for them.
+    `last_seconds` is the time range of stored samples. What-if snapshots are dropped without a store for them.
     """
 
     options: Options
@@ -172,14 +156,9 @@ class OperatorTarget:
         return self.spec.name
 
     @property
-    def _seconds(self) -> float:
-        observing = 0.0 if self.spec.sidecar is not None else get_observation_seconds(self.spec.entry())
-        return self.context.timeout_seconds + observing
-
-    @property
     def limit_seconds(self) -> float:
         """Return the time limit of one analysis, with process start."""
-        return self.context.timeout_seconds if self.history is not None else self._seconds + _GRACE_SECONDS
+        return self.context.timeout_seconds + (_GRACE_SECONDS if self.history is None else 0.0)
 
     @property
     def retry_seconds(self) -> float | None:
@@ -194,7 +173,7 @@ class OperatorTarget:
             raise InputNotFoundError(f"no data{since}: {outage.error}", where=outage.url, hint=outage.hint)
         task = AnalysisTask(self.spec, now, context.options, context.get_settings(self.name))
         if self.history is None:
-            result = context.run(task, self._seconds, stop)
+            result = context.run(task, context.timeout_seconds, stop)
         else:
             source = self.history.source(self.name, Window(now - context.last_seconds, now))
             loaded = load_source(source, overrides=self.spec.to_source().overrides)
@@ -205,7 +184,7 @@ class OperatorTarget:
                 context.snapshots.set_whatif_snapshot(self.name, now, result.snapshot, result.missing)
             except StoreWriteError as error:
                 _LOG.debug("%s: the what-if snapshot was not stored: %s", self.name, error)
-        if context.objects is not None and result.objects is not None:
+        if context.objects is not None:
             context.objects.keep(self.name, result.objects)
         return result.report
 
@@ -259,43 +238,21 @@ class WatchPlan(NamedTuple):
     scrapes: tuple[BackgroundScraper, ...]
 
 
-def make_watch_plan(
-    operators: Sequence[OperatorSpec],
-    schedule: ScheduleSettings,
-    options: Options,
-    *,
-    history: SampleHistory | None = None,
-    run: RunAnalysis = run_in_process,
-    clock: Clock | None = None,
-    snapshots: Store | None = None,
-    objects: ObjectIndex | None = None,
-    installations: dict[str, Installation] | None = None,
-) -> WatchPlan:
-    """Create targets and scrapers for the configured operators.
-
-    Without `history`, each analysis scrapes for the operator's ``for`` time. A missing CA file raises an
-    InputNotFoundError.
-    """
-    clock = clock or Clock()
-    context = AnalysisContext(options, schedule.timeout_seconds, schedule.last_seconds, run, clock, snapshots)
-    context = replace(context, objects=objects)
-    if history is not None:
-        context = replace(context, get_settings=history.get_settings)
-    if installations is not None:
-        context = replace(context, installations=installations)
+def make_watch_plan(operators: Sequence[OperatorSpec], context: AnalysisContext, history: SampleHistory) -> WatchPlan:
+    """Create targets and scrapers for the configured operators; a missing CA file raises an InputNotFoundError."""
     targets: list[Target] = []
     scrapes: list[BackgroundScraper] = []
     for spec in operators:
         if spec.fleet is not None:
             targets.append(StoreDiscovery(spec, context))
-        elif spec.scrape is not None and history is not None:
-            scrapers = _make_scrapers(spec.name, spec.scrape, history, clock)
+        elif spec.scrape is not None:
+            scrapers = _make_scrapers(spec.name, spec.scrape, history, context.clock)
             targets.append(OperatorTarget(spec, context, history, scrapers))
             scrapes.extend(scrapers)
         else:
             targets.append(OperatorTarget(spec, context))
-            if spec.sidecar is not None and history is not None:
-                scrapes.append(_make_sidecar_scraper(spec.name, spec.sidecar, history, clock))
+            if spec.sidecar is not None:
+                scrapes.append(_make_sidecar_scraper(spec.name, spec.sidecar, history, context.clock))
     return WatchPlan(tuple(targets), tuple(scrapes))
 
 
@@ -318,5 +275,6 @@ def _make_sidecar_scraper(operator: str, spec: SidecarSpec, history: SampleHisto
         parse_duration(spec.interval),
         history=history,
         clock=clock,
-        wanted=ScrapeSelection(SIDECAR_SELECTION, _MAX_SIDECAR_SAMPLES),
+        selection=SIDECAR_SELECTION,
+        max_samples=_MAX_SIDECAR_SAMPLES,
     )

@@ -74,6 +74,11 @@ class Change:
         return read_changed(self.settings)
 
     @property
+    def description(self) -> str:
+        """Its settings and release in words."""
+        return format_changed(self.changed)
+
+    @property
     def outcome(self) -> Outcome | None:
         """Its verdict; None while the first one is still to come."""
         if self.measured is not None:

@@ -20,9 +20,6 @@ from advisor.signals.samples.series_names import KEY_NAMES, PRIORITY_NAMES, SELE
 Key = TypeVar("Key", bound=Hashable)
 Value = TypeVar("Value")
 _MAX_ENTRIES: Final = 32
-SPANS: Final = {"1h": 3600.0, "6h": 6 * 3600.0, "24h": 86_400.0, "7d": 7 * 86_400.0}
-"""Time ranges in seconds, by name in the URL."""
-DEFAULT_SPAN: Final = "1h"
 _INTERVALS: Final = 240
 _MIN_SECONDS: Final = 1.0
 _MAX_SECONDS: Final = 60.0

@@ -4,7 +4,6 @@ from typing import NamedTuple
 
 from advisor.analysis.owners import Problem
 from advisor.diagnosis.engine import rule_for
-from advisor.model.inputs.change import format_changed
 from advisor.model.report import Report
 from advisor.report.reason_wording import name_objects
 from advisor.report.summary import make_summary
@@ -46,7 +45,7 @@ def describe_problem(report: Report, problem: Problem) -> NoticeText:
 
 def describe_verdict(report: Report, change: Change) -> NoticeText:
     """Describe the verdict on a change of settings, and how to go back if it got worse."""
-    summary = f"{format_changed(change.changed)}: {VERDICTS[change.outcome]}. {explain_verdict(change)}"
+    summary = f"{change.description}: {VERDICTS[change.outcome]}. {explain_verdict(change)}"
     if change.measured is None or not change.measured.patches_back:
         return NoticeText(summary)
     step = describe_going_back(report, change.changed)

@@ -16,7 +16,6 @@ from msgspec.structs import replace
 from advisor.analysis.owners import Problem, count_by_namespace, list_problems
 from advisor.diagnosis.engine import rule_for
 from advisor.model.finding import Finding, FindingCode, Severity
-from advisor.model.inputs.change import format_changed
 from advisor.model.reason import Owner
 from advisor.model.report import Report
 from advisor.model.results.comparison import Outcome
@@ -254,9 +253,7 @@ class Notifier:
         first, severity = report.findings[0], Severity.INFO
         if change.outcome is Outcome.WORSE:
             severity = first.severity if report.change else Severity.WARNING
-        sent = SentNotice(
-            sent_at=time, is_open=False, severity=severity, title=f"Changed: {format_changed(change.changed)}"
-        )
+        sent = SentNotice(sent_at=time, is_open=False, severity=severity, title=f"Changed: {change.description}")
         text = describe_verdict(report, change)
         notice = _make_notice(operator, NoticeKind.CHANGE, first.code, sent, text, time, report.verdict)
         return (self._add_link(replace(notice, outcome=change.outcome), "changes"),)

@@ -4,17 +4,16 @@ import os
 import tempfile
 import threading
 import time
-from contextlib import closing
 from pathlib import Path
 from typing import Final
 
 from advisor.analysis import Options, make_report
-from advisor.analysis.engines.local import LocalEngine
 from advisor.analysis.inputs.source_opening import open_source
 from advisor.analysis.whatif.runner import BusyError, RateLimiter
 from advisor.errors import AdvisorError, InputFormatError, OutputError
 from advisor.model.inputs.source_data import Setup
 from advisor.model.report import Report
+from advisor.service.background import run_in_worker
 from advisor.sources.forms import FileSpec
 from advisor.sources.specs import SourceSpec
 
@@ -73,8 +72,7 @@ class PasteRunner:
     def _run(self, path: Path, text: str) -> Report:
         path.write_text(text, encoding="utf-8", errors="replace")
         try:
-            with closing(LocalEngine(1).attempt(_analyse_file, [path], [self._seconds])) as outcomes:
-                return next(outcomes)[1].get()
+            return run_in_worker(_analyse_file, path, self._seconds)
         except AdvisorError as error:
             error.where = error.where.replace(f"{path.parent}{os.sep}", "")
             raise

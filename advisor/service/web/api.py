@@ -31,10 +31,12 @@ from advisor.service.web.page_layout import make_error_response
 from advisor.service.web.request_args import (
     MAX_DIGITS,
     abort_unknown_report,
+    abort_unknown_run,
     get_report_or_abort,
     get_status_or_404,
     get_time_range,
-    load_reports,
+    load_report,
+    parse_number,
 )
 from advisor.service.web.whatif_requests import make_refusal, make_run_values, start_whatif
 
@@ -77,9 +79,7 @@ def create_api(service: Service) -> Blueprint:
 
 def _operators(service: Service) -> Response:
     limit, after = _get_limit(), request.args.get("after", "")
-    statuses = sorted(
-        (status for status in service.store.statuses() if status.operator > after), key=lambda status: status.operator
-    )
+    statuses = [status for status in service.store.statuses() if status.operator > after]
     page = statuses[:limit]
     next_url = url_for("api.operators", limit=limit, after=page[-1].operator) if len(statuses) > limit else None
     return _encode({"operators": make_status_list(service, page), "next": next_url})
@@ -115,8 +115,9 @@ def _changes(service: Service, name: str) -> Response:
 
 def _compare(service: Service) -> Response:
     first, second = (get_report_or_abort(service.store, name, request.args.get(name, "")) for name in ("a", "b"))
-    before, after = load_reports(service, first, second)
-    comparison = compare_reports(before, after, service.change_rules().comparison)
+    comparison = compare_reports(
+        load_report(service, first), load_report(service, second), service.change_rules().comparison
+    )
     return _encode({"before": make_report_values(first), "after": make_report_values(second), "comparison": comparison})
 
 
@@ -164,7 +165,7 @@ def _start_whatif(service: Service, name: str) -> Response:
 def _whatif(service: Service, run_id: str) -> Response:
     run = None if service.whatif_runner is None else service.whatif_runner.get_run(run_id)
     if service.whatif_runner is None or run is None:
-        abort(HTTPStatus.NOT_FOUND, "this what-if run is not stored any more; start it again")
+        abort_unknown_run()
     if request.method == "DELETE":
         service.whatif_runner.cancel(run_id)
         return Response(status=HTTPStatus.NO_CONTENT)
@@ -213,11 +214,7 @@ def _get_limit() -> int:
 
 def _get_number(name: str) -> int | None:
     text = request.args.get(name)
-    if text is None:
-        return None
-    if not text.isascii() or not text.isdigit() or len(text) > MAX_DIGITS:
-        abort(HTTPStatus.BAD_REQUEST, f"{name} must be a whole number, not {text!r}")
-    return int(text)
+    return None if text is None else parse_number(name, text)
 
 
 def _encode(value: object) -> Response:

@@ -10,9 +10,9 @@ from advisor.model.inputs.change import RELEASE
 from advisor.service.state.change_log import Change
 from advisor.service.state.change_wording import explain_verdict
 from advisor.service.state.freshness import Outdated, explain_outdated, get_health, get_platform_health
-from advisor.service.state.load_history import SPANS
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import OperatorStatus, ReportRow
+from advisor.service.web.request_args import TimeRange
 
 MAX_KEYS: Final = 20
 """Maximum number of keys on a page."""
@@ -55,26 +55,26 @@ def make_report_values(row: ReportRow, *, is_present: bool = False) -> Mapping[s
     return {"id": row.id, "time": row.time, "verdict": verdict, "report": url_for("api.report", number=row.id)}
 
 
-def make_key_values(service: Service, name: str, window: str, limit: int) -> dict[str, Any]:
+def make_key_values(service: Service, name: str, span: TimeRange, limit: int) -> dict[str, Any]:
     """Return the history of an operator's top keys; `history` may be None."""
-    history = service.loads.keys(name, SPANS[window])
+    history = service.loads.keys(name, span.seconds)
     if history is not None and len(history.keys) > limit:
         left_out = history.keys_left_out + len(history.keys) - limit
         history = msgspec.structs.replace(history, keys=history.keys[:limit], keys_left_out=left_out)
-    return {**_make_source_values(service, name, window), "history": history}
+    return {**_make_source_values(service, name, span), "history": history}
 
 
-def make_priority_values(service: Service, name: str, window: str) -> dict[str, Any]:
+def make_priority_values(service: Service, name: str, span: TimeRange) -> dict[str, Any]:
     """Return the history of an operator's priorities; `history` may be None."""
-    return {**_make_source_values(service, name, window), "history": service.loads.priorities(name, SPANS[window])}
+    return {**_make_source_values(service, name, span), "history": service.loads.priorities(name, span.seconds)}
 
 
-def _make_source_values(service: Service, name: str, window: str) -> dict[str, Any]:
+def _make_source_values(service: Service, name: str, span: TimeRange) -> dict[str, Any]:
     """Return the operator's source and the state of its samples."""
     return {
         "operator": name,
         "source": service.kind(name),
-        "window": window,
+        "window": span.name,
         "sampled_until": service.store.sampled_until(name),
         "problem": service.keeping(name),
     }

@@ -26,7 +26,6 @@ from advisor.service.state.change_wording import explain_verdict
 from advisor.service.state.freshness import Outdated, explain_outdated
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import OperatorStatus
-from advisor.service.web.pages.changes import describe_change
 from advisor.service.web.whatif_requests import start_whatif
 
 _POLL_SECONDS: Final = 0.1
@@ -105,7 +104,7 @@ class StoredOperators:
         if not changes:
             return LastChange("The service has seen no change of this operator's settings.")
         change = changes[0] if changed_at is None else min(changes, key=lambda change: abs(change.time - changed_at))
-        text = f"Change seen at {format_utc(change.time)} UTC: {describe_change(change)}."
+        text = f"Change seen at {format_utc(change.time)} UTC: {change.description}."
         if change.measured is None:
             return LastChange(f"{text} Its effect is unknown. {explain_verdict(change)}")
         return LastChange(text, change.measured.comparison, (self.get_report(name).report,))

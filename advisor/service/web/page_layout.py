@@ -1,20 +1,19 @@
 """Responses with pages, exported files, static files, and errors (for the API as RFC 9457)."""
 
 import hashlib
-import math
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
-from datetime import UTC, datetime
 from functools import cache
 from http import HTTPStatus
 from importlib.resources import files
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 from urllib.parse import quote, urlencode
 
 import msgspec
 from flask import Response, abort, current_app, request, url_for
 
+from advisor.model.formatting import format_instant
 from advisor.report.document_model import Block, Document, Headline, Paragraph, Section, Span
 from advisor.report.rendering import html_document
 from advisor.report.rendering.html_document import page, served_page, style_text
@@ -85,8 +84,7 @@ class View:
 
 def make_time_span(unix_seconds: float, href: str = "") -> Span:
     """Format a time as UTC; scripts convert it to the browser's time zone."""
-    stamp = datetime.fromtimestamp(unix_seconds, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
-    return Span(f"{format_utc(unix_seconds)} UTC", href=href, instant=stamp)
+    return Span(f"{format_utc(unix_seconds)} UTC", href=href, instant=format_instant(unix_seconds))
 
 
 HTML_TYPE: Final = "text/html; charset=utf-8"
@@ -134,6 +132,11 @@ def render_view(view: View) -> Response:
         response.add_etag()
         response.make_conditional(request)
     return response
+
+
+def redirect_to(address: str) -> Response:
+    """Send the browser on to a page, after a POST."""
+    return Response(status=HTTPStatus.SEE_OTHER, headers={"Location": address})
 
 
 def is_export() -> bool:
@@ -187,16 +190,31 @@ def _alerts() -> list[Block]:
 
 
 def _navigation(view: View) -> Markup:
-    places = [_place(endpoint, title, url_for(endpoint)) for endpoint, title in _PLACES]
-    parts = [element("nav", blocks(places), class_="places", aria_label="Pages")]
+    def link(places: Sequence[tuple[str, str]], **values: Any) -> Markup:
+        return blocks(
+            render_link(title, url_for(endpoint, **values), is_current=endpoint == request.endpoint)
+            for endpoint, title in places
+        )
+
+    parts = [element("nav", link(_PLACES), class_="places", aria_label="Pages")]
     if view.operator:
-        tabs = [_place(endpoint, title, url_for(endpoint, name=view.operator)) for endpoint, title in _TABS]
-        parts.append(element("nav", blocks(tabs), class_="places tabs", aria_label="Pages of this operator"))
+        tabs = link(_TABS, name=view.operator)
+        parts.append(element("nav", tabs, class_="places tabs", aria_label="Pages of this operator"))
     return blocks(parts)
 
 
-def _place(endpoint: str, title: str, address: str) -> Markup:
-    return element("a", title, href=address, aria_current="page" if request.endpoint == endpoint else None)
+def render_link(text: str, address: str, *, is_current: bool) -> Markup:
+    """Render a link of a navigation."""
+    return element("a", text, href=address, aria_current="page" if is_current else None)
+
+
+def render_select(label: str, name: str, options: Mapping[str, str], chosen: str) -> Markup:
+    """Render a labelled choice; `options` has the text of each value."""
+    items = (
+        element("option", text, value=value, selected="" if value == chosen else None)
+        for value, text in options.items()
+    )
+    return element("label", label, element("select", blocks(items), name=name))
 
 
 def _render_footer(view: View) -> Markup:
@@ -277,18 +295,11 @@ _FORMS: Final = {
 }
 
 
-def make_error_response(status: HTTPStatus, detail: str, *, retry_seconds: float | None = None) -> Response:
+def make_error_response(status: HTTPStatus, detail: str) -> Response:
     """Create an error response in the format of the requested path.
 
     `detail` says what is wrong and what to do, without capital letter and full stop.
     """
-    response = _problem(status, detail)
-    if retry_seconds is not None:
-        response.headers["Retry-After"] = f"{max(1, math.ceil(retry_seconds))}"
-    return response
-
-
-def _problem(status: HTTPStatus, detail: str) -> Response:
     if request.path.startswith(_API) or request.path == "/mcp":
         body = {"type": "about:blank", "title": status.phrase, "status": int(status), "detail": detail}
         return Response(msgspec.json.encode(body), status=status, content_type=PROBLEM_TYPE)

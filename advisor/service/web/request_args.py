@@ -2,15 +2,34 @@
 
 from dataclasses import dataclass
 from http import HTTPStatus
-from typing import Final, NoReturn
+from typing import Final, NamedTuple, NoReturn
 
 from flask import abort, request
 
 from advisor.model.report import Report
-from advisor.service.state.load_history import DEFAULT_SPAN, SPANS
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import OperatorStatus, ReportRow
+from advisor.service.store.retention import DAY, HOUR
 from advisor.service.store.store import Store
+
+
+class TimeRange(NamedTuple):
+    """Time range of a history: its name in the URL, its length, and its words after "the"."""
+
+    name: str
+    seconds: float
+    words: str
+
+
+TIME_RANGES: Final = {
+    span.name: span
+    for span in (
+        TimeRange("1h", HOUR, "last hour"),
+        TimeRange("6h", 6 * HOUR, "last 6 hours"),
+        TimeRange("24h", DAY, "last 24 hours"),
+        TimeRange("7d", 7 * DAY, "last 7 days"),
+    )
+}
 
 
 def get_status_or_404(service: Service, operator: str) -> OperatorStatus:
@@ -18,12 +37,18 @@ def get_status_or_404(service: Service, operator: str) -> OperatorStatus:
     return service.store.status(operator) or abort_unknown_operator(operator)
 
 
-def get_time_range() -> str:
-    """Return the requested time range, one of `SPANS`."""
-    window = request.args.get("window", DEFAULT_SPAN)
-    if window not in SPANS:
-        abort(HTTPStatus.BAD_REQUEST, f"window must be one of {', '.join(SPANS)}, not {window!r}")
-    return window
+def get_time_range() -> TimeRange:
+    """Return the requested time range."""
+    window = request.args.get("window", "1h")
+    if window not in TIME_RANGES:
+        abort(HTTPStatus.BAD_REQUEST, f"window must be one of {', '.join(TIME_RANGES)}, not {window!r}")
+    return TIME_RANGES[window]
+
+
+def abort_if_unknown(service: Service, operator: str) -> None:
+    """Abort the request if an operator is neither stored nor watched."""
+    if operator not in service.store.operators() and all(target.name != operator for target in service.targets()):
+        abort_unknown_operator(operator)
 
 
 def abort_unknown_operator(name: str) -> NoReturn:
@@ -36,25 +61,32 @@ def abort_unknown_report(number: int | str) -> NoReturn:
     abort(HTTPStatus.NOT_FOUND, f"report {number} is not stored (any more)")
 
 
+def abort_unknown_run() -> NoReturn:
+    """Abort the request because the what-if run is not stored."""
+    abort(HTTPStatus.NOT_FOUND, "this what-if run is not stored any more; start it again")
+
+
 _LATE_RATIO: Final = 0.5
 """Tolerance: the report "an hour ago" may be up to 1.5 hours old."""
 MAX_DIGITS: Final = 18
 """Longest ID that surely fits SQLite's integers."""
+_MAX_PAGE_DIGITS: Final = 7
+
+
+def parse_number(parameter: str, text: str, max_digits: int = MAX_DIGITS) -> int:
+    """Return the whole number that a parameter holds."""
+    if not text.isascii() or not text.isdigit() or len(text) > max_digits:
+        abort(HTTPStatus.BAD_REQUEST, f"{parameter} must be a whole number, not {text!r:.40}")
+    return int(text)
 
 
 def get_report_or_abort(store: Store, parameter: str, text: str) -> ReportRow:
     """Return the report whose ID a parameter holds."""
-    if not text.isascii() or not text.isdigit() or len(text) > MAX_DIGITS:
-        abort(HTTPStatus.BAD_REQUEST, f"{parameter} must be the number of a report, not {text!r:.40}")
-    return store.row(int(text)) or abort_unknown_report(text)
+    return store.row(parse_number(parameter, text)) or abort_unknown_report(text)
 
 
-def load_reports(service: Service, first: ReportRow, second: ReportRow) -> tuple[Report, Report]:
-    """Load two whole reports."""
-    return _load_report(service, first), _load_report(service, second)
-
-
-def _load_report(service: Service, row: ReportRow) -> Report:
+def load_report(service: Service, row: ReportRow) -> Report:
+    """Load a whole report, or abort with 404."""
     return service.report(row) or abort_unknown_report(row.id)
 
 
@@ -76,17 +108,10 @@ class Page:
     last: int
 
 
-def get_page(count: int, number: int, size: int) -> Page:
-    """Return the page of this number, or the last one."""
+def get_page(count: int, size: int) -> Page:
+    """Return the requested page of a list, or the last one."""
     pages = max(1, -(-count // size))
-    number = min(max(1, number), pages)
+    requested = parse_number("page", request.args.get("page", "1"), _MAX_PAGE_DIGITS)
+    number = min(max(1, requested), pages)
     first = (number - 1) * size
     return Page(number, pages, first + 1, min(count, first + size))
-
-
-def get_page_number() -> int:
-    """Return the requested page of a list."""
-    page = request.args.get("page", "1")
-    if not page.isascii() or not page.isdigit() or len(page) > len(str(10**6)):
-        abort(HTTPStatus.BAD_REQUEST, f"page must be a whole number, not {page!r}")
-    return int(page)

@@ -1,5 +1,6 @@
 """Handling of what-if requests, shared by pages and API."""
 
+import math
 from collections.abc import Mapping
 from dataclasses import dataclass
 from http import HTTPStatus
@@ -7,7 +8,7 @@ from typing import Any
 
 from flask import Response, g, url_for
 
-from advisor.analysis.whatif.candidate_settings import CandidateSettings, InvalidCandidateError, parse_candidate
+from advisor.analysis.whatif.candidate_settings import InvalidCandidateError, parse_candidate
 from advisor.analysis.whatif.runner import BusyError, WhatIfRun
 from advisor.analysis.whatif.scenario import WhatIfSnapshot, decode_snapshot
 from advisor.errors import AdvisorError, InputError, NothingToAnalyseError
@@ -61,19 +62,19 @@ def make_refusal(error: AdvisorError) -> Response:
     """Create the error response for a run that was not accepted."""
     if isinstance(error, BusyError):
         status = HTTPStatus.TOO_MANY_REQUESTS if error.is_readers else HTTPStatus.SERVICE_UNAVAILABLE
-        seconds = max(1, round(error.retry_seconds))
-        return make_error_response(
-            status, f"{error.message}; try again in {seconds} s", retry_seconds=error.retry_seconds
-        )
+        seconds = max(1, math.ceil(error.retry_seconds))
+        response = make_error_response(status, f"{error.message}; try again in {seconds} s")
+        response.headers["Retry-After"] = f"{seconds}"
+        return response
     return make_error_response(
         HTTPStatus.BAD_REQUEST if isinstance(error, InvalidCandidateError) else HTTPStatus.CONFLICT, error.message
     )
 
 
-def get_page_address(operator: str, candidate: CandidateSettings, run: str | None = None) -> str:
-    """Return the URL of the page with these settings and the run's result."""
-    values: dict[str, Any] = {**candidate.texts(), **({} if run is None else {"run": run})}
-    return url_for("pages.whatif", name=operator, **values)
+def get_page_address(run: WhatIfRun) -> str:
+    """Return the URL of the page with a run's settings and result."""
+    values: dict[str, Any] = {**run.candidate.texts(), "run": run.id}
+    return url_for("pages.whatif", name=run.operator, **values)
 
 
 def make_run_values(run: WhatIfRun) -> Mapping[str, Any]:
@@ -90,5 +91,5 @@ def make_run_values(run: WhatIfRun) -> Mapping[str, Any]:
         "answer": run.answer,
         "around": run.around,
         "run": url_for("api.whatif", run=run.id),
-        "page": get_page_address(run.operator, run.candidate, run.id),
+        "page": get_page_address(run),
     }

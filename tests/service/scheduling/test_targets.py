@@ -116,7 +116,9 @@ def make_inline_plan(
     config: Config, history: "MemoryHistory | None" = None, bases: "SnapshotRecorder | None" = None
 ) -> WatchPlan:
     """Build a watch plan that analyses in this process."""
-    return make_watch_plan(config.operators, config.schedule, OPTIONS, history=history, run=run_inline, snapshots=bases)
+    schedule = config.schedule
+    context = AnalysisContext(OPTIONS, schedule.timeout_seconds, schedule.last_seconds, run_inline, snapshots=bases)
+    return make_watch_plan(config.operators, context, history or MemoryHistory())
 
 
 @dataclass
@@ -165,16 +167,6 @@ def test_sidecar_is_analysed_with_configured_name_and_args() -> None:
     assert target.limit_seconds == 35.0
 
 
-@pytest.mark.usefixtures("patient_scrapes")
-def test_scrape_without_history_adds_its_duration_to_the_time_limit() -> None:
-    with serving(sequence(snapshots())) as server:
-        config = configured({"name": "eu", "scrape": {"urls": [server.url], "for": "0.6s", "interval": "0.1s"}})
-        (target,) = make_inline_plan(config).targets
-        assert target.limit_seconds == pytest.approx(35.6)
-        report = target.analyse(GOING)
-    assert (report.operator, report.source.kind) == ("eu", "scrape")
-
-
 def test_unreachable_store_raises() -> None:
     config = configured({"name": "eu", "prometheus": {"url": "http://127.0.0.1:1"}})
     (target,) = make_inline_plan(config).targets
@@ -189,12 +181,10 @@ def test_each_source_kind_gets_its_targets_and_scrapers(tmp_path: Path) -> None:
         {"name": "c", "sidecar": {"url": "http://x"}},
         {"name": "d", "fleet": {"url": "http://x"}},
     )
-    without = make_inline_plan(config)
-    assert [target.name for target in without.targets] == ["a", "b", "c", "d"]
-    assert isinstance(without.targets[3], StoreDiscovery)
-    assert without.targets[3].limit_seconds == 30.0
-    assert without.scrapes == ()
-    kept = make_inline_plan(config, history=MemoryHistory())
+    kept = make_inline_plan(config)
+    assert [target.name for target in kept.targets] == ["a", "b", "c", "d"]
+    assert isinstance(kept.targets[3], StoreDiscovery)
+    assert kept.targets[3].limit_seconds == 30.0
     assert [target.history is not None for target in kept.targets[:3]] == [False, True, False]
     assert [scrape.name for scrape in kept.scrapes] == ["scrape b 127.0.0.1:1", "scrape b 127.0.0.1:2", "scrape c x:80"]
     lost = configured({"name": "b", "scrape": {"urls": ["https://x"], "ca_file": str(tmp_path / "none.pem")}})
@@ -283,7 +273,7 @@ def test_stop_does_not_wait_for_the_process() -> None:
 
 
 def test_engine_start_failure_is_raised(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("advisor.service.scheduling.targets.LocalEngine", lambda _: 1 / 0)
+    monkeypatch.setattr("advisor.service.background.LocalEngine", lambda _: 1 / 0)
     (spec,) = configured({"name": "eu", "sidecar": {"url": "http://x"}}).operators
     with pytest.raises(ZeroDivisionError):
         run_in_process(AnalysisTask(spec, time.time(), OPTIONS), 3.0, threading.Event())
@@ -310,7 +300,7 @@ def test_hanging_process_does_not_block_another_operator(monkeypatch) -> None:
         sink = RecordingSink()
         scheduler = Scheduler(replace(config.schedule, at_a_time=1, jitter_ratio=0.0), sink, lambda: 0.0)
         scheduler.replace(
-            make_watch_plan([operator], replace(config.schedule, timeout_seconds=seconds), OPTIONS).targets[0]
+            OperatorTarget(operator, AnalysisContext(OPTIONS, seconds, 3600.0))
             for operator, seconds in zip(config.operators, (0.2, HANG_SECONDS), strict=True)
         )
         scheduler.start()

@@ -4,8 +4,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
 import msgspec
+import pytest
 from flask import Flask
 from flask.testing import FlaskClient
+from werkzeug.routing import Map, Rule
 
 from advisor.analysis.fleet import summarise_report
 from advisor.model.report import Report
@@ -20,6 +22,24 @@ from advisor.service.web.security import AccessPolicy
 from tests.analysis.report_examples import example
 
 NOW = 1_796_000_000.0
+
+
+class _SharedRoutes(Map):
+    """A routing table that keeps the first rule of each endpoint."""
+
+    def add(self, rule: Rule) -> None:
+        if all(known.endpoint != rule.endpoint for known in self.iter_rules()):
+            super().add(rule)
+
+
+_ROUTES = _SharedRoutes()
+
+
+def make_app(service: Service, access: AccessPolicy) -> Flask:
+    """Create the application. All have the same routes, so they share the table, which takes 25 ms to compile."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Flask, "url_map_class", staticmethod(lambda **_: _ROUTES))
+        return create_app(service, access)
 
 
 def target(name: str, **changed: object) -> RunState:
@@ -84,7 +104,7 @@ class World:
             objects=self.objects,
             pastes=self.pastes,
         )
-        return create_app(service, self.access)
+        return make_app(service, self.access)
 
     def client(self) -> FlaskClient:
         """Return a test client that sends a loopback Host header."""

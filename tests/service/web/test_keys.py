@@ -19,7 +19,7 @@ from advisor.model.finding import FindingCode
 from advisor.model.formatting import format_value
 from advisor.model.signal import Unit, Window
 from advisor.service.configuration.settings import load_config
-from advisor.service.scheduling.targets import make_watch_plan
+from advisor.service.scheduling.targets import AnalysisContext, make_watch_plan
 from advisor.service.server import Advisor
 from advisor.service.state.history import SampleHistory
 from advisor.sidecar.export.metrics_collector import SidecarCollector, SidecarView
@@ -311,14 +311,15 @@ def sidecar(views: list[SidecarView]) -> Iterator[str]:
         thread.join()
 
 
+CONTEXT = AnalysisContext(Options(), 60.0, 3600.0)
+
+
 class TestKept:
     def test_sidecar_metrics_are_scraped_into_the_store(self) -> None:
         world = World(kind=SIDECAR)
         with sidecar(make_growing_views(3)) as url:
             config = load_config(None, {}, {"operators": [{"name": "one", "sidecar": {"url": f"{url}/metrics"}}]})
-            (scrape,) = make_watch_plan(
-                config.operators, config.schedule, Options(), history=SampleHistory(world.store)
-            ).scrapes
+            (scrape,) = make_watch_plan(config.operators, CONTEXT, SampleHistory(world.store)).scrapes
             for _ in range(3):
                 scrape.once()
         assert scrape.health() == ""
@@ -334,9 +335,7 @@ class TestKept:
         lines = [f'kuberay_advisor_key_busy_seconds_total{{object_name="x{number}"}} 1\n' for number in range(600)]
         with serving(answer((body + "".join(lines)).encode())) as server:
             config = load_config(None, {}, {"operators": [{"name": "one", "sidecar": {"url": server.url}}]})
-            (scrape,) = make_watch_plan(
-                config.operators, config.schedule, Options(), history=SampleHistory(world.store)
-            ).scrapes
+            (scrape,) = make_watch_plan(config.operators, CONTEXT, SampleHistory(world.store)).scrapes
             scrape.once()
         assert len(world.store.series("one", Window(0.0, time.time() + 1.0))) == 500
 

@@ -17,11 +17,10 @@ from advisor.analysis.whatif.process import ResultMessage, WhatIfTask, WorkerMes
 from advisor.analysis.whatif.runner import RunLimits, WhatIfRunner
 from advisor.analysis.whatif.scenario import WhatIfSnapshot, encode_snapshot, take_snapshot
 from advisor.model.results.whatif import WhatIf
-from advisor.service.server import create_app
 from advisor.service.state.service_state import Service
 from advisor.sources.metrics.scraping import Clock
 from advisor.sources.recordings.recording import RecordingSource
-from tests.service.web.running_service import NOW, World
+from tests.service.web.running_service import NOW, World, make_app
 from tests.support import ROOT, skip_unless_linux
 
 TINY = RunLimits(seconds=120.0, draws=1, draws_around=0, workers=2, qps_values=1)
@@ -116,7 +115,7 @@ class WhatIfWorld(World):
 
     def app(self) -> Flask:
         service = Service(self.store, lambda: self.targets, lambda: self.now, whatif_runner=self.whatifs)
-        return create_app(service, self.access)
+        return make_app(service, self.access)
 
 
 def make_fake_runner(

@@ -2,10 +2,9 @@
 
 from collections.abc import Iterator, Sequence
 from datetime import datetime
-from http import HTTPStatus
 from typing import Final
 
-from flask import Blueprint, Response, g, request, url_for
+from flask import Response, g, request, url_for
 
 from advisor.analysis.whatif.runner import BusyError
 from advisor.errors import AdvisorError
@@ -15,11 +14,11 @@ from advisor.model.reason import RAY_KINDS
 from advisor.report.document_model import Block, Headline, Html, Paragraph, Row, Section, Span, Table
 from advisor.report.documents.chain import describe_outcome
 from advisor.report.documents.report import make_report_document
-from advisor.report.rendering.markup import Markup, blocks, element
+from advisor.report.rendering.markup import Markup, element
 from advisor.service.state.object_index import FILTERS, NO_REASON, AllObjects, ListedObject
 from advisor.service.state.paste_runner import MAX_PASTE_BYTES
 from advisor.service.state.service_state import Service
-from advisor.service.web.objects.object_page import make_object_view, make_state_badge
+from advisor.service.web.objects.object_page import make_state_badge
 from advisor.service.web.objects.queries import (
     MAX_SEARCH_LENGTH,
     KnownObjects,
@@ -28,8 +27,8 @@ from advisor.service.web.objects.queries import (
     get_object_address,
     get_refusal_status,
 )
-from advisor.service.web.page_layout import View, render_view
-from advisor.service.web.request_args import get_page, get_page_number
+from advisor.service.web.page_layout import View, redirect_to, render_select, render_view
+from advisor.service.web.request_args import get_page
 from advisor.service.web.whatif_requests import make_refusal
 
 _ROWS: Final = 50
@@ -44,14 +43,9 @@ _GAPS: Final = {
 }
 
 
-def register(routes: Blueprint, service: Service) -> None:
-    """``/objects`` and ``/objects/NAMESPACE/KIND/NAME``."""
-
-    def answer() -> Response:
-        return _handle_post(service) if request.method == "POST" else render_view(_make_list_view(service))
-
-    routes.add_url_rule("/objects", "objects", answer, methods=["GET", "POST"])
-    routes.add_url_rule("/objects/<path:key>", "object", lambda key: render_view(make_object_view(service, key)))
+def answer(service: Service) -> Response:
+    """Show the list; a POST is a search or a paste."""
+    return _handle_post(service) if request.method == "POST" else render_view(_make_list_view(service))
 
 
 def list_matches(service: Service, text: str, operator: str = "") -> Iterator[Block]:
@@ -67,7 +61,7 @@ def list_matches(service: Service, text: str, operator: str = "") -> Iterator[Bl
 def _make_list_view(service: Service) -> View:
     query, known = ObjectQuery.parse(request.args), KnownObjects.read(service)
     rows = known.objects.search(query.text, query.filters)
-    page = get_page(len(rows), get_page_number(), _ROWS)
+    page = get_page(len(rows), _ROWS)
     shown = rows[page.first - 1 : page.last]
     is_filtered = bool(query.text or query.filters)
     content: list[Block] = [_make_table(known, shown)]
@@ -160,16 +154,8 @@ def _make_filter(objects: AllObjects, name: str, chosen: str) -> Markup | None:
     values = {value for value, _ in counts.most_common(_MAX_OPTIONS)} | {chosen} - {""}
     if not values or (name in ("state", "operator") and len(values) == 1 and not chosen):
         return None
-    options = (
-        element(
-            "option",
-            f"{labels.get(value, value)} ({counts[value]:,})",
-            value=value,
-            selected="" if value == chosen else None,
-        )
-        for value in sorted(values)
-    )
-    return element("label", name, element("select", blocks([element("option", "any", value=""), *options]), name=name))
+    options = {value: f"{labels.get(value, value)} ({counts[value]:,})" for value in sorted(values)}
+    return render_select(name, name, {"": "any", **options}, chosen)
 
 
 def _handle_post(service: Service) -> Response:
@@ -180,7 +166,7 @@ def _handle_post(service: Service) -> Response:
     if len(line) <= MAX_SEARCH_LENGTH and "\n" not in line:
         query = ObjectQuery.parse(request.form)
         if len(line.split()) <= 1 or KnownObjects.read(service).objects.search(line, {}):
-            return Response(status=HTTPStatus.SEE_OTHER, headers={"Location": query.get_address()})
+            return redirect_to(query.get_address())
     response = _answer_paste(service, text)
     response.headers["Cache-Control"] = "no-store"
     return response

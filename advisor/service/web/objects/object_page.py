@@ -34,7 +34,7 @@ def make_state_badge(chain: Chain, *, is_outdated: bool) -> Span:
     return Span(chain.state.value, "badge", _TONES.get(chain.state, "info"))
 
 
-def make_object_view(service: Service, key: str) -> View:
+def make_view(service: Service, key: str) -> View:
     """Return the page of an object, or a choice if several operators have one with this key."""
     known = KnownObjects.read(service)
     found = known.find_or_404(key)

@@ -1,40 +1,49 @@
 """The web pages.
 
-To add a page, write a module with ``register``, list it in ``_PAGES``, and link it in `page_layout`.
+To add a page, write a function that returns a `View`, list it in `create_pages`, and link it in `page_layout`.
 """
 
 from collections.abc import Callable
-from typing import Final
+from functools import partial
 
 from flask import Blueprint, Response, abort
 
 from advisor.service.state.service_state import Service
-from advisor.service.web.objects import listing
-from advisor.service.web.page_layout import find_asset
+from advisor.service.web.objects import listing, object_page
+from advisor.service.web.page_layout import View, find_asset, render_view
 from advisor.service.web.pages import about, changes, compare, data, findings, fleet, keys, operator, priorities, whatif
-
-_PAGES: Final[tuple[Callable[[Blueprint, Service], None], ...]] = (
-    fleet.register,
-    operator.register,
-    listing.register,
-    keys.register,
-    priorities.register,
-    whatif.register,
-    changes.register,
-    compare.register,
-    findings.register,
-    data.register,
-    about.register,
-)
+from advisor.service.web.pages.parts.fleet_rows import FleetRows
 
 
 def create_pages(service: Service) -> Blueprint:
     """Create the routes of all pages and their static files."""
+    reports = operator.make_report_cache(service)
+    pages: dict[str, tuple[str, Callable[..., View]]] = {
+        "fleet": ("/", partial(fleet.make_view, rows=FleetRows(service))),
+        "operator": ("/operators/<path:name>", partial(operator.make_view, draw=reports)),
+        "report": ("/reports/<int:number>", partial(operator.make_report_view, draw=reports)),
+        "object": ("/objects/<path:key>", object_page.make_view),
+        "keys": ("/keys/<path:name>", keys.make_view),
+        "priorities": ("/priorities/<path:name>", priorities.make_view),
+        "changes": ("/changes/<path:name>", changes.make_view),
+        "compare": ("/compare", compare.make_view),
+        "findings": ("/findings", findings.make_list_view),
+        "finding": ("/findings/<code>", findings.make_view),
+        "data": ("/data", data.make_view),
+        "operator_data": ("/data/<path:name>", data.make_operator_view),
+        "about": ("/about", about.make_view),
+    }
     routes = Blueprint("pages", __name__)
+    for endpoint, (path, make_view) in pages.items():
+        routes.add_url_rule(path, endpoint, partial(_show, make_view, service))
+    routes.add_url_rule("/objects", "objects", partial(listing.answer, service), methods=["GET", "POST"])
+    routes.add_url_rule("/what-if/<path:name>", "whatif", partial(whatif.answer, service), methods=["GET", "POST"])
     routes.add_url_rule("/assets/<digest>/<name>", "asset", _asset)
-    for register in _PAGES:
-        register(routes, service)
     return routes
+
+
+def _show(make_view: Callable[..., View], service: Service, **arguments: object) -> Response:
+    return render_view(make_view(service, **arguments))
 
 
 def _asset(digest: str, name: str) -> Response:

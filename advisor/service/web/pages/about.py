@@ -3,11 +3,11 @@
 from collections import Counter
 from typing import Final
 
-from flask import Blueprint, url_for
+from flask import url_for
 
 from advisor.report.document_model import Bullets, Headline, Line, Paragraph, Section, Span
 from advisor.service.state.service_state import Service
-from advisor.service.web.page_layout import View, render_view
+from advisor.service.web.page_layout import View
 
 _SOURCES: Final = {
     "prometheus": "operators read from a Prometheus",
@@ -16,12 +16,8 @@ _SOURCES: Final = {
 }
 
 
-def register(routes: Blueprint, service: Service) -> None:
-    """``/about``."""
-    routes.add_url_rule("/about", "about", lambda: render_view(_about(service)))
-
-
-def _about(service: Service) -> View:
+def make_view(service: Service) -> View:
+    """Return the page."""
     text = (
         "This service finds out why KubeRay operators are slow, and which settings would help. It analyses each "
         "operator every few minutes and keeps the reports. It only reads: it changes nothing in a cluster."

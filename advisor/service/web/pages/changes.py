@@ -4,12 +4,10 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from flask import Blueprint, url_for
+from flask import url_for
 
-from advisor.model.formatting import UNKNOWN, describe_quantity, format_age, format_value
-from advisor.model.inputs.change import format_changed
+from advisor.model.formatting import UNKNOWN, describe_quantity, format_age
 from advisor.model.results.comparison import Outcome, PredictionResult
-from advisor.model.signal import Unit
 from advisor.report.charts import Interval, draw_before_after
 from advisor.report.document_model import (
     Block,
@@ -32,7 +30,8 @@ from advisor.service.state.change_log import Change, list_changes
 from advisor.service.state.change_wording import VERDICTS, describe_forecast, explain_verdict, get_wait, judge_forecast
 from advisor.service.state.service_state import Service
 from advisor.service.web.json_values import make_change_values
-from advisor.service.web.page_layout import View, make_time_span, render_view
+from advisor.service.web.page_layout import View, make_time_span
+from advisor.service.web.pages.components import format_seconds
 from advisor.service.web.request_args import get_status_or_404
 
 _MAX_CHANGES: Final = 50
@@ -50,16 +49,6 @@ _RESULTS: Final = {
 }
 
 
-def register(routes: Blueprint, service: Service) -> None:
-    """``/changes/NAME``."""
-    routes.add_url_rule("/changes/<path:name>", "changes", lambda name: render_view(_changes(service, name)))
-
-
-def describe_change(change: Change) -> str:
-    """Describe the changed settings."""
-    return format_changed(change.changed)
-
-
 def make_verdict_span(change: Change) -> Span:
     """Build the verdict in one or two words."""
     if change.outcome is None:
@@ -67,7 +56,8 @@ def make_verdict_span(change: Change) -> Span:
     return Span(VERDICTS[change.outcome], "badge", make_outcome_badge(change.outcome).tone)
 
 
-def _changes(service: Service, name: str) -> View:
+def make_view(service: Service, name: str) -> View:
+    """Return the page of an operator's changes."""
     get_status_or_404(service, name)
     now, rules = service.clock(), service.change_rules()
     changes = list_changes(service.store, name, now, rules, limit=_MAX_CHANGES)
@@ -77,7 +67,7 @@ def _changes(service: Service, name: str) -> View:
     overview = Table("All changes", heads, rows, (4, 6)) if changes else Paragraph(_NOTHING, style="empty")
     sections = [Section("All changes", [overview], "changes")]
     for change in changes[:_MAX_DETAILED]:
-        title = f"{describe_change(change)}, {format_utc(change.time, '%Y-%m-%d %H:%M')}"
+        title = f"{change.description}, {format_utc(change.time, '%Y-%m-%d %H:%M')}"
         sections.append(Section(title, list(_describe(change, now)), f"change-{change.id}"))
     data = {"operator": name, "changes": [make_change_values(change) for change in changes]}
     headline = Headline("Changes of settings", context=[name], blocks=[about])
@@ -86,17 +76,14 @@ def _changes(service: Service, name: str) -> View:
 
 def _make_row(change: Change, *, is_linked: bool) -> Row:
     wait = get_wait(change)
-    before, measured = (
-        UNKNOWN if value is None else format_value(value, Unit.SECONDS) for value in (wait.before, wait.measured)
-    )
     return (
         make_time_span(change.time),
-        Span(describe_change(change), link=f"change-{change.id}" if is_linked else ""),
+        Span(change.description, link=f"change-{change.id}" if is_linked else ""),
         make_verdict_span(change),
         wait.title,
-        before,
+        format_seconds(wait.before),
         "not predicted" if wait.predicted is None else describe_forecast(wait.predicted),
-        measured,
+        format_seconds(wait.measured),
     )
 
 

@@ -5,7 +5,7 @@ from contextlib import suppress
 from http import HTTPStatus
 from typing import Final, NamedTuple
 
-from flask import Blueprint, abort, request, url_for
+from flask import abort, request, url_for
 
 from advisor.analysis.comparing.comparison import compare_reports
 from advisor.report.document_model import (
@@ -18,26 +18,21 @@ from advisor.report.document_model import (
     Span,
 )
 from advisor.report.documents.comparison import make_comparison_document
-from advisor.report.rendering.markup import Markup, blocks, element
+from advisor.report.rendering.markup import Markup, element
 from advisor.report.report_wording import format_utc
 from advisor.service.state.service_state import Service
 from advisor.service.store.errors import StoreReadError
 from advisor.service.store.records import ReportRow
 from advisor.service.store.retention import DAY, HOUR
 from advisor.service.web.json_values import make_report_values
-from advisor.service.web.page_layout import View, render_view
+from advisor.service.web.page_layout import View, render_select
 from advisor.service.web.pages.components import make_report_link
-from advisor.service.web.request_args import find_report_before, get_report_or_abort, load_reports
+from advisor.service.web.request_args import find_report_before, get_report_or_abort, load_report
 
 _SPANS: Final = ((HOUR, "an hour ago"), (DAY, "a day ago"), (7 * DAY, "a week ago"))
 _NEWEST_REPORTS: Final = 12
 """The list has all of the newest reports, and one per hour or day of the older ones."""
 _ABOUT: Final = "Better means that the report after does better than the one before, in proportion to its load."
-
-
-def register(routes: Blueprint, service: Service) -> None:
-    """``/compare``."""
-    routes.add_url_rule("/compare", "compare", lambda: render_view(_compare(service)))
 
 
 def earlier_links(service: Service, newest: ReportRow) -> list[Span]:
@@ -55,7 +50,8 @@ class _Side(NamedTuple):
     row: ReportRow | None
 
 
-def _compare(service: Service) -> View:
+def make_view(service: Service) -> View:
+    """Return the form, and the comparison of the chosen reports."""
     names = [status.operator for status in service.store.statuses() if status.report is not None]
     about = Headline("Compare", blocks=[Paragraph(_ABOUT)])
     if not names:
@@ -73,7 +69,7 @@ def _compare(service: Service) -> View:
     reports = None
     if first is not None and second is not None and first.id != second.id:
         try:
-            reports = load_reports(service, first, second)
+            reports = load_report(service, first), load_report(service, second)
         except StoreReadError as error:
             text = f"A report cannot be read: {error}. Choose another one."
     if first is None or second is None or reports is None:
@@ -146,15 +142,13 @@ def _find_earlier_report(service: Service, row: ReportRow) -> ReportRow | None:
 def _form(service: Service, names: Sequence[str], sides: Sequence[_Side]) -> Markup:
     fields = []
     for side, operator, report, word in zip(sides, ("from", "to"), ("a", "b"), ("before", "after"), strict=True):
-        options = [_option(name, name, is_chosen=name == side.operator) for name in names]
-        fields.append(element("label", f"{word}: operator", element("select", blocks(options), name=operator)))
         chosen = None if side.row is None else side.row.id
-        times = [
-            _option(f"{number}", f"{format_utc(time)} UTC", is_chosen=number == chosen)
-            for number, time in _select_times(service.store.report_times(side.operator), chosen)
+        times = _select_times(service.store.report_times(side.operator), chosen)
+        reports = {"": "newest", **{f"{number}": f"{format_utc(time)} UTC" for number, time in times}}
+        fields += [
+            render_select(f"{word}: operator", operator, {name: name for name in names}, side.operator),
+            render_select(f"{word}: report", report, reports, f"{chosen}"),
         ]
-        choices = blocks([_option("", "newest", is_chosen=False), *times])
-        fields.append(element("label", f"{word}: report", element("select", choices, name=report)))
     note = element("p", "To list the reports of another operator, choose it and press Compare.", class_="about")
     button = element("button", "Compare")
     return element(
@@ -167,10 +161,6 @@ def _form(service: Service, names: Sequence[str], sides: Sequence[_Side]) -> Mar
         action=url_for("pages.compare"),
         aria_label="Reports to compare",
     )
-
-
-def _option(value: str, text: str, *, is_chosen: bool) -> Markup:
-    return element("option", text, value=value, selected="" if is_chosen else None)
 
 
 def _select_times(times: Sequence[tuple[int, float]], chosen: int | None) -> Iterator[tuple[int, float]]:

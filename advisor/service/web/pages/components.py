@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 from flask import request, url_for
 
@@ -12,15 +12,15 @@ from advisor.model.load_history import KeyHistory, PriorityHistory
 from advisor.model.results.fleet import FleetVerdict
 from advisor.model.signal import Unit
 from advisor.report import document_model as model
-from advisor.report.charts import Chart, Line, draw_figure
+from advisor.report.charts import Chart, Line
 from advisor.report.document_model import Block, Headline, Html, Paragraph, Span
 from advisor.report.rendering.markup import blocks, element
+from advisor.report.timeline_charts import draw_charts
 from advisor.service.state.freshness import Health
-from advisor.service.state.load_history import SPANS
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import FailureRow, ReportRow
-from advisor.service.web.page_layout import make_time_span
-from advisor.service.web.request_args import abort_unknown_operator, get_time_range
+from advisor.service.web.page_layout import make_time_span, render_link
+from advisor.service.web.request_args import TIME_RANGES, TimeRange
 
 
 def format_setting_changes(verdict: FleetVerdict) -> Iterator[str]:
@@ -53,34 +53,9 @@ def describe_failure(row: FailureRow) -> Iterator[Block]:
 
 _STYLES: Final = ("first", "second", "third", "fourth")
 """CSS classes of a chart's lines, which also differ in their strokes."""
-_WORDS: Final = {"1h": "hour", "6h": "6 hours", "24h": "24 hours", "7d": "7 days"}
 _MIN_STALE_SECONDS: Final = 120.0
 _STALE_SCRAPES: Final = 4.0
 """Missed scrapes after which the data are out of date."""
-
-
-class TimeRange(NamedTuple):
-    """Time range of a page."""
-
-    name: str
-    seconds: float
-
-    @property
-    def words(self) -> str:
-        """Return the range in words, for use after "the"."""
-        return f"last {_WORDS[self.name]}"
-
-
-def get_span() -> TimeRange:
-    """Return the requested time range."""
-    name = get_time_range()
-    return TimeRange(name, SPANS[name])
-
-
-def abort_if_unknown(service: Service, operator: str) -> None:
-    """Abort the request if an operator is neither stored nor watched."""
-    if operator not in service.store.operators() and all(target.name != operator for target in service.targets()):
-        abort_unknown_operator(operator)
 
 
 def make_history_headline(
@@ -94,13 +69,12 @@ def make_history_headline(
 ) -> Headline:
     """Build the headline of a history, with links to other time ranges of the same selection."""
     links = [
-        element(
-            "a",
-            f"last {words}",
-            href=url_for(request.endpoint or "", name=operator, window=name, **selected),
-            aria_current="page" if name == span.name else None,
+        render_link(
+            other.words,
+            url_for(request.endpoint or "", name=operator, window=name, **selected),
+            is_current=other == span,
         )
-        for name, words in _WORDS.items()
+        for name, other in TIME_RANGES.items()
     ]
     ranges = Html(element("nav", blocks(links), class_="places tabs", aria_label="Time range"))
     about = Paragraph((Span(operator, "strong"), f", {span.words}"))
@@ -134,13 +108,7 @@ def explain_silent_sidecar(service: Service, operator: str, span: TimeRange, mis
 
 def layout_charts(charts: Iterable[Chart], prefix: str) -> model.Chart:
     """Arrange charts side by side; `prefix` starts their element IDs."""
-    numbered = list(enumerate(charts))
-
-    def draw() -> str:
-        figures = [draw_figure(chart, f"{prefix}-{number}", fewest_named=1) for number, chart in numbered]
-        return element("div", blocks(figures), class_="charts") if figures else ""
-
-    return model.Chart(draw)
+    return model.Chart(partial(draw_charts, list(charts), prefix, fewest_named=1))
 
 
 def has_values(values: Sequence[float | None]) -> bool:

@@ -3,7 +3,7 @@
 from collections import defaultdict
 from typing import Final
 
-from flask import Blueprint, url_for
+from flask import url_for
 
 from advisor.model.formatting import UNKNOWN, format_age
 from advisor.model.report import Report
@@ -23,20 +23,15 @@ from advisor.report.document_model import (
 from advisor.report.report_wording import group_missing_figures
 from advisor.service.state.service_state import RunState, Service
 from advisor.service.store.records import OperatorStatus
-from advisor.service.web.page_layout import View, make_time_span, render_view
+from advisor.service.web.page_layout import View, make_time_span
 from advisor.service.web.pages.components import describe_failure, format_seconds
-from advisor.service.web.request_args import abort_unknown_operator
+from advisor.service.web.request_args import abort_if_unknown
 
 _SOURCE_HEADS: Final = ("operator", "source", "next analysis", "duration", "consecutive failures", "last error")
 
 
-def register(routes: Blueprint, service: Service) -> None:
-    """``/data`` and ``/data/NAME``."""
-    routes.add_url_rule("/data", "data", lambda: render_view(_data(service)))
-    routes.add_url_rule("/data/<path:name>", "operator_data", lambda name: render_view(_operator_data(service, name)))
-
-
-def _data(service: Service) -> View:
+def make_view(service: Service) -> View:
+    """Return the page of all sources."""
     now = service.clock()
     headline = Headline("Data", blocks=[Paragraph("Data sources and the state of their analyses.")])
     problem = service.store.problem
@@ -77,11 +72,11 @@ def _source_row(service: Service, state: RunState, now: float) -> list[Line]:
     ]
 
 
-def _operator_data(service: Service, name: str) -> View:
+def make_operator_view(service: Service, name: str) -> View:
+    """Return the page of one operator's source."""
+    abort_if_unknown(service, name)
     status = service.store.status(name)
     target = next((target for target in service.targets() if target.name == name), None)
-    if status is None and target is None:
-        abort_unknown_operator(name)
     row = None if status is None else status.report
     report = service.readable_report(row)
     sections = []

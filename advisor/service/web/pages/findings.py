@@ -3,22 +3,17 @@
 from http import HTTPStatus
 
 import msgspec
-from flask import Blueprint, abort, url_for
+from flask import abort, url_for
 
 from advisor.diagnosis.findings import RULES
 from advisor.diagnosis.thresholds import Thresholds
 from advisor.report.document_model import Bullets, Headline, Paragraph, Section, Span, Table
 from advisor.service.state.service_state import Service
-from advisor.service.web.page_layout import View, render_view
+from advisor.service.web.page_layout import View
 
 
-def register(routes: Blueprint, service: Service) -> None:  # noqa: ARG001 - all pages are registered alike
-    """``/findings`` and ``/findings/CODE``."""
-    routes.add_url_rule("/findings", "findings", lambda: render_view(_show_findings()))
-    routes.add_url_rule("/findings/<code>", "finding", lambda code: render_view(_show_finding(code)))
-
-
-def _show_findings() -> View:
+def make_list_view(_service: Service) -> View:
+    """Return the list of findings."""
     headline = Headline("Findings", blocks=[Paragraph("All findings of the advisor, with their meaning.")])
     rows = [
         (Span(rule.code.value, "code", href=url_for("pages.finding", code=rule.code.value)), rule.title)
@@ -29,7 +24,8 @@ def _show_findings() -> View:
     return View(title="Findings", headline=headline, sections=[section], data=data)
 
 
-def _show_finding(code: str) -> View:
+def make_view(_service: Service, code: str) -> View:
+    """Return the page of one finding."""
     rule = next((rule for rule in RULES if rule.code.value == code), None)
     if rule is None:
         abort(HTTPStatus.NOT_FOUND, f"unknown finding {code!r}; the page Findings lists all")

@@ -7,7 +7,7 @@ from http import HTTPStatus
 from typing import Final, NamedTuple
 from urllib.parse import urlencode
 
-from flask import Blueprint, abort, request, url_for
+from flask import abort, request, url_for
 
 from advisor.model.finding import Severity
 from advisor.report.document_model import Block, Headline, Html, Paragraph, Row, Section, Span, Table
@@ -17,9 +17,9 @@ from advisor.service.state.service_state import Service
 from advisor.service.store.records import OperatorStatus
 from advisor.service.web.json_values import make_status_list
 from advisor.service.web.objects.listing import list_matches
-from advisor.service.web.page_layout import View, render_view
+from advisor.service.web.page_layout import View, render_link, render_select
 from advisor.service.web.pages.parts.fleet_rows import FleetRows, Trend
-from advisor.service.web.request_args import Page, get_page, get_page_number
+from advisor.service.web.request_args import Page, get_page
 
 _MIN_WAITS: Final = 2
 
@@ -136,7 +136,7 @@ _MEANING: Final = (
 
 
 class _FleetQuery:
-    """Filter, order and page from the URL; invalid values abort the request."""
+    """Filter and order from the URL; invalid values abort the request."""
 
     def __init__(self) -> None:
         self.text = request.args.get("q", "").strip()
@@ -146,7 +146,6 @@ class _FleetQuery:
             self.order = Order.parse(self.sort)
         except ValueError as error:
             abort(HTTPStatus.BAD_REQUEST, f"{error}")
-        self.page = get_page_number()
 
     def address(self, **changed: str) -> str:
         """Return the URL with some parameters changed."""
@@ -163,13 +162,8 @@ class _FleetQuery:
         return wanted in status.operator.casefold() or wanted in finding
 
 
-def register(routes: Blueprint, service: Service) -> None:
-    """``/``."""
-    rows = FleetRows(service)
-    routes.add_url_rule("/", "fleet", lambda: render_view(_fleet(service, rows)))
-
-
-def _fleet(service: Service, rows: FleetRows) -> View:
+def make_view(service: Service, rows: FleetRows) -> View:
+    """Return the requested page of the list."""
     query, now = _FleetQuery(), service.clock()
     statuses = service.store.statuses()
     outdated = explain_outdated(service, statuses)
@@ -177,7 +171,7 @@ def _fleet(service: Service, rows: FleetRows) -> View:
         status.operator: get_platform_health(status, is_outdated=status.operator in outdated) for status in statuses
     }
     matching = [status for status in statuses if query.matches(status, health[status.operator])]
-    page = get_page(len(matching), query.page, _ROWS)
+    page = get_page(len(matching), _ROWS)
     compared = rows.get_trends(matching) if query.order.column.name in (TREND, "since") else {}
     shown = sort_statuses(matching, query.order, now, compared, outdated)[page.first - 1 : page.last]
     counts = Counter(health.values())
@@ -224,11 +218,8 @@ def _pages(query: _FleetQuery, page: Page) -> str:
     if page.count == 1:
         return ""
     links = [
-        element(
-            "a",
-            f"{number}",
-            href=query.address(page=f"{number}" if number > 1 else ""),
-            aria_current="page" if number == page.number else None,
+        render_link(
+            f"{number}", query.address(page=f"{number}" if number > 1 else ""), is_current=number == page.number
         )
         for number in range(1, page.count + 1)
     ]
@@ -236,16 +227,13 @@ def _pages(query: _FleetQuery, page: Page) -> str:
 
 
 def _search(query: _FleetQuery) -> Markup:
-    options = [
-        element("option", text, value=value, selected="" if value == query.severity else None)
-        for value, text in (("", "any"), *((_FILTERS[state], state.label) for state in Health))
-    ]
+    options = {"": "any", **{_FILTERS[state]: state.label for state in Health}}
     return element(
         "form",
         element(
             "label", "operator, finding or Ray object", element("input", type="search", name="q", value=query.text)
         ),
-        element("label", "platform", element("select", blocks(options), name="severity")),
+        render_select("platform", "severity", options, query.severity),
         element("input", type="hidden", name="sort", value=query.sort) if query.sort else None,
         element("button", "Filter"),
         class_="search",

@@ -3,13 +3,14 @@
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from flask import Blueprint, request, url_for
+from flask import request, url_for
 
 from advisor.model.finding import FindingCode
 from advisor.model.formatting import UNKNOWN
 from advisor.model.load_history import KeyHistory, KeyPast, NamespacePast, OtherPast
+from advisor.model.report import Report
 from advisor.model.signal import Unit
-from advisor.model.start import START_PHASES
+from advisor.model.start import START_PHASES, ClusterStart
 from advisor.report.charts import Chart
 from advisor.report.document_model import (
     Block,
@@ -28,21 +29,19 @@ from advisor.service.store.records import ReportRow
 from advisor.service.web.json_values import MAX_KEYS, make_key_values
 from advisor.service.web.objects.listing import list_matches
 from advisor.service.web.objects.object_page import list_key_sections
-from advisor.service.web.page_layout import View, make_time_span, render_view
+from advisor.service.web.page_layout import View, make_time_span
 from advisor.service.web.pages.components import (
-    TimeRange,
-    abort_if_unknown,
     explain_silent_sidecar,
     format_count,
     format_seconds,
     format_share,
-    get_span,
     layout_charts,
     make_finding_link,
     make_history_headline,
     make_report_link,
     select_lines,
 )
+from advisor.service.web.request_args import TimeRange, abort_if_unknown, get_time_range
 
 _MAX_REPORTS: Final = 1000
 """More than a week of reports, as the store thins out older ones."""
@@ -70,9 +69,10 @@ def _explain_missing_keys(service: Service, name: str, span: TimeRange) -> Secti
     return Section("Top keys", content, "heaviest")
 
 
-def _report_keys(service: Service, name: str, span: TimeRange) -> Iterator[Section]:
+def _report_keys(
+    service: Service, name: str, span: TimeRange, last: tuple[ReportRow, Report] | None
+) -> Iterator[Section]:
     """Yield the last report's keys, and reports with a hot key."""
-    last = service.latest_report(name)
     if last is not None and (cells := key_cells(last[1])):
         about = Paragraph(("Time range of the report from ", make_time_span(last[0].time), "."), is_note=True)
         table = Table("Keys of the last report", KEY_HEADS, cells, numbers=range(1, len(KEY_HEADS)))
@@ -115,16 +115,14 @@ _QUALITY: Final = (
 )
 
 
-def register(routes: Blueprint, service: Service) -> None:
-    """``/keys/NAME``."""
-    routes.add_url_rule("/keys/<path:name>", "keys", lambda name: render_view(_keys(service, name)))
-
-
-def _keys(service: Service, name: str) -> View:
+def make_view(service: Service, name: str) -> View:
+    """Return the page of an operator's top keys, or of the requested key."""
     abort_if_unknown(service, name)
-    span = get_span()
+    span = get_time_range()
     history = service.loads.keys(name, span.seconds)
-    data = make_key_values(service, name, span.name, MAX_KEYS)
+    data = make_key_values(service, name, span, MAX_KEYS)
+    last = service.latest_report(name)
+    starts = () if last is None else last[1].starts
     wanted, controller = request.args.get("key", ""), request.args.get("controller", "")
     if wanted:
         title, heading = f"Key {wanted} of {name}", f"Key {wanted}"
@@ -133,7 +131,7 @@ def _keys(service: Service, name: str) -> View:
         chains = list_key_sections(service, name, wanted)
         sections = [
             *chains,
-            *_render_start(service, name, wanted),
+            *_render_start(starts, wanted),
             *_render_one_key(history, key_loads, name, span, wanted),
         ]
         data |= {"key": wanted, "keys": key_loads}
@@ -143,8 +141,8 @@ def _keys(service: Service, name: str) -> View:
         sections = [
             *first,
             Section("Not ready", list(list_matches(service, "", name)), "not-ready"),
-            *_render_starts(service, name, span),
-            *_report_keys(service, name, span),
+            *_render_starts(starts, name, span),
+            *_report_keys(service, name, span, last),
         ]
     headline = make_history_headline(heading, service, name, span, history, _render_warnings(history), **selected)
     return View(title=title, headline=headline, sections=sections, data=data, operator=name)
@@ -297,24 +295,18 @@ def _render_one_key(
         yield Section("Over time", [layout_charts(charts, "key")], "over-time")
 
 
-def _render_start(service: Service, name: str, wanted: str) -> Iterator[Section]:
+def _render_start(starts: Sequence[ClusterStart], wanted: str) -> Iterator[Section]:
     """Yield what one RayCluster waited for, if the last report has its start."""
-    last = service.latest_report(name)
-    start = (
-        next((start for start in last[1].starts if f"{start.namespace}/{start.name}" == wanted), None) if last else None
-    )
+    start = next((start for start in starts if f"{start.namespace}/{start.name}" == wanted), None)
     if start is not None:
         title = "Start" if start.is_ready else "Start, not ready yet"
         yield Section(title, [Table(title, START_HEADS, phase_cells(start.phases), numbers=(1, 2))], "start")
 
 
-def _render_starts(service: Service, name: str, span: TimeRange) -> Iterator[Section]:
+def _render_starts(starts: Sequence[ClusterStart], name: str, span: TimeRange) -> Iterator[Section]:
     """Yield the slowest starts of the last report, with the phase that took longest."""
-    last = service.latest_report(name)
-    if last is None or not last[1].starts:
-        return
     rows = []
-    for start in last[1].starts:
+    for start in starts:
         key = f"{start.namespace}/{start.name}"
         phase, seconds = max(start.phases.items(), key=lambda item: item[1])
         link = Span(key, "name", href=url_for("pages.keys", name=name, window=span.name, key=key))

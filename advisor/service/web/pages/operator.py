@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import lru_cache
 from typing import Final
 
-from flask import Blueprint, url_for
+from flask import url_for
 from msgspec.structs import replace
 from werkzeug.exceptions import NotFound
 
@@ -40,7 +40,7 @@ from advisor.service.state.state_history import make_segments, mark_unknown
 from advisor.service.store.errors import StoreReadError
 from advisor.service.store.records import OperatorStatus, ReportRow
 from advisor.service.web.json_values import make_report_values, make_status_values
-from advisor.service.web.page_layout import View, is_export, make_time_span, render_view
+from advisor.service.web.page_layout import View, is_export, make_time_span
 from advisor.service.web.pages.compare import earlier_links
 from advisor.service.web.pages.components import (
     describe_failure,
@@ -51,7 +51,7 @@ from advisor.service.web.pages.components import (
 )
 from advisor.service.web.pages.parts.blocked import list_blocked
 from advisor.service.web.pages.parts.state_timeline import draw_timeline
-from advisor.service.web.request_args import MAX_DIGITS, abort_unknown_report, get_status_or_404
+from advisor.service.web.request_args import MAX_DIGITS, abort_unknown_report, get_status_or_404, load_report
 
 _CACHED_REPORTS: Final = 256
 """Each takes about 60 kB."""
@@ -61,7 +61,7 @@ def make_report_cache(service: Service) -> "Draw":
     """Return a function that gives a report's parts, or aborts with 404 if it is gone; for pages, as cached HTML."""
 
     def build(row: ReportRow) -> Document:
-        document = make_report_document(service.report(row) or abort_unknown_report(row.id))
+        document = make_report_document(load_report(service, row))
         # Only ongoing findings have a colour.
         headline = replace(document.headline, tone="") if row.verdict.is_over else document.headline
         if row.verdict.platform_severity_now is not row.verdict.severity_now:
@@ -87,14 +87,8 @@ _TIMELINE_REPORTS: Final = 1500
 _SKIP: Final = "Skip to the advice"
 
 
-def register(routes: Blueprint, service: Service) -> None:
-    """``/operators/NAME`` and ``/reports/NUMBER``."""
-    draw = make_report_cache(service)
-    routes.add_url_rule("/operators/<path:name>", "operator", lambda name: render_view(_operator(service, draw, name)))
-    routes.add_url_rule("/reports/<int:number>", "report", lambda number: render_view(_report(service, draw, number)))
-
-
-def _operator(service: Service, draw: Draw, name: str) -> View:
+def make_view(service: Service, draw: Draw, name: str) -> View:
+    """Return an operator's page."""
     status = get_status_or_404(service, name)
     row = status.report
     # Rendered first, because an unreadable report adds a problem.
@@ -188,7 +182,8 @@ def _describe_finding(verdict: FleetVerdict) -> str:
     return f"{verdict.finding}{' (over)' if verdict.is_over else ''}{reason and ': '}{reason}"
 
 
-def _report(service: Service, draw: Draw, number: int) -> View:
+def make_report_view(service: Service, draw: Draw, number: int) -> View:
+    """Return the page of one stored report."""
     row = (number < 10**MAX_DIGITS and service.store.row(number)) or abort_unknown_report(number)
     rendered = draw(row)
     link = Span(row.operator, href=url_for("pages.operator", name=row.operator))

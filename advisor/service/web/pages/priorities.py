@@ -4,8 +4,6 @@ from collections.abc import Iterator
 from itertools import pairwise
 from typing import Final
 
-from flask import Blueprint
-
 from advisor.knowledge.defaults import PRIORITY_EVENT, PRIORITY_INITIAL_LIST
 from advisor.model.finding import FindingCode
 from advisor.model.formatting import UNKNOWN
@@ -23,15 +21,12 @@ from advisor.report.document_model import (
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import ReportRow
 from advisor.service.web.json_values import make_priority_values
-from advisor.service.web.page_layout import View, make_time_span, render_view
+from advisor.service.web.page_layout import View, make_time_span
 from advisor.service.web.pages.components import (
-    TimeRange,
-    abort_if_unknown,
     explain_silent_sidecar,
     format_count,
     format_seconds,
     format_share,
-    get_span,
     has_values,
     layout_charts,
     make_finding_link,
@@ -40,6 +35,7 @@ from advisor.service.web.pages.components import (
     select_lines,
 )
 from advisor.service.web.pages.keys import finding_rows
+from advisor.service.web.request_args import TimeRange, abort_if_unknown, get_time_range
 
 _FIGURE: Final = ".depth_by_priority."
 _WAIT: Final = ".queue_wait_seconds_mean"
@@ -140,14 +136,10 @@ _EXPLANATIONS: Final = (
 )
 
 
-def register(routes: Blueprint, service: Service) -> None:
-    """``/priorities/NAME``."""
-    routes.add_url_rule("/priorities/<path:name>", "priorities", lambda name: render_view(_priorities(service, name)))
-
-
-def _priorities(service: Service, name: str) -> View:
+def make_view(service: Service, name: str) -> View:
+    """Return the page of an operator's priorities."""
     abort_if_unknown(service, name)
-    span = get_span()
+    span = get_time_range()
     history = service.loads.priorities(name, span.seconds)
     headline = make_history_headline("Priorities", service, name, span, history)
     if history is None:
@@ -158,7 +150,7 @@ def _priorities(service: Service, name: str) -> View:
             *(_controller(history, controller, number) for number, controller in enumerate(history.controllers)),
             Section("Accuracy of these figures", _quality(history), "quality"),
         ]
-    data = make_priority_values(service, name, span.name)
+    data = make_priority_values(service, name, span)
     return View(title=f"Priorities of {name}", headline=headline, sections=sections, data=data, operator=name)
 
 

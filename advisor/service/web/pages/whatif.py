@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from http import HTTPStatus
 from typing import Any, Final
 
-from flask import Blueprint, Response, abort, redirect, request, url_for
+from flask import Response, request, url_for
 
 from advisor.analysis.whatif.candidate_settings import (
     FIELDS,
@@ -31,9 +31,9 @@ from advisor.report.document_model import (
 from advisor.report.rendering.markup import Markup, element
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import OperatorStatus
-from advisor.service.web.page_layout import View, make_time_span, render_view
+from advisor.service.web.page_layout import View, make_time_span, redirect_to, render_view
 from advisor.service.web.pages.parts.whatif_result import name_cell, result_sections, summarise_result
-from advisor.service.web.request_args import get_status_or_404
+from advisor.service.web.request_args import abort_unknown_run, get_status_or_404
 from advisor.service.web.whatif_requests import (
     WhatIfInput,
     get_page_address,
@@ -59,40 +59,29 @@ _OVER: Final = {
 }
 
 
-def register(routes: Blueprint, service: Service) -> None:
-    """``/what-if/NAME``: GET shows the page, POST starts or cancels a run."""
-
-    def answer(name: str) -> Response:
-        if request.method == "POST":
-            return _handle_post(service, name)
-        return render_view(_view(service, get_status_or_404(service, name), request.args.to_dict(), {}))
-
-    routes.add_url_rule("/what-if/<path:name>", "whatif", answer, methods=["GET", "POST"])
+def answer(service: Service, name: str) -> Response:
+    """Show the page; a POST starts or cancels a run."""
+    if request.method == "POST":
+        return _handle_post(service, name)
+    return render_view(_view(service, get_status_or_404(service, name), request.args.to_dict(), {}))
 
 
 def _handle_post(service: Service, name: str) -> Response:
     """Start or cancel a run, and redirect to its page."""
     status, given = get_status_or_404(service, name), request.form.to_dict()
-    run_id = given.get("run", "")
     if given.get("do") == "cancel" and service.whatif_runner is not None:
-        known = service.whatif_runner.get_run(run_id)
+        known = service.whatif_runner.get_run(given.get("run", ""))
         if known is None or known.operator != name:
-            abort(HTTPStatus.NOT_FOUND, "this what-if run is not stored any more; start it again")
-        service.whatif_runner.cancel(run_id)
-        return _redirect(get_page_address(name, known.candidate, run_id))
+            abort_unknown_run()
+        service.whatif_runner.cancel(known.id)
+        return redirect_to(get_page_address(known))
     try:
         run = start_whatif(service, status, given)
     except InvalidCandidateError as error:
         return render_view(_view(service, status, given, error.problems))
     except (BusyError, NothingToAnalyseError) as error:
         return make_refusal(error)
-    return _redirect(get_page_address(name, run.candidate, run.id))
-
-
-def _redirect(address: str) -> Response:
-    response = redirect(address, HTTPStatus.SEE_OTHER, Response)
-    assert isinstance(response, Response)
-    return response
+    return redirect_to(get_page_address(run))
 
 
 def _view(service: Service, status: OperatorStatus, given: Mapping[str, str], problems: Mapping[str, str]) -> View:
@@ -272,7 +261,7 @@ def _result(run: WhatIfRun | None, report: Report | None, selected: str) -> Iter
     if run.phase is not Phase.DONE:
         yield Section("Progress", list(_progress(run)), "progress")
     if run.answer is not None:
-        address = get_page_address(run.operator, run.candidate, run.id)
+        address = get_page_address(run)
         yield from result_sections(
             run.answer, run.around, report, lambda cell: f"{address}&cell={name_cell(cell)}#cell", selected
         )

@@ -16,7 +16,7 @@ from advisor.service.state.change_log import Change
 from advisor.service.state.freshness import Health
 from advisor.service.state.state_history import Segment
 from advisor.service.web.page_layout import make_time_span
-from advisor.service.web.pages.changes import describe_change, make_verdict_span
+from advisor.service.web.pages.changes import make_verdict_span
 from advisor.service.web.pages.components import make_health_badge
 
 _HEIGHT_PERCENT: Final = {Health.CRITICAL: 100, Health.WARNING: 68, Health.UNKNOWN: 14, Health.OK: 36}
@@ -78,7 +78,7 @@ def _draw_bars(segments: Sequence[Segment], window: Window, min_width_percent: f
 def _draw_mark(change: Change, window: Window) -> Markup:
     return element(
         "svg",
-        element("title", f"{describe_change(change)}: {format_utc(change.time)} UTC"),
+        element("title", f"{change.description}: {format_utc(change.time)} UTC"),
         element("line", y2="100%"),
         element("path", d="M0 -12l5 6l-5 6l-5 -6z"),
         x=f"{_get_percent(change.time, window):.2f}%",
@@ -115,5 +115,5 @@ def _list_states(segments: Sequence[Segment], window: Window) -> Iterator[_Event
 def _list_changes(operator: str, changes: Sequence[Change]) -> Iterator[_Event]:
     address = url_for("pages.changes", name=operator)
     for change in changes:
-        link = Span(describe_change(change), href=address)
+        link = Span(change.description, href=address)
         yield change.time, ("\N{BLACK DIAMOND} Settings changed: ", link, " ", make_verdict_span(change))

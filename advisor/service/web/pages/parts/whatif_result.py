@@ -60,16 +60,16 @@ _SAME_RATIO: Final = 0.05
 _SETTINGS: Final = {"concurrency": "concurrency", "qps": "QPS", "burst": "burst", "cpu_limit_cores": "the CPU limit"}
 
 
-def get_candidate_cell(answer: WhatIf) -> SettingsCell | None:
-    """Return the candidate's forecast, or the current settings' if they are equal."""
-    return next((cell for cell in answer.cells if not cell.is_now), answer.now)
+def _get_cells(answer: WhatIf) -> tuple[SettingsCell, SettingsCell]:
+    """Return the forecasts of the current and the candidate settings, which may be the same."""
+    now = answer.now
+    assert now is not None  # an answer is complete, unlike the combinations around it
+    return now, next((cell for cell in answer.cells if not cell.is_now), now)
 
 
 def summarise_result(answer: WhatIf) -> str:
     """Summarise the result in one sentence."""
-    then, now = get_candidate_cell(answer), answer.now
-    if then is None or now is None:
-        return "There is no prediction."
+    _, then = _get_cells(answer)
     effects = [
         (f"{describe_quantity(quantity)} {format_interval(after)}, now {before}")
         for quantity in _QUANTITIES[:2]
@@ -85,8 +85,9 @@ def result_sections(
 
     `link` returns the URL that selects a cell of the map, `selected` is the name of the selected one.
     """
-    yield Section("Current and new settings", list(_prediction(answer)), "prediction")
-    if limitations := list(_list_limitations(answer, around, report)):
+    now, then = _get_cells(answer)
+    yield Section("Current and new settings", list(_prediction(answer, now, then)), "prediction")
+    if limitations := list(_list_limitations(now, then, around, report)):
         yield Section("Limitations", [Bullets(limitations)], "guards")
     if around is not None:
         yield from _render_alternatives(answer, around, link, selected)
@@ -98,11 +99,8 @@ def name_cell(cell: SettingsCell) -> str:
     return f"{cell.concurrency}-{format_qps(cell.qps)}".replace(" ", "")
 
 
-def _prediction(answer: WhatIf, then: SettingsCell | None = None) -> Iterator[Block]:
+def _prediction(answer: WhatIf, now: SettingsCell, then: SettingsCell) -> Iterator[Block]:
     """Compare the current settings with the candidate, or with another cell."""
-    then, now = then or get_candidate_cell(answer), answer.now
-    if then is None or now is None:
-        return
     measured = {figure.quantity: format_value(figure.value, figure.unit) for figure in answer.measured}
     rows = []
     for quantity in _QUANTITIES:
@@ -136,11 +134,10 @@ def _change(before: Interval | None, after: Interval | None) -> str:
     return f"{ratio:.1f} times" if ratio >= _MIN_FACTOR else f"{ratio - 1.0:+.0%}"
 
 
-def _list_limitations(answer: WhatIf, around: WhatIf | None, report: Report | None) -> Iterator[str]:
+def _list_limitations(
+    now: SettingsCell, then: SettingsCell, around: WhatIf | None, report: Report | None
+) -> Iterator[str]:
     """Yield sentences about limitations and objections."""
-    then, now = get_candidate_cell(answer), answer.now
-    if then is None or now is None:
-        return
     if then.is_beyond:
         yield (
             "This is a guess: the settings are outside the calibrated range, or need more CPU than the limit allows. "
@@ -153,14 +150,13 @@ def _list_limitations(answer: WhatIf, around: WhatIf | None, report: Report | No
         )
     if not then.is_complete:
         yield "Some clusters were not ready when the simulation ended: the means leave out the slowest."
-    yield from _without_gain(answer, around)
+    yield from _without_gain(then, around)
     if report is not None:
         yield from _advice(report, now, then)
 
 
-def _without_gain(answer: WhatIf, around: WhatIf | None) -> Iterator[str]:
-    then = get_candidate_cell(answer)
-    if then is None or then.is_now:
+def _without_gain(then: SettingsCell, around: WhatIf | None) -> Iterator[str]:
+    if then.is_now:
         return
     cells = () if around is None else around.cells
     same = (cell for cell in cells if (cell.concurrency, cell.qps) == (then.concurrency, then.qps))
@@ -192,21 +188,21 @@ def _get_rate(cell: SettingsCell) -> float:
 
 
 def _render_alternatives(answer: WhatIf, around: WhatIf, link: CellLink, selected: str) -> Iterator[Section]:
-    then = get_candidate_cell(answer)
-    limit = None if then is None else then.cpu_limit_cores
+    now, then = _get_cells(answer)
+    limit = then.cpu_limit_cores
     shown = _with_limit(around, limit)
     unfinished = describe_unfinished(around).replace("Interrupted", "Stopped at the time limit")
     notes = [] if around.is_complete else [Paragraph(unfinished, style="short")]
     about = "Burst is twice the QPS" + ("." if limit is None else f", the CPU limit {limit:g} cores.")
-    maps = blocks(draw_heat_maps(shown, None if then is None or then.is_now else (then.concurrency, then.qps), link))
+    maps = blocks(draw_heat_maps(shown, None if then.is_now else (then.concurrency, then.qps), link))
     if maps:
         about += " Select a cell to see all its figures."
         content = [*notes, Html(element("div", maps, class_="charts")), Paragraph(about, is_note=True)]
         yield Section("Queue wait by concurrency and QPS", content, "map")
     cell = next((cell for cell in shown.cells if name_cell(cell) == selected), None)
     if cell is not None:
-        yield Section("The selected settings", list(_prediction(answer, cell)), "cell")
-    curves = blocks(_curves(shown, answer))
+        yield Section("The selected settings", list(_prediction(answer, now, cell)), "cell")
+    curves = blocks(_curves(shown, now, then))
     if curves:
         yield Section("By concurrency", [*notes, Html(element("div", curves, class_="charts"))], "curves")
 
@@ -219,11 +215,10 @@ def _with_limit(around: WhatIf, limit: float | None) -> WhatIf:
     return msgspec.structs.replace(around, cells=cells, smallest=smallest, best=())
 
 
-def _curves(around: WhatIf, answer: WhatIf) -> Iterator[Markup]:
+def _curves(around: WhatIf, now: SettingsCell, then: SettingsCell) -> Iterator[Markup]:
     """Yield a chart per quantity, with the candidate's and the current QPS."""
-    then, now = get_candidate_cell(answer), answer.now
     workers = sorted({cell.concurrency for cell in around.cells})
-    if then is None or now is None or len(workers) < _MIN_CURVE_POINTS:
+    if len(workers) < _MIN_CURVE_POINTS:
         return
     rates = list(dict.fromkeys((then.qps, now.qps)))
     places = [_place(count, then, now) for count in workers]
