@@ -7,7 +7,7 @@ import math
 
 import msgspec
 
-from advisor.knowledge.command_line import find_flag
+from advisor.knowledge.command_line import find_flag, flag_values, is_started_indirectly, without_program
 from advisor.knowledge.defaults import CONFIGURATION_FIELDS, ZERO_BURST_MEANS, ZERO_QPS_MEANS
 from advisor.knowledge.profile import Knob, Profile
 from advisor.knowledge.profiles import KUBERAY
@@ -35,9 +35,22 @@ def _number(text: str | None) -> float | None:
     return value if math.isfinite(value) else None
 
 
+def _get_effective_argument(args: tuple[str, ...], name: str) -> str | None:
+    """Return the value that KubeRay reads: Go ignores all flags after an argument that is empty or no flag."""
+    return get_argument(args, name) if is_started_indirectly(args) else flag_values(without_program(args)).get(name)
+
+
+def _flag_setting(name: str, flag: str, value: float) -> Setting:
+    if value == 0:
+        return Setting(_CLIENT_GO_DEFAULTS[name], SettingSource.ARGUMENT, f"{flag}=0, which is client-go's default")
+    return Setting(value, SettingSource.ARGUMENT, flag)
+
+
 def _client_setting(name: str, setup: Setup, version: KubeRayVersion | None) -> Setting:
-    given = _number(get_argument(setup.args, name))
-    if get_argument(setup.args, "config") is not None and (version is None or version.has_qps_flags):
+    """Return KubeRay's QPS or Burst."""
+    has_flags = version is None or version.has_qps_flags
+    given = _number(_get_effective_argument(setup.args, name))
+    if has_flags and _get_effective_argument(setup.args, "config") is not None:
         # KubeRay ignores all other flags then (ray-operator/main.go).
         if setup.configuration is None:
             missing = "the operator reads a configuration file that is not in the input"
@@ -45,15 +58,13 @@ def _client_setting(name: str, setup: Setup, version: KubeRayVersion | None) -> 
         given = setup.configuration.get(CONFIGURATION_FIELDS[name])
         if given:
             return Setting(given, SettingSource.ARGUMENT, f"{CONFIGURATION_FIELDS[name]} in the configuration file")
-    if given is not None and (version is None or version.has_qps_flags):
-        if given == 0:
-            return Setting(
-                _CLIENT_GO_DEFAULTS[name], SettingSource.ARGUMENT, f"--{name}=0, which is client-go's default"
-            )
-        return Setting(given, SettingSource.ARGUMENT, f"--{name}")
-    if version is not None and (setup.args or not version.has_qps_flags):
+    if has_flags and given is not None:
+        return _flag_setting(name, f"--{name}", given)
+    if version is not None and (setup.args or not has_flags):
         default = version.default_qps if name == "qps" else float(version.default_burst)
-        return Setting(default, SettingSource.VERSION_DEFAULT, f"default of KubeRay {version.series}")
+        is_ignored = get_argument(setup.args, name) != _get_effective_argument(setup.args, name)
+        ignored = f"; --{name} is ignored after an argument that is empty or no flag" if is_ignored else ""
+        return Setting(default, SettingSource.VERSION_DEFAULT, f"default of KubeRay {version.series}{ignored}")
     lack = "the version, which decides its default, is" if setup.args else "the arguments are"
     return Setting(None, SettingSource.UNKNOWN, f"--{name} is in no metric and {lack} not known")
 
@@ -65,10 +76,8 @@ def _profile_setting(name: str, setup: Setup, profile: Profile) -> Setting:
     if flag is None:
         return Setting(None, SettingSource.UNKNOWN, f"{name} is in no metric, and no flag of {profile.title} is known")
     given = _number(get_argument(setup.args, flag.removeprefix("--")))
-    if given == 0:
-        return Setting(_CLIENT_GO_DEFAULTS[name], SettingSource.ARGUMENT, f"{flag}=0, which is client-go's default")
     if given is not None:
-        return Setting(given, SettingSource.ARGUMENT, flag)
+        return _flag_setting(name, flag, given)
     if setup.args and default is not None:
         return Setting(default.value, SettingSource.VERSION_DEFAULT, f"default of {profile.title}: {default.source}")
     lack = "its default is" if setup.args else "the arguments are"

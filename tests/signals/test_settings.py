@@ -105,6 +105,22 @@ class TestClientLimits:
         lack = Mentions(f"--qps ... {'version' if args else 'arguments'} ... not known")
         assert settings(version, *args).qps == Setting(None, UNKNOWN, lack)
 
+    @pytest.mark.parametrize(
+        ("args", "qps"),
+        [
+            (
+                ("/manager", "--enable-metrics=true", "", "--qps=300"),
+                Setting(100.0, DEFAULT, Mentions("--qps is ignored")),
+            ),
+            (("--enable-metrics", "true", "--qps=300"), Setting(100.0, DEFAULT, Mentions("--qps is ignored"))),
+            (("/manager", "--qps=50", "", "--qps=300"), Setting(50.0, ARGUMENT, "--qps")),
+            (("/manager", "--watch-namespace", "", "--qps=300"), Setting(300.0, ARGUMENT, "--qps")),
+            (("/sbin/tini", "--", "/manager", "--qps=300"), Setting(300.0, ARGUMENT, "--qps")),
+        ],
+    )
+    def test_qps_counts_only_where_the_operator_reads_it(self, args: tuple[str, ...], qps: Setting) -> None:
+        assert settings("1.7.0", *args).qps == qps
+
     @pytest.mark.parametrize("value", ["nan", "inf", "-inf"])
     def test_non_finite_qps_falls_back_to_the_default(self, value: str) -> None:
         assert settings("1.7.0", f"--qps={value}").qps == Setting(100.0, DEFAULT, "default of KubeRay 1.7")
