@@ -1,11 +1,15 @@
 """Settings of analyses and comparisons, each with a default and its reason."""
 
+import math
+
 import msgspec
 
 from advisor.diagnosis.thresholds import Thresholds
 from advisor.errors import UnknownNameError, nearest
-from advisor.model.inputs.policy import Policy
+from advisor.model.inputs.policy import Policy, Positive
 from advisor.signals.episodes import CutRules
+
+_VALUE_HINT = "give a number; `kuberay-advisor docs settings` has its meaning and default"
 
 
 class ComparisonRules(msgspec.Struct, frozen=True, kw_only=True):
@@ -24,10 +28,10 @@ class ComparisonRules(msgspec.Struct, frozen=True, kw_only=True):
     least_ratio: float = 0.05
     """Ratios of errors or conflicts that differ by less are equal: up to 5 % of the status writes of a healthy
     recorded operator conflicted, since it reads its own stale cache."""
-    load_factor: float = 1.5
+    load_factor: Positive = 1.5
     """Loads (clusters, Pods, Pods per cluster) may differ by this factor. Load is taken out in proportion, but waiting
     grows faster than that as workers fill up (M/M/c), so the correction has to stay small."""
-    reconciles_factor: float = 4.0
+    reconciles_factor: Positive = 4.0
     """The same for reconciles, which stand for the load if no object changes show it. They are partly a result:
     one identical load took 104 to 353 passes over the recorded settings, a factor 3.4."""
     fewest_counted: float = 5.0
@@ -73,7 +77,9 @@ def override(options: Options, assignments: tuple[str, ...]) -> Options:
         try:
             number = msgspec.convert(value.strip(), known[name].type, strict=False)
         except msgspec.ValidationError as error:
-            raise UnknownNameError(str(error), where=f"--set {text}", hint="give a number") from error
+            raise UnknownNameError(str(error), where=f"--set {text}", hint=_VALUE_HINT) from error
+        if math.isnan(number):
+            raise UnknownNameError("Expected a number, got NaN", where=f"--set {text}", hint=_VALUE_HINT)
         options = msgspec.structs.replace(
             options, **{section_name: msgspec.structs.replace(section, **{known[name].name: number})}
         )

@@ -2,6 +2,8 @@
 
 import msgspec
 
+from advisor.model.inputs.policy import Factor, Positive
+
 
 class Thresholds(msgspec.Struct, frozen=True, kw_only=True):
     """Every number that a finding's condition compares with; ratios are 0..1."""
@@ -27,7 +29,7 @@ class Thresholds(msgspec.Struct, frozen=True, kw_only=True):
     slow_write_seconds: float = 0.1
     """Mean time of a write at the API server that is slow: a write usually takes 5 to 30 ms in a healthy cluster, and
     Kubernetes' own objective bounds the 0.99 quantile, not the mean, at 1 s."""
-    usual_write_seconds: float = 0.03
+    usual_write_seconds: Positive = 0.03
     """Mean time of a write that an API server of usual speed takes; what is above it counts as lost."""
     queueing_share: float = 0.5
     """Share of a write's time that only appears with many requests in flight, at which the API server is congested:
@@ -60,7 +62,7 @@ class Thresholds(msgspec.Struct, frozen=True, kw_only=True):
     """Largest fraction of the workers ever busy, below which the setting is more risk than use."""
     lowering_seconds: float = 1800.0
     """Shortest observation from which fewer workers are advised: a shorter one seldom includes a burst."""
-    peak_of_mean: float = 4.0
+    peak_of_mean: Factor = 4.0
     """Workers busy at a peak for each one busy on average, where no peak is known."""
     initial_list_keys: float = 10.0
     """Keys at priority -100 at which a start-up is reported."""

@@ -1,6 +1,13 @@
 """Bounds of the advice: settings with a default and its reason."""
 
+from typing import Annotated
+
 import msgspec
+
+Positive = Annotated[float, msgspec.Meta(gt=0.0)]
+"""A setting that figures are divided by."""
+Factor = Annotated[float, msgspec.Meta(ge=0.001, le=1000.0)]
+"""A setting that values are scaled by."""
 
 
 class Policy(msgspec.Struct, frozen=True, kw_only=True):
@@ -25,36 +32,36 @@ class Policy(msgspec.Struct, frozen=True, kw_only=True):
     """Highest QPS to advise, unless the largest step gives more: three times the default of KubeRay."""
     max_cpu_cores: float = 2.0
     """Highest CPU limit to advise, unless the largest step gives more."""
-    wait_target_seconds: float = 5.0
+    wait_target_seconds: Positive = 5.0
     """Longest wait in the queue to aim at."""
-    target_utilisation: float = 0.7
+    target_utilisation: Factor = 0.7
     """Busy share of the workers to plan for: beyond it waiting grows steeply (M/M/c)."""
-    largest_step: float = 4.0
+    largest_step: Factor = 4.0
     """Largest factor of a cautious step: a single measurement does not show how contention grows with the workers."""
     smallest_gain_ratio: float = 0.05
     """Fraction of the wait target by which one more worker has to shorten the longest wait to be worth it."""
-    qps_headroom: float = 1.3
+    qps_headroom: Factor = 1.3
     """QPS above the largest demand on one kind's bucket, so that bursts do not empty it immediately."""
     bucket_full_ratio: float = 0.85
     """Sustained share of QPS at which a bucket has no room for more workers."""
     refused_ratio: float = 0.01
     """Share of 429 responses at which QPS and Burst are not raised: the server already sheds load and would refuse the
     additional requests as well."""
-    burst_of_qps: float = 2.0
+    burst_of_qps: Factor = 2.0
     """Burst as a multiple of QPS, as in KubeRay's own default."""
     largest_burst_of_qps: float = 10.0
     """Burst never more than this many seconds of QPS: so many requests reach the API server at the same time."""
-    cpu_headroom: float = 0.8
+    cpu_headroom: Factor = 0.8
     """Fraction of a CPU limit to plan for."""
     memory_used_ratio: float = 0.9
     """Used share of the memory limit at which more memory is advised."""
-    memory_growth: float = 1.25
+    memory_growth: Factor = 1.25
     """Factor by which memory may grow with more workers: each busy one holds copies of its objects."""
-    memory_factor: float = 1.5
+    memory_factor: Factor = 1.5
     """By how much to raise a memory limit that is nearly used up."""
     fewest_workers: float = 4.0
     """Concurrency is not lowered below this: it costs nothing and covers one slow key."""
-    lower_headroom: float = 4.0
+    lower_headroom: Factor = 4.0
     """Workers to keep for each one that was ever busy when concurrency is lowered."""
     most_simulated_pods: float = 10_000.0
     """Largest number of Pods, existing ones included, for which an analysis simulates the advice: ``whatif`` also runs
