@@ -22,7 +22,7 @@ from advisor.analysis.pipeline import make_report
 from advisor.analysis.recent_state import get_ongoing_severity, get_recent_wait_seconds, list_periods
 from advisor.errors import AdvisorError, InputFormatError, InputNotFoundError, OutputError
 from advisor.model.advice import KnobAdvice
-from advisor.model.finding import Severity
+from advisor.model.finding import Severity, get_highest_severity
 from advisor.model.report import Report
 from advisor.model.results.fleet import (
     Fleet,
@@ -43,8 +43,7 @@ REPORT_FORMS: Final = {"markdown": ".md", "html": ".html", "text": ".txt"}
 _JSON: Final = ".json"
 _EXTENSIONS: Final = (_JSON, *REPORT_FORMS.values())
 _PARTIAL: Final = re.compile(rf"\.(?P<stem>.+)(?:{'|'.join(map(re.escape, _EXTENSIONS))})\.\d+\.partial")
-_QUEUE_WAIT: Final = ".queue_wait_seconds_mean"
-_PREDICTED_WAIT: Final = "queue_wait_seconds_mean"
+_QUEUE_WAIT: Final = "queue_wait_seconds_mean"
 _MAX_MESSAGE_CHARACTERS: Final = 500
 
 
@@ -103,20 +102,19 @@ def discard_partials(folder: Path, names: Iterable[str]) -> None:
 def summarise_report(report: Report) -> FleetVerdict:
     """Summarise a report for the table of the fleet."""
     first, advice = report.findings[0], report.advice
-    wait = next((prediction for prediction in report.predictions if prediction.quantity == _PREDICTED_WAIT), None)
-    waits = [figure.value for name, figure in report.figures.items() if name.endswith(_QUEUE_WAIT)]
+    wait = next((prediction for prediction in report.predictions if prediction.quantity == _QUEUE_WAIT), None)
     platform = get_platform_problem(report)
     return FleetVerdict(
         version=report.settings.version,
         verdict=report.verdict,
         finding=first.code,
-        severity=min((finding.severity for finding in report.findings), key=lambda severity: severity.rank),
+        severity=get_highest_severity(finding.severity for finding in report.findings),
         confidence=first.confidence,
         lost_seconds=first.lost_seconds,
         concurrency=_knob(advice.concurrency),
         qps=_knob(advice.qps),
         burst=_knob(advice.burst),
-        queue_wait_seconds=max(waits, default=None),
+        queue_wait_seconds=report.find_largest(_QUEUE_WAIT),
         data_until=report.source.window.end if report.source.samples else None,
         notes=len(report.source.notes),
         cpu_cores=_limit(advice.cpu_cores),

@@ -11,9 +11,9 @@ from advisor.model.inputs.demand_trace import DemandTrace
 from advisor.model.results.comparison import BacktestRow
 from advisor.model.results.whatif import MeasuredValue
 from advisor.model.signal import Signal, Unit, Window
-from advisor.signals.metrics.activity import select_scrapes
 from advisor.signals.observations import Observations
 from advisor.signals.operator_signals import OperatorSignals
+from advisor.signals.samples.curves import select_scrapes
 from advisor.simulator.fitting.calibration import calibrate
 from advisor.simulator.fitting.operating_point import OperatingPoint, make_operating_point
 from advisor.simulator.fitting.rebuilt_load import add_polled, rebuild_point

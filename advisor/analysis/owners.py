@@ -10,7 +10,7 @@ from advisor.analysis.recent_state import get_recent_wait_seconds
 from advisor.diagnosis.engine import rule_for
 from advisor.diagnosis.present import get_finding_code
 from advisor.diagnosis.thresholds import Thresholds
-from advisor.model.finding import Finding, FindingCode, Severity
+from advisor.model.finding import Finding, FindingCode, Severity, get_highest_severity
 from advisor.model.formatting import format_instant
 from advisor.model.reason import Owner, Reason
 from advisor.model.report import Report
@@ -68,7 +68,7 @@ def _divide(report: Report, finding: Finding, reasons: list[Reason]) -> Iterator
         if len(own) == len(reasons):
             yield Problem(finding, owner, own)
             continue
-        severity, first = min(map(rate_reason, own), key=lambda severity: severity.rank), own[0]
+        severity, first = get_highest_severity(map(rate_reason, own)), own[0]
         part = replace(finding, severity=severity, summary=f"{first.summary}.", next_steps=(first.fix, first.next_step))
         yield Problem(part, owner, own)
 

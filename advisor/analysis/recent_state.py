@@ -4,7 +4,7 @@ from datetime import datetime
 from typing import Final
 
 from advisor.diagnosis.engine import is_cause
-from advisor.model.finding import Severity
+from advisor.model.finding import Severity, get_highest_severity
 from advisor.model.report import Report
 from advisor.model.results.fleet import FleetPeriod
 from advisor.model.signals import EpisodeKind
@@ -19,8 +19,7 @@ _MAX_PAST_PERIODS: Final = 3
 
 def get_ongoing_severity(report: Report) -> Severity:
     """Return the highest severity of the findings that last to the end of the data."""
-    lasting = (finding.severity for finding in report.findings if finding.until is None)
-    return min(lasting, key=lambda severity: severity.rank, default=Severity.INFO)
+    return get_highest_severity(finding.severity for finding in report.findings if finding.until is None)
 
 
 def get_recent_wait_seconds(report: Report) -> float | None:
@@ -30,7 +29,7 @@ def get_recent_wait_seconds(report: Report) -> float | None:
     last = report.episodes[-1]
     window = last.episode.window
     if last.is_verdict and is_cause(last.findings[0]) and window.seconds <= _RECENT_SECONDS:
-        return max((figure.value for name, figure in report.figures.items() if name.endswith(_WAIT)), default=None)
+        return report.find_largest(_WAIT)
     ends = [part.episode.window.end for part in report.episodes[:-1] if is_cause(part.findings[0])]
     since = window.start if is_cause(last.findings[0]) else max(ends, default=0.0)
     start, means = max(since, window.end - _RECENT_SECONDS), []

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from functools import cached_property
 
 from advisor.diagnosis.thresholds import Thresholds
-from advisor.model.finding import Severity
+from advisor.model.finding import Severity, get_highest_severity
 from advisor.model.signal import Quality, Signal
 from advisor.model.signals import ApiServerSignals, ControllerSignals, Episode, EpisodeKind, KeyLoad
 from advisor.signals.laws import Ranges, derive_ranges
@@ -57,7 +57,12 @@ class Case:
         objects = self.signals.demand.objects
         if controller.controller in objects:
             return objects[controller.controller].value
-        return sum(count.or_else(0.0) for count in objects.values()) or None
+        return self.all_objects or None
+
+    @property
+    def all_objects(self) -> float:
+        """Objects of all kinds; 0 if unknown."""
+        return sum(count.or_else(0.0) for count in self.signals.demand.objects.values())
 
     @cached_property
     def unserved(self) -> tuple[ControllerSignals, ...]:
@@ -111,6 +116,11 @@ class Case:
     def busy_seconds(self) -> float:
         """Busy worker seconds of all controllers."""
         return sum(controller.busy_worker_seconds.or_else(0.0) for controller in self.signals.controllers)
+
+    @property
+    def worker_bound_seconds(self) -> float:
+        """Time that quicker reconciles would shorten: that of busy workers, and of keys that wait for one."""
+        return self.backlog_key_seconds + self.busy_seconds
 
     @cached_property
     def busy_workers(self) -> float:
@@ -180,11 +190,7 @@ class Case:
     @cached_property
     def harm(self) -> Severity:
         """Severity of the queue wait, for the controller whose keys wait longest."""
-        return min(
-            (self.harm_of(controller) for controller in self.signals.controllers),
-            key=lambda severity: severity.rank,
-            default=Severity.INFO,
-        )
+        return get_highest_severity(map(self.harm_of, self.signals.controllers))
 
     @property
     def effect(self) -> Severity:
@@ -250,8 +256,7 @@ class Case:
     @cached_property
     def may_be_loaded(self) -> bool:
         """Whether no figure shows that the operator has little to do: idle workers, or a handful of objects."""
-        demand = self.signals.demand
-        objects = sum(count.or_else(0.0) for count in demand.objects.values()) + demand.items_in_burst.or_else(0.0)
+        objects = self.all_objects + self.signals.demand.items_in_burst.or_else(0.0)
         return not self.seems_idle and not 0.0 < objects < _FEW_OBJECTS
 
     @property
@@ -319,6 +324,12 @@ class Case:
         from_log = self.signals.log.conflicts
         from_client = self.signals.client.conflicts_per_second.or_else(0.0) * self.signals.window.seconds
         return from_log.or_else(from_client)
+
+    @property
+    def has_uncounted_conflicts(self) -> bool:
+        """Whether many updates conflict, but their number is unknown, so that they stay among the failures."""
+        client = self.signals.client
+        return client.conflict_ratio.at_least(self.thresholds.conflict_ratio) and not client.conflicts_per_second.known
 
     @cached_property
     def true_errors(self) -> float | None:

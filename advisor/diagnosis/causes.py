@@ -188,9 +188,7 @@ def foreign_writer(case: Case) -> bool:
 def errors_dominate(case: Case) -> bool | None:
     """Whether a material part of the reconciles fails, without conflicts and control flow."""
     ratio, errors, limits = case.failed_ratio, case.true_errors, case.thresholds
-    client = case.signals.client
-    uncounted = client.conflict_ratio.at_least(limits.conflict_ratio) and not client.conflicts_per_second.known
-    if ratio is None or (uncounted and ratio < MAX_CONFLICT_RATIO):
+    if ratio is None or (case.has_uncounted_conflicts and ratio < MAX_CONFLICT_RATIO):
         return None
     if case.is_excerpt:
         errors = ratio * sum(controller.counted_reconciles.or_else(0.0) for controller in case.signals.controllers)

@@ -16,7 +16,7 @@ from advisor.diagnosis.engine import (
     verdict_index,
 )
 from advisor.diagnosis.rule import Role
-from advisor.model.finding import Confidence, Finding, FindingCode, Severity
+from advisor.model.finding import Confidence, Finding, FindingCode, Severity, get_highest_severity
 from advisor.model.formatting import format_instant
 from advisor.model.reason import Reason, ReasonKind, State
 from advisor.model.start import MIN_USUAL_START_SECONDS
@@ -165,7 +165,7 @@ def _add_reasons(verdict: Diagnosis, last: Diagnosis, found: Sequence[Finding], 
         # Failed reconciles also harm the objects that wait behind their retries.
         is_retried = code is FindingCode.ERROR_RETRIES and code in by_code
         severities = [*map(rate_reason, own), *([last.case.harm] if is_retried else [])]
-        stated[code] = _make_finding(code, own[0], by_code.get(code), min(severities, key=lambda found: found.rank))
+        stated[code] = _make_finding(code, own[0], by_code.get(code), get_highest_severity(severities))
     rest = [finding for finding in found if finding.code not in stated]
     is_lasting = bool(rest) and rest[0].until is None and (is_cause(rest[0]) or verdict.is_undecided)
     if is_lasting and not reason.is_operator and _count_waiting(last.case) > reason.object_count:

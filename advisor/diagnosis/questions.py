@@ -10,8 +10,6 @@ from advisor.model.finding import FindingCode, Question
 from advisor.signals.facts.facts_signals import CONTROLLER_KEYS
 
 _MAX_QUESTIONS = 3
-_SETTLED = 1.5
-"""Factor between the ends of a range up to which the figure counts as known."""
 _SIGNALS: Final = {key: name for name, key in CONTROLLER_KEYS.items()}
 _RATE: Final = "sum(rate({0}[5m]))"
 _MEAN: Final = "sum(rate({0}_sum{1}[5m])) / sum(rate({0}_count{1}[5m]))"
@@ -123,8 +121,7 @@ def _is_known(figure: str, case: Case) -> bool:
     part, _, key = figure.rpartition(".")
     if part == "external":
         return bool(getattr(case.signals.external, key).known)
-    known = case.ranges[f"{part}.{_SIGNALS.get(key, key)}"]
-    return known.high <= _SETTLED * known.low
+    return not case.ranges[f"{part}.{_SIGNALS.get(key, key)}"].is_open
 
 
 def _make_question(figure: str, candidates: Sequence[Candidate]) -> Question:

@@ -8,7 +8,7 @@ controllers.
 
 from collections.abc import Mapping
 from types import MappingProxyType
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal, TypeAlias, get_args
 
 import msgspec
 
@@ -22,6 +22,7 @@ from advisor.knowledge.defaults import (
 )
 
 Verb: TypeAlias = Literal["POST", "PUT", "PATCH", "DELETE"]
+WRITE_VERBS: Final[tuple[Verb, ...]] = get_args(Verb)
 
 
 class RequestCost(msgspec.Struct, frozen=True):

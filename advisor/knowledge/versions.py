@@ -172,7 +172,7 @@ _RELEASE: Final = re.compile(
     r"(?:[a-z][a-z -]*[ -])?v?([0-9]{1,4})\.([0-9]{1,4})(?:\.([0-9]{1,4}))?(?:[-+_].*)?", re.IGNORECASE
 )
 _ANY_PATCH: Final = 9999
-_NEWEST_TAGS: Final = frozenset({"nightly", "latest", "master", "main"})
+NEWEST_TAGS: Final = frozenset({"nightly", "latest", "master", "main"})
 """Image tags of the newest sources or the newest release."""
 
 # If the first series is missing while the second is present, the release is older than the first series.
@@ -310,7 +310,7 @@ def parse_release(text: str) -> Release | None:
 
 def _is_newer_than_known(text: str) -> bool:
     release = parse_release(text)
-    return _tag(text).lower() in _NEWEST_TAGS if release is None else release[:2] > latest().first_release[:2]
+    return _tag(text).lower() in NEWEST_TAGS if release is None else release[:2] > latest().first_release[:2]
 
 
 def _first_release(text: str) -> Release:

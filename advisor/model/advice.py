@@ -48,6 +48,11 @@ def keep_setting(current: float | None, reason: str) -> KnobAdvice:
     return KnobAdvice(direction=Direction.KEEP, current=current, value=current, reason=reason)
 
 
+def raise_setting(current: float | None, value: float | None, reason: str) -> KnobAdvice:
+    """Return the advice to raise a setting; ``value`` is None if none can be given."""
+    return KnobAdvice(direction=Direction.RAISE, current=current, value=value, reason=reason)
+
+
 class Prediction(msgspec.Struct, frozen=True, kw_only=True):
     """Predicted effect of a change on one quantity, with an interval.
 

@@ -1,6 +1,7 @@
 """Findings: causes and notes, with evidence and checks."""
 
 import enum
+from collections.abc import Iterable
 
 import msgspec
 
@@ -48,6 +49,11 @@ class Severity(enum.StrEnum):
     def rank(self) -> int:
         """0 for the most severe."""
         return list(Severity).index(self)
+
+
+def get_highest_severity(severities: Iterable[Severity]) -> Severity:
+    """Return the most severe one; info without any."""
+    return min(severities, key=lambda severity: severity.rank, default=Severity.INFO)
 
 
 class Confidence(enum.StrEnum):

@@ -41,6 +41,11 @@ def format_names(names: Sequence[str], most: int) -> str:
     return f"{', '.join(names[:most])}{more}"
 
 
+def format_workers(count: int) -> str:
+    """Format a number of workers."""
+    return f"{count} worker{'' if count == 1 else 's'}"
+
+
 def format_instant(time: float) -> str:
     """Format a Unix time as RFC 3339 in UTC, in whole seconds, clamped to the years 1970 to 9999."""
     return f"{datetime.fromtimestamp(max(0.0, min(time, _LAST_INSTANT)), tz=UTC):%Y-%m-%dT%H:%M:%SZ}"

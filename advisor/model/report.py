@@ -122,12 +122,16 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
     change: CausingChange | None = None  # the change that the first finding began with; the advice then undoes it
     calibration: dict[str, float] = {}  # by quantity, the factor by which measured changes corrected `predictions`
 
+    def find_largest(self, quantity: str) -> float | None:
+        """Return the largest value of a figure over all controllers; None if none has it."""
+        values = (figure.value for name, figure in self.figures.items() if name.endswith(f".{quantity}"))
+        return max(values, default=None)
+
     @property
     def is_certain(self) -> bool:
         """Whether the verdict is a stated failure, and no queue suggests that more observation would find more."""
         if not self.findings[0].is_stated:
             return False
         reason = self.reasons[0]
-        depths = (figure.value for name, figure in self.figures.items() if name.endswith(".backlog_peak"))
         is_failure = reason.kind is not ReasonKind.QUEUED and not reason.is_vague
-        return reason.is_operator or (is_failure and max(depths, default=0.0) <= reason.object_count)
+        return reason.is_operator or (is_failure and (self.find_largest("backlog_peak") or 0.0) <= reason.object_count)

@@ -149,3 +149,11 @@ def measured(
 def missing(unit: Unit, reason: str, *, window: Window | None = None) -> Signal:
     """Return an unknown signal with the reason."""
     return Signal(unit=unit, missing=reason, window=window)
+
+
+def divide(value: float | None, by: float | None) -> float | None:
+    """Return the quotient, or None if it is unknown or not finite."""
+    if value is None or not by:
+        return None
+    quotient = value / by
+    return quotient if math.isfinite(quotient) else None

@@ -1,7 +1,7 @@
 """Load on the operator: signals, and a trace that the simulator can repeat."""
 
 from array import array
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from itertools import pairwise
 from statistics import fmean, median, quantiles
@@ -13,17 +13,11 @@ from advisor.model.signals import DemandSignals
 from advisor.model.start import ClusterStart, StartPhase
 from advisor.signals.objects.log_signals import LogDigest
 from advisor.signals.objects.object_timeline import ObjectTimeline
-from advisor.signals.samples.curves import Gauge, combine_gauges
 from advisor.signals.samples.instances import Instances
+from advisor.signals.samples.series_names import OBJECT_SERIES, PROVISIONED
 from advisor.signals.samples.signal_factory import SignalFactory
 
 _TIMELINE = "object timeline"
-_INFO = {
-    "raycluster": "kuberay_cluster_info",
-    "rayjob": "kuberay_job_info",
-    "rayservice": "kuberay_service_info",
-}
-_PROVISIONED = "kuberay_cluster_condition_provisioned"
 _NO_TIMELINE = "no object timeline in the input"
 _FROM_TIMELINE = (
     "clusters_created",
@@ -54,13 +48,8 @@ class DemandSeries:
         self._log = log
         self._origin = store.origin
         self._timeline = timeline
-
-        def count_objects(series: Iterable[Series]) -> Gauge:
-            """Return the largest count, since every replica counts the same objects."""
-            return combine_gauges(instances.gauges(series), max)
-
-        self._info = {kind: count_objects(store.get(name)) for kind, name in _INFO.items()}
-        self._unprovisioned = count_objects(map(_select_unprovisioned, store.get(_PROVISIONED)))
+        self._info = {kind: instances.count_objects(store.get(name)) for kind, name in OBJECT_SERIES.items()}
+        self._unprovisioned = instances.count_objects(map(_select_unprovisioned, store.get(PROVISIONED)))
 
     def starts(self, window: Window) -> list[ClusterStart]:
         """Return the starts of the RayClusters created in a window."""
@@ -74,7 +63,7 @@ class DemandSeries:
             signals = {**self._read_creations(make), **self._read_unready(make)}
         else:
             make, mean = counts, self._unprovisioned.mean(window)
-            text = f'{_PROVISIONED}{{condition="false"}}'
+            text = f'{PROVISIONED}{{condition="false"}}'
             signals = {
                 **{name: make.make(None, unit_of(name), "", reason=_NO_TIMELINE) for name in _FROM_TIMELINE},
                 **make.make_all(
@@ -102,7 +91,7 @@ class DemandSeries:
         for kind, gauge in self._info.items():
             last = gauge.last(make.window)
             if last is not None:
-                objects[kind] = make.make(last, Unit.COUNT, f"number of {_INFO[kind]} series")
+                objects[kind.lower()] = make.make(last, Unit.COUNT, f"number of {OBJECT_SERIES[kind]} series")
         from_timeline = SignalFactory(make.window, _TIMELINE)
         for kind in self._timeline.kinds():
             count = float(self._timeline.count(kind))
@@ -149,14 +138,12 @@ class DemandSeries:
     def _read_unready(self, make: SignalFactory) -> dict[str, Signal]:
         """Return the signals of clusters that differ from their spec, and of pending Pods."""
         timeline, window = self._timeline, make.window
-        unready_seconds = sum(end - start for _, start, end in timeline.unready_spans(window))
-        missing_seconds = max(0.0, unready_seconds - sum(timeline.waiting_for_pods(window).values()))
         text = "time of RayClusters that differ from their spec"
         return make.make_all(
-            unready_cluster_seconds=(unready_seconds, text),
+            unready_cluster_seconds=(timeline.unready_seconds(window), text),
             unready_clusters_peak=(float(timeline.unready_peak(window)), "most RayClusters not ready at the same time"),
             pending_pod_seconds=(timeline.pending_pod_seconds(window), "time of Pods that existed and were not ready"),
-            missing_pod_cluster_seconds=(missing_seconds, f"{text} without a pending Pod"),
+            missing_pod_cluster_seconds=(timeline.missing_pod_seconds(window), f"{text} without a pending Pod"),
             stuck_clusters=(
                 float(timeline.count_stuck(window.end)),
                 f"RayClusters at the end that have not been ready for over {timeline.usual_start_seconds:.0f} s",

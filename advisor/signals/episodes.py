@@ -5,18 +5,18 @@ Short pauses do not end a load, and a load shorter than ``shortest_seconds`` is 
 An operator that is always busy has no quiet, so a time of long waits is a load of its own within a longer one.
 """
 
-from bisect import bisect_left, bisect_right
+from bisect import bisect_right
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
 import msgspec
 
+from advisor.knowledge.defaults import PRIORITY_INITIAL_LIST
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, EpisodeKind
 from advisor.signals.metrics.controllers import ControllerSeries
-from advisor.signals.samples.curves import increases
+from advisor.signals.samples.curves import increases, select_scrapes
 
-_INITIAL_LIST = "-100"
 _MIN_CALM_SCRAPES = 4
 
 
@@ -52,21 +52,17 @@ def cut_episodes(
     """Return the episodes of the whole scraped time; empty with fewer than two scrapes."""
     if len(scrapes) < 2:  # an interval has two ends
         return ()
-    whole = Window(scrapes[0], scrapes[-1])
     episodes: list[Episode] = []
-    reached = whole.start
+    reached = scrapes[0]
     for start in starts:
         startup = _startup(controllers, scrapes, start, rules)
         if startup is not None and startup.window.start >= reached:
-            episodes.extend(_loads_and_quiet(controllers, _within(scrapes, reached, startup.window.start), rules))
+            before = select_scrapes(scrapes, Window(reached, startup.window.start))
+            episodes.extend(_loads_and_quiet(controllers, before, rules))
             episodes.append(startup)
             reached = startup.window.end
-    episodes.extend(_loads_and_quiet(controllers, _within(scrapes, reached, whole.end), rules))
+    episodes.extend(_loads_and_quiet(controllers, select_scrapes(scrapes, Window(reached, scrapes[-1])), rules))
     return tuple(episodes)
-
-
-def _within(scrapes: Sequence[float], start: float, end: float) -> Sequence[float]:
-    return scrapes[bisect_left(scrapes, start) : bisect_right(scrapes, end)]
 
 
 def _startup(
@@ -79,7 +75,7 @@ def _startup(
     reach = Window(max(begin, started), max(begin, started) + rules.startup_seconds)
     drained = []
     for controller in controllers:
-        initial = controller.depths.get(_INITIAL_LIST)
+        initial = controller.depths.get(str(PRIORITY_INITIAL_LIST))
         if initial is None or (initial.peak(reach) or 0.0) < rules.startup_keys:
             continue
         times, values = initial.slice(Window(reach.start, scrapes[-1]))
@@ -108,7 +104,7 @@ def _loads_and_quiet(
         if load.start > reached:
             yield Episode(EpisodeKind.QUIET, Window(reached, load.start), _QUIET_REASON)
         calm_seconds = max(rules.calm_seconds, _MIN_CALM_SCRAPES * interval_seconds)
-        cuts = _cut_at_long_waits(controllers, _within(times, load.start, load.end), calm_seconds, rules)
+        cuts = _cut_at_long_waits(controllers, select_scrapes(times, load), calm_seconds, rules)
         for start, end in pairwise((load.start, *cuts, load.end)):
             yield Episode(EpisodeKind.LOAD, Window(start, end), "objects waited or workers were busy")
         reached = load.end

@@ -48,6 +48,11 @@ class Interval(NamedTuple):
         """Whether it contains a single value."""
         return self.low == self.high
 
+    @property
+    def is_open(self) -> bool:
+        """Whether it is too wide to replace a figure."""
+        return self.high > _USABLE_SPREAD * self.low
+
     def at_least(self, threshold: float) -> bool | None:
         """Whether the quantity is not below ``threshold``."""
         if self.low >= threshold:
@@ -328,7 +333,7 @@ def _assumptions(figures: Figures, ranges: Ranges) -> Iterator[Law]:
         if not _may_hang(controller):
             busy = f"{part}.busy_workers_mean"
             yield Relation((busy,), (rate, f"{part}.work_seconds_mean"), "busy workers = reconciles x their time")
-        if ranges[rate].high > 0.0 and (_is_open(ranges[adds]) or _is_open(ranges[rate])):
+        if ranges[rate].high > 0.0 and (ranges[adds].is_open or ranges[rate].is_open):
             yield Relation((adds,), (rate,), "what is added is worked off")
         yield Relation(
             (f"{part}.api_calls_per_reconcile", "client.request_seconds_mean"),
@@ -342,14 +347,14 @@ def _assumptions(figures: Figures, ranges: Ranges) -> Iterator[Law]:
             yield Relation((depth,), (adds, wait), "objects waiting = adds x their wait (Little's law)")
         if len(figures.controllers) == 1:
             yield from _batch(part, ranges)
-    if len(figures.controllers) == 1 or (figures.controllers and _is_open(ranges["client.requests_per_second"])):
+    if len(figures.controllers) == 1 or (figures.controllers and ranges["client.requests_per_second"].is_open):
         made = tuple(f"controllers.{controller.controller}.requests_per_second" for controller in figures.controllers)
         yield Sum("client.requests_per_second", made, "requests = those of reconciles")
     yield Relation(
         ("client.conflicts_per_second",), ("client.requests_per_second_by_code.409",), "answers 409 are conflicts"
     )
     qps, requests = ranges["settings.qps"], ranges["client.requests_per_second"]
-    if requests.high < (1.0 - _FULL_TOLERANCE) * qps.low and not _is_open(ranges["client.request_seconds_mean"]):
+    if requests.high < (1.0 - _FULL_TOLERANCE) * qps.low and not ranges["client.request_seconds_mean"].is_open:
         yield Relation(
             ("client.limiter_wait_seconds_mean",), (_NOTHING,), "fewer requests than QPS do not wait for long"
         )
@@ -360,12 +365,12 @@ def _assumptions(figures: Figures, ranges: Ranges) -> Iterator[Law]:
 
 def _batch(part: str, ranges: Ranges) -> Iterator[Law]:
     """Yield the laws of a batch that arrives at one moment: half of its items wait on average."""
-    if _is_open(ranges["demand.drain_seconds"]) or _is_open(ranges["demand.items_in_burst"]):
+    if ranges["demand.drain_seconds"].is_open or ranges["demand.items_in_burst"].is_open:
         return
     items, rate = "demand.items_in_burst", f"{part}.reconciles_per_second"
-    if _is_open(ranges[rate]):
+    if ranges[rate].is_open:
         yield Relation((items,), (rate, "demand.drain_seconds"), "items of the batch = reconciles while it drained")
-    if _is_open(ranges[f"{part}.depth_mean"]):
+    if ranges[f"{part}.depth_mean"].is_open:
         yield Relation((f"{part}.depth_mean",), (_HALF, items), "half of a batch waits on average")
 
 
@@ -388,19 +393,14 @@ def _filled(group: _Group, part: str, ranges: Ranges) -> _Group:
     return msgspec.structs.replace(group, **filled) if filled else group
 
 
-def _is_open(known: Interval) -> bool:
-    """Whether a range is too wide to replace a figure."""
-    return known.high > _USABLE_SPREAD * known.low
-
-
 def _signal(missing: Signal, known: Interval, law: str, *, is_bound: bool) -> Signal | None:
     if math.isinf(known.low):
         return None
     if is_bound and known.low > 0.0:
         return measured(known.low, missing.unit, origin=law, window=missing.window, quality=Quality.LOWER_BOUND)
-    if _is_open(known):
+    if known.is_open:
         return None
-    value = known.low if known.low == known.high else math.sqrt(known.low * known.high)
+    value = known.low if known.is_exact else math.sqrt(known.low * known.high)
     return measured(
         value,
         missing.unit,

@@ -9,11 +9,12 @@ import msgspec
 
 from advisor.knowledge.recognition import ProfileChoice, SeenOperator, recognise_profile
 from advisor.knowledge.versions import KubeRayVersion, infer_releases
+from advisor.model.inputs.change import list_changed_values
 from advisor.model.inputs.demand_trace import DemandTrace
 from advisor.model.inputs.settings import Settings
 from advisor.model.inputs.source_data import PROGRAM_SERIES, SeriesStore, Setup
 from advisor.model.report import Timeline, TimelineSeries
-from advisor.model.signal import Quality, Signal, Unit, Window, unit_of
+from advisor.model.signal import Quality, Signal, Unit, Window, divide, unit_of
 from advisor.model.signals import UNSTATED, Episode, EpisodeKind
 from advisor.model.start import ClusterStart
 from advisor.signals.demand import DemandSeries, TraceBuilder
@@ -131,11 +132,7 @@ class Observations:
             return []
         lifetimes = (Window(*bounds) for bounds in pairwise((whole.start, *starts, whole.end)))
         values = (get_known_values(self.settings(lifetime)) for lifetime in lifetimes)
-        return [
-            start
-            for start, (before, after) in zip(starts, pairwise(values), strict=True)
-            if any(after.get(name, value) != value for name, value in before.items())
-        ]
+        return [start for start, pair in zip(starts, pairwise(values), strict=True) if list_changed_values(*pair)]
 
     def timeline(self) -> Timeline | None:
         """Return the figures over time; None with fewer than two scrapes."""
@@ -309,17 +306,14 @@ def make_timeline(
 
 def _interval_figures(series: ControllerSeries, interval: Window) -> dict[str, float | None]:
     """Return the figures of one controller in one interval."""
-    busy = series.busy_seconds(interval)
-    waited, handed_out = increase(series.wait, interval), increase(series.gets, interval)
-    done, failed = increase(series.done, interval), increase(series.errors, interval)
     return {
         "depth_peak": series.depth.peak(interval),
-        "busy_workers_mean": None if busy is None else busy / interval.seconds,
+        "busy_workers_mean": divide(series.busy_seconds(interval), interval.seconds),
         "max_concurrent_reconciles": series.workers.last(interval),
-        "queue_wait_seconds_mean": waited / handed_out if waited is not None and handed_out else None,
+        "queue_wait_seconds_mean": divide(increase(series.wait, interval), increase(series.gets, interval)),
         "oldest_wait_seconds_peak": series.oldest_wait(interval),
-        "reconciles_per_second": None if done is None else done / interval.seconds,
-        "errors_per_second": None if failed is None else failed / interval.seconds,
+        "reconciles_per_second": divide(increase(series.done, interval), interval.seconds),
+        "errors_per_second": divide(increase(series.errors, interval), interval.seconds),
     }
 
 

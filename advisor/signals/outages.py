@@ -27,8 +27,7 @@ def find_outages(
             continue
         # It may have worked for up to an interval after the last scrape, and before the next.
         gap, inner = Window(start, end), Window(start + pause_seconds, end - pause_seconds)
-        unready_seconds = sum(until - since for _, since, until in objects.unready_spans(gap))
-        is_awaited = unready_seconds - sum(objects.waiting_for_pods(gap).values()) >= _MIN_SECONDS
+        is_awaited = objects.missing_pod_seconds(gap) >= _MIN_SECONDS
         has_resumed = any(time in gap for time in starts) or objects.list_created_pods(
             Window(inner.end, end + _MIN_SECONDS)
         )

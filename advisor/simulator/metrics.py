@@ -168,7 +168,7 @@ def container_families(operator: SimulatedOperator) -> Iterator[Family]:
 def _controller_families(simulation: Simulation, *, is_new: bool) -> Iterator[Family]:
     idle = ControllerMetrics(simulation.settings.concurrency)
     running = {name: controller.loop.metrics for name, controller in simulation.controllers.items()}
-    names = (*CONTROLLERS, *(running.keys() - set(CONTROLLERS)))
+    names = dict.fromkeys((*CONTROLLERS, *running))
     metrics = [((("controller", name),), running.get(name, idle)) for name in names]
     for name, kind, attribute in (
         ("active_workers", "gauge", "active_workers"),
@@ -194,7 +194,7 @@ def _controller_families(simulation: Simulation, *, is_new: bool) -> Iterator[Fa
 
 def _queue_families(operator: SimulatedOperator, *, is_new: bool) -> Iterator[Family]:
     running = {name: controller.queue.metrics for name, controller in operator.simulation.controllers.items()}
-    names = (*CONTROLLERS, *(running.keys() - set(CONTROLLERS)))
+    names = dict.fromkeys((*CONTROLLERS, *running))
     queues = [((("controller", name), ("name", name)), running.get(name) or QueueMetrics()) for name in names]
     depths = (
         ((*labels, ("priority", str(priority))), value)

@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
+from advisor.model.signal import divide
 from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.queueing.metrics import DurationHistogram
 from advisor.simulator.world.api_client import Client, RequestCounts
@@ -82,8 +83,12 @@ class RunResult:
     @property
     def request_seconds_mean(self) -> float | None:
         """Mean time of a request with the API server, without the limiter."""
-        requests = sum(request.requests for request in self.requests)
-        return sum(request.api_seconds for request in self.requests) / requests if requests else None
+        return divide(sum(request.api_seconds for request in self.requests), self.request_count)
+
+    @property
+    def request_count(self) -> int:
+        """Completed requests of the operator."""
+        return sum(request.requests for request in self.requests)
 
     def busy_worker_seconds(self, name: str) -> float:
         """Return the busy time of a controller with `--reconcile-concurrency` workers; 0 if it did not run."""
@@ -92,8 +97,17 @@ class RunResult:
 
     def waiting_key_seconds(self, name: str) -> float:
         """Return the total queue wait of a controller's reconciles; 0 if it did not run."""
+        return self.get_queue_wait_seconds(name) * self.count_reconciles(name)
+
+    def get_queue_wait_seconds(self, name: str) -> float:
+        """Return the mean queue wait of a controller; 0 if it did not run."""
         result = self.controller(name)
-        return 0.0 if result is None else (result.queue_wait_seconds_mean or 0.0) * sum(result.reconciles.values())
+        return 0.0 if result is None else result.queue_wait_seconds_mean or 0.0
+
+    def count_reconciles(self, name: str) -> int:
+        """Return the ended reconciles of a controller; 0 if it did not run."""
+        result = self.controller(name)
+        return 0 if result is None else sum(result.reconciles.values())
 
     def controller(self, name: str) -> ControllerResult | None:
         """Return the result of a controller, None if it did not run."""

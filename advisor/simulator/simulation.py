@@ -3,9 +3,11 @@
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
 
+from advisor.knowledge.defaults import RAYJOB_POLL_SECONDS, RAYSERVICE_POLL_SECONDS
 from advisor.knowledge.reconcile_programs import FIXED_WORKERS
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
 from advisor.simulator.queueing.rate_limiters import ClientBuckets
+from advisor.simulator.queueing.types import to_ns
 from advisor.simulator.run_result import DepthSample, RunResult, controller_result, request_results
 from advisor.simulator.workload import Existing, Restart, Workload
 from advisor.simulator.world.api_client import Client, Dashboard, Random, Watch
@@ -18,10 +20,9 @@ from advisor.simulator.world.ray_clusters import Cluster, RayClusters, WatchedRa
 from advisor.simulator.world.virtual_time import CpuQuota, EventLoop, ServerQueue
 from advisor.simulator.world.workload_driver import Progress, WorkloadDriver
 
-_SECOND_NS = 1_000_000_000
 _LABELS = {"RayCluster": "raycluster", "RayJob": "rayjob", "RayService": "rayservice"}
-# Requeue intervals (KubeRay rayjob_controller.go and rayservice_controller.go). That of RayClusters is a setting.
-_POLL_SECONDS = {"RayJob": 3.0, "RayService": 2.0}
+# Requeue intervals; that of RayClusters is a setting.
+_POLL_SECONDS = {"RayJob": RAYJOB_POLL_SECONDS, "RayService": RAYSERVICE_POLL_SECONDS}
 
 
 @dataclass(frozen=True, slots=True)
@@ -130,15 +131,13 @@ class Simulation:
         self._gated: dict[str, GatedController] = {}
         if isinstance(self.clusters, WatchedRayClusters):
             self._gated = make_gated_controllers(settings.gates, owners, self.clusters, self.jobs, workload.cron_jobs)
-        read_ns = None if world.read_seconds is None else round(world.read_seconds * _SECOND_NS)
-        resources = ControllerResources(
-            engine, client, self.cpu, settings, round(world.reconcile_seconds * _SECOND_NS), read_ns
-        )
+        read_ns = None if world.read_seconds is None else to_ns(world.read_seconds)
+        resources = ControllerResources(engine, client, self.cpu, settings, to_ns(world.reconcile_seconds), read_ns)
         self.operator = OperatorProcess(resources, events, self._list_controlled())
         self._progress = Progress(workload)
         self._depth_samples: list[DepthSample] = []
-        self._sample_ns = round((sample_seconds or 0.0) * _SECOND_NS)
-        self.end_ns = round(workload.duration_seconds * _SECOND_NS) if workload.duration_seconds is not None else None
+        self._sample_ns = to_ns(sample_seconds or 0.0)
+        self.end_ns = to_ns(workload.duration_seconds) if workload.duration_seconds is not None else None
         self._users: WorkloadDriver | None = None
         self._is_over = False
 
@@ -159,7 +158,7 @@ class Simulation:
         if self._users is None:
             self._start()
         until = self.workload.limit_seconds if to_seconds is None else to_seconds
-        until_ns = round(until * _SECOND_NS)
+        until_ns = to_ns(until)
         self.engine.run(until_ns if self.end_ns is None else min(until_ns, self.end_ns))
 
     def plan(self, more: Workload) -> None:
@@ -209,7 +208,7 @@ class Simulation:
         return controlled
 
     def _start(self) -> None:
-        work_ns = round(self.world.server_work_seconds * _SECOND_NS)
+        work_ns = to_ns(self.world.server_work_seconds)
         self.operator.start(is_first=True)
         self._users = WorkloadDriver(self._context, self.owners, self._deleted)
         self._users.start(self.workload)
@@ -225,21 +224,21 @@ class Simulation:
 
     def _plan_outages(self, workload: Workload) -> None:
         for restart in workload.restarts:
-            self.engine.at(round(restart.at_seconds * _SECOND_NS), self._stop_operator, restart)
+            self.engine.at(to_ns(restart.at_seconds), self._stop_operator, restart)
         for slow in workload.slowdowns:
-            self.engine.at(round(slow.from_seconds * _SECOND_NS), self.client.stretch, slow.factor)
-            self.engine.at(round(slow.to_seconds * _SECOND_NS), self.client.stretch, 1.0)
+            self.engine.at(to_ns(slow.from_seconds), self.client.stretch, slow.factor)
+            self.engine.at(to_ns(slow.to_seconds), self.client.stretch, 1.0)
 
     def _spread_timers(self, kind: str, existing: list[Existing]) -> None:
         """Spread the requeue timers of idle objects and of their clusters evenly."""
         seconds = _POLL_SECONDS.get(kind, self.settings.resync_seconds)
         for place, group in enumerate(existing):
             phase = (place + 0.5) / len(existing)
-            self.controllers[_LABELS[kind]].add_after(round(phase * seconds * _SECOND_NS), group.key)
+            self.controllers[_LABELS[kind]].add_after(to_ns(phase * seconds), group.key)
             if kind in _POLL_SECONDS:
                 cluster = self.owners[kind].by_key[group.key].cluster
                 if cluster is not None:
-                    delay_ns = round(phase * self.settings.resync_seconds * _SECOND_NS)
+                    delay_ns = to_ns(phase * self.settings.resync_seconds)
                     self.controllers["raycluster"].add_after(delay_ns, cluster.key)
 
     def _stop_operator(self, restart: Restart) -> None:
@@ -248,7 +247,7 @@ class Simulation:
             if (new := restart.settings) is not None:
                 self.settings = replace(self.settings, concurrency=new.concurrency, qps=new.qps, burst=new.burst)
                 self.operator.resources = replace(self.operator.resources, settings=self.settings)
-            self.engine.at(self.engine.now_ns + round(restart.down_seconds * _SECOND_NS), self._start_operator)
+            self.engine.at(self.engine.now_ns + to_ns(restart.down_seconds), self._start_operator)
 
     def _start_operator(self, _: object) -> None:
         self.operator.start()
@@ -266,7 +265,7 @@ class Simulation:
     def _plan_end(self, *, was_complete: bool) -> None:
         """Schedule the end of the run once the workload is complete."""
         if self.end_ns is None and self._progress.is_complete and not was_complete:
-            self.end_ns = self.engine.now_ns + round(self.workload.tail_seconds * _SECOND_NS)
+            self.end_ns = self.engine.now_ns + to_ns(self.workload.tail_seconds)
             self.engine.at(self.end_ns, self._stop)
 
     def _stop(self, _: object) -> None:
@@ -279,7 +278,7 @@ class Simulation:
             is_up = self.operator.is_up
             depth = {str(label): depth for label, depth in controller.queue.metrics.depth.items()} if is_up else {}
             active = controller.loop.metrics.active_workers
-            self._depth_samples.append(DepthSample(now_ns / _SECOND_NS, name, depth, active))
+            self._depth_samples.append(DepthSample(now_ns / 1e9, name, depth, active))
         self.engine.at(now_ns + self._sample_ns, self._sample)
 
 

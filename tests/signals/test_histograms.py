@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.model.inputs.source_data import Series
+from advisor.model.inputs.source_data import Series, SeriesStore
 from advisor.model.signal import Window
 from advisor.signals.samples.instances import Histogram, Quantile
 from tests.signals.builders import buckets, every, histogram, instances
@@ -13,10 +13,7 @@ WINDOW = Window(0, 10)
 
 
 def read(*found: Series) -> Histogram:
-    by_suffix: dict[str, list[Series]] = {"bucket": [], "sum": [], "count": []}
-    for series in found:
-        by_suffix[series.name.rpartition("_")[2]].append(series)
-    return Histogram.read(by_suffix["bucket"], by_suffix["sum"], by_suffix["count"], instances(*found))
+    return Histogram(found[0].name.rpartition("_")[0], SeriesStore(found).get, instances(*found))
 
 
 def make_histogram(bounds: dict[str, float], total: float = 0.0) -> Histogram:
@@ -129,7 +126,7 @@ class TestRead:
 
     def test_a_bucket_series_without_a_bound_is_left_out(self) -> None:
         stray = Series("h_bucket", {})
-        assert Histogram.read([stray], [], [], instances(stray)).quantile(0.5, WINDOW) is None
+        assert read(stray).quantile(0.5, WINDOW) is None
 
     def test_inf_bound_is_accepted_in_lower_case(self) -> None:
         assert make_histogram({"inf": 4}).quantile(0.5, WINDOW) == Quantile(0.0, 0.0, None)

@@ -4,15 +4,15 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from advisor.analysis.comparing.quantities import Scaling, compare_quantities
-from advisor.analysis.comparing.report_pair import LoadComparison, ReportFigures, ReportPair, compare_load, divide
+from advisor.analysis.comparing.report_pair import LoadComparison, ReportFigures, ReportPair, compare_load
 from advisor.analysis.comparing.rollback import rank_value
 from advisor.analysis.options import ComparisonRules
 from advisor.diagnosis.engine import rule_for
 from advisor.diagnosis.rule import Role
 from advisor.model.advice import Advice, KnobAdvice, Prediction
 from advisor.model.finding import Severity
-from advisor.model.formatting import format_change, format_value
-from advisor.model.inputs.settings import Setting, Settings
+from advisor.model.formatting import format_change, format_value, get_setting_name
+from advisor.model.inputs.settings import Settings
 from advisor.model.report import Report
 from advisor.model.results.comparison import (
     Comparison,
@@ -25,8 +25,10 @@ from advisor.model.results.comparison import (
     Side,
     Trend,
 )
+from advisor.model.signal import divide
 from advisor.model.signals import EpisodeKind
 from advisor.model.start import MIN_USUAL_START_SECONDS
+from advisor.signals.settings import get_known_values
 
 _LIMITER_SETTINGS = {"qps", "burst"}
 """The two settings of a limiter, which usually change together."""
@@ -128,7 +130,7 @@ def _about_load(load: LoadComparison) -> Iterator[str]:
         )
 
 
-_SUMMARIES = {
+SUMMARIES = {
     Outcome.BETTER: "It got better",
     Outcome.WORSE: "It got worse",
     Outcome.NO_CLEAR_CHANGE: "No clear change",
@@ -160,7 +162,7 @@ def compare_reports(before: Report, after: Report, rules: ComparisonRules) -> Co
     settings = tuple(_settings(before, after))
     return Comparison(
         outcome=outcome,
-        summary=f"{_SUMMARIES[outcome]}: {reasons[0]}.",
+        summary=f"{SUMMARIES[outcome]}: {reasons[0]}.",
         reasons=reasons,
         costs=list_costs(quantities) if comparable else (),
         notes=tuple(list_notes(pair, load, settings, quantities, rules, comparable=comparable)),
@@ -358,32 +360,26 @@ def list_deviations(advice: Advice, settings: Settings, *, is_exact: bool = Fals
     Without ``is_exact``, a value between the old and the advised one counts as advised.
     """
     advice = advice.after_upgrade()
-    after = {
-        "concurrency": settings.concurrency,
-        "qps": settings.qps,
-        "burst": settings.burst,
-        "cpu_cores": settings.cpu_limit_cores,
-        "memory_bytes": settings.memory_limit_bytes,
-    }
-    advised = [(knob, after[name].value) for name, knob in advice.knobs() if knob.should_change]
+    after = get_known_values(settings)
+    advised = [(knob, after.get(name)) for name, knob in advice.knobs() if knob.should_change]
     if advised and all(value is not None and value == knob.current for knob, value in advised):
         yield "nothing of what was advised was set"
     for name, knob in advice.knobs():
-        text = _describe_deviation(knob, after[name], is_exact=is_exact)
+        text = _describe_deviation(knob, after.get(name), is_exact=is_exact)
         if text:
-            yield f"{name.removesuffix('_cores').removesuffix('_bytes')} {text}"
+            yield f"{get_setting_name(name)} {text}"
 
 
-def _describe_deviation(knob: KnobAdvice, setting: Setting, *, is_exact: bool) -> str:
+def _describe_deviation(knob: KnobAdvice, actual: float | None, *, is_exact: bool) -> str:
     if knob.value is None:
         return ""
     moved = knob.should_change
-    if setting.value is None:
+    if actual is None:
         return f"was to become {knob.value:g} and is not known after" if moved else ""
     bounds = sorted(
         rank_value(value) for value in (knob.value, None if is_exact else knob.current) if value is not None
     )
-    if bounds[0] <= rank_value(setting.value) <= bounds[-1]:
+    if bounds[0] <= rank_value(actual) <= bounds[-1]:
         return ""
     wanted = f"was to become {knob.value:g}" if moved else f"was to stay {knob.value:g}"
-    return f"{wanted} and is {setting.value:g}"
+    return f"{wanted} and is {actual:g}"

@@ -5,17 +5,10 @@ import math
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
-from advisor.analysis.comparing.report_pair import (
-    LoadComparison,
-    ReportFigures,
-    ReportPair,
-    divide,
-    limit_logarithm,
-    log_ratio,
-)
+from advisor.analysis.comparing.report_pair import LoadComparison, ReportFigures, ReportPair, limit_logarithm, log_ratio
 from advisor.analysis.options import ComparisonRules
 from advisor.model.results.comparison import Quantity, Trend
-from advisor.model.signal import Unit
+from advisor.model.signal import Unit, divide
 
 
 class Scaling(enum.StrEnum):

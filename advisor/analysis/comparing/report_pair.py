@@ -9,20 +9,13 @@ from advisor.analysis.options import ComparisonRules
 from advisor.knowledge.versions import lookup
 from advisor.model.report import Report
 from advisor.model.results.comparison import LoadMeasure
-from advisor.model.signal import Unit
+from advisor.model.signal import Unit, divide
 from advisor.model.signals import EpisodeKind
+from advisor.report.summary.headline import get_measured_period
 
 _DEFAULT_REASON = "not among its figures"
 _MAX_LOGARITHM = 600.0
 """Keeps the exponential finite."""
-
-
-def divide(value: float | None, by: float | None) -> float | None:
-    """Return the quotient, or None if it is unknown or not finite."""
-    if value is None or not by:
-        return None
-    quotient = value / by
-    return quotient if math.isfinite(quotient) else None
 
 
 def log_ratio(before: float | None, after: float | None) -> float | None:
@@ -70,14 +63,14 @@ class ReportFigures:
     @cached_property
     def seconds(self) -> float:
         """Length of the verdict's episode; zero if there is none."""
-        return max(
-            0.0, next((episode.episode.window.seconds for episode in self.report.episodes if episode.is_verdict), 0.0)
-        )
+        period = get_measured_period(self.report)
+        return 0.0 if period is None else max(0.0, period.episode.window.seconds)
 
     @property
     def kind(self) -> EpisodeKind:
         """Kind of the verdict's episode; quiet if there is none."""
-        return next((episode.episode.kind for episode in self.report.episodes if episode.is_verdict), EpisodeKind.QUIET)
+        period = get_measured_period(self.report)
+        return EpisodeKind.QUIET if period is None else period.episode.kind
 
     @cached_property
     def reconciles(self) -> float | None:

@@ -11,7 +11,7 @@ from advisor.diagnosis.engine import is_cause
 from advisor.knowledge.profile import Profile
 from advisor.knowledge.profiles import GENERIC, get_profile
 from advisor.model.advice import Advice, Direction, KnobAdvice, Patch, keep_setting
-from advisor.model.finding import Finding, Severity
+from advisor.model.finding import Finding, Severity, get_highest_severity
 from advisor.model.finding import FindingCode as Code
 from advisor.model.formatting import format_instant
 from advisor.model.inputs.change import RELEASE, CausingChange, ChangedSetting
@@ -74,8 +74,7 @@ def get_own_severity(report: Report) -> Severity | None:
     """Return the highest severity of the operator's own ongoing problems; None with too little data."""
     if any(finding.refuses or finding.code is Code.INSUFFICIENT_DATA for finding in report.findings[:1]):
         return None
-    severities = (finding.severity for finding in list_own_problems(report))
-    return min(severities, key=lambda severity: severity.rank, default=Severity.INFO)
+    return get_highest_severity(finding.severity for finding in list_own_problems(report))
 
 
 def find_caused(report: Report, change: CausingChange, *, ran_well: bool = False) -> Finding | None:

@@ -9,8 +9,8 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from advisor.analysis.comparing.comparison import compare_reports, list_deviations
-from advisor.analysis.comparing.report_pair import ReportFigures, divide
+from advisor.analysis.comparing.comparison import SUMMARIES, compare_reports, list_deviations
+from advisor.analysis.comparing.report_pair import ReportFigures
 from advisor.analysis.comparing.rollback import get_own_severity
 from advisor.analysis.options import ComparisonRules
 from advisor.analysis.owners import has_long_wait
@@ -22,8 +22,9 @@ from advisor.model.inputs.settings import Settings
 from advisor.model.report import Report
 from advisor.model.results.comparison import ChangeBasis, ChangeState, Comparison, Outcome, PredictionResult
 from advisor.model.results.fleet import FleetVerdict
+from advisor.model.signal import divide
 from advisor.model.signals import EpisodeKind
-from advisor.report.summary.headline import describe_cause, has_own_figures
+from advisor.report.summary.headline import describe_cause, get_measured_period, has_own_figures
 
 _SAME_RATE: Final = 0.8
 """Arrivals of the same load differ by that much between short periods."""
@@ -88,21 +89,22 @@ def measure_change(before: Report, after: Report, seen: float, rules: ChangeRule
     if change is not None and end >= change.time + rules.settle_seconds:
         was = "was OK" if change.severity_before is Severity.INFO else "had only a warning"
         reason = f"the operator {was} before, and now {describe_cause(after.findings[0])}"
-        return _overrule(compare_reports(before, after, rules.comparison), Outcome.WORSE, "It got worse", reason)
-    begin, kind = _measured_from(after)
+        return _overrule(compare_reports(before, after, rules.comparison), Outcome.WORSE, reason)
+    period = get_measured_period(after)
+    begin = (after.source if period is None else period.episode).window.start
     settled, is_due = seen + rules.settle_seconds, end >= seen + rules.patience_seconds
     is_early = begin < settled and not (_follows_rollout(after, begin, is_long=is_due) and end >= settled)
-    if not is_early and kind is not EpisodeKind.STARTUP:
+    if not is_early and ReportFigures(after).kind is not EpisodeKind.STARTUP:
         comparison = compare_reports(before, after, rules.comparison)
         if comparison.outcome is Outcome.NOT_COMPARABLE and _is_relieved(before, after):
             reason = "the operator fell behind before, and keeps up now with at least as much load"
-            return _overrule(comparison, Outcome.BETTER, "It got better", reason)
+            return _overrule(comparison, Outcome.BETTER, reason)
         return comparison
     if not is_due:
         return None
     reason = "the largest load since then overlapped the operator's restart"
     comparison = compare_reports(before, after, rules.comparison)
-    return _overrule(comparison, Outcome.NOT_COMPARABLE, "The two cannot be compared", reason)
+    return _overrule(comparison, Outcome.NOT_COMPARABLE, reason)
 
 
 def _is_relieved(before: Report, after: Report) -> bool:
@@ -132,13 +134,14 @@ def _is_about_others(finding: Finding) -> bool:
     return finding.is_stated and finding.code is FindingCode.BOTTLENECK_ELSEWHERE
 
 
-def _overrule(comparison: Comparison, outcome: Outcome, lead: str, reason: str) -> Comparison:
+def _overrule(comparison: Comparison, outcome: Outcome, reason: str) -> Comparison:
     """Replace a comparison's outcome, summary and reasons."""
     checks = comparison.predictions
     if outcome is Outcome.NOT_COMPARABLE:
         checks = tuple(replace(check, result=PredictionResult.NOT_CHECKED, reason=reason) for check in checks)
     reasons = (reason, *(comparison.reasons if comparison.outcome is outcome else ()))
-    return replace(comparison, outcome=outcome, summary=f"{lead}: {reason}.", reasons=reasons, predictions=checks)
+    summary = f"{SUMMARIES[outcome]}: {reason}."
+    return replace(comparison, outcome=outcome, summary=summary, reasons=reasons, predictions=checks)
 
 
 def _follows_rollout(report: Report, begin: float, *, is_long: bool) -> bool:
@@ -150,12 +153,6 @@ def _follows_rollout(report: Report, begin: float, *, is_long: bool) -> bool:
     has_priorities = any(".depth_by_priority.-100." in name for name in report.figures)
     is_first = rollouts[-1].start == begin == report.source.window.start
     return rollouts[-1].end <= begin or (is_first and (has_priorities or is_long))
-
-
-def _measured_from(report: Report) -> tuple[float, EpisodeKind]:
-    """Return the start time and the kind of the episode that a report's figures are about."""
-    episode = next((part.episode for part in report.episodes if part.is_verdict), None)
-    return (report.source.window.start, EpisodeKind.QUIET) if episode is None else (episode.window.start, episode.kind)
 
 
 def is_settled(comparison: Comparison | None) -> bool:

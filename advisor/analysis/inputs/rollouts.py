@@ -13,7 +13,7 @@ import msgspec
 from advisor.analysis.comparing.rollback import Installation, find_caused, get_own_severity, lead_with_change
 from advisor.analysis.inputs.loading import LoadedInput
 from advisor.knowledge.versions import is_other_release
-from advisor.model.inputs.change import CausingChange, ChangedSetting
+from advisor.model.inputs.change import CausingChange, list_changed_values
 from advisor.model.report import Report
 from advisor.model.signal import Window
 from advisor.signals.observations import Observations
@@ -54,13 +54,10 @@ def name_last_rollout(report: Report, loaded: LoadedInput) -> Report:
     old, new = (
         get_known_values(observed.settings(window)) for window in (Window(whole.start, time), Window(time, whole.end))
     )
-    settings = tuple(
-        ChangedSetting(name, value, new[name]) for name, value in old.items() if new.get(name, value) != value
-    )
     severity = get_own_severity(msgspec.structs.replace(report, findings=earlier[-1].findings))
     if severity is None:
         return report
-    change = CausingChange(time=time, settings=settings, severity_before=severity)
+    change = CausingChange(time=time, settings=list_changed_values(old, new), severity_before=severity)
     installation = Installation(loaded.args, loaded.placement, observed.choice.profile)
     finding = find_caused(report, change)
     return report if finding is None else lead_with_change(report, finding, change, installation)
@@ -71,8 +68,7 @@ def start_at_last_rollout(loaded: LoadedInput, history: SettingsHistory, min_scr
     observed, whole = loaded.observed, loaded.info.window
     assert isinstance(observed, Observations)
     settings = observed.settings(whole)
-    now = get_known_values(settings)
-    has_changed = any(now.get(name, value) != value for name, value in history.values.items())
+    has_changed = bool(list_changed_values(history.values, get_known_values(settings)))
     has_changed |= bool(history.version and settings.version and is_other_release(history.version, settings.version))
     seen = whole.end if has_changed else history.changed_at
     rollouts = list(observed.rollouts)

@@ -25,6 +25,7 @@ from advisor.simulator.metrics import (
     operator_families,
 )
 from advisor.simulator.parameters import OperatorSettings, QueueKind
+from advisor.simulator.queueing.types import to_ns
 from advisor.simulator.run_result import RunResult
 from advisor.simulator.simulation import Simulation
 from advisor.simulator.world.run_recorder import RunRecorder
@@ -60,8 +61,8 @@ def make_operator(file: WorkloadFile, start: float, *, keeps_lines: bool = True)
     generator = random.Random(file.seed)
     watcher = RunRecorder(start_ms=round(start * 1000), keeps_lines=keeps_lines)
     operator = SimulatedOperator(Simulation(file.workload, file.settings, file.world, generator), watcher)
-    workers = dict.fromkeys((*CONTROLLERS, *sorted(file.settings.gates)), file.settings.concurrency)
-    operator.watcher.leads(0, workers | {name: FIXED_WORKERS[name] for name in workers.keys() & FIXED_WORKERS.keys()})
+    names = (*CONTROLLERS, *sorted(file.settings.gates))
+    watcher.leads(0, {name: FIXED_WORKERS.get(name, file.settings.concurrency) for name in names})
     return operator
 
 
@@ -121,7 +122,7 @@ def _write_recording(file: WorkloadFile, folder: Path, plan: RecordingPlan, prog
         closing(GzipLines(folder / _LOG)) as log,
         closing(GzipLines(folder / _OBJECTS)) as objects,
     ):
-        for _ in operator.looks(round(plan.interval_seconds * 1e9)):
+        for _ in operator.looks(to_ns(plan.interval_seconds)):
             now_ns = simulation.engine.now_ns
             progress(f"simulating: {now_ns / 1e9:.0f} s")
             spool.take(watcher.stamps.unix_seconds(now_ns), make_exposition(operator, plan.selection))
@@ -249,7 +250,7 @@ class LiveOperator:
     def _catch_up(self) -> float:
         engine = self._operator.simulation.engine
         began = self._clock()
-        target_ns = round((began - self._begin) * self._pace * 1e9)
+        target_ns = to_ns((began - self._begin) * self._pace)
         # In steps, so that other threads do not wait long if it cannot keep up.
         while engine.now_ns < target_ns:
             self._operator.live(min(target_ns, engine.now_ns + _SLICE_NS))

@@ -9,8 +9,8 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from advisor.analysis.whatif.wording import format_qps, format_workers
-from advisor.model.formatting import format_value
+from advisor.analysis.whatif.wording import format_qps
+from advisor.model.formatting import format_value, format_workers
 from advisor.model.results.whatif import Interval, SettingsCell, WhatIf
 from advisor.model.signal import Unit
 from advisor.report.charts import Scale, value_ticks

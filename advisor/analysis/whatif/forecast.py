@@ -1,7 +1,7 @@
 """Forecasts of many settings on one load."""
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import asdict, dataclass, replace
 from operator import gt
 from random import Random
 from typing import Any
@@ -127,20 +127,10 @@ def _result(
     places = {id(cell): index for index, cell in enumerate(grid.cells)}
     smallest = _find_smallest(scenario, grid, request.wait_target_seconds)
     best = ((quantity, grid.best(quantity)) for quantity in _MINIMISED)
-    calibration = scenario.calibration
     return WhatIf(
         load=_load(scenario.name, scenario.workload),
         points=tuple(PointSummary(name=point.name, **_get_axes(point.settings)) for point in scenario.points),
-        parameters=tuple(
-            CalibratedParameter(
-                name=parameter.name,
-                value=parameter.value,
-                low=parameter.low,
-                high=parameter.high,
-                origin=parameter.origin,
-            )
-            for parameter in calibration.parameters
-        ),
+        parameters=tuple(CalibratedParameter(**asdict(parameter)) for parameter in scenario.calibration.parameters),
         measured=scenario.measured,
         cells=tuple(_cell(cell, cpu_scale, has_draws=request.draws > 0) for cell in grid.cells),
         wait_target_seconds=request.wait_target_seconds,
@@ -214,8 +204,9 @@ def _rates(result: RunResult, cpu_scale: float) -> Iterator[Interval]:
     if result.run_seconds > 0:
         cores = result.cpu_seconds * cpu_scale / result.run_seconds
         yield Interval(quantity="cpu_cores", unit=Unit.CORES, value=cores)
-        requests = sum(request.requests for request in result.requests)
-        yield Interval(quantity="requests_per_second", unit=Unit.PER_SECOND, value=requests / result.run_seconds)
+        yield Interval(
+            quantity="requests_per_second", unit=Unit.PER_SECOND, value=result.request_count / result.run_seconds
+        )
 
 
 def _cpu_scale(scenario: Scenario, now: Forecast | None) -> float:

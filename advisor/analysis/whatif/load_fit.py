@@ -17,12 +17,14 @@ from advisor.analysis.operating_points import MeasuredPoint, require_kuberay
 from advisor.analysis.options import Options
 from advisor.diagnosis.case import Case
 from advisor.errors import NothingToAnalyseError
+from advisor.knowledge.defaults import DEFAULT_RESYNC_SECONDS
 from advisor.model.formatting import format_value
 from advisor.model.signal import Window
 from advisor.model.signals import ControllerSignals, Episode, EpisodeKind
-from advisor.signals.metrics.activity import Activity, select_scrapes
+from advisor.signals.metrics.activity import Activity
 from advisor.signals.observations import Observations
 from advisor.signals.operator_signals import OperatorSignals
+from advisor.signals.samples.curves import select_scrapes
 from advisor.simulator.fitting.even_load import MAX_OBJECTS, LoadFigures, fit_even_load, make_batch
 from advisor.simulator.fitting.operating_point import MeasuredFigures, OperatingPoint, get_settings
 from advisor.simulator.fitting.rebuilt_load import rebuild_point
@@ -260,7 +262,6 @@ _MAX_SECONDS = 3600.0
 _FACTS_RECONCILES = 600.0
 """Reconciles to simulate for a facts file, which states no duration."""
 _MAX_RECONCILES = 3000.0
-_RESYNC_SECONDS = 300.0
 
 
 class FittedPoint(NamedTuple):
@@ -326,7 +327,7 @@ def _rates(
         objects=min(MAX_OBJECTS, count_objects(signals)),
         objects_are_old=seconds is None,
         grown=round(grown * duration / (seconds or duration)),
-        resync_seconds=signals.demand.resync_seconds.value or _RESYNC_SECONDS,
+        resync_seconds=signals.demand.resync_seconds.value or DEFAULT_RESYNC_SECONDS,
     )
 
 

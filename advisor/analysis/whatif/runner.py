@@ -13,6 +13,7 @@ from advisor.analysis.whatif.scenario import WhatIfSnapshot
 from advisor.errors import AdvisorError
 from advisor.model.results.whatif import WhatIf
 from advisor.simulator.queueing.rate_limiters import TokenBucket
+from advisor.simulator.queueing.types import to_ns
 from advisor.sources.metrics.scraping import Clock
 
 _MAX_CLIENTS: Final = 1000
@@ -27,7 +28,7 @@ class RateLimiter:
 
     def wait_seconds(self, reader: str, now: float) -> float:
         """Take a token for a client, or return the seconds to wait for one."""
-        now_ns = round(now * 1e9)
+        now_ns = to_ns(now)
         # Most recent client last: the first bucket is the oldest, so it is full and can be dropped.
         bucket = self._buckets.pop(reader, None) or TokenBucket(self._per_minute / 60.0, self._per_minute)
         self._buckets[reader] = bucket

@@ -10,6 +10,7 @@ import msgspec
 
 from advisor.analysis.inputs.loading import Progress, ignore_progress
 from advisor.knowledge import defaults
+from advisor.knowledge.reconcile_programs import WRITE_VERBS
 from advisor.model.formatting import format_value
 from advisor.model.inputs.policy import Policy
 from advisor.simulator.forecast import GAIN
@@ -192,16 +193,14 @@ def simulate_settings(
         qps=settings.qps,
         burst=settings.burst,
         makespan_seconds=result.makespan_seconds,
-        requests_per_second=_count_requests(result) / result.run_seconds,
+        requests_per_second=result.request_count / result.run_seconds,
     )
 
 
 def _make_world(load: PlannedLoad) -> WorldParameters:
     work_seconds = 1.0 / load.server_writes_per_second
     return WorldParameters(
-        request_seconds=dict.fromkeys(
-            ("POST", "PUT", "PATCH", "DELETE"), max(0.0, load.request_seconds - work_seconds)
-        ),
+        request_seconds=dict.fromkeys(WRITE_VERBS, max(0.0, load.request_seconds - work_seconds)),
         server_work_seconds=work_seconds,
         pod_work_seconds=work_seconds,
         counts_arrivals=True,
@@ -212,10 +211,6 @@ def _make_world(load: PlannedLoad) -> WorldParameters:
         # Calls through the API server's proxy may take longer than direct ones.
         dashboard_timeout_seconds=2.0 * load.dashboard_seconds,
     )
-
-
-def _count_requests(result: RunResult) -> int:
-    return sum(request.requests for request in result.requests)
 
 
 @dataclass(frozen=True, slots=True)
@@ -238,17 +233,17 @@ class _Sample:
         before, after = self.before.controller(name), self.after.controller(name)
         assert before is not None
         assert after is not None
-        first, last = sum(before.reconciles.values()), sum(after.reconciles.values())
-        waited = last * (after.queue_wait_seconds_mean or 0.0) - first * (before.queue_wait_seconds_mean or 0.0)
+        reconciles = self.after.count_reconciles(name) - self.before.count_reconciles(name)
+        waited = self.after.waiting_key_seconds(name) - self.before.waiting_key_seconds(name)
         calling = after.budget_seconds["external"] - before.budget_seconds["external"]
         return SizedSettings(
             concurrency=settings.concurrency,
             qps=settings.qps,
             burst=settings.burst,
             makespan_seconds=None,
-            requests_per_second=(_count_requests(self.after) - _count_requests(self.before)) / self.seconds,
+            requests_per_second=(self.after.request_count - self.before.request_count) / self.seconds,
             ready_seconds_mean=self.ready_seconds_mean,
-            poll_wait_seconds_mean=max(0.0, waited) / max(1, last - first),
+            poll_wait_seconds_mean=max(0.0, waited) / max(1, reconciles),
             dashboard_calls_per_second=calling / load.dashboard_seconds / self.seconds,
             utilisation=min(1.0, max(map(self.get_busy_workers, (name, "raycluster"))) / settings.concurrency),
         )

@@ -1,7 +1,7 @@
 """A sizing as a document."""
 
 from advisor.analysis.whatif.sizing import Range, SizedSettings, Sizing
-from advisor.model.formatting import format_value
+from advisor.model.formatting import format_value, format_workers
 from advisor.report.document_model import Bullets, Document, Headline, Section, Table
 
 
@@ -29,7 +29,7 @@ def format_range(needed: Range, unit: str) -> str:
 
 def _describe_load(sizing: Sizing) -> str:
     clusters = f"{sizing.clusters:,} {sizing.kind}{'' if sizing.clusters == 1 else 's'}"
-    workers = f"{sizing.workers} worker{'' if sizing.workers == 1 else 's'}"
+    workers = format_workers(sizing.workers)
     if sizing.kind == "RayCluster":
         return f"{clusters} with {workers} each, {sizing.per_second:g} created a second"
     created = f", {86_400.0 * sizing.per_second:,.0f} created a day" if sizing.per_second else ""

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from advisor.model.formatting import describe_quantity, format_value
+from advisor.model.formatting import describe_quantity, format_value, format_workers
 from advisor.model.results.whatif import Interval, MeasuredValue, SettingsCell, WhatIf
 from advisor.model.signal import Unit
 
@@ -78,11 +78,6 @@ def describe_settings(cell: SettingsCell) -> str:
     bucket = "no limiter" if cell.qps < 0 else f"QPS {cell.qps:g} with burst {cell.burst}"
     limit = "" if cell.cpu_limit_cores is None else f" and {cell.cpu_limit_cores:g} cores"
     return f"{format_workers(cell.concurrency)}, {bucket}{limit}"
-
-
-def format_workers(count: int) -> str:
-    """Format a number of workers."""
-    return f"{count} worker{'' if count == 1 else 's'}"
 
 
 def format_qps(qps: float) -> str:

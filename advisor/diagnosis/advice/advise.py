@@ -19,7 +19,7 @@ from advisor.diagnosis.engine import Diagnosis, rule_for
 from advisor.diagnosis.present import Present
 from advisor.diagnosis.rule import Resource
 from advisor.knowledge.defaults import CHART_MEMORY_LIMIT_BYTES
-from advisor.model.advice import Advice, Direction, KnobAdvice, Prediction, keep_setting
+from advisor.model.advice import Advice, Direction, KnobAdvice, Prediction, keep_setting, raise_setting
 from advisor.model.finding import FindingCode
 from advisor.model.inputs.placement import UNKNOWN_PLACEMENT, Placement
 from advisor.model.inputs.policy import Policy
@@ -50,19 +50,19 @@ def cpu_advice(verdict: Diagnosis, concurrency: KnobAdvice, policy: Policy) -> K
         reason = f"{throttled:.0%} of the CPU periods are throttled"
         if not process.cpu_throttled_ratio.known:
             reason = f"{used / current:.0%} of the limit is in use"
-        return _raise_to(current, current * max(factor, 2.0), reason)
+        return _more_cpu(current, current * max(factor, 2.0), reason)
     if concurrency.direction is Direction.RAISE and concurrency.value and concurrency.current:
         wanted = used * concurrency.value / concurrency.current / policy.cpu_headroom
         if wanted > current:
-            return _raise_to(
+            return _more_cpu(
                 current, wanted, f"{concurrency.value:.0f} reconcile workers need more CPU than the limit allows"
             )
     return keep_setting(current, "CPU is not the limit")
 
 
-def _raise_to(current: float, wanted: float, reason: str) -> KnobAdvice:
+def _more_cpu(current: float, wanted: float, reason: str) -> KnobAdvice:
     value = round(max(1, math.ceil(wanted / _CPU_STEP_CORES - 1e-9)) * _CPU_STEP_CORES, 1)
-    return KnobAdvice(direction=Direction.RAISE, current=current, value=value, reason=reason)
+    return raise_setting(current, value, reason)
 
 
 def memory_advice(verdict: Diagnosis, policy: Policy, *, has_more_workers: bool = False) -> KnobAdvice:
@@ -87,7 +87,7 @@ def memory_advice(verdict: Diagnosis, policy: Policy, *, has_more_workers: bool 
 
 def _more_memory(current: float, needed: float, policy: Policy, reason: str) -> KnobAdvice:
     value = math.ceil(needed * policy.memory_factor / _MEMORY_STEP_BYTES) * _MEMORY_STEP_BYTES
-    return KnobAdvice(direction=Direction.RAISE, current=current, value=value, reason=reason)
+    return raise_setting(current, value, reason)
 
 
 def make_advice(
@@ -128,7 +128,7 @@ def _keep_settings(verdict: Diagnosis, reason: Reason | None, policy: Policy) ->
             enough = "killed for memory at this limit; KubeRay's chart allows this much by default"
             memory = msgspec.structs.replace(memory, value=float(CHART_MEMORY_LIMIT_BYTES), reason=enough)
     else:
-        memory = KnobAdvice(direction=Direction.RAISE, current=None, value=None, reason="killed for memory")
+        memory = raise_setting(None, None, "killed for memory")
     return Advice(
         concurrency=keep_setting(settings.concurrency.value, why),
         qps=keep_setting(settings.qps.value, why),

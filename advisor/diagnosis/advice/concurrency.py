@@ -19,7 +19,7 @@ from advisor.diagnosis.causes import (
 from advisor.diagnosis.engine import Diagnosis, rule_for
 from advisor.knowledge.profile import Profile
 from advisor.knowledge.profiles import KUBERAY
-from advisor.model.advice import Direction, KnobAdvice, keep_setting
+from advisor.model.advice import Direction, KnobAdvice, keep_setting, raise_setting
 from advisor.model.finding import Severity
 from advisor.model.formatting import format_signal
 from advisor.model.inputs.policy import Policy
@@ -70,7 +70,7 @@ def concurrency_advice(verdict: Diagnosis, policy: Policy) -> KnobAdvice:
         return keep_setting(current, held)
     if current is None:
         reason = "all reconcile workers are busy, but their number is not known"
-        return KnobAdvice(direction=Direction.RAISE, current=None, value=None, reason=reason)
+        return raise_setting(None, None, reason)
     return _raise(verdict, current, policy)
 
 
@@ -166,7 +166,7 @@ def _raise(verdict: Diagnosis, current: float, policy: Policy) -> KnobAdvice:
         reason += (
             f"; the load needs about {wanted}, but at most {policy.largest_step:g} x in one step, then measure again"
         )
-    return KnobAdvice(direction=Direction.RAISE, current=current, value=value, reason=reason)
+    return raise_setting(current, value, reason)
 
 
 def _describe_shortage(controller: ControllerSignals, policy: Policy) -> str:

@@ -7,12 +7,11 @@ from advisor.diagnosis.advice.capacity import SETTINGS, Load, Sizing
 from advisor.diagnosis.case import Case
 from advisor.knowledge.versions import find_qps_upgrade
 from advisor.model.advice import Advice, Contribution, Direction, Prediction, Risk
-from advisor.model.formatting import format_value
+from advisor.model.formatting import describe_quantity, format_value
 
 API_SERVER_IS_LIMIT = "The API server is the limit: requests take longer the more of them are in flight."
 _NEARLY_REACHED = 1.5
 _MIN_LOSS_FACTOR = 1.05
-_FIGURES = {"ready_seconds_mean": "mean time until ready", "queue_wait_seconds_mean": "mean queue wait"}
 
 
 def list_contributions(current: Sizing, chosen: Sizing, get_seconds: Callable[[Sizing], float]) -> list[Contribution]:
@@ -66,7 +65,7 @@ def describe_risk(advice: Advice, case: Case, predictions: Sequence[Prediction])
     if "cpu_cores" in raised:
         summary += " The Pod may need more free CPU on its node."
     goal = next((prediction for prediction in predictions if prediction.quantity == advice.goal), None)
-    figure = _FIGURES.get(advice.goal, _FIGURES["queue_wait_seconds_mean"])
+    figure = describe_quantity(advice.goal or "queue_wait_seconds_mean")
     now = "" if goal is None else f" (now {format_value(goal.now, 'seconds')})"
     return Risk(
         summary=summary,

@@ -10,7 +10,7 @@ import math
 from advisor.diagnosis.causes import requests_refused
 from advisor.diagnosis.engine import Diagnosis, rule_for
 from advisor.knowledge.versions import lookup
-from advisor.model.advice import Direction, KnobAdvice, keep_setting
+from advisor.model.advice import Direction, KnobAdvice, keep_setting, raise_setting
 from advisor.model.finding import Severity
 from advisor.model.inputs.policy import Policy
 from advisor.signals.operator_signals import OperatorSignals
@@ -43,13 +43,13 @@ def qps_advice(verdict: Diagnosis, concurrency: KnobAdvice, policy: Policy) -> K
     if current is None:
         step = "add the operator's arguments (--args)" if signals.profile.qps.flag else "state it as a fact"
         reason = f"the client limiter takes the time, but QPS is in no metric; {step}"
-        return KnobAdvice(direction=Direction.RAISE, current=None, value=None, reason=reason)
+        return raise_setting(None, None, reason)
     if not _can_be_set(signals):
         reason = (
             f"the client limiter takes the time, and QPS {current:g} is fixed in KubeRay {signals.settings.version}; "
             f"it can be set from 1.5"
         )
-        return KnobAdvice(direction=Direction.RAISE, current=current, value=None, reason=reason)
+        return raise_setting(current, None, reason)
     ceiling = _get_highest_qps(signals, current, policy)
     demand = bucket_demand_per_second(signals)
     wanted = ceiling if demand is None else min(ceiling, demand * policy.qps_headroom)
@@ -59,7 +59,7 @@ def qps_advice(verdict: Diagnosis, concurrency: KnobAdvice, policy: Policy) -> K
     else:
         default = ", or up to KubeRay's default," if signals.settings.is_kuberay else ""
         reason = f"the demand is above it; at most {policy.largest_step:g} x{default} in one step"
-    return KnobAdvice(direction=Direction.RAISE, current=current, value=value, reason=reason)
+    return raise_setting(current, value, reason)
 
 
 def can_raise_qps(verdict: Diagnosis, policy: Policy) -> bool:
@@ -112,7 +112,7 @@ def _with_workers(signals: OperatorSignals, concurrency: KnobAdvice, policy: Pol
     reason = (
         f"Pods are created at {rate:.3g}/s, all that QPS {current:g} allows: more reconcile workers need a higher QPS"
     )
-    return KnobAdvice(direction=Direction.RAISE, current=current, value=value, reason=reason)
+    return raise_setting(current, value, reason)
 
 
 def burst_advice(verdict: Diagnosis, qps: KnobAdvice, policy: Policy) -> KnobAdvice:
@@ -126,7 +126,7 @@ def burst_advice(verdict: Diagnosis, qps: KnobAdvice, policy: Policy) -> KnobAdv
         return settled
     if qps.value is None or current is None:
         reason = "follows QPS: twice its value, or the largest number of Pods that one reconcile creates"
-        return KnobAdvice(direction=Direction.RAISE, current=current, value=None, reason=reason)
+        return raise_setting(current, None, reason)
     fanout = signals.demand.largest_fanout_pods.or_else(0.0)
     value = min(max(policy.burst_of_qps * qps.value, fanout), policy.largest_burst_of_qps * qps.value)
     if value <= current:
@@ -135,7 +135,7 @@ def burst_advice(verdict: Diagnosis, qps: KnobAdvice, policy: Policy) -> KnobAdv
     reason = (
         f"{policy.burst_of_qps:g} x the advised QPS" if fanout <= policy.burst_of_qps * qps.value else "largest fan-out"
     )
-    return KnobAdvice(direction=Direction.RAISE, current=current, value=float(math.ceil(value)), reason=reason)
+    return raise_setting(current, float(math.ceil(value)), reason)
 
 
 def _keep_setting(verdict: Diagnosis, name: str, current: float | None) -> KnobAdvice | None:

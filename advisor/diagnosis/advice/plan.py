@@ -33,7 +33,7 @@ from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import Diagnosis, rule_for
 from advisor.diagnosis.present import Present
 from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
-from advisor.model.advice import Advice, Direction, KnobAdvice, Prediction, keep_setting
+from advisor.model.advice import Advice, Direction, KnobAdvice, Prediction, keep_setting, raise_setting
 from advisor.model.finding import Finding, FindingCode, Severity
 from advisor.model.formatting import format_kind, format_value
 from advisor.model.inputs.placement import Placement
@@ -128,7 +128,7 @@ def _simulate(operator: Operator, step: Advice, basis: Diagnosis, policy: Policy
     from advisor.diagnosis.advice.simulated_predictions import simulate_load
 
     def get_burst(qps: float) -> float | None:
-        return _advise_burst(step, _raise_to(step.qps, qps, ""), basis, policy).value
+        return _advise_burst(step, raise_setting(step.qps.current, qps, ""), basis, policy).value
 
     points = operator.list_points(basis.case.episode.window)
     return simulate_load(points, Sizing.before(step), get_burst, policy, operator.random)
@@ -264,7 +264,7 @@ def _apply(
         waited = "wait" if seconds is None else f"wait {format_value(seconds, 'seconds')} on average"
         is_step = policy.cautious and chosen.concurrency == concurrency.value
         reason = concurrency.reason if is_step else f"{format_kind(main.controller)}s {waited}"
-        concurrency = _raise_to(concurrency, chosen.concurrency, reason)
+        concurrency = raise_setting(concurrency.current, chosen.concurrency, reason)
     elif concurrency.direction is not Direction.LOWER:
         concurrency = keep_setting(concurrency.current, why_kept)
     workers = f"{chosen.concurrency:g} reconcile worker{'' if chosen.concurrency == 1 else 's'}"
@@ -274,11 +274,11 @@ def _apply(
     )
     if chosen.qps > current.qps:
         waits = "requests wait" if causes.limiter_bound(case) else f"{workers} would wait"
-        qps = _raise_to(step.qps, chosen.qps, f"{waits} in the client limiter at {current.qps:g}")
+        qps = raise_setting(step.qps.current, chosen.qps, f"{waits} in the client limiter at {current.qps:g}")
     if chosen.cpu_cores > current.cpu_cores:
         needs = f"{workers} need{'s' if chosen.concurrency == 1 else ''} more CPU than the limit allows"
         throttled = f"{step.cpu_cores.reason}; sized for {workers}"
-        cpu = _raise_to(step.cpu_cores, chosen.cpu_cores, throttled if causes.cpu_bound(case) else needs)
+        cpu = raise_setting(step.cpu_cores.current, chosen.cpu_cores, throttled if causes.cpu_bound(case) else needs)
     return replace(
         step,
         concurrency=concurrency,
@@ -310,10 +310,6 @@ def _explain(
         return goal.then * loads[0].get_speedup(chosen) / loads[0].get_speedup(sizing)
 
     return replace(advice, contributions=tuple(list_contributions(Sizing.before(advice), chosen, get_seconds)))
-
-
-def _raise_to(knob: KnobAdvice, value: float, reason: str) -> KnobAdvice:
-    return KnobAdvice(direction=Direction.RAISE, current=knob.current, value=value, reason=reason)
 
 
 def _keep_cheap_workers(advice: Advice, basis: Diagnosis, policy: Policy) -> Advice:

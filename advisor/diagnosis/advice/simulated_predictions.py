@@ -100,7 +100,7 @@ class SimulatedLoad:
         """Return two waits in seconds: until a cluster is ready, and of each poll."""
         result = self.run(sizing, server)
         polling = self.point.measured.polling
-        poll_seconds = 0.0 if polling is None else _get_queue_wait(result, polling.controller)
+        poll_seconds = 0.0 if polling is None else result.get_queue_wait_seconds(polling.controller)
         return self._reduced.get_ready_seconds(result) or 0.0, poll_seconds
 
     def get_loss_seconds(self, sizing: Sizing, better: Sizing) -> float:
@@ -110,7 +110,7 @@ class SimulatedLoad:
             if self.goal == "ready_seconds_mean":
                 return self.list_waits(sizing, server)[0]
             factor = self._reduced.factor if self._polling is None else 1
-            return factor * _get_queue_wait(self.run(sizing, server), self.controller)
+            return factor * self.run(sizing, server).get_queue_wait_seconds(self.controller)
 
         return max(get_goal_seconds(sizing, server) - get_goal_seconds(better, server) for server in Server)
 
@@ -236,11 +236,6 @@ def simulate_load(
     return found
 
 
-def _get_queue_wait(result: RunResult, controller: str) -> float:
-    main = result.controller(controller)
-    return 0.0 if main is None else main.queue_wait_seconds_mean or 0.0
-
-
 def _widen(estimate: Estimate, reduced: Estimate, factor: int) -> Estimate:
     """Scale the reduced load's interval to the whole load's estimate, by at most ``factor``."""
     scale = min(factor, estimate.value / reduced.value) if reduced.value else factor
@@ -258,7 +253,7 @@ def _is_close(
 
 def _predict_rates(then: RunResult, now: RunResult, cpu_seconds: float | None) -> Iterator[Prediction]:
     """Yield rates of requests and CPU, which rise as the same work takes less time."""
-    before, after = (sum(sent.requests for sent in result.requests) / result.run_seconds for result in (now, then))
+    before, after = (result.request_count / result.run_seconds for result in (now, then))
     yield _between("api_requests_per_second", "per_second", before, after)
     if cpu_seconds is not None and now.cpu_seconds > 0.0:
         cores = cpu_seconds / now.run_seconds

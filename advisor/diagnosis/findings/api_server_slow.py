@@ -1,15 +1,7 @@
 """The API server answers slowly or sheds load."""
 
 from advisor.diagnosis import causes
-from advisor.diagnosis.candidates import (
-    EVEN,
-    LIKELY,
-    REMOTE,
-    SLIGHT,
-    Candidate,
-    estimate_request_seconds,
-    get_support,
-)
+from advisor.diagnosis.candidates import EVEN, LIKELY, REMOTE, SLIGHT, Candidate, estimate_request_seconds, get_support
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, describe_throttling, evidence, finding
 from advisor.model.finding import Confidence, Evidence, Finding, FindingCode, Severity
@@ -96,7 +88,7 @@ def _examine(case: Case) -> Finding | None:
     if case.idle and _severity(case) is Severity.INFO and not signals.client.write_api_seconds_mean.known:
         return None  # nothing is delayed, and the time of a write is only inferred
     server_causes, server_figures = _server_evidence(case)
-    lost = causes.excess_share(case) * (case.backlog_key_seconds + case.busy_seconds)
+    lost = causes.excess_share(case) * case.worker_bound_seconds
     return finding(
         case,
         _PAGE,

@@ -4,11 +4,7 @@ import shlex
 from typing import NamedTuple
 
 from advisor.diagnosis import causes
-from advisor.diagnosis.candidates import (
-    LIKELY,
-    Candidate,
-    name_figures,
-)
+from advisor.diagnosis.candidates import LIKELY, Candidate, name_figures
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.model.finding import Check, Confidence, Evidence, Finding, FindingCode

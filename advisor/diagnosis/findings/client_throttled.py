@@ -1,19 +1,12 @@
 """The operator's own client limiter takes the workers' time."""
 
 from advisor.diagnosis import causes
-from advisor.diagnosis.candidates import (
-    EVEN,
-    SLIGHT,
-    Candidate,
-    Support,
-    estimate_request_seconds,
-    name_figures,
-)
+from advisor.diagnosis.candidates import EVEN, SLIGHT, Candidate, Support, estimate_request_seconds, name_figures
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.knowledge.versions import find_qps_upgrade
 from advisor.model.finding import Confidence, Evidence, Finding, FindingCode, Severity
-from advisor.model.formatting import format_value
+from advisor.model.formatting import UNKNOWN_SIGNAL, format_setting, format_value
 from advisor.model.signal import Unit
 
 _PAGE = Page(
@@ -101,12 +94,14 @@ def _examine(case: Case) -> Finding | None:
     share = signals.budget.client_limiter.or_else(1.0)
     if _severity(case, share) is Severity.INFO and signals.budget.client_limiter.low == 0.0:
         return None  # nothing is delayed, and all waits may be those of other callers
+    qps = format_setting("qps", signals.settings.qps.value, UNKNOWN_SIGNAL)
+    burst = format_setting("burst", signals.settings.burst.value, UNKNOWN_SIGNAL)
     shown = [
         evidence("limiter share of reconcile time", signals.budget.client_limiter),
         evidence("limiter wait of a request, mean", signals.client.limiter_wait_seconds_mean),
         evidence("requests that waited", signals.client.limited_share),
         Evidence(
-            text=f"QPS {_shown(signals.settings.qps.value)}, Burst {_shown(signals.settings.burst.value)}",
+            text=f"QPS {qps}, Burst {burst}",
             value=signals.settings.qps.value,
             unit=Unit.PER_SECOND.value,
             origin=signals.settings.qps.detail,
@@ -144,7 +139,7 @@ def _examine(case: Case) -> Finding | None:
         ),
         next_steps=(f"{_name_remedy(case)}, then check that the limiter wait is gone",),
         subject=signals.log.throttled_kind,
-        lost_seconds=share * (case.backlog_key_seconds + case.busy_seconds),
+        lost_seconds=share * case.worker_bound_seconds,
     )
 
 
@@ -152,10 +147,6 @@ def _name_remedy(case: Case) -> str:
     settings = case.signals.settings
     target = find_qps_upgrade(settings.version) if settings.is_kuberay else None
     return f"{'raise QPS and Burst' if target is None else 'upgrade KubeRay'} as advised"
-
-
-def _shown(value: float | None) -> str:
-    return "unknown" if value is None else f"{value:g}"
 
 
 def _suspect(case: Case) -> Candidate | None:

@@ -1,18 +1,14 @@
 """More workers get less done."""
 
 from advisor.diagnosis import causes
-from advisor.diagnosis.candidates import (
-    EVEN,
-    LONG_RECONCILE_SECONDS,
-    SLIGHT,
-    Candidate,
-)
+from advisor.diagnosis.candidates import EVEN, LONG_RECONCILE_SECONDS, SLIGHT, Candidate
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding, warning_at_least
 from advisor.model.advice import Direction, KnobAdvice
 from advisor.model.finding import Evidence, Finding, FindingCode
 from advisor.model.formatting import format_value
 from advisor.model.inputs.policy import Policy
+from advisor.model.signals import ControllerSignals
 
 _PAGE = Page(
     code=FindingCode.CONTENTION,
@@ -35,12 +31,17 @@ _PAGE = Page(
 _MANY_WORKERS = 8.0
 
 
-def _examine(case: Case) -> Finding | None:
-    found = [
+def _list_best_workers(case: Case) -> list[tuple[ControllerSignals, float]]:
+    """Return each controller that got more done with fewer workers, and their best number."""
+    return [
         (controller, best)
         for controller in case.signals.controllers
         if (best := causes.best_workers(controller, case.thresholds)) is not None
     ]
+
+
+def _examine(case: Case) -> Finding | None:
+    found = _list_best_workers(case)
     if not found:
         return None
     controller, best = found[0]
@@ -61,7 +62,7 @@ def _examine(case: Case) -> Finding | None:
         checks=(check("Is the throughput level rather than falling?", f"most at {best:g} reconcile workers"),),
         next_steps=("find what the reconcile workers compete for: disk, locks, a remote service",),
         subject=controller.controller,
-        lost_seconds=case.backlog_key_seconds + case.busy_seconds,
+        lost_seconds=case.worker_bound_seconds,
     )
 
 
@@ -80,13 +81,9 @@ def _suspect(case: Case) -> Candidate | None:
 
 def _lower_workers(case: Case, current: float | None, _: Policy) -> KnobAdvice:
     """Advise the number of workers with the highest measured throughput."""
-    best = [
-        found
-        for controller in case.signals.controllers
-        if (found := causes.best_workers(controller, case.thresholds)) is not None
-    ]
-    reason = f"{best[0]:g} reconcile workers got more done than the present number"
-    return KnobAdvice(direction=Direction.LOWER, current=current, value=best[0], reason=reason)
+    best = _list_best_workers(case)[0][1]
+    reason = f"{best:g} reconcile workers got more done than the present number"
+    return KnobAdvice(direction=Direction.LOWER, current=current, value=best, reason=reason)
 
 
 RULE = Rule(

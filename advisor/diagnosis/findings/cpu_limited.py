@@ -67,7 +67,7 @@ def _examine(case: Case) -> Finding | None:
             ),
         ),
         next_steps=("raise the CPU limit as advised, then measure again",),
-        lost_seconds=causes.cpu_share(case) * (case.backlog_key_seconds + case.busy_seconds),
+        lost_seconds=causes.cpu_share(case) * case.worker_bound_seconds,
     )
 
 

@@ -1,14 +1,7 @@
 """Reconciles fail and are retried."""
 
 from advisor.diagnosis import causes
-from advisor.diagnosis.candidates import (
-    EVEN,
-    REMOTE,
-    SLIGHT,
-    Candidate,
-    get_support,
-    name_figures,
-)
+from advisor.diagnosis.candidates import EVEN, REMOTE, SLIGHT, Candidate, get_support, name_figures
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.model.finding import Confidence, Evidence, Finding, FindingCode, Severity
@@ -109,10 +102,9 @@ def _get_failed_ratio(case: Case, controller: ControllerSignals) -> float:
 
 def _fails(case: Case, controller: ControllerSignals) -> bool:
     """Whether many of a controller's reconciles fail, or all of however few: backoff makes them few."""
-    limits, client = case.thresholds, case.signals.client
+    limits = case.thresholds
     ratio, count = _get_failed_ratio(case, controller), case.count_reconciles(controller)
-    uncounted = client.conflict_ratio.at_least(limits.conflict_ratio) and not client.conflicts_per_second.known
-    if ratio < (causes.MAX_CONFLICT_RATIO if uncounted else limits.error_ratio):
+    if ratio < (causes.MAX_CONFLICT_RATIO if case.has_uncounted_conflicts else limits.error_ratio):
         return False
     count = controller.reconciles.value if count is None else count
     return count is None or ratio >= _ALL_FAIL_RATIO or ratio * count >= limits.fewest_errors - 0.5

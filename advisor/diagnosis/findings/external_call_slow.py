@@ -99,7 +99,7 @@ def _examine(case: Case) -> Finding | None:
         ),
         next_steps=_KUBERAY_STEPS if kuberay else _OTHER_STEPS,
         subject=worst.controller,
-        lost_seconds=share * (case.backlog_key_seconds + case.busy_seconds),
+        lost_seconds=share * case.worker_bound_seconds,
     )
 
 

@@ -1,11 +1,6 @@
 """Nothing holds the operator back; kept only without any other problem."""
 
-from advisor.diagnosis.candidates import (
-    EVEN,
-    Candidate,
-    get_main_controller,
-    name_figures,
-)
+from advisor.diagnosis.candidates import EVEN, Candidate, get_main_controller, name_figures
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Role, Rule, evidence, finding
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity

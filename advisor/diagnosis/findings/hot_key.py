@@ -4,13 +4,7 @@ import math
 import shlex
 
 from advisor.diagnosis import causes
-from advisor.diagnosis.candidates import (
-    LIKELY,
-    REMOTE,
-    Candidate,
-    get_support,
-    name_figures,
-)
+from advisor.diagnosis.candidates import LIKELY, REMOTE, Candidate, get_support, name_figures
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.model.finding import Confidence, Evidence, Finding, FindingCode, Severity
@@ -215,7 +209,7 @@ def _summary(case: Case, key: KeyLoad | None, name: str) -> str:
 def _suspect(case: Case) -> Candidate | None:
     if case.hottest is not None or case.backlogged or not case.signals.controllers:
         return None
-    limits, objects = case.thresholds, sum(count.or_else(0.0) for count in case.signals.demand.objects.values())
+    limits, objects = case.thresholds, case.all_objects
     least = objects * limits.hot_key_per_second if objects else limits.hot_key_loop_per_second
     by_timers = sum(
         controller.reconciles.or_else(0.0) * controller.requeue_after_ratio.or_else(0.0)

@@ -2,14 +2,7 @@
 
 import math
 
-from advisor.diagnosis.candidates import (
-    EVEN,
-    LIKELY,
-    SLIGHT,
-    Candidate,
-    Support,
-    get_support,
-)
+from advisor.diagnosis.candidates import EVEN, LIKELY, SLIGHT, Candidate, Support, get_support
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.knowledge.defaults import CHART_MEMORY_LIMIT_BYTES

@@ -1,10 +1,6 @@
 """The scraped replica is a standby."""
 
-from advisor.diagnosis.candidates import (
-    EVEN,
-    LIKELY,
-    Candidate,
-)
+from advisor.diagnosis.candidates import EVEN, LIKELY, Candidate
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.findings.operator_fails import READ_PREVIOUS_LOG
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding

@@ -1,10 +1,7 @@
 """The classic queue's retry bucket limits a controller to ten a second."""
 
 from advisor.diagnosis import causes
-from advisor.diagnosis.candidates import (
-    EVEN,
-    Candidate,
-)
+from advisor.diagnosis.candidates import EVEN, Candidate
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.model.finding import Confidence, Finding, FindingCode

@@ -4,14 +4,7 @@ import math
 
 import msgspec
 
-from advisor.diagnosis.candidates import (
-    EVEN,
-    LIKELY,
-    Candidate,
-    Support,
-    get_main_controller,
-    name_figures,
-)
+from advisor.diagnosis.candidates import EVEN, LIKELY, Candidate, Support, get_main_controller, name_figures
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.findings.operator_fails import READ_PREVIOUS_LOG
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
@@ -348,7 +341,7 @@ def _suspect(case: Case) -> Candidate | None:
             return _suspect_backlog(case, controller)
     rate_is_known = main is not None and main.reconciles_per_second.known
     if period and demand.objects and not (rate_is_known and case.waiting_is_known):
-        count = sum(objects.or_else(0.0) for objects in demand.objects.values())
+        count = case.all_objects
         reason = (
             f"{count:.0f} objects every {period:g} s are {count / period:.3g} reconciles a second without any change"
         )

@@ -1,14 +1,7 @@
 """All workers are busy and keys wait: more concurrency helps."""
 
 from advisor.diagnosis import causes
-from advisor.diagnosis.candidates import (
-    LIKELY,
-    SLIGHT,
-    Candidate,
-    Support,
-    get_main_controller,
-    name_figures,
-)
+from advisor.diagnosis.candidates import LIKELY, SLIGHT, Candidate, Support, get_main_controller, name_figures
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.findings.resync_load import is_periodic_backlog
 from advisor.diagnosis.rule import Decision, Page, Rule, check, describe_throttling, evidence, finding

@@ -3,14 +3,7 @@
 import math
 
 from advisor.diagnosis import causes
-from advisor.diagnosis.candidates import (
-    EVEN,
-    LIKELY,
-    REMOTE,
-    SLIGHT,
-    Candidate,
-    get_support,
-)
+from advisor.diagnosis.candidates import EVEN, LIKELY, REMOTE, SLIGHT, Candidate, get_support
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.model.finding import Confidence, Evidence, Finding, FindingCode, Severity

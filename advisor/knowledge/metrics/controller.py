@@ -88,6 +88,7 @@ QUEUE_METRICS: Final[tuple[Metric, ...]] = (
 )
 
 
+# controller-runtime, pkg/internal/controller/metrics/metrics.go.
 # fmt: off
 RECONCILE_BUCKETS_SECONDS: Final = (
     0.005, 0.01, 0.025, 0.05, 0.1, 0.15, 0.2, 0.25, 0.3, 0.35, 0.4, 0.45, 0.5, 0.6, 0.7, 0.8, 0.9, 1.0,

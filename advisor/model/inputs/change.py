@@ -1,6 +1,6 @@
 """A change of an operator's settings, limits or release."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import Final
 
 import msgspec
@@ -31,6 +31,11 @@ class ChangedSetting(msgspec.Struct, frozen=True):
         before, after = (format_setting(self.setting, value) for value in (self.before, self.after))
         names = {"qps": "QPS", "cpu_cores": "the CPU limit", "memory_bytes": "the memory limit"}
         return f"{names.get(self.setting) or get_setting_name(self.setting)} changed from {before} to {after}"
+
+
+def list_changed_values(before: Mapping[str, float], after: Mapping[str, float]) -> tuple[ChangedSetting, ...]:
+    """Return the settings that are known on both sides, and differ."""
+    return tuple(ChangedSetting(name, old, after[name]) for name, old in before.items() if after.get(name, old) != old)
 
 
 def format_changed(settings: Iterable[ChangedSetting]) -> str:

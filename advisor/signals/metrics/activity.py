@@ -1,7 +1,6 @@
 """What the metrics show of a load from scrape to scrape: objects, reconciles and requests."""
 
 import math
-from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
@@ -9,20 +8,18 @@ from statistics import fmean
 from typing import Final
 
 from advisor.knowledge.defaults import LEASE_WRITES_PER_SECOND, RAYJOB_POLL_SECONDS, RAYSERVICE_POLL_SECONDS
+from advisor.knowledge.reconcile_programs import WRITE_VERBS
 from advisor.model.inputs.source_data import Series, SeriesStore
 from advisor.model.signal import Window
 from advisor.signals.metrics.client import ClientSeries
 from advisor.signals.metrics.controllers import ControllerSeries
-from advisor.signals.samples.curves import combine_gauges, increase, increases
+from advisor.signals.samples.curves import increase, increases
 from advisor.signals.samples.instances import Instances
+from advisor.signals.samples.series_names import OBJECT_SERIES, PROVISIONED
 
-_OWNERS: Final = {
-    "RayJob": ("kuberay_job_info", RAYJOB_POLL_SECONDS),
-    "RayService": ("kuberay_service_info", RAYSERVICE_POLL_SECONDS),
-}
-"""The series that counts each kind of polled object, and its timer."""
-_CLUSTERS: Final = "kuberay_cluster_info"
-_PROVISIONED: Final = "kuberay_cluster_condition_provisioned"
+_POLL_SECONDS: Final = {"RayJob": RAYJOB_POLL_SECONDS, "RayService": RAYSERVICE_POLL_SECONDS}
+"""The timer of each kind of polled object."""
+_CLUSTERS: Final = OBJECT_SERIES["RayCluster"]
 _DURATION: Final = "kuberay_cluster_provisioned_duration_seconds"
 _JOB_STATUS: Final = "kuberay_job_deployment_status"
 _POLLED_STATUSES: Final = ("Initializing", "Running")
@@ -68,9 +65,9 @@ class ActivitySeries:
         if main is None or len(times) < 2:  # an interval has two ends
             return None
         window, clusters = Window(times[0], times[-1]), self._store.get(_CLUSTERS)
-        names = {"RayCluster": _CLUSTERS} | {kind: name for kind, (name, _) in _OWNERS.items()}
-        objects = {kind: self._count(self._store.get(name), times) for kind, name in names.items()}
-        objects = objects if any(map(self._store.get, names.values())) else {}
+        objects = {kind: self._count(self._store.get(name), times) for kind, name in OBJECT_SERIES.items()}
+        objects = objects if any(map(self._store.get, OBJECT_SERIES.values())) else {}
+        owned = (cluster for cluster in clusters if cluster.labels.get("owner_kind") in _POLL_SECONDS)
         return Activity(
             start=times[0],
             times=[time - times[0] for time in times],
@@ -78,9 +75,9 @@ class ActivitySeries:
             running_seconds=main.longest.last(window) or 0.0,
             depths=[depth or 0.0 for depth in main.depth.get_each(times)],
             objects=objects,
-            owned_clusters=self._count((item for item in clusters if item.labels.get("owner_kind") in _OWNERS), times),
-            polled={kind: self._count_polled(kind, times, objects.get(kind)) for kind in _OWNERS},
-            requests={verb: self._count_requests(verb, window) for verb in ("POST", "PUT", "PATCH", "DELETE")},
+            owned_clusters=self._count(owned, times),
+            polled={kind: self._count_polled(kind, times, objects.get(kind)) for kind in _POLL_SECONDS},
+            requests={verb: self._count_requests(verb, window) for verb in WRITE_VERBS},
             ready_seconds_mean=self._measure_ready_seconds(times),
         )
 
@@ -91,7 +88,7 @@ class ActivitySeries:
         more if the longest backlog does.
         """
         costs, updates = (self._client.list_requests(verb, times) for verb in ("POST", "PUT"))
-        jobs = self._count(self._store.get(_OWNERS["RayJob"][0]), times)
+        jobs = self._count(self._store.get(OBJECT_SERIES["RayJob"]), times)
         waits, is_open = [0.0] * len(costs), [False] * len(costs)
         for name, controller in self._controllers.items():
             backlogs, done = controller.backlog.get_each(times), increases(controller.done, times)
@@ -113,8 +110,8 @@ class ActivitySeries:
         return Window(times[cuts[first]], times[cuts[last + 1]])
 
     def _count(self, series: Iterable[Series], times: Sequence[float]) -> list[float]:
-        """Return the largest count at each time, since every replica counts the same objects."""
-        return [count or 0.0 for count in combine_gauges(self._instances.gauges(series), max).get_each(times)]
+        """Return the number of objects at each time."""
+        return [count or 0.0 for count in self._instances.count_objects(series).get_each(times)]
 
     def _count_requests(self, verb: str, window: Window) -> float:
         return self._client.requests(window, lambda code, method: method == verb and code.startswith("2")) or 0.0
@@ -131,7 +128,7 @@ class ActivitySeries:
         timers, busy = increases(controller.results["requeue_after"], times), controller.busy_seconds_each(times)
         depths, polled = controller.depth.get_each(times), []
         for index, (start, end) in enumerate(pairwise(times)):
-            seconds = (timers[index] or 0.0) * _OWNERS[kind][1] + (busy[index] or 0.0)
+            seconds = (timers[index] or 0.0) * _POLL_SECONDS[kind] + (busy[index] or 0.0)
             polled.append(seconds / (end - start) + (depths[index + 1] or 0.0))
         return list(map(min, [polled[0], *polled], objects or [math.inf] * len(times)))
 
@@ -158,17 +155,12 @@ class ActivitySeries:
                 yield times[index], count, max(seconds / count - _TRUNCATED_SECONDS, seconds / count / 2.0)
 
     def _count_ready(self, times: Sequence[float]) -> list[float]:
-        provisioned = self._store.get(_PROVISIONED)
+        provisioned = self._store.get(PROVISIONED)
         return self._count((series for series in provisioned if series.labels.get("condition") == "true"), times)
 
     def _measure_ready_seconds(self, times: Sequence[float]) -> float | None:
         ready = list(self._list_ready(times))
         return fmean([seconds for _, _, seconds in ready], [count for _, count, _ in ready]) if ready else None
-
-
-def select_scrapes(scrapes: Sequence[float], window: Window) -> Sequence[float]:
-    """Return the times of the scrapes in a window."""
-    return scrapes[bisect_left(scrapes, window.start) : bisect_right(scrapes, window.end)]
 
 
 def _grow_around_worst(waits: Sequence[float], costs: Sequence[float], max_cost: float) -> tuple[int, int]:

@@ -10,8 +10,9 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import cached_property
 from itertools import pairwise
 
+from advisor.knowledge.reconcile_programs import WRITE_VERBS
 from advisor.model.inputs.source_data import SeriesStore
-from advisor.model.signal import Quality, Signal, Unit, Window
+from advisor.model.signal import Quality, Signal, Unit, Window, divide
 from advisor.model.signals import UNSTATED, ApiServerSignals, ClientSignals, VerbSignals
 from advisor.signals.metrics.congestion import measure_queueing_seconds
 from advisor.signals.samples.curves import Curve, Gauge, combine_gauges, increase, increases, merge_times
@@ -22,7 +23,6 @@ from advisor.signals.samples.signal_factory import SignalFactory
 REQUEST_DURATION = "rest_client_request_duration_seconds"
 LIMITER = "rest_client_rate_limiter_duration_seconds"
 _REQUESTS = "rest_client_requests_total"
-_WRITES = ("POST", "PUT", "PATCH", "DELETE")
 _UPDATES = ("PUT", "PATCH")
 UNNOTICED_WAIT_SECONDS = 0.005
 """The lowest bucket bound of the limiter histogram; a request that waited longer was limited."""
@@ -48,9 +48,7 @@ class ClientSeries:
         self._duration_count = curves(f"{REQUEST_DURATION}_count")
         self._limiter_sum = curves(f"{LIMITER}_sum")
         self._limiter_count = curves(f"{LIMITER}_count")
-        self._limiter = Histogram.read(
-            store.get(f"{LIMITER}_bucket"), store.get(f"{LIMITER}_sum"), store.get(f"{LIMITER}_count"), instances
-        )
+        self._limiter = Histogram(LIMITER, store.get, instances)
 
     @cached_property
     def _posted(self) -> Curve:
@@ -111,9 +109,9 @@ class ClientSeries:
         total, count, waited, net = self._totals(None, window, limiter_off=limiter_off)
         limited = self._sum(self._limiter_count, window, None) or count
         return {
-            "request_seconds_mean": total / count if total is not None and count else None,
-            "limiter_wait_seconds_mean": waited / limited if waited is not None and limited else None,
-            "api_seconds_mean": net / count if net is not None and count else None,
+            "request_seconds_mean": divide(total, count),
+            "limiter_wait_seconds_mean": divide(waited, limited),
+            "api_seconds_mean": divide(net, count),
         }
 
     def _peak_post(self, window: Window) -> float | None:
@@ -135,9 +133,9 @@ class ClientSeries:
             return self.requests(make.window, accept)
 
         every, posts = count(lambda *_: True), count(lambda _, method: method == "POST")
-        writes, updates = count(lambda _, method: method in _WRITES), count(lambda _, method: method in _UPDATES)
+        writes, updates = count(lambda _, method: method in WRITE_VERBS), count(lambda _, method: method in _UPDATES)
         conflicts = count(lambda code, method: code == "409" and method in _UPDATES)
-        refused = count(lambda code, method: code in ("403", "422") and method in _WRITES)
+        refused = count(lambda code, method: code in ("403", "422") and method in WRITE_VERBS)
         throttled, broken = count(lambda code, _: code == "429"), count(lambda code, _: code.startswith("5"))
         post, conflict = f'{_REQUESTS}{{method="POST"}}', f'{_REQUESTS}{{code="409"}} of PUT and PATCH'
         return {
@@ -158,7 +156,9 @@ class ClientSeries:
         window = make.window
         total, count, waited, net = self._totals(None, window, limiter_off=limiter_off)
         limited = self._sum(self._limiter_count, window, None)
-        writes = [self._totals(verb, window, limiter_off=limiter_off) for verb in self._duration_sum if verb in _WRITES]
+        writes = [
+            self._totals(verb, window, limiter_off=limiter_off) for verb in self._duration_sum if verb in WRITE_VERBS
+        ]
         known = [(seconds, number) for _, number, _, seconds in writes if seconds is not None and number is not None]
         write_net, write_count = (sum(column) for column in zip(*known, strict=True)) if known else (None, None)
         reason = "" if self.exposes_durations else f"{REQUEST_DURATION} is {self._not_exposed}"
@@ -181,7 +181,7 @@ class ClientSeries:
             "write_api_seconds_mean": make.mean(
                 write_net,
                 write_count,
-                f"{origin} / delta {REQUEST_DURATION}_count of {', '.join(_WRITES)}",
+                f"{origin} / delta {REQUEST_DURATION}_count of {', '.join(WRITE_VERBS)}",
                 reason=net_reason,
             ),
             "api_seconds": make.make(net, Unit.SECONDS, origin, reason=net_reason),
@@ -192,7 +192,7 @@ class ClientSeries:
                 reason=limiter_reason or "no limited request in the window",
             ),
             "in_flight": make.make(
-                None if total is None else total / window.seconds,
+                divide(total, window.seconds),
                 Unit.COUNT,
                 f"rate of {REQUEST_DURATION}_sum (Little's law)",
                 quality=Quality.ESTIMATED,
@@ -298,8 +298,7 @@ class ApiServerSeries:
             return make.make(value, unit, text, quality=Quality.ESTIMATED, reason=UNSTATED)
 
         def in_flight(seconds: float | None, name: str) -> Signal:
-            value = seconds / window.seconds if seconds is not None and window.seconds else None
-            return estimate(value, Unit.COUNT, f"rate of {name}_sum (Little's law)")
+            return estimate(divide(seconds, window.seconds), Unit.COUNT, f"rate of {name}_sum (Little's law)")
 
         sums, counts = self._writes
         if total(counts, *counts) is None:

@@ -13,7 +13,7 @@ from operator import sub
 
 from advisor.knowledge.defaults import GAUGE_REFRESH_SECONDS
 from advisor.model.inputs.source_data import Series, SeriesStore
-from advisor.model.signal import Quality, Signal, Unit, Window
+from advisor.model.signal import Quality, Signal, Unit, Window, divide
 from advisor.model.signals import ControllerSignals, PriorityDepth
 from advisor.signals.samples.curves import Curve, combine_gauges, increase, increases
 from advisor.signals.samples.instances import Histogram, Instances
@@ -101,12 +101,7 @@ class ControllerSeries:
             for result in ("success", "error", "requeue", "requeue_after")
         }
         self.errors = curves("controller_runtime_reconcile_errors_total") or self.results["error"]
-        self.time = Histogram.read(
-            of("controller_runtime_reconcile_time_seconds_bucket"),
-            of("controller_runtime_reconcile_time_seconds_sum"),
-            of("controller_runtime_reconcile_time_seconds_count"),
-            instances,
-        )
+        self.time = Histogram("controller_runtime_reconcile_time_seconds", of, instances)
         self._unfinished_each = instances.gauges(of("workqueue_unfinished_work_seconds"))
         self.unfinished = combine_gauges(self._unfinished_each)
         self.longest = combine_gauges(instances.gauges(of("workqueue_longest_running_processor_seconds")), max)
@@ -268,7 +263,7 @@ def _make_workers(series: ControllerSeries, make: SignalFactory, log: LogShare) 
         ),
         **make.make_all(
             max_concurrent_reconciles=(workers, "last controller_runtime_max_concurrent_reconciles"),
-            busy_workers_mean=(None if busy is None else busy / window.seconds, f"({identity}) / window"),
+            busy_workers_mean=(divide(busy, window.seconds), f"({identity}) / window"),
             active_workers_peak=(series.active.peak(window), "max controller_runtime_active_workers"),
             utilisation=(
                 min(1.0, busy / capacity) if busy is not None and capacity else None,

@@ -9,14 +9,15 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
-from typing import Any, NamedTuple
+from typing import Any
 
 from advisor.model.inputs.source_data import Series, SeriesStore
 from advisor.model.load_history import KeyHistory, KeyPast, NamespacePast, OtherPast
-from advisor.model.signal import Window
+from advisor.model.signal import Window, divide
+from advisor.signals.objects.log_signals import Key
 from advisor.signals.samples import series_names as names
-from advisor.signals.samples.binned_series import Intervals, Values, round_value
-from advisor.signals.samples.curves import LONGEST_PAUSE, Curve, get_usual_pause, increase, increases
+from advisor.signals.samples.binned_series import Intervals, round_value
+from advisor.signals.samples.curves import LONGEST_PAUSE, Curve, get_usual_pause, increase
 from advisor.signals.samples.instances import Instances, get_instance
 
 
@@ -30,16 +31,20 @@ class HotSpell:
     writers: tuple[str, ...] = ()  # known clients that wrote most to it, the latest first
 
 
+def _get_key(series: Series) -> Key:
+    return Key(*(series.labels.get(name, "") for name in ("controller", "object_namespace", "object_name")))
+
+
 class HotSpells:
     """Hot periods of all keys; a key without a sample at a scrape of the sidecar is not hot."""
 
     def __init__(self, hot_series: Iterable[Series], scrapes: Sequence[float]) -> None:
         self._scrapes = scrapes
         self._longest = LONGEST_PAUSE * get_usual_pause(scrapes)
-        self._times: dict[tuple[str, ...], set[float]] = {}
-        self._writers: dict[tuple[str, ...], dict[str, float]] = {}
+        self._times: dict[Key, set[float]] = {}
+        self._writers: dict[Key, dict[str, float]] = {}
         for series in hot_series:
-            key = tuple(series.labels.get(name, "") for name in ("controller", "object_namespace", "object_name"))
+            key = _get_key(series)
             hot = [time for time, value in zip(series.times, series.values, strict=True) if value > 0]
             if not hot:
                 continue
@@ -49,8 +54,8 @@ class HotSpells:
                 writers = self._writers.setdefault(key, {})
                 writers[writer] = max(hot[-1], writers.get(writer, hot[-1]))
 
-    def find(self, key: tuple[str, str, str]) -> HotSpell:
-        """Return the hot periods of one key: controller, namespace, name."""
+    def find(self, key: Key) -> HotSpell:
+        """Return the hot periods of one key."""
         times = sorted(self._times.get(key, ()))
         if not times:
             return HotSpell()
@@ -118,20 +123,6 @@ _MAX_NAMESPACES = 50
 _MIN_SCRAPES = 2
 
 
-class _Key(NamedTuple):
-    controller: str
-    namespace: str
-    name: str
-
-    @classmethod
-    def from_labels(cls, labels: Mapping[str, str]) -> "_Key":
-        return cls(labels.get("controller", ""), labels.get("object_namespace", ""), labels.get("object_name", ""))
-
-    @property
-    def is_rest(self) -> bool:
-        return not self.namespace and self.name == names.OTHER
-
-
 @dataclass(frozen=True, slots=True)
 class _Counted:
     """Busy seconds, reconciles, errors and conflicts of one or more keys."""
@@ -149,7 +140,7 @@ class _Counted:
         """Return the fields that the histories of keys, other keys and namespaces share."""
         return {
             "busy_seconds": self.busy,
-            "busy_share": self.busy / whole if whole else None,
+            "busy_share": divide(self.busy, whole),
             "reconciles": self.reconciles,
             "errors": self.errors,
             "conflicts": self.conflicts,
@@ -177,15 +168,15 @@ class _History:
         instances = Instances(store)
         self.scrapes = instances.scrape_times()
         # The curves of each counter.
-        self._keys: dict[_Key, list[list[Curve]]] = defaultdict(lambda: [[] for _ in _COUNTERS])
+        self._keys: dict[Key, list[list[Curve]]] = defaultdict(lambda: [[] for _ in _COUNTERS])
         self._rests: dict[str, list[list[Curve]]] = defaultdict(lambda: [[] for _ in _COUNTERS])
         for place, metric in enumerate(_COUNTERS):
             for keys, rests in _group_series(store.get(metric)):
                 for series in keys:
-                    self._keys[_Key.from_labels(series.labels)][place].append(instances.curve(series))
+                    self._keys[_get_key(series)][place].append(instances.curve(series))
                 for series in rests:
                     curve = make_rest_curve(series, keys, instances)
-                    self._rests[_Key.from_labels(series.labels).controller][place].append(curve)
+                    self._rests[_get_key(series).controller][place].append(curve)
 
     def make(self, most: int) -> KeyHistory:
         window = Window(self.scrapes[0], self.scrapes[-1])
@@ -197,45 +188,36 @@ class _History:
         listed = loaded[:most]
         intervals = Intervals.cut(self.scrapes)
         spells = HotSpells(self._store.get(names.HOT_KEY), self.scrapes)
-        shares, rates = self._shares(intervals, listed), self._rates(intervals, listed)
+        all_busy = [curve for curves in (*self._keys.values(), *self._rests.values()) for curve in curves[0]]
+        totals = intervals.count(all_busy)
+        seconds = [None if interval is None else interval.seconds for interval in intervals.windows]
+
+        def make_past(key: Key) -> KeyPast:
+            spell, (busy, reconciles, *_) = spells.find(key), self._keys[key]
+            shares = map(divide, intervals.count(busy), totals)
+            return KeyPast(
+                **key._asdict(),
+                **counted[key].as_fields(whole),
+                writers=spell.writers,
+                hot_seconds=spell.seconds,
+                hot_since=spell.since,
+                hot_throughout=spell.is_throughout,
+                shares=tuple(None if share is None else round_value(min(1.0, share)) for share in shares),
+                rates=tuple(map(round_value, map(divide, intervals.count(reconciles), seconds))),
+            )
+
         return KeyHistory(
             window=window,
             scrapes=len(self.scrapes),
             bounds=tuple(round(time, 3) for time in intervals.bounds),
             busy_seconds=whole,
-            keys=tuple(_past(key, counted[key], whole, spells.find(key), (shares[key], rates[key])) for key in listed),
+            keys=tuple(map(make_past, listed)),
             keys_left_out=len(loaded) - len(listed),
             others=tuple(self._other(name, rest, whole) for name, rest in sorted(rests.items())),
             namespaces=tuple(_namespaces(counted, whole)[:_MAX_NAMESPACES]),
             log_lag_seconds=self._last(names.LOG_LAG, ""),
             series_dropped=self._last(names.SERIES_DROPPED, ""),
         )
-
-    def _shares(self, intervals: Intervals, listed: Sequence[_Key]) -> dict[_Key, Values]:
-        """Return the share of busy time of each key in each interval."""
-        bounds = intervals.bounds
-        busy_curves = [curves[0] for curves in (*self._keys.values(), *self._rests.values())]
-        whole = increases([curve for curves in busy_curves for curve in curves], bounds)
-        gaps = [window is None for window in intervals.windows]
-        shares = {}
-        for key in listed:
-            parts = increases(self._keys[key][0], bounds)
-            rows = zip(parts, whole, gaps, strict=True)
-            shares[key] = tuple(
-                None if part is None or not total or gap else round_value(min(1.0, part / total))
-                for part, total, gap in rows
-            )
-        return shares
-
-    def _rates(self, intervals: Intervals, listed: Sequence[_Key]) -> dict[_Key, Values]:
-        """Return the reconciles per second of each key in each interval."""
-        rates = {}
-        for key in listed:
-            rows = zip(increases(self._keys[key][1], intervals.bounds), intervals.windows, strict=True)
-            rates[key] = tuple(
-                None if part is None or window is None else round_value(part / window.seconds) for part, window in rows
-            )
-        return rates
 
     def _other(self, controller: str, counted: _Counted, whole: float) -> OtherPast:
         return OtherPast(
@@ -261,9 +243,10 @@ def _group_series(counter: Sequence[Series]) -> Iterable[tuple[list[Series], lis
     """Group the series of a counter by sidecar and controller: those of keys, and of the sums."""
     groups: dict[tuple[str, str], tuple[list[Series], list[Series]]] = {}
     for series in counter:
-        key = _Key.from_labels(series.labels)
+        key = _get_key(series)
         keys, rests = groups.setdefault((get_instance(series.labels), key.controller), ([], []))
-        (rests if key.is_rest else keys).append(series)
+        is_rest = not key.namespace and key.name == names.OTHER
+        (rests if is_rest else keys).append(series)
     return groups.values()
 
 
@@ -271,20 +254,7 @@ def _count(curves: list[list[Curve]], window: Window) -> _Counted:
     return _Counted(*(increase(counter, window) or 0.0 for counter in curves))
 
 
-def _past(key: _Key, counted: _Counted, whole: float, spell: HotSpell, over_time: tuple[Values, Values]) -> KeyPast:
-    return KeyPast(
-        **key._asdict(),
-        **counted.as_fields(whole),
-        writers=spell.writers,
-        hot_seconds=spell.seconds,
-        hot_since=spell.since,
-        hot_throughout=spell.is_throughout,
-        shares=over_time[0],
-        rates=over_time[1],
-    )
-
-
-def _namespaces(counted: Mapping[_Key, _Counted], whole: float) -> list[NamespacePast]:
+def _namespaces(counted: Mapping[Key, _Counted], whole: float) -> list[NamespacePast]:
     """Return the sums by namespace, the largest first."""
     groups: dict[str, list[_Counted]] = {}
     for key, count in counted.items():

@@ -10,11 +10,11 @@ import msgspec
 
 from advisor.model.inputs.source_data import Series, SeriesStore
 from advisor.model.load_history import ControllerPriorities, PriorityHistory, PriorityPast
-from advisor.model.signal import Quality, Window
+from advisor.model.signal import Quality, Window, divide
 from advisor.signals.metrics.controllers import ControllerSeries, controller_series
 from advisor.signals.samples import series_names as names
 from advisor.signals.samples.binned_series import BinnedSeries, Intervals, round_value
-from advisor.signals.samples.curves import Gauge, increase, sum_gauges
+from advisor.signals.samples.curves import Curve, Gauge, increase, sum_gauges
 from advisor.signals.samples.instances import Instances
 
 _MAX_PRIORITIES = 10
@@ -84,7 +84,7 @@ def read_operator_priorities(over: BinnedSeries) -> list[ControllerPriorities]:
 
 def _controller(over: BinnedSeries, series: ControllerSeries, largest: ControllerSeries) -> ControllerPriorities:
     waits, mean = over.means(series.wait, series.gets), over.mean(series.wait, series.gets)
-    served, handed_out = increase(series.gets, over.window), over.count(series.gets)
+    served, handed_out = increase(series.gets, over.window), over.intervals.count(series.gets)
     order = sort_priorities(series.depths)
     gauges = [series.depths[priority] for priority in order]
     priorities = [
@@ -184,9 +184,8 @@ class _Shadow:
         def of(metric: str, source: SeriesStore) -> list[Series]:
             return [series for series in source.get(metric) if _get_controller_and_priority(series) == labels]
 
-        def gauge(metric: str, source: SeriesStore) -> Gauge | None:
-            members = of(metric, source)
-            return over.instances.gauge(members) if members else None
+        def gauge(metric: str, source: SeriesStore) -> Gauge:
+            return over.instances.gauge(of(metric, source))
 
         self.depth, self.depth_peaks = gauge(names.DEPTH, over.store), gauge(names.DEPTH, over.peaks)
         self.oldest, self.oldest_peaks = gauge(names.OLDEST_AGE, over.store), gauge(names.OLDEST_AGE, over.peaks)
@@ -204,7 +203,8 @@ class _Shadow:
         # Between two scrapes a key can grow older than at either.
         peak = over.peak(self.oldest_peaks)
         oldest = over.largest(self.oldest_peaks)
-        own, higher = over.count(self.served), over.count([curve for upper in above for curve in upper.served])
+        served_above = [curve for upper in above for curve in upper.served]
+        own, higher = over.intervals.count(self.served), over.intervals.count(served_above)
         marks = [starves_by_age(*row) for row in zip(oldest, own, higher, strict=True)]
         seconds, _ = sum_starved_seconds(marks, over.intervals.windows, 0.0)
         return PriorityPast(
@@ -218,23 +218,21 @@ class _Shadow:
             oldest_now_seconds=over.last(self.oldest),
             oldest_peak_seconds=None if peak is None else max(peak, mean or 0.0),
             served=served,
-            served_share=served / whole if served is not None and whole else None,
+            served_share=divide(served, whole),
             starved_seconds=seconds,
-            is_starving=self._starves_now(above),
+            is_starving=self._starves_now(served_above),
             depth_error=over.last(self.error),
             depths=over.largest(self.depth_peaks),
             waits=over.means(self.waited, self.served),
             oldest=oldest,
         )
 
-    def _starves_now(self, above: Sequence["_Shadow"]) -> bool:
+    def _starves_now(self, served_above: Sequence[Curve]) -> bool:
         """Whether it starves now, by the keys processed in the last 30 s or since the previous scrape."""
         age = self._over.last(self.oldest)
         last, before = self._over.scrapes[-1], self._over.scrapes[-2]
         recent = Window(min(before, last - STARVED_SECONDS), last)
-        return starves_by_age(
-            age, increase(self.served, recent), increase([curve for upper in above for curve in upper.served], recent)
-        )
+        return starves_by_age(age, increase(self.served, recent), increase(served_above, recent))
 
 
 def _get_controller_and_priority(series: Series) -> tuple[str, str]:

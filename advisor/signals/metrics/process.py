@@ -4,7 +4,7 @@ from collections.abc import Container, Iterable
 
 from advisor.model.inputs.settings import Setting
 from advisor.model.inputs.source_data import Series, SeriesStore
-from advisor.model.signal import Signal, Unit, Window
+from advisor.model.signal import Signal, Unit, Window, divide
 from advisor.model.signals import ProcessSignals
 from advisor.signals.samples.curves import Gauge, increase, sum_gauges
 from advisor.signals.samples.instances import Instances, get_instance
@@ -82,7 +82,7 @@ class ProcessSeries:
             memory_limit_bytes=_limit(make, memory_limit, Unit.BYTES, "memory"),
             **make.make_all(
                 cpu_seconds=(cpu, f"delta {self._cpu_name}"),
-                cpu_cores=(None if cpu is None else cpu / window.seconds, f"rate of {self._cpu_name}"),
+                cpu_cores=(divide(cpu, window.seconds), f"rate of {self._cpu_name}"),
                 cpu_throttled_ratio=(ratio, f"delta {_THROTTLED} / delta {_PERIODS}"),
                 cpu_throttled_seconds=(seconds, f"delta {_THROTTLED_SECONDS}"),
                 memory_bytes=(max(memory, default=None), f"max {self._memory_name}"),

@@ -10,7 +10,7 @@ from functools import cache
 from typing import Final, TypeAlias
 
 from advisor.knowledge.known_bugs import BUGS, RELEASES, Bug
-from advisor.knowledge.versions import VERSIONS, parse_release
+from advisor.knowledge.versions import NEWEST_TAGS, VERSIONS, parse_release
 from advisor.model.inputs.source_data import ObjectChange, RayDetails
 from advisor.model.reason import RAY_KINDS, KnownBug, Reason
 from advisor.model.report import Report
@@ -102,10 +102,7 @@ def find_report_bugs(report: Report, signs: Signs, arguments: Sequence[str]) -> 
         return ()
     lines = [f"argument {argument}" for argument in arguments]
     lines += [f"finding {found.code} {found.subject}" for found in report.findings if found.severity != "info"]
-    if any(
-        name.endswith(".longest_running_seconds") and figure.value > _LASTING_SECONDS
-        for name, figure in report.figures.items()
-    ):
+    if (report.find_largest("longest_running_seconds") or 0.0) > _LASTING_SECONDS:
         lines.append("a reconcile does not end")
     joined = {**signs, "": "\n".join((signs.get("", ""), *lines))}
     for name, line in _describe_reasons(report.reasons):
@@ -155,7 +152,7 @@ def _list_possible_releases(version: str | None) -> set[str]:
     """Return the known releases that a version may stand for: one, a series, "1.7+", or all."""
     release = parse_release(version) if version else None
     if version is None or release is None:
-        return {RELEASES[-1]} if version in ("nightly", "latest", "master", "main") else set(RELEASES)
+        return {RELEASES[-1]} if version in NEWEST_TAGS else set(RELEASES)
     numbers = {name: tuple(map(int, name.split("."))) for name in RELEASES}
     if version.endswith("+"):
         return {name for name, own in numbers.items() if own[:2] >= release[:2]}

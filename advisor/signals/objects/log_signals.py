@@ -8,7 +8,7 @@ import math
 import re
 from array import array
 from bisect import bisect_left, bisect_right
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from typing import NamedTuple
@@ -27,8 +27,7 @@ _WATCH_SKEW_SECONDS = 0.5
 _REFUSED_DETAIL = re.compile(r'"[^"]*"|\S*-[a-z0-9]{5}\b')
 
 
-@dataclass(frozen=True, slots=True)
-class Key:
+class Key(NamedTuple):
     """A key of one controller's queue."""
 
     controller: str
@@ -226,20 +225,20 @@ class LogDigest:
 
     def totals(self, window: Window) -> dict[Key, KeyTotals]:
         """Return the load of each key; a reconcile counts in the window of its end."""
-        result: dict[Key, KeyTotals] = {}
+        result: dict[Key, KeyTotals] = defaultdict(KeyTotals)
         spans = self._spans
         for row in self._index_now().spans.rows_near(window):
             start, end = spans.start[row], spans.end[row]
             if end < window.start or start > window.end:
                 continue
-            totals = result.setdefault(self._keys[spans.key[row]], KeyTotals())
+            totals = result[self._keys[spans.key[row]]]
             totals.busy_seconds += window.overlap(start, end)
             if end <= window.end:
                 totals.reconciles += 1
                 totals.errors += spans.errors[row]
                 totals.conflicts += spans.conflicts[row]
                 totals.pods_created += spans.pods[row]
-        return result
+        return dict(result)
 
     def unmet_groups(self, window: Window) -> dict[tuple[Key, str], float]:
         """Return the longest time that each worker group was skipped, by key and group."""

@@ -204,6 +204,14 @@ class ObjectTimeline:
             for name, start, end in self._find_whole_unready_spans(window)
         ]
 
+    def unready_seconds(self, window: Window) -> float:
+        """Return the total time that RayClusters differed from their spec."""
+        return sum(end - start for _, start, end in self.unready_spans(window))
+
+    def missing_pod_seconds(self, window: Window) -> float:
+        """Return the part of `unready_seconds` in which a RayCluster did not wait for one of its Pods."""
+        return max(0.0, self.unready_seconds(window) - sum(self.waiting_for_pods(window).values()))
+
     def drain_seconds(self, window: Window) -> float | None:
         """Return the time until all RayClusters that changed were ready.
 

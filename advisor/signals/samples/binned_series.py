@@ -7,7 +7,7 @@ from itertools import pairwise
 from typing import Self
 
 from advisor.model.inputs.source_data import SeriesStore
-from advisor.model.signal import Window
+from advisor.model.signal import Window, divide
 from advisor.signals.samples.curves import LONGEST_PAUSE, Curve, Gauge, get_usual_pause, increase, increases
 from advisor.signals.samples.instances import Instances
 
@@ -32,6 +32,11 @@ class Intervals:
             interval = Window(start if opens else math.nextafter(start, end), end)
             windows.append(None if start in gaps else interval)
         return cls(tuple(bounds), tuple(windows))
+
+    def count(self, curves: Sequence[Curve]) -> list[float | None]:
+        """Return the increase in each interval; None in gaps."""
+        counts = increases(curves, self.bounds)
+        return [None if window is None else value for value, window in zip(counts, self.windows, strict=True)]
 
 
 def _cut(times: Sequence[float]) -> tuple[list[float], set[float]]:
@@ -73,34 +78,26 @@ class BinnedSeries:
         """The window from the first to the last scrape."""
         return Window(self.scrapes[0], self.scrapes[-1])
 
-    def largest(self, gauge: Gauge | None) -> Values:
+    def largest(self, gauge: Gauge) -> Values:
         """Return the largest value of each interval."""
-        if gauge is None:
-            return (None,) * len(self.intervals.windows)
         return tuple(round_value(None if window is None else gauge.peak(window)) for window in self.intervals.windows)
-
-    def count(self, curves: Sequence[Curve]) -> list[float | None]:
-        """Return the increase in each interval; None in gaps."""
-        counts = increases(curves, self.intervals.bounds)
-        return [None if window is None else value for value, window in zip(counts, self.intervals.windows, strict=True)]
 
     def means(self, sums: Sequence[Curve], counts: Sequence[Curve]) -> Values:
         """Return the mean of each interval."""
-        rows = zip(self.count(sums), self.count(counts), strict=True)
-        return tuple(round_value(total / count if total is not None and count else None) for total, count in rows)
+        rows = zip(self.intervals.count(sums), self.intervals.count(counts), strict=True)
+        return tuple(round_value(divide(total, count)) for total, count in rows)
 
-    def last(self, gauge: Gauge | None) -> float | None:
+    def last(self, gauge: Gauge) -> float | None:
         """Return the value at the last scrape."""
-        return None if gauge is None else gauge.last(Window(self.scrapes[-1], self.scrapes[-1]))
+        return gauge.last(Window(self.scrapes[-1], self.scrapes[-1]))
 
     def mean(self, sums: Sequence[Curve], counts: Sequence[Curve]) -> float | None:
         """Return the mean of the whole time range."""
-        total, count = increase(sums, self.window), increase(counts, self.window)
-        return total / count if total is not None and count else None
+        return divide(increase(sums, self.window), increase(counts, self.window))
 
-    def peak(self, gauge: Gauge | None) -> float | None:
+    def peak(self, gauge: Gauge) -> float | None:
         """Return the largest value of the whole time range."""
-        return None if gauge is None else gauge.peak(self.window)
+        return gauge.peak(self.window)
 
 
 def round_value(value: float | None) -> float | None:

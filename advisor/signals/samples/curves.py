@@ -200,6 +200,11 @@ def combine_gauges(gauges: Sequence[Gauge], function: Callable[[Iterable[float]]
     )
 
 
+def select_scrapes(scrapes: Sequence[float], window: Window) -> Sequence[float]:
+    """Return the times of the scrapes in a window."""
+    return scrapes[bisect_left(scrapes, window.start) : bisect_right(scrapes, window.end)]
+
+
 def get_usual_pause(times: Sequence[float]) -> float:
     """Return the median pause between samples; 0 with fewer than two."""
     pauses = sorted(later - earlier for earlier, later in pairwise(times))

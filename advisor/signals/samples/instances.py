@@ -5,7 +5,7 @@ for another instance.
 """
 
 import math
-from collections.abc import Container, Iterable, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 
@@ -85,6 +85,10 @@ class Instances:
         """Return the sum of a gauge over processes with different scrape times."""
         return combine_gauges(self.gauges(series))
 
+    def count_objects(self, series: Iterable[Series]) -> Gauge:
+        """Return the largest count of Ray objects over processes, since every replica counts the same objects."""
+        return combine_gauges(self.gauges(series), max)
+
     def gauges(self, series: Iterable[Series]) -> list[Gauge]:
         """Return a gauge for each process, summed over its series."""
         by_process: dict[str, list[Series]] = {}
@@ -132,24 +136,18 @@ class Histogram:
 
     __slots__ = ("_buckets", "_count", "_sum")
 
-    def __init__(self, buckets: dict[float, list[Curve]], sums: list[Curve], counts: list[Curve]) -> None:
-        self._buckets = dict(sorted(buckets.items()))
-        self._sum = sums
-        self._count = counts
-
-    @classmethod
-    def read(
-        cls, buckets: Iterable[Series], sums: Iterable[Series], counts: Iterable[Series], instances: Instances
-    ) -> "Histogram":
+    def __init__(self, name: str, get_series: Callable[[str], Iterable[Series]], instances: Instances) -> None:
         """Build a histogram from its series; buckets with an invalid bound are ignored."""
         by_bound: dict[float, list[Curve]] = {}
-        for series in buckets:
+        for series in get_series(f"{name}_bucket"):
             bound = math.nan
             with suppress(ValueError):
                 bound = float(series.labels.get("le", ""))
             if not math.isnan(bound):
                 by_bound.setdefault(bound, []).append(instances.curve(series))
-        return cls(by_bound, [instances.curve(total) for total in sums], [instances.curve(count) for count in counts])
+        self._buckets = dict(sorted(by_bound.items()))
+        self._sum = [instances.curve(series) for series in get_series(f"{name}_sum")]
+        self._count = [instances.curve(series) for series in get_series(f"{name}_count")]
 
     def sum(self, window: Window) -> float | None:
         """Return the sum of observations in the window; None without a sample."""

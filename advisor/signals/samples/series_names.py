@@ -121,6 +121,14 @@ SELECTION: Final = Selection(
 )
 """The samples that a source has to read; series of single objects are summed."""
 
+OBJECT_SERIES: Final = {
+    "RayCluster": "kuberay_cluster_info",
+    "RayJob": "kuberay_job_info",
+    "RayService": "kuberay_service_info",
+}
+"""The series that counts each kind of Ray object."""
+PROVISIONED: Final = "kuberay_cluster_condition_provisioned"
+
 CORE_SERIES = (
     "controller_runtime_max_concurrent_reconciles",
     "controller_runtime_active_workers",

@@ -1,6 +1,6 @@
 """Factory for signals with an origin, also for unknown figures."""
 
-from advisor.model.signal import Quality, Signal, Unit, Window, measured, missing, unit_of
+from advisor.model.signal import Quality, Signal, Unit, Window, divide, measured, missing, unit_of
 
 
 class SignalFactory:
@@ -40,16 +40,14 @@ class SignalFactory:
 
     def rate(self, amount: float | None, text: str) -> Signal:
         """Return ``amount`` in the window as a rate per second; unknown if the window has no length."""
-        value = None if amount is None or not self.window.seconds else amount / self.window.seconds
-        return self.make(value, Unit.PER_SECOND, text)
+        return self.make(divide(amount, self.window.seconds), Unit.PER_SECOND, text)
 
     def ratio(self, part: float | None, whole: float | None, text: str) -> Signal:
         """Return ``part / whole``; unknown if either is unknown or ``whole`` is zero."""
-        value = part / whole if part is not None and whole else None
-        return self.make(value, Unit.RATIO, text, reason="" if whole is None else "nothing was counted in the window")
+        reason = "" if whole is None else "nothing was counted in the window"
+        return self.make(divide(part, whole), Unit.RATIO, text, reason=reason)
 
     def mean(self, total: float | None, count: float | None, text: str, *, reason: str = "") -> Signal:
         """Return the mean seconds of ``count`` events that took ``total`` seconds."""
-        value = total / count if total is not None and count else None
         default = "" if count is None else "none ended in the window"
-        return self.make(value, Unit.SECONDS, text, reason=reason or default)
+        return self.make(divide(total, count), Unit.SECONDS, text, reason=reason or default)

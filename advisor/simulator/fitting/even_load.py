@@ -7,19 +7,18 @@ of API requests; and their pace from the queue wait.
 from collections.abc import Callable
 from dataclasses import dataclass
 
+from advisor.knowledge.reconcile_programs import WRITE_VERBS
 from advisor.simulator.fitting.calibration import RandomSource
 from advisor.simulator.fitting.numerics import solve
+from advisor.simulator.fitting.reduced_load import FIXED_WRITES
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
 from advisor.simulator.run_result import RunResult
 from advisor.simulator.simulation import simulate
 from advisor.simulator.workload import Arrival, Existing, Workload
 
 _MAIN = "raycluster"
-_VERBS = ("POST", "PUT", "PATCH", "DELETE")
 MAX_OBJECTS = 5000
 _MAX_WORKERS = 5000
-_FIXED_REQUESTS = 4.0
-"""API requests of a cluster without worker Pods: service, head Pod and two status updates."""
 _MIN_RECONCILE_SECONDS = 0.001
 _MAX_GROWN = 3.0
 """With more clusters than this multiple of the growth, some were deleted meanwhile."""
@@ -44,7 +43,7 @@ class LoadFigures:
 
 def make_batch(clusters: float, requests_each: float) -> Workload:
     """Return clusters that arrive together, sized by their API requests."""
-    count, workers = min(MAX_OBJECTS, max(1, round(clusters))), _workers(requests_each - _FIXED_REQUESTS)
+    count, workers = min(MAX_OBJECTS, max(1, round(clusters))), _workers(requests_each - FIXED_WRITES)
     return Workload(arrivals=tuple(Arrival(0.0, f"batch/cluster-{index}", workers) for index in range(count)))
 
 
@@ -63,7 +62,7 @@ class _LoadFitter:
         calls = rates.requests / rates.reconciles
         rest = rates.reconcile_seconds - calls * rates.api_seconds
         self._world = WorldParameters(
-            request_seconds=dict.fromkeys(_VERBS, rates.api_seconds),
+            request_seconds=dict.fromkeys(WRITE_VERBS, rates.api_seconds),
             reconcile_seconds=max(_MIN_RECONCILE_SECONDS, rest),
         )
 
@@ -73,7 +72,7 @@ class _LoadFitter:
         standing = rates.objects / rates.resync_seconds * rates.seconds if rates.objects_are_old else 0.0
         if rates.reconciles <= standing:
             return self._make_workload(0, rates.seconds)
-        max_count = min(float(MAX_OBJECTS), rates.requests / _FIXED_REQUESTS)
+        max_count = min(float(MAX_OBJECTS), rates.requests / FIXED_WRITES)
         count, seconds = 1, rates.seconds
         for _ in range(_ROUNDS):
             count = self._count(seconds, max_count)
@@ -96,19 +95,17 @@ class _LoadFitter:
         )
 
     def _reconciles(self, count: float, seconds: float) -> float:
-        main = self._run(round(count), seconds).controller(_MAIN)
-        return 0.0 if main is None else float(sum(main.reconciles.values()))
+        return self._run(round(count), seconds).count_reconciles(_MAIN)
 
     def _wait(self, count: int, seconds: float) -> float:
-        main = self._run(count, seconds).controller(_MAIN)
-        return 0.0 if main is None else main.queue_wait_seconds_mean or 0.0
+        return self._run(count, seconds).get_queue_wait_seconds(_MAIN)
 
     def _run(self, count: int, seconds: float) -> RunResult:
         return simulate(self._make_workload(count, seconds), self._settings, self._world, self._random(1))
 
     def _make_workload(self, count: int, seconds: float) -> Workload:
         rates = self._rates
-        size = _workers(rates.requests / count - _FIXED_REQUESTS) if count else 0
+        size = _workers(rates.requests / count - FIXED_WRITES) if count else 0
         old = rates.objects if rates.objects_are_old else max(0, rates.objects - count)
         return Workload(
             existing=tuple(Existing(f"standing/cluster-{index}", size) for index in range(old)),

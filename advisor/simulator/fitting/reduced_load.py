@@ -8,6 +8,7 @@ from dataclasses import replace
 from statistics import fmean
 from typing import Final
 
+from advisor.model.signal import divide
 from advisor.simulator.fitting.calibration import RandomSource, calibrate
 from advisor.simulator.fitting.operating_point import OperatingPoint
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
@@ -78,8 +79,8 @@ class ReducedLoad:
         measured = replace(
             measured,
             burst=measured.burst and replace(measured.burst, end_seconds=measured.burst.end_seconds / factor),
-            pod_running_seconds=_divide(measured.pod_running_seconds, self._start_factor),
-            **{name: _divide(getattr(measured, name), factor) for name in totals},  # type: ignore[arg-type]
+            pod_running_seconds=divide(measured.pod_running_seconds, self._start_factor),
+            **{name: divide(getattr(measured, name), factor) for name in totals},  # type: ignore[arg-type]
         )
         workload, settings = _reduce_workload(point.workload, factor), _reduce_settings(point.settings, factor)
         return replace(point, workload=workload, settings=settings, measured=measured)
@@ -139,7 +140,7 @@ def _reduce_workload(workload: Workload, factor: int) -> Workload:
             replace(item, at_seconds=item.at_seconds / factor) for item in workload.scalings if item.key in kept
         ),
         deletions=tuple(replace(item, at_seconds=item.at_seconds / factor) for item in workload.deletions),
-        duration_seconds=_divide(workload.duration_seconds, factor),
+        duration_seconds=divide(workload.duration_seconds, factor),
         tail_seconds=workload.tail_seconds / factor,
     )
 
@@ -167,7 +168,3 @@ def _skip_early_jobs(workload: Workload) -> Workload:
         existing=(*(item for item in workload.existing if item.kind != "RayJob"), *running),
         arrivals=(*(item for item in workload.arrivals if item.kind != "RayJob"), *late),
     )
-
-
-def _divide(value: float | None, factor: int) -> float | None:
-    return None if value is None else value / factor

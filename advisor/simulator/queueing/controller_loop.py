@@ -8,22 +8,17 @@ from bisect import bisect_left
 from functools import lru_cache
 from typing import NamedTuple
 
+from advisor.knowledge.metrics.controller import RECONCILE_BUCKETS_SECONDS
 from advisor.simulator.queueing.metrics import DurationHistogram
 from advisor.simulator.queueing.outcome import Failure, ReconcileOutcome, Result
-from advisor.simulator.queueing.types import AddOptions, Handoff, WorkQueue
+from advisor.simulator.queueing.types import AddOptions, Handoff, WorkQueue, to_ns
 
 
 class StartupError(ValueError):
     """A controller cannot be set up or started."""
 
 
-# controller-runtime pkg/internal/controller/metrics/metrics.go, in milliseconds.
-_RECONCILE_BOUNDS_MS = (
-    *(5, 10, 25, 50, 100, 150, 200, 250, 300, 350, 400, 450, 500, 600, 700, 800, 900),
-    *(1000, 1250, 1500, 1750, 2000, 2500, 3000, 3500, 4000, 4500, 5000, 6000, 7000, 8000, 9000),
-    *(10_000, 15_000, 20_000, 25_000, 30_000, 40_000, 50_000, 60_000),
-)
-RECONCILE_BOUNDS_NS = tuple(bound * 1_000_000 for bound in _RECONCILE_BOUNDS_MS)
+RECONCILE_BOUNDS_NS = tuple(map(to_ns, RECONCILE_BUCKETS_SECONDS))
 
 
 class ControllerMetrics:

@@ -10,9 +10,10 @@ from collections.abc import Container, Iterator
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from advisor.simulator.queueing.types import NANOSECONDS_PER_SECOND
+from advisor.knowledge.defaults import EXPECTATION_CREATE_TIMEOUT_SECONDS
+from advisor.simulator.queueing.types import to_ns
 
-CREATE_TIMEOUT_NS = 30 * NANOSECONDS_PER_SECOND
+CREATE_TIMEOUT_NS = to_ns(EXPECTATION_CREATE_TIMEOUT_SECONDS)
 HEAD_GROUP = ""
 
 

@@ -14,6 +14,11 @@ from advisor.simulator.queueing.metrics import QueueMetrics
 NANOSECONDS_PER_SECOND = 1_000_000_000
 
 
+def to_ns(seconds: float) -> int:
+    """Return a time in whole nanoseconds."""
+    return round(seconds * NANOSECONDS_PER_SECOND)
+
+
 @dataclass(frozen=True, slots=True)
 class AddOptions:
     """Options of an add, as controller-runtime's ``priorityqueue.AddOpts``.

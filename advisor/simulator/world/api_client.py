@@ -7,6 +7,7 @@ from typing import Any, Final, Protocol
 
 from advisor.simulator.parameters import WorldParameters
 from advisor.simulator.queueing.rate_limiters import ClientBuckets, TokenBucket
+from advisor.simulator.queueing.types import to_ns
 from advisor.simulator.world.virtual_time import CpuQuota, EventLoop, ServerQueue
 
 # client-go retries a request at most ten times (client-go rest/request.go, maxRetries).
@@ -99,13 +100,13 @@ class Client:
         self._cpu = cpu
         self._draw = random.random
         self._buckets: ClientBuckets | None = None
-        self._work_ns = round(world.server_work_seconds * 1e9)
+        self._work_ns = to_ns(world.server_work_seconds)
         self._request_seconds = world.request_seconds
         self._spread = world.request_spread
         self._faults = faults = world.faults
-        self._retry_after_ns = round(faults.retry_after_seconds * 1e9)
+        self._retry_after_ns = to_ns(faults.retry_after_seconds)
         # CPU time of one request; without a quota it is a part of the delay.
-        self.cpu_ns = round(world.request_cpu_seconds * 1e9)
+        self.cpu_ns = to_ns(world.request_cpu_seconds)
         self._is_limited = cpu.limit_cores is not None and self.cpu_ns > 0
         self._after_reading = self._apply_faults if faults.throttled_ratio or faults.pod_refused_ratio else self._accept
         self._on_answer = self._read if self._is_limited else self._after_reading
@@ -119,7 +120,7 @@ class Client:
         names = (f"{verb} {kind}", verb, "POST")
         seconds = next((known[name] for name in names if name in known), 0.0)
         own_ns = 0 if self._is_limited else self.cpu_ns
-        request = Request(verb, kind, client, tuple(round(seconds * factor * 1e9) + own_ns for factor in self._spread))
+        request = Request(verb, kind, client, tuple(to_ns(seconds * factor) + own_ns for factor in self._spread))
         self.requests.append(request)
         self._connect(request)
         return request
@@ -251,8 +252,8 @@ class Dashboard:
         self._engine = engine
         self._random = random
         self._faults = world.faults
-        self._seconds_ns = round(world.dashboard_seconds * 1e9)
-        self._timeout_ns = round(world.dashboard_timeout_seconds * 1e9)
+        self._seconds_ns = to_ns(world.dashboard_seconds)
+        self._timeout_ns = to_ns(world.dashboard_timeout_seconds)
         self._is_too_slow = self._seconds_ns >= self._timeout_ns
 
     def call(self) -> tuple[int, bool]:
@@ -275,9 +276,9 @@ class Watch:
         self._line = line
         self._cpu = cpu
         self._share = world.watch_share
-        self._event_cpu_ns = round(world.event_cpu_seconds * 1e9)
+        self._event_cpu_ns = to_ns(world.event_cpu_seconds)
         self._random = random.random
-        self._lags_ns = tuple(round(world.watch_lag_seconds * factor * 1e9) for factor in world.watch_lag_spread)
+        self._lags_ns = tuple(to_ns(world.watch_lag_seconds * factor) for factor in world.watch_lag_spread)
         self._lag_ns = self._lags_ns[0]
         # With one possible lag no random number is drawn, so that deterministic runs need none.
         self._is_plain = len(self._lags_ns) == 1 and not self._event_cpu_ns

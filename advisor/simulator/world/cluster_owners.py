@@ -6,16 +6,16 @@ from enum import IntEnum
 from functools import partial
 from typing import Any, Generic, NamedTuple, Protocol, Self, TypeVar
 
+from advisor.knowledge.defaults import RAYJOB_POLL_SECONDS, RAYSERVICE_POLL_SECONDS
 from advisor.simulator.parameters import WorldParameters
 from advisor.simulator.queueing.outcome import ReconcileOutcome
+from advisor.simulator.queueing.types import to_ns
 from advisor.simulator.workload import OWNED_SUFFIX, Arrival, Existing
 from advisor.simulator.world.api_client import Client, Dashboard, Request, Status, Watch
 from advisor.simulator.world.background_requests import EventRecorder
 from advisor.simulator.world.controller import FAILED, GONE, Reconcile, SimulatedController
 from advisor.simulator.world.ray_clusters import NO_STATUS, Cluster, ClusterStatus, RayClusters
 from advisor.simulator.world.virtual_time import EventLoop, ServerQueue
-
-_SECOND_NS = 1_000_000_000
 
 
 class Shown(Protocol):
@@ -214,7 +214,7 @@ class Owners(Generic[_T]):
             self.wake(owner)
 
 
-_POLL_JOB = ReconcileOutcome(requeue_after_ns=3 * _SECOND_NS)
+_POLL_JOB = ReconcileOutcome(requeue_after_ns=to_ns(RAYJOB_POLL_SECONDS))
 
 
 class Phase(IntEnum):
@@ -269,7 +269,7 @@ class RayJobs(Owners[JobState]):
     def arrive(self, arrival: Arrival) -> None:
         """Create a RayJob for a user."""
         job = Job(arrival, self._engine.now_ns)
-        job.run_ns = round(arrival.run_seconds * _SECOND_NS)
+        job.run_ns = to_ns(arrival.run_seconds)
         job.makes_job = arrival.makes_job
         job.is_shut_down = arrival.is_shut_down
         self.create(job)
@@ -278,7 +278,7 @@ class RayJobs(Owners[JobState]):
         """Add a RayJob that was already running before the run."""
         job = Job(existing, 0)
         if existing.run_seconds is not None:
-            job.ends_ns = round(existing.run_seconds * _SECOND_NS)
+            job.ends_ns = to_ns(existing.run_seconds)
         cluster = self.owned_cluster(job)
         self.clusters.add_ready(cluster)
         job.state = JobState(Phase.RUNNING, has_finalizer=True, is_known=True, cluster=cluster.status)
@@ -346,7 +346,7 @@ class RayJobs(Owners[JobState]):
         )
 
 
-_POLL_SERVICE = ReconcileOutcome(requeue_after_ns=2 * _SECOND_NS)
+_POLL_SERVICE = ReconcileOutcome(requeue_after_ns=to_ns(RAYSERVICE_POLL_SECONDS))
 
 
 class ServiceState(NamedTuple):

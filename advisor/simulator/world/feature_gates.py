@@ -5,17 +5,16 @@ from dataclasses import dataclass
 
 from advisor.knowledge.defaults import MTLS_CHECK_SECONDS, MTLS_NOT_READY_SECONDS
 from advisor.simulator.queueing.outcome import ReconcileOutcome
+from advisor.simulator.queueing.types import to_ns
 from advisor.simulator.workload import Arrival, CronJob
 from advisor.simulator.world.api_client import Request, Status
 from advisor.simulator.world.cluster_owners import OwnersWorld, RayJobs
 from advisor.simulator.world.controller import FAILED, GONE, Reconcile, SimulatedController
 from advisor.simulator.world.ray_clusters import Cluster, WatchedRayClusters
 
-_SECOND_NS = 1_000_000_000
-
 _AGAIN = ReconcileOutcome(requeue=True)
-_NOT_READY = ReconcileOutcome(requeue_after_ns=round(MTLS_NOT_READY_SECONDS * _SECOND_NS))
-_READY = ReconcileOutcome(requeue_after_ns=round(MTLS_CHECK_SECONDS * _SECOND_NS))
+_NOT_READY = ReconcileOutcome(requeue_after_ns=to_ns(MTLS_NOT_READY_SECONDS))
+_READY = ReconcileOutcome(requeue_after_ns=to_ns(MTLS_CHECK_SECONDS))
 _ERROR = "mTLS secrets not ready: certificate ray-head-cert-{} is not ready"
 _SECRETS = 3
 # Writes of cert-manager for each certificate: its Secret and its status.
@@ -64,8 +63,8 @@ class Certificates(_GatedObjects):
         super().__init__(world)
         self._line = world.line
         self._clusters = clusters
-        self._issue_ns = round(world.parameters.certificate_seconds * _SECOND_NS)
-        self._write_ns = round(world.parameters.server_work_seconds * _SECOND_NS)
+        self._issue_ns = to_ns(world.parameters.certificate_seconds)
+        self._write_ns = to_ns(world.parameters.server_work_seconds)
         self._by_key: dict[str, _Tls] = {}
         client = world.client
         issuer, certificate = client.request("POST", "Issuer"), client.request("POST", "Certificate")
@@ -86,7 +85,7 @@ class Certificates(_GatedObjects):
         for place, (key, cluster) in enumerate(clusters.items()):
             self._by_key[key] = tls = _Tls(key)
             tls.has_finalizer, tls.created, tls.requests, tls.pods = True, len(self._first), 1, _count_running(cluster)
-            self._controller.add_after(round((place + 0.5) / len(clusters) * MTLS_CHECK_SECONDS * _SECOND_NS), key)
+            self._controller.add_after(to_ns((place + 0.5) / len(clusters) * MTLS_CHECK_SECONDS), key)
 
     def list_all(self) -> list[str]:
         """Return the keys of all clusters, and of deleted ones whose Secrets still exist."""
@@ -241,7 +240,7 @@ class _CronJobState:
 
     def due_ns(self, number: int) -> int:
         """Return the time at which a run is due."""
-        return round((self.spec.from_seconds + number * self.spec.period_seconds) * _SECOND_NS)
+        return to_ns(self.spec.from_seconds + number * self.spec.period_seconds)
 
 
 class RayCronJobs(_GatedObjects):
@@ -285,7 +284,7 @@ class RayCronJobs(_GatedObjects):
             known.runs += 1
             spec = known.spec
             job = Arrival(
-                at_seconds=engine.now_ns / _SECOND_NS,
+                at_seconds=engine.now_ns / 1e9,
                 key=f"{key}-{number}",
                 workers=spec.workers,
                 groups=spec.groups,

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from advisor.simulator.parameters import WorldParameters
 from advisor.simulator.queueing.expectations import CREATE_TIMEOUT_NS
+from advisor.simulator.queueing.types import to_ns
 from advisor.simulator.world.api_client import Random, Watch
 from advisor.simulator.world.recorded_lines import PodView
 from advisor.simulator.world.virtual_time import EventLoop, ServerQueue
@@ -98,10 +99,10 @@ class Pods:
         self._draw = random.random
         self._faults = world.faults
         self._pending_ratio = world.faults.pod_pending_ratio
-        self._work_ns = round(world.pod_work_seconds * 1e9)
-        self._starts_ns = tuple(round(world.pod_start_seconds * factor * 1e9) for factor in world.pod_start_spread)
+        self._work_ns = to_ns(world.pod_work_seconds)
+        self._starts_ns = tuple(to_ns(world.pod_start_seconds * factor) for factor in world.pod_start_spread)
         self._choices = float(len(self._starts_ns))
-        self._stop_ns = round(world.pod_stop_seconds * 1e9)
+        self._stop_ns = to_ns(world.pod_stop_seconds)
         self._starters = world.pod_starters
         self._to_start: deque[Pod] = deque()
         # A bound method costs an allocation per use.
@@ -146,7 +147,7 @@ class Pods:
         if faults.pod_stuck_ratio and self._fails(faults.pod_stuck_ratio):
             if faults.to_seconds is None:
                 return
-            end_ns = max(end_ns, round(faults.to_seconds * 1e9))
+            end_ns = max(end_ns, to_ns(faults.to_seconds))
         self.engine.at(end_ns, self._remove, pod)
 
     def collect(self, group: Group) -> None:

@@ -6,18 +6,19 @@ Requests and their order are those of KubeRay's ray-operator/controllers/ray/ray
 from collections.abc import Callable, Generator
 from typing import NamedTuple
 
+from advisor.knowledge.defaults import RAYCLUSTER_SETTLE_SECONDS
 from advisor.simulator.parameters import Faults
 from advisor.simulator.queueing.outcome import ReconcileOutcome
+from advisor.simulator.queueing.types import to_ns
 from advisor.simulator.world.api_client import Client, Refusal, Request, Status, Watch
 from advisor.simulator.world.background_requests import EventRecorder
 from advisor.simulator.world.controller import FAILED, GONE, Reconcile, SimulatedController
 from advisor.simulator.world.pods import ClusterPods, Group, Pod, Pods
 from advisor.simulator.world.recorded_lines import ClusterView
 
-_SECOND_NS = 1_000_000_000
 # A global name is quicker to read than an attribute.
 _OK = Status.OK
-_AFTER_STATUS_WRITE = ReconcileOutcome(requeue_after_ns=2 * _SECOND_NS)
+_AFTER_STATUS_WRITE = ReconcileOutcome(requeue_after_ns=to_ns(RAYCLUSTER_SETTLE_SECONDS))
 
 
 class ClusterStatus(NamedTuple):
@@ -132,7 +133,7 @@ class RayClusters:
         self._engine = pods.engine
         self._watch = watch
         self._events = events
-        self._resync = ReconcileOutcome(requeue_after_ns=round(resync_seconds * _SECOND_NS))
+        self._resync = ReconcileOutcome(requeue_after_ns=to_ns(resync_seconds))
         self._post_service = client.request("POST", "Service")
         self._post_pod = self._refused_pod = client.request("POST", "Pod")
         if faults.pod_refused_ratio:

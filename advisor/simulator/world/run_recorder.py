@@ -22,12 +22,13 @@ from advisor.knowledge.reconcile_programs import FIXED_WORKERS
 from advisor.simulator.queueing.controller_loop import Work
 from advisor.simulator.queueing.metrics import DurationHistogram
 from advisor.simulator.queueing.outcome import ReconcileOutcome
+from advisor.simulator.queueing.types import to_ns
 from advisor.simulator.world.recorded_lines import LogLines, ObjectLines, PodView, Stamps
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-_BOUNDS_NS = tuple(round(bound * 1e9) for bound in CLIENT_BUCKETS_SECONDS)
+_BOUNDS_NS = tuple(to_ns(bound) for bound in CLIENT_BUCKETS_SECONDS)
 _OK = 200
 _CODES_OF_SUCCESS = {"POST": 201}
 _CONFLICT = 409

@@ -3,11 +3,10 @@
 from collections.abc import Callable, Mapping
 from functools import partial
 
+from advisor.simulator.queueing.types import to_ns
 from advisor.simulator.workload import Arrival, Deletion, Existing, Scaling, Workload, Writer
 from advisor.simulator.world.cluster_owners import OwnersWorld, RayJobs, RayServices
 from advisor.simulator.world.ray_clusters import Cluster
-
-_SECOND_NS = 1_000_000_000
 
 
 class WorkloadDriver:
@@ -24,7 +23,7 @@ class WorkloadDriver:
     ) -> None:
         self._engine = world.engine
         self._line = world.line
-        self._write_ns = round(world.parameters.server_work_seconds * _SECOND_NS)
+        self._write_ns = to_ns(world.parameters.server_work_seconds)
         self._counts_arrivals = world.parameters.counts_arrivals
         self._clusters = world.clusters
         self._owners = owners
@@ -53,7 +52,7 @@ class WorkloadDriver:
             self._write(writer, 0)
 
     def _at(self, seconds: float, callback: Callable[..., None], argument: object) -> None:
-        self._engine.at(round(seconds * _SECOND_NS), callback, argument)
+        self._engine.at(to_ns(seconds), callback, argument)
 
     def _arrive_in_turn(self, pending: list[Arrival]) -> None:
         """Create the last of the pending objects, and schedule the next; simultaneous arrivals do not wait."""
@@ -63,7 +62,7 @@ class WorkloadDriver:
         if pending:
             due_seconds = pending[-1].at_seconds
             wait_ns = int(backlog_ns * self._wait_share) if due_seconds > arrival.at_seconds else 0
-            self._engine.at(max(round(due_seconds * _SECOND_NS), now_ns + wait_ns), self._arrive_in_turn, pending)
+            self._engine.at(max(to_ns(due_seconds), now_ns + wait_ns), self._arrive_in_turn, pending)
 
     def _arrive(self, arrival: Arrival) -> None:
         if arrival.kind in self._owners:
@@ -128,7 +127,7 @@ class Progress:
         # Time of the last scaling of each cluster.
         self._scaling_ns: dict[str, int] = {}
         for scaling in workload.scalings:
-            self._scaling_ns[scaling.key] = max(self._scaling_ns.get(scaling.key, 0), round(scaling.at_seconds * 1e9))
+            self._scaling_ns[scaling.key] = max(self._scaling_ns.get(scaling.key, 0), to_ns(scaling.at_seconds))
 
     @property
     def is_complete(self) -> bool:
