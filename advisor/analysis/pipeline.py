@@ -83,8 +83,8 @@ def _walk(value: object, name: str) -> Iterator[tuple[str, Signal]]:
         for item in value:
             yield from _walk(item, f"{name}.{_item_name(item)}")
     elif isinstance(value, msgspec.Struct):
-        for field in msgspec.structs.fields(value):
-            yield from _walk(getattr(value, field.name), f"{name}.{field.encode_name}" if name else field.encode_name)
+        for field in value.__struct_fields__:
+            yield from _walk(getattr(value, field), f"{name}.{field}" if name else field)
 
 
 def _item_name(item: object) -> str:

@@ -43,8 +43,10 @@ def search_settings(load: "SimulatedLoad", lowest: Sizing, highest: Sizing, poli
             # Workers that are nearly always busy leave no room for a load that grows.
             index += load.needs_headroom(chosen.with_value(name, values[index]), policy.target_utilisation)
         chosen = chosen.with_value(name, values[index])
+    if lowest != load.current:
+        return chosen
     before, *others = (sum(load.list_waits(sizing, Server.FAST)) for sizing in (lowest, *accepted))
-    return lowest if lowest == load.current and is_small_gain(before, min(others), policy) else chosen
+    return lowest if is_small_gain(before, min(others), policy) else chosen
 
 
 def _get_regret(load: "SimulatedLoad", sizing: Sizing, others: list[Sizing], server: Server, policy: Policy) -> float:

@@ -10,6 +10,8 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from statistics import median
 
+from advisor.knowledge.reconcile_programs import WRITE_VERBS
+from advisor.model.formatting import format_workers
 from advisor.simulator.fitting.burst_contention import MIN_STARTERS, BurstContention, infer_starters
 from advisor.simulator.fitting.calibration_result import (
     UNKNOWN_REQUEST_SECONDS,
@@ -93,6 +95,7 @@ class _Fit:
         self.low = ordered[0]
         self.high = ordered[-1]
         self.random = random
+        self._runs: dict[tuple[int, str], RunResult] = {}
         self.sees_contention = self.high.settings.concurrency >= _MORE_WORKERS * self.low.settings.concurrency
         self.write_seconds = self.low.measured.write_seconds or _DEFAULT_WRITE_SECONDS
         quick_seconds = self.low.measured.quick_bound_seconds
@@ -144,7 +147,11 @@ class _Fit:
         self._fit_low_point()
 
     def _simulate(self, point: OperatingPoint, world: WorldParameters) -> RunResult:
-        return simulate(point.workload, point.settings, world, self.random(1))
+        """Run a point. A step often begins with the world that an earlier one has run, so runs are reused."""
+        key = (id(point), repr(world))  # a world cannot be hashed
+        if key not in self._runs:
+            self._runs[key] = simulate(point.workload, point.settings, world, self.random(1))
+        return self._runs[key]
 
     def _first_world(self) -> WorldParameters:
         low = self.low.measured
@@ -178,7 +185,7 @@ class _Fit:
             # The mean of POST hides that Pods take longer to admit than Services and Events.
             by_verb |= {"POST Pod": pod_seconds, "POST": min(by_verb.values())}
         queueing = self.queueing or 0.0
-        seconds = dict.fromkeys(("POST", "PUT", "PATCH", "DELETE"), self.write_seconds) | {
+        seconds = dict.fromkeys(WRITE_VERBS, self.write_seconds) | {
             verb: max(value - queueing, min(value, self.write_seconds))
             for verb, value in by_verb.items()
             if verb != "GET"
@@ -210,8 +217,7 @@ class _Fit:
             delays = {verb: max(0.0, delay + change) for verb, delay in self.world.request_seconds.items()}
             self.world = replace(self.world, request_seconds=delays)
             result = self._simulate(point, self.world)
-        main = result.controller("raycluster")
-        reconciles = 0 if main is None else sum(main.reconciles.values())
+        reconciles = result.count_reconciles("raycluster")
         if self.has_quota or measured.busy_worker_seconds is None or not reconciles:
             return
         missing = measured.busy_worker_seconds - result.busy_worker_seconds("raycluster")
@@ -375,7 +381,7 @@ class _Fit:
             return Parameter(name, value, value / factor, value * factor, origin)
 
         is_hidden, is_unknown = low.measured.is_limiter_hidden, low.measured.write_seconds is None
-        floor = f"request times at {_workers(low)} ({low.name})"
+        floor = f"request times at {format_workers(low.settings.concurrency)} ({low.name})"
         busy = f"busy worker seconds less requests ({low.name})"
         if is_hidden:
             floor = "default" if is_unknown else f"Pods created before the client's burst was used up ({low.name})"
@@ -391,7 +397,7 @@ class _Fit:
             Parameter("watch_share", share, share / 2, min(1.5, share * 2), "default"),
         ]
         if self.sees_contention:
-            contention = f"request times at {_workers(high)} ({high.name})"
+            contention = f"request times at {format_workers(high.settings.concurrency)} ({high.name})"
             parameters[1] = near("server_work_seconds", work, _RUN_TO_RUN**2, contention)
             parameters[3] = near("pod_starters", starters, _RUN_TO_RUN, f"start of Pods ({high.name})")
             parameters[4] = replace(parameters[4], origin=f"conflicts ({high.name})")
@@ -423,8 +429,8 @@ class _Fit:
         if not self.sees_contention:
             shown = "little" if self.burst or self.queueing else "nothing"
             yield (
-                f"all points have {_workers(self.low)}, which shows {shown} of how the API server slows down under "
-                f"more: {describe_assumed_capacity(self.world)}"
+                f"all points have {format_workers(self.low.settings.concurrency)}, which shows {shown} of how "
+                f"the API server slows down under more: {describe_assumed_capacity(self.world)}"
             )
         if self.low.measured.is_limiter_hidden and self.low.measured.write_seconds is None:
             yield UNKNOWN_REQUEST_SECONDS
@@ -440,8 +446,3 @@ def _run_pod_requests(run: Simulation, to_seconds: float | None) -> tuple[int, f
     run.advance(to_seconds)
     posts = [request for request in run.result().requests if (request.verb, request.kind) == ("POST", "Pod")]
     return sum(post.requests for post in posts), sum(post.api_seconds for post in posts)
-
-
-def _workers(point: OperatingPoint) -> str:
-    workers = point.settings.concurrency
-    return f"{workers} worker{'' if workers == 1 else 's'}"
