@@ -5,6 +5,7 @@ import re
 from collections.abc import Callable
 from dataclasses import dataclass
 from difflib import SequenceMatcher
+from functools import lru_cache
 from typing import Any, Final
 
 import yaml
@@ -126,10 +127,16 @@ def _load(text: str) -> Any:
     return value
 
 
+@lru_cache(maxsize=256)
+def _load_embedded(text: str) -> Any:
+    """Load YAML that is written in a string, such as a patch, once for all of its values."""
+    return _load(text)
+
+
 def _get(value: Any, path: Path) -> Any:
     for step in path:
         if step is None:
-            value = _load(value) if isinstance(value, str) else None
+            value = _load_embedded(value) if isinstance(value, str) else None
         elif isinstance(step, int):
             value = value[step] if isinstance(value, list) and step < len(value) else None
         else:

@@ -181,12 +181,10 @@ class SharedInformer:
         *,
         namespaces: Collection[str] | None = None,
         resync_period_ns: int | None = None,
-        clock: Callable[[], float] = time.time,
         monotonic_ns: Callable[[], int] = time.monotonic_ns,
     ) -> None:
         self.selection = selection
-        self._reflector = Reflector(client, selection, self, wait, clock=clock)
-        self._clock = clock
+        self._reflector = Reflector(client, selection, self, wait)
         self._monotonic_ns = monotonic_ns
         self._cache: InformerCache[ObservedObject] = InformerCache(
             namespaces=namespaces, resync_period_ns=resync_period_ns, index=get_cluster_key
@@ -224,7 +222,7 @@ class SharedInformer:
         """Report every change, at first all cached objects as creates; then call ``synced`` once."""
         subscriber = _Subscriber(listener, synced)
         with self._notify_lock:
-            now = self._clock()
+            now = time.time()
             for obj in self.objects():
                 self._notify_one(subscriber, now, Change(ChangeType.CREATE, None, obj, is_initial_list=True))
             self._subscribers.append(subscriber)

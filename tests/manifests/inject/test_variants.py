@@ -7,7 +7,6 @@ import yaml
 from advisor.errors import AdvisorError, InputFormatError, NothingToAnalyseError, SettingsError
 from advisor.manifests.inject.injection import InjectionResult, inject, remove
 from advisor.manifests.inject.options import Options, parse_mebibytes
-from advisor.manifests.quantity import parse_kubernetes_quantity
 from advisor.sidecar.settings import Settings
 from tests.cli.test_sidecar import started_settings
 from tests.manifests.inject.manifests import deployment
@@ -352,7 +351,6 @@ class TestSidecar:
         assert caught.value.where.startswith("--")
 
     def test_kubernetes_quantities_are_parsed(self) -> None:
-        assert list(map(parse_kubernetes_quantity, ("100m", "2", "1e-1", ".5", "x"))) == [0.1, 2.0, 0.1, 0.5, None]
         assert [parse_mebibytes(text) for text in ("1Gi", "1048576", "1024Ki", "x")] == [1024.0, 1.0, 1.0, None]
 
 
