@@ -20,7 +20,7 @@ from advisor.analysis.options import Options
 from advisor.analysis.owners import count_blocked, get_platform_problem
 from advisor.analysis.pipeline import make_report
 from advisor.analysis.recent_state import get_ongoing_severity, get_recent_wait_seconds, list_periods
-from advisor.errors import AdvisorError, InputFormatError, InputNotFoundError, OutputError
+from advisor.errors import AdvisorError, InputFormatError, OutputError
 from advisor.model.advice import KnobAdvice
 from advisor.model.finding import Severity, get_highest_severity
 from advisor.model.report import Report
@@ -37,6 +37,7 @@ from advisor.report.atomic_write import write_whole
 from advisor.report.rendering.json_report import render_fleet_json, render_json
 from advisor.sources.files.profiles import get_profile_file
 from advisor.sources.fleet_file import FleetEntry, file_stem
+from advisor.sources.text.text_stream import make_read_error
 
 REPORT_FORMS: Final = {"markdown": ".md", "html": ".html", "text": ".txt"}
 """Forms of a report besides JSON, with the extension of their files."""
@@ -174,8 +175,7 @@ def load_state(folder: Path) -> Fleet | None:
     except FileNotFoundError:
         return None
     except OSError as error:
-        message = f"cannot be read: {error.strerror}"
-        raise InputNotFoundError(message, where=str(path), hint="check its permissions") from error
+        raise make_read_error(path, error) from error
     try:
         return msgspec.json.decode(data, type=Fleet)
     except (msgspec.DecodeError, UnicodeDecodeError) as error:

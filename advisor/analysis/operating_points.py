@@ -5,7 +5,7 @@ from bisect import bisect_right
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from advisor.analysis.inputs.loading import LoadedInput, Observation, Progress, ignore_progress
+from advisor.analysis.inputs.loading import LoadedInput, Progress, ignore_progress
 from advisor.errors import NothingToAnalyseError
 from advisor.model.inputs.demand_trace import DemandTrace
 from advisor.model.results.comparison import BacktestRow
@@ -90,14 +90,14 @@ def get_operating_point(name: str, loaded: LoadedInput) -> MeasuredPoint:
 
 def _point(name: str, loaded: LoadedInput, within: Window) -> MeasuredPoint | None:
     observed = loaded.observed
-    first = observed.first_demand(within) if observed.choice.profile.is_kuberay else None
-    trace = None if first is None else observed.trace(Window(first, within.end))
-    if first is None or trace is None:
+    if not isinstance(observed, Observations) or not observed.choice.profile.is_kuberay:
         return None
+    if (first := observed.traces.first_demand(within)) is None:
+        return None
+    trace, scrapes = observed.traces.trace(Window(first, within.end)), observed.scrapes
     # Counters start at the scrape before the first object, so that none of its load is missed.
-    scrapes = observed.scrapes or (first,)
     window = Window(scrapes[max(0, bisect_right(scrapes, first) - 1)], within.end)
-    if isinstance(observed, Observations) and (activity := observed.activity.read(select_scrapes(scrapes, window))):
+    if activity := observed.activity.read(select_scrapes(scrapes, window)):
         trace = add_polled(trace, activity)
     point = make_operating_point(
         name, observed.signals(window), trace, look_on_seconds=_estimate_tail(observed, within, trace)
@@ -105,7 +105,7 @@ def _point(name: str, loaded: LoadedInput, within: Window) -> MeasuredPoint | No
     return MeasuredPoint(point, window)
 
 
-def _estimate_tail(observed: Observation, whole: Window, trace: DemandTrace) -> float | None:
+def _estimate_tail(observed: Observations, whole: Window, trace: DemandTrace) -> float | None:
     """Estimate how long the observation goes on after the last ready cluster.
 
     The last scrape is at a random time in the last interval, so its time alone would be biased.
@@ -113,8 +113,7 @@ def _estimate_tail(observed: Observation, whole: Window, trace: DemandTrace) -> 
     last = trace.last_ready_seconds
     if last is None:
         return None
-    is_last = observed.ended is not None and observed.scrapes is not None and whole.end >= observed.scrapes[-1]
-    ended = observed.ended if observed.ended is not None and is_last else whole.end
+    ended = observed.ended if observed.ended is not None and whole.end >= observed.scrapes[-1] else whole.end
     return max(0.0, ended - (trace.start + last) - observed.usual_pause_seconds / 2.0)
 
 

@@ -79,6 +79,7 @@ class Interval(NamedTuple):
 
 
 UNKNOWN = Interval()
+_ZERO, _ONE = Interval(0.0, 0.0), Interval(1.0, 1.0)
 
 
 def _multiply(left: float, right: float) -> float:
@@ -191,12 +192,12 @@ def _is_narrower(after: Interval, before: Interval) -> bool:
     return after.low > before.low * (1.0 + _MIN_CHANGE) or after.high < before.high * (1.0 - _MIN_CHANGE)
 
 
-def _product(ranges: Ranges, names: Iterable[str]) -> Interval:
-    return reduce(Interval.times, (ranges[name] for name in names), Interval(1.0, 1.0))
+def _product(ranges: Ranges, names: Sequence[str]) -> Interval:
+    return reduce(Interval.times, [ranges[name] for name in names]) if names else _ONE
 
 
-def _sum(ranges: Ranges, names: Iterable[str]) -> Interval:
-    return reduce(Interval.plus, (ranges[name] for name in names), Interval(0.0, 0.0))
+def _sum(ranges: Ranges, names: Sequence[str]) -> Interval:
+    return reduce(Interval.plus, [ranges[name] for name in names]) if names else _ZERO
 
 
 def complete(figures: Figures) -> tuple[Figures, tuple[Contradiction, ...]]:
@@ -228,8 +229,8 @@ def derive_ranges(figures: Figures) -> tuple[Ranges, tuple[Contradiction, ...]]:
 def _known(figures: Figures) -> Iterator[tuple[str, Interval]]:
     yield _WINDOW, Interval(figures.window.seconds, figures.window.seconds)
     yield _HALF, Interval(0.5, 0.5)
-    yield _NOTHING, Interval(0.0, 0.0)
-    yield _ALL, Interval(1.0, 1.0)
+    yield _NOTHING, _ZERO
+    yield _ALL, _ONE
     for name in ("qps", "burst"):
         value = getattr(figures.settings, name).value
         if value is not None and value > 0:
@@ -242,7 +243,7 @@ def _known(figures: Figures) -> Iterator[tuple[str, Interval]]:
                 if isinstance(signal, Signal) and signal.value is not None and signal.value >= 0.0:
                     yield f"{part}.{field}{'.' if name else ''}{name}", _range(signal)
     if figures.settings.limiter_off:
-        yield "client.limiter_wait_seconds_mean", Interval(0.0, 0.0)
+        yield "client.limiter_wait_seconds_mean", _ZERO
 
 
 def _range(signal: Signal) -> Interval:

@@ -10,7 +10,6 @@ import msgspec
 from advisor.knowledge.recognition import ProfileChoice, SeenOperator, recognise_profile
 from advisor.knowledge.versions import KubeRayVersion, infer_releases
 from advisor.model.inputs.change import list_changed_values
-from advisor.model.inputs.demand_trace import DemandTrace
 from advisor.model.inputs.settings import Settings
 from advisor.model.inputs.source_data import PROGRAM_SERIES, SeriesStore, Setup
 from advisor.model.report import Timeline, TimelineSeries
@@ -68,7 +67,7 @@ class Observations:
         self._digest = digest
         self._objects = timeline
         self._setup = setup
-        self._traces = traces
+        self.traces = traces or TraceBuilder()
         self._instances = Instances(store)
         self.controllers, self.controllers_left_out = controller_series(store, self._instances)
         self.seen = _observe_operator(store, [controller.name for controller in self.controllers])
@@ -151,14 +150,6 @@ class Observations:
         """Return the slowest starts of RayClusters in the whole observation, the slowest first."""
         return tuple(sorted(self.list_starts(), key=lambda start: -start.seconds)[:_MAX_STARTS])
 
-    def trace(self, window: Window) -> DemandTrace | None:
-        """Return the load of one window, from the object changes; None without any."""
-        return None if self._traces is None else self._traces.trace(window)
-
-    def first_demand(self, window: Window) -> float | None:
-        """Return the Unix time of the first object created or scaled in a window; None without any."""
-        return None if self._traces is None else self._traces.first_demand(window)
-
     def settings(self, window: Window) -> Settings:
         """Return the effective settings at the end of the window."""
         workers = [
@@ -214,10 +205,9 @@ class Observations:
     def _infer_update_seconds(self, window: Window) -> Signal:
         """Return the time of a status update, with which the reconcile that creates a RayCluster's Pods ends."""
         is_needed = not self._client.exposes_durations and self._objects.list_created_pods(window)
-        trace = self.trace(window) if is_needed else None
         return SignalFactory(window, "object timeline").make(
             # Zero means that the times are too coarse.
-            None if trace is None else trace.pods.status_seconds or None,
+            (self.traces.trace(window).pods.status_seconds or None) if is_needed else None,
             Unit.SECONDS,
             "median time from a RayCluster's last new Pod to its next change",
             quality=Quality.ESTIMATED,

@@ -14,7 +14,6 @@ from advisor.knowledge.metrics.controller import QUEUE_BUCKETS_SECONDS
 from advisor.knowledge.profile import Profile
 from advisor.knowledge.recognition import ProfileChoice, SeenOperator, recognise_profile
 from advisor.knowledge.versions import find_controller, lookup, treated_as
-from advisor.model.inputs.demand_trace import DemandTrace
 from advisor.model.inputs.facts import ClientFacts, ControllerFacts, Facts
 from advisor.model.inputs.settings import Setting, Settings, SettingSource
 from advisor.model.inputs.source_data import Setup
@@ -59,8 +58,6 @@ class FactsObservation:
     """One facts file as an observation with a single load episode."""
 
     scrapes: Sequence[float] | None = None  # a facts file was not scraped
-    ended: float | None = None
-    usual_pause_seconds: float = 0.0
     stated: OperatorSignals | None = None  # further figures that fill the gaps of the signals
 
     def __init__(
@@ -100,14 +97,6 @@ class FactsObservation:
     def signals(self, window: Window) -> OperatorSignals:
         """Return all signals."""
         return self._signals if self.stated is None else fill_gaps(self._signals, self.stated, "", [])
-
-    def trace(self, window: Window) -> DemandTrace | None:
-        """Return None, since facts contain no load over time."""
-        return None
-
-    def first_demand(self, window: Window) -> float | None:
-        """Return None, since facts contain no times of objects."""
-        return None
 
     @property
     def window(self) -> Window:
