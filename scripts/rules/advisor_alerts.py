@@ -8,18 +8,15 @@ from advisor.model.reason import OPERATOR_KIND, ReasonKind
 from advisor.model.start import OPERATOR_PHASES
 from advisor.reasons.kinds import PAGES
 from scripts.rules import operator_alerts, process_alerts
-from scripts.rules.model import Alert, Group
-from scripts.rules.recording import LIMITS
+from scripts.rules.model import WHO, Alert, Group
+from scripts.rules.recording import CONTROLLER, LIMITS, OPERATOR
 
-_SIDECAR: Final = "cluster, namespace, job, controller"
-_OPERATOR: Final = "cluster, namespace, job"
-_WHO: Final = "{{ $labels.job }} in {{ $labels.namespace }}"
 _SERVICE: Final = "cluster, namespace, job, operator"
 
 _KEYS: Final = (
     Alert(
         name="KubeRayHotKey",
-        expr=f"max by ({_SIDECAR}, object_namespace, object_name, writer) (kuberay_advisor_hot_key) == 1",
+        expr=f"max by ({CONTROLLER}, object_namespace, object_name, writer) (kuberay_advisor_hot_key) == 1",
         hold="10m",
         severity=Severity.WARNING,
         summary="One object keeps a worker of the operator busy.",
@@ -37,7 +34,7 @@ _KEYS: Final = (
         name="KubeRayLowPriorityWaits",
         # KubeRay requeues each object after five minutes, so these keys have missed a resync.
         expr=(
-            f"max by ({_SIDECAR}, priority) "
+            f"max by ({CONTROLLER}, priority) "
             '(kuberay_advisor_oldest_ready_age_seconds{priority=~"-.+"}) >= $seconds(5m)'
         ),
         hold="10m",
@@ -55,7 +52,7 @@ _KEYS: Final = (
     ),
     Alert(
         name="KubeRayExpectationBlocked",
-        expr=f"sum by ({_SIDECAR}, reason) (kuberay_advisor_expectation_blocked_keys) >= 1",
+        expr=f"sum by ({CONTROLLER}, reason) (kuberay_advisor_expectation_blocked_keys) >= 1",
         hold="10m",
         severity=Severity.WARNING,
         summary="RayClusters are not scaled, because the operator waits for Pods.",
@@ -71,8 +68,7 @@ _KEYS: Final = (
         name="KubeRayObjectsBlocked",
         # Waiting in Kueue's queue is intended. Each replica of the operator has a sidecar, and all see every object.
         expr=(
-            f"max by ({_OPERATOR}, kind, reason) "
-            f'(kuberay_advisor_blocked_objects{{reason!="{ReasonKind.QUEUED}"}}) >= 1'
+            f'max by ({OPERATOR}, kind, reason) (kuberay_advisor_blocked_objects{{reason!="{ReasonKind.QUEUED}"}}) >= 1'
         ),
         hold="10m",
         severity=Severity.WARNING,
@@ -113,7 +109,7 @@ _KEYS: Final = (
     ),
     Alert(
         name="KubeRaySpecNotHandled",
-        expr=f"max by ({_SIDECAR}) (kuberay_advisor_generation_lag_seconds) >= $seconds(10m)",
+        expr=f"max by ({CONTROLLER}) (kuberay_advisor_generation_lag_seconds) >= $seconds(10m)",
         hold="5m",
         severity=Severity.WARNING,
         summary="A changed spec has not been reconciled.",
@@ -135,9 +131,9 @@ _KEYS: Final = (
         name="KubeRayOperatorDelaysStarts",
         # Each start has a last status write, so the phase with most starts has all of them.
         expr=(
-            f"sum by ({_OPERATOR}) (rate(kuberay_advisor_cluster_start_seconds_sum"
+            f"sum by ({OPERATOR}) (rate(kuberay_advisor_cluster_start_seconds_sum"
             f'{{phase=~"{"|".join(sorted(OPERATOR_PHASES))}"}}[15m]))\n'
-            f"/ (max by ({_OPERATOR}) (sum by ({_OPERATOR}, phase) "
+            f"/ (max by ({OPERATOR}) (sum by ({OPERATOR}, phase) "
             '(rate(kuberay_advisor_cluster_start_seconds_count{phase!=""}[15m]))) > 0)\n'
             f">= {len(OPERATOR_PHASES) * LIMITS.wait_target_seconds:g}"
         ),
@@ -166,7 +162,7 @@ _HEALTH: Final = (
         hold="10m",
         severity=Severity.WARNING,
         summary="All scrapes of the advisor fail.",
-        description=f"{_WHO} is down. The operator is not affected.",
+        description=f"{WHO} is down. The operator is not affected.",
         labels=("cluster", "namespace", "job"),
         need="service",
     ),
@@ -222,7 +218,7 @@ _HEALTH: Final = (
         severity=Severity.INFO,
         summary="The sidecar is falling behind the operator's log.",
         description=(
-            f"{_WHO} is {{{{ $value | humanizeDuration }}}} behind, because its CPU budget is too small for this "
+            f"{WHO} is {{{{ $value | humanizeDuration }}}} behind, because its CPU budget is too small for this "
             "log. Its metrics about keys are delayed but complete."
         ),
         labels=("cluster", "namespace", "job"),
@@ -239,7 +235,7 @@ _HEALTH: Final = (
         severity=Severity.WARNING,
         summary="A component of the sidecar fails repeatedly.",
         description=(
-            f"{{{{ $labels.component }}}} of {_WHO} failed {{{{ $value | humanize }}}} times within an hour. The "
+            f"{{{{ $labels.component }}}} of {WHO} failed {{{{ $value | humanize }}}} times within an hour. The "
             "sidecar's log has the error; usually a permission is missing."
         ),
         labels=("cluster", "namespace", "job", "component"),

@@ -21,6 +21,8 @@ NEEDS: Final[Mapping[Need, str]] = MappingProxyType(
     }
 )
 """Sources of metrics that an alert can need, with their descriptions."""
+WHO: Final = "{{ $labels.job }} in {{ $labels.namespace }}"
+"""How the text of an alert names the operator."""
 
 
 @dataclass(frozen=True, slots=True)

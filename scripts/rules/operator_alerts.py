@@ -3,7 +3,7 @@
 from typing import Final
 
 from advisor.model.finding import FindingCode, Severity
-from scripts.rules.model import Alert, Group
+from scripts.rules.model import WHO, Alert, Group
 from scripts.rules.recording import (
     CONTROLLER,
     CPU_BOUND,
@@ -14,15 +14,14 @@ from scripts.rules.recording import (
     LIMITER,
     LIMITS,
     OPERATOR,
+    OPERATOR_LABELS,
     SHEDS,
     SLOW_API,
     WORKING,
 )
 
 _CONTROLLER: Final = tuple(CONTROLLER.split(", "))
-_OPERATOR: Final = tuple(OPERATOR.split(", "))
-_WHO: Final = "{{ $labels.job }} in {{ $labels.namespace }}"
-_OF: Final = f"{{{{ $labels.controller }}}} of {_WHO}"
+_OF: Final = f"{{{{ $labels.controller }}}} of {WHO}"
 _UNLESS_CPU: Final = f"unless on (cluster, namespace) (\n{CPU_BOUND}\n)"
 _WAITS: Final = (
     f"and on ({OPERATOR}) max by ({OPERATOR}) (controller:workqueue_queue_duration_seconds:mean5m) "
@@ -160,10 +159,10 @@ _CLIENT: Final = (
         severity=Severity.WARNING,
         summary="Workers wait for the operator's own rate limiter.",
         description=(
-            f"{_WHO}: {{{{ $value | humanizePercentage }}}} of busy worker time is spent waiting for --qps and "
+            f"{WHO}: {{{{ $value | humanizePercentage }}}} of busy worker time is spent waiting for --qps and "
             "--burst. Raise these, not the number of workers."
         ),
-        labels=_OPERATOR,
+        labels=OPERATOR_LABELS,
         findings=(FindingCode.CLIENT_THROTTLED,),
         need="operator 1.7",
         inhibited_by=_DOWN,
@@ -184,11 +183,11 @@ _CLIENT: Final = (
         severity=Severity.WARNING,
         summary="Writes are slow, because of the client's rate limiter or the API server.",
         description=(
-            f"{_WHO}: a write takes {{{{ $value | humanizeDuration }}}} of worker time. This KubeRay release exposes"
+            f"{WHO}: a write takes {{{{ $value | humanizeDuration }}}} of worker time. This KubeRay release exposes"
             " neither request times nor limiter waits. Compare the rate of created Pods with --qps, or look for "
             "throttling lines in the log, before you change a setting."
         ),
-        labels=_OPERATOR,
+        labels=OPERATOR_LABELS,
         findings=(FindingCode.INSUFFICIENT_DATA,),
         inhibited_by=(*_DOWN, _THROTTLED, "KubeRayAPIServerOverloaded"),
     ),
@@ -199,10 +198,10 @@ _CLIENT: Final = (
         severity=Severity.WARNING,
         summary="The API server is slow, and workers wait for it.",
         description=(
-            f"{_WHO}: a write takes {{{{ $value | humanizeDuration }}}} at the API server, without limiter wait. "
+            f"{WHO}: a write takes {{{{ $value | humanizeDuration }}}} at the API server, without limiter wait. "
             "Check the API server, its webhooks and etcd. Do not raise workers or QPS."
         ),
-        labels=_OPERATOR,
+        labels=OPERATOR_LABELS,
         findings=(FindingCode.API_SERVER_SLOW,),
         need="operator 1.7",
         inhibited_by=(*_DOWN, _THROTTLED, "KubeRayAPIServerOverloaded"),
@@ -215,10 +214,10 @@ _CLIENT: Final = (
         severity=Severity.WARNING,
         summary="The API server rejects the operator's requests with status 429.",
         description=(
-            f"{_WHO}: {{{{ $value | humanizePercentage }}}} of the responses have status 429, and workers wait "
+            f"{WHO}: {{{{ $value | humanizePercentage }}}} of the responses have status 429, and workers wait "
             "before they retry. Check API Priority and Fairness. Do not raise workers or QPS."
         ),
-        labels=_OPERATOR,
+        labels=OPERATOR_LABELS,
         findings=(FindingCode.API_SERVER_SLOW,),
         inhibited_by=_DOWN,
     ),
@@ -229,10 +228,10 @@ _CLIENT: Final = (
         severity=Severity.WARNING,
         summary="Workers wait for slow Ray dashboards.",
         description=(
-            f"{_WHO}: {{{{ $value | humanize }}}} workers are busy with neither requests nor CPU work. They wait for"
+            f"{WHO}: {{{{ $value | humanize }}}} workers are busy with neither requests nor CPU work. They wait for"
             " Ray dashboards, which no metric shows. Find the Ray heads that respond slowly."
         ),
-        labels=_OPERATOR,
+        labels=OPERATOR_LABELS,
         findings=(FindingCode.EXTERNAL_CALL_SLOW,),
         inhibited_by=(*_DOWN, _THROTTLED),
     ),
@@ -243,11 +242,11 @@ _CLIENT: Final = (
         severity=Severity.WARNING,
         summary="Reconciles fail and are retried.",
         description=(
-            f"{_WHO}: {{{{ $value | humanizePercentage }}}} of the reconciles fail, not counting conflicts. No gauge "
+            f"{WHO}: {{{{ $value | humanizePercentage }}}} of the reconciles fail, not counting conflicts. No gauge "
             "counts keys that wait for a retry. Look for the most frequent error in the log: a quota, a webhook, a "
             "missing permission."
         ),
-        labels=_OPERATOR,
+        labels=OPERATOR_LABELS,
         findings=(FindingCode.ERROR_RETRIES,),
         inhibited_by=(*_DOWN, "KubeRayErrorStorm", "KubeRayAPIServerOverloaded"),
         essential=Severity.WARNING,
@@ -265,10 +264,10 @@ _CLIENT: Final = (
         severity=Severity.CRITICAL,
         summary="Every reconcile fails.",
         description=(
-            f"{_WHO}: for ten minutes no reconcile has succeeded. First find the most frequent error in the log, and "
+            f"{WHO}: for ten minutes no reconcile has succeeded. First find the most frequent error in the log, and "
             "fix its cause: a permission, a webhook, the API server."
         ),
-        labels=_OPERATOR,
+        labels=OPERATOR_LABELS,
         findings=(FindingCode.ERROR_RETRIES,),
         inhibited_by=_DOWN,
     ),
@@ -284,10 +283,10 @@ _CLIENT: Final = (
         severity=Severity.WARNING,
         summary="Updates fail because another client changed the object.",
         description=(
-            f"{_WHO}: {{{{ $value | humanizePercentage }}}} of its updates conflict, and their reconciles run again."
+            f"{WHO}: {{{{ $value | humanizePercentage }}}} of its updates conflict, and their reconciles run again."
             " Find out who else writes to these objects; the advisor's sidecar names the writer."
         ),
-        labels=_OPERATOR,
+        labels=OPERATOR_LABELS,
         findings=(FindingCode.WRITE_CONFLICTS,),
         inhibited_by=(*_DOWN, "KubeRayErrorStorm", *_SERVER),
     ),

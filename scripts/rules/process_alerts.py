@@ -3,12 +3,10 @@
 from typing import Final
 
 from advisor.model.finding import FindingCode, Severity
-from scripts.rules.model import Alert, Group
-from scripts.rules.recording import CONTAINER, CPU_BOUND, LIMITS, OPERATOR, WORKING
+from scripts.rules.model import WHO, Alert, Group
+from scripts.rules.recording import CONTAINER, CPU_BOUND, LIMITS, OPERATOR, OPERATOR_LABELS, WORKING
 
-_OPERATOR: Final = tuple(OPERATOR.split(", "))
 _CONTAINER: Final = tuple(CONTAINER.split(", "))
-_WHO: Final = "{{ $labels.job }} in {{ $labels.namespace }}"
 _DOWN: Final = "KubeRayOperatorDown"
 _GONE: Final = (
     f"group by ({OPERATOR}) (present_over_time(up{{$client}}[6h]))\nunless group by ({OPERATOR}) (up{{$client}})"
@@ -74,10 +72,10 @@ _PROCESS: Final = (
         severity=Severity.INFO,
         summary="The operator restarted.",
         description=(
-            f"{_WHO}: its process started within the last 15 minutes. It then reconciles each object once, from "
+            f"{WHO}: its process started within the last 15 minutes. It then reconciles each object once, from "
             "KubeRay 1.7 on at low priority, so a long but shrinking queue is normal."
         ),
-        labels=_OPERATOR,
+        labels=OPERATOR_LABELS,
         findings=(FindingCode.RESYNC_LOAD,),
         inhibited_by=("KubeRayOperatorRestartsOften", "KubeRayOperatorOOMKilled"),
     ),
@@ -88,10 +86,10 @@ _PROCESS: Final = (
         severity=Severity.WARNING,
         summary="The operator restarts repeatedly.",
         description=(
-            f"{_WHO}: started {{{{ $value }}}} times within an hour. Possible causes are a slow /metrics (its probes"
+            f"{WHO}: started {{{{ $value }}}} times within an hour. Possible causes are a slow /metrics (its probes"
             " have a timeout of 1 s), a lost lease, and the memory limit."
         ),
-        labels=_OPERATOR,
+        labels=OPERATOR_LABELS,
         findings=(FindingCode.RESYNC_LOAD, FindingCode.OPERATOR_FAILS),
         inhibited_by=("KubeRayOperatorOOMKilled",),
     ),
@@ -110,12 +108,12 @@ _LEADER: Final = (
         severity=Severity.CRITICAL,
         summary="The operator is down or not responding.",
         description=(
-            f"{_WHO}: for five minutes no replica has answered a scrape, or there is none. RayClusters keep running, "
+            f"{WHO}: for five minutes no replica has answered a scrape, or there is none. RayClusters keep running, "
             "but nothing is created, scaled or repaired. First look at its Pods: `kubectl --namespace "
             "{{ $labels.namespace }} get deployments,pods`, then at the events and the log of the one that "
             "should run."
         ),
-        labels=_OPERATOR,
+        labels=OPERATOR_LABELS,
         findings=(FindingCode.METRICS_MISSING,),
         essential=Severity.CRITICAL,
     ),
@@ -126,10 +124,10 @@ _LEADER: Final = (
         severity=Severity.WARNING,
         summary="An operator is no longer scraped.",
         description=(
-            f"{_WHO}: it was a target within the last six hours but has disappeared. It was removed, or no "
+            f"{WHO}: it was a target within the last six hours but has disappeared. It was removed, or no "
             "ServiceMonitor selects it. Without its metrics no other alert can fire."
         ),
-        labels=_OPERATOR,
+        labels=OPERATOR_LABELS,
         findings=(FindingCode.METRICS_MISSING,),
         inhibited_by=(_DOWN,),
     ),
@@ -158,10 +156,10 @@ _LEADER: Final = (
         severity=Severity.WARNING,
         summary="The leading operator has no controller metrics.",
         description=(
-            f"{_WHO}: it leads, but controller_runtime_max_concurrent_reconciles is missing. Relabelling drops it, "
+            f"{WHO}: it leads, but controller_runtime_max_concurrent_reconciles is missing. Relabelling drops it, "
             "or its controllers have not started. Alerts on its queue cannot fire."
         ),
-        labels=_OPERATOR,
+        labels=OPERATOR_LABELS,
         findings=(FindingCode.METRICS_MISSING,),
         inhibited_by=(_DOWN,),
     ),
@@ -172,11 +170,11 @@ _LEADER: Final = (
         severity=Severity.CRITICAL,
         summary="No scraped replica of the operator is the leader.",
         description=(
-            f"{_WHO}: all scraped replicas are standbys. Nothing is reconciled, or the leader is not scraped. First "
+            f"{WHO}: all scraped replicas are standbys. Nothing is reconciled, or the leader is not scraped. First "
             "see who holds the lease: `kubectl --namespace {{ $labels.namespace }} get leases`. If that Pod is gone or "
             "hangs, delete it."
         ),
-        labels=_OPERATOR,
+        labels=OPERATOR_LABELS,
         findings=(FindingCode.NOT_LEADER,),
         inhibited_by=(_DOWN,),
         essential=Severity.CRITICAL,
@@ -189,10 +187,10 @@ _LEADER: Final = (
         severity=Severity.WARNING,
         summary="The leader changes repeatedly.",
         description=(
-            f"{_WHO}: {{{{ $value }}}} changes within an hour. Each lost lease restarts the process, which lists all"
+            f"{WHO}: {{{{ $value }}}} changes within an hour. Each lost lease restarts the process, which lists all"
             " objects again. The API server is slow or not reachable, or the operator lacks CPU to renew its lease."
         ),
-        labels=_OPERATOR,
+        labels=OPERATOR_LABELS,
         findings=(FindingCode.NOT_LEADER,),
         inhibited_by=("KubeRayOperatorRestartsOften",),
     ),

@@ -18,9 +18,10 @@ from scripts.rules.model import Group, Record
 
 CONTROLLER: Final = "cluster, namespace, job, controller"
 OPERATOR: Final = "cluster, namespace, job"
+OPERATOR_LABELS: Final = tuple(OPERATOR.split(", "))
 CONTAINER: Final = "cluster, namespace, pod, container"
 
-_LIMITS: Final = Thresholds()
+LIMITS: Final = Thresholds()
 _CALLERS: Final = "|".join(sorted(EXTERNAL_CALLERS))
 _LIMITER: Final = "rest_client_rate_limiter_duration_seconds"
 _REQUEST: Final = "rest_client_request_duration_seconds"
@@ -45,7 +46,6 @@ _PROCESS: Final = (
         "Working set as a share of the memory limit.",
     ),
 )
-LIMITS: Final = Thresholds()
 _ON: Final = f"and on ({OPERATOR})"
 WORKING: Final = f"operator:workqueue_busy_workers:rate5m >= {LIMITS.idle_workers:g}"
 """The operator is not idle."""
@@ -283,7 +283,7 @@ _CLIENT: Final = (
         "operator:explained_seconds:rate5m",
         "(\n"
         f"  sum by ({OPERATOR}) (rate({_REQUEST}_sum{{$client}}[5m]))\n"
-        f"  or {_LIMITS.slow_write_seconds:g} * operator:rest_client_writes:rate5m\n"
+        f"  or {LIMITS.slow_write_seconds:g} * operator:rest_client_writes:rate5m\n"
         ")\n"
         "+ operator:process_cpu_seconds:rate5m",
         "Upper bound of request and CPU time per second; without request times, it assumes slow writes.",
