@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support import ROOT, skip_unless_linux
+from tests.support import ROOT, run, skip_unless_linux
 
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker" / "metrics.om.gz"
 MEMORY_BYTES = 512 << 20
@@ -55,6 +55,11 @@ def get_finding_codes(document: dict[str, object]) -> list[str]:
 def lines() -> list[bytes]:
     """The shipped example's lines, without the end marker."""
     return [line for line in gzip.decompress(EXAMPLE.read_bytes()).splitlines() if line != b"# EOF"]
+
+
+@pytest.fixture(scope="module")
+def intact_codes() -> list[str]:
+    return get_finding_codes(report(EXAMPLE))
 
 
 def cut_in_half(lines: list[bytes]) -> bytes:
@@ -118,19 +123,20 @@ def clock_set_back(lines: list[bytes]) -> bytes:
 
 @pytest.mark.parametrize("broken", [not_a_number, repeated, clock_set_back])
 def test_harmless_damage_keeps_the_findings(
-    broken: Callable[[list[bytes]], bytes], lines: list[bytes], tmp_path: Path
+    broken: Callable[[list[bytes]], bytes], lines: list[bytes], intact_codes: list[str], tmp_path: Path
 ) -> None:
     path = tmp_path / "metrics.om"
     path.write_bytes(broken(lines))
-    assert get_finding_codes(report(path)) == get_finding_codes(report(EXAMPLE))
+    assert get_finding_codes(report(path)) == intact_codes
 
 
 @pytest.mark.parametrize("value", ["-0.5", ".nan", ".inf", "soon", "[1]", "2026-01-01"])
-def test_invalid_facts_error_names_the_key(value: str, tmp_path: Path) -> None:
+def test_invalid_facts_error_names_the_key(value: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     path = tmp_path / "a.facts.yaml"
     path.write_text(f"controllers:\n  raycluster:\n    reconcile_seconds_mean: {value}\n", encoding="utf-8")
-    code, printed, errors = run_analyze("--facts", str(path))
-    assert (code, printed) == (3, "")
+    assert run("analyze", "--facts", str(path)) == 3
+    printed, errors = capsys.readouterr()
+    assert not printed
     assert "controllers.raycluster.reconcile_seconds_mean" in errors
     assert "hint:" in errors
 
