@@ -1,7 +1,8 @@
 """Prometheus metrics of the service, and its health endpoints."""
 
 import re
-from collections.abc import Callable, Container, Iterable, Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final
 
 import msgspec
@@ -19,6 +20,7 @@ from advisor.service.state.change_log import read_changed
 from advisor.service.state.freshness import Health, explain_outdated, get_health, get_platform_health
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import ChangeRow, OperatorStatus
+from advisor.sources.text.json_text import decode_json
 
 _PLAIN: Final = "text/plain; charset=utf-8"
 _FAMILY: Final = re.compile(rb"(?P<head># HELP (?P<name>\S+).*\n# TYPE .*\n)(?P<lines>(?:[^#].*\n)*)")
@@ -208,9 +210,6 @@ class _MeasurementPart(msgspec.Struct, frozen=True):
     comparison: _ComparisonPart
 
 
-_MEASURED: Final = msgspec.json.Decoder(_MeasurementPart)
-
-
 def _collect_prediction_errors(measured: Sequence[tuple[str, bytes]]) -> Metric:
     family = _gauge(
         "kuberay_advisor_prediction_error_ratio",
@@ -218,19 +217,13 @@ def _collect_prediction_errors(measured: Sequence[tuple[str, bytes]]) -> Metric:
         "quantity",
     )
     for operator, document in measured:
-        for check in _checks(document):
+        # A document of another version has no checks.
+        part = decode_json(document, _MeasurementPart)
+        for check in part.comparison.predictions if part else ():
             ratio = None if check.measured is None else error_ratio(check.then, check.measured)
             if check.result is not PredictionResult.NOT_CHECKED and ratio is not None:
                 family.add_metric((operator, check.quantity), ratio)
     return family
-
-
-def _checks(document: bytes) -> tuple[PredictionCheck, ...]:
-    """Decode the checked predictions; empty if the document has another version."""
-    try:
-        return _MEASURED.decode(document).comparison.predictions
-    except msgspec.DecodeError:
-        return ()
 
 
 class _EncodedFamilies:
@@ -239,10 +232,12 @@ class _EncodedFamilies:
     def __init__(self) -> None:
         self._by_operator: dict[str, tuple[object, dict[bytes, bytes]]] = {}
 
-    def answer(self, service: Service, outdated: Container[str], encode: _Encode) -> bytes:
+    def answer(self, service: Service, encode: _Encode) -> bytes:
         """Return all families with all samples."""
         pieces: dict[str, tuple[object, dict[bytes, bytes]]] = {}
-        for status in service.store.statuses():
+        statuses = service.store.statuses()
+        outdated = explain_outdated(service, statuses)
+        for status in statuses:
             known, is_outdated = self._by_operator.get(status.operator), status.operator in outdated
             key = (status.report and status.report.id, is_outdated)
             if known is None or known[0] != key:
@@ -259,38 +254,15 @@ class _EncodedFamilies:
         return _FAMILY.sub(filled, encode(_Families(_families(service))))
 
 
-class _AnswerCache:
-    """Caches the last response in each format until the state changes."""
-
-    def __init__(self) -> None:
-        self._known: dict[str, tuple[object, bytes]] = {}
-        self._pieces: dict[str, _EncodedFamilies] = {}
-
-    def get(self, service: Service, kind: str, encode: _Encode) -> bytes:
-        """Return the cached response, or encode a new one."""
-        # Read before encoding, so that the next request sees a change that happens meanwhile.
-        scrapes = [
-            (scrape.operator, scrape.url, scrape.failures, scrape.failures_total) for scrape in service.scrapes()
-        ]
-        revision, outdated = service.store.revision, set(explain_outdated(service, service.store.statuses()))
-        state = (revision, service.targets(), service.health_issues(), scrapes, outdated)
-        known = self._known.get(kind)
-        if known is not None and state[0] is not None and known[0] == state:
-            return known[1]
-        body = self._pieces.setdefault(kind, _EncodedFamilies()).answer(service, outdated, encode)
-        self._known[kind] = (state, body)
-        return body
-
-
 def create_metrics(service: Service) -> Blueprint:
     """Create the routes for metrics and health."""
     routes = Blueprint("metrics", __name__)
-    cache = _AnswerCache()
+    by_format: defaultdict[str, _EncodedFamilies] = defaultdict(_EncodedFamilies)
 
     @routes.get("/metrics")
     def metrics() -> Response:
         encode, kind = choose_encoder(request.headers.get("Accept", ""))
-        return Response(cache.get(service, kind, encode), content_type=kind)
+        return Response(by_format[kind].answer(service, encode), content_type=kind)
 
     @routes.get("/healthz")
     def alive() -> Response:
