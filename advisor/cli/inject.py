@@ -9,7 +9,7 @@ import click
 
 from advisor import __version__
 from advisor.cli.options.option_types import PATH
-from advisor.errors import InputError, InputFormatError, InputNotFoundError
+from advisor.errors import InputError, InputFormatError
 
 if TYPE_CHECKING:
     from advisor.manifests.inject.injection import InjectionResult
@@ -109,6 +109,8 @@ def inject(
 
 def read_manifest(file: Path | None) -> tuple[str, str]:
     """Read the input; return its text and name."""
+    from advisor.sources.text.text_stream import make_read_error
+
     where = "standard input" if file is None or str(file) == "-" else str(file)
     try:
         if file is None or str(file) == "-":
@@ -117,9 +119,7 @@ def read_manifest(file: Path | None) -> tuple[str, str]:
             with file.open("rb") as stream:
                 data = stream.read(_MAX_MANIFEST_BYTES + 1)
     except OSError as error:
-        raise InputNotFoundError(
-            f"cannot be read: {error.strerror}", where=where, hint="check the path and its permissions"
-        ) from error
+        raise make_read_error(Path(where), error) from error
     if len(data) > _MAX_MANIFEST_BYTES:
         raise InputFormatError(f"is longer than {_MAX_MANIFEST_BYTES >> 20} MiB, too long for a manifest", where=where)
     try:

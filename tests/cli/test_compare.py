@@ -89,7 +89,7 @@ def test_set_option_changes_the_tolerance(written: tuple[str, str], capsys: pyte
 @pytest.mark.parametrize(
     ("content", "code", "error"),
     [
-        (None, 3, "no such file or directory\nhint: check the path"),
+        (None, 3, "No such file or directory\nhint: check the path"),
         ("{}", 3, "missing required field"),
         ("no json", 3, "JSON is malformed"),
         ("[" * 100_000, 3, "this is no report"),

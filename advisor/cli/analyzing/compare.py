@@ -14,14 +14,15 @@ from advisor.cli.entry import FOUND
 from advisor.cli.options.input_options import StderrReporter, profile_option
 from advisor.cli.options.option_types import PATH, output_option, set_option
 from advisor.cli.output import delayed_progress, show_result
-from advisor.errors import InputFormatError, InputNotFoundError
+from advisor.errors import InputFormatError
 from advisor.model.inputs.source_data import Setup
 from advisor.model.report import Report
 from advisor.model.results.comparison import Outcome
 from advisor.report.documents.comparison import make_comparison_document
 from advisor.sources.forms import FileSpec
 from advisor.sources.specs import SourceSpec
-from advisor.sources.text.text_stream import plain_text
+from advisor.sources.text.json_text import JSON_ERRORS
+from advisor.sources.text.text_stream import make_read_error, plain_text
 
 
 @click.command()
@@ -68,10 +69,8 @@ def _read_report(path: Path) -> Report:
     try:
         report = msgspec.json.decode(plain_text(path.read_bytes()), type=Report)
     except OSError as error:
-        raise InputNotFoundError(
-            (error.strerror or "cannot be read").lower(), where=str(path), hint="check the path"
-        ) from error
-    except (msgspec.DecodeError, RecursionError) as error:
+        raise make_read_error(path, error) from error
+    except JSON_ERRORS as error:
         raise InputFormatError(
             f"this is no report: {error}", where=str(path), hint="write one with analyze --output json"
         ) from error

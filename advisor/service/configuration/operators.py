@@ -1,7 +1,7 @@
 """The operators to watch, as the config file lists them."""
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, Final
 
@@ -15,7 +15,8 @@ from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.sidecar import parse_sidecar_url
 from advisor.sources.specs import PrometheusSpec, ScrapeSpec, SidecarSpec, SourceSpec, Text
 from advisor.sources.text.log_time import parse_duration
-from advisor.sources.text.strict_yaml import add_place, explain_message, reject_invalid_values
+from advisor.sources.text.strict_yaml import add_place, explain_message, reject_invalid_values, report_at
+from advisor.sources.text.typed_values import make_value_error
 
 DEFAULTS: Final = "defaults"
 _MASK: Final = "***"
@@ -162,25 +163,19 @@ def _check(spec: OperatorSpec) -> OperatorSpec:
         raise msgspec.ValidationError(str(error).replace("$.prometheus", "$.fleet")) from None
     source = spec.prometheus or spec.fleet
     if source is not None and source.until is not None:
-        raise msgspec.ValidationError(f"the service always reads up to now, so remove until - at `$.{spec.kind}.until`")
+        raise make_value_error("the service always reads up to now, so remove until", f"$.{spec.kind}.until")
     return msgspec.structs.replace(spec, args=entry.args)
 
 
 def _check_sidecar(spec: SidecarSpec) -> None:
-    def check_interval() -> None:
+    with report_at("$.sidecar.url"):
+        parse_sidecar_url(spec.url)
+    with report_at("$.sidecar.interval"):
         if not _MIN_INTERVAL_SECONDS <= parse_duration(spec.interval) <= _MAX_INTERVAL_SECONDS:
             raise ValueError(f"must be {_MIN_INTERVAL_SECONDS:g}s to {_MAX_INTERVAL_SECONDS:g}s, not {spec.interval!r}")
-
-    checks: dict[str, Callable[[], object]] = {
-        "url": lambda: parse_sidecar_url(spec.url),
-        "interval": check_interval,
-        "headers": lambda: [ScrapeAccess.header(f"{name}: {value}") for name, value in spec.headers.items()],
-    }
-    for key, check in checks.items():
-        try:
-            check()
-        except ValueError as error:
-            raise msgspec.ValidationError(f"{error} - at `$.sidecar.{key}`") from None
+    with report_at("$.sidecar.headers"):
+        for name, value in spec.headers.items():
+            ScrapeAccess.header(f"{name}: {value}")
 
 
 def _resolve_paths(spec: OperatorSpec, folder: Path) -> OperatorSpec:

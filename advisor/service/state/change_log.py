@@ -7,7 +7,7 @@ import logging
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import groupby
-from typing import Final, TypeVar
+from typing import Final
 
 import msgspec
 from msgspec.structs import replace
@@ -38,6 +38,7 @@ from advisor.service.state.service_state import decode_report
 from advisor.service.store.errors import StoreReadError
 from advisor.service.store.records import ChangeRow, ReportRow
 from advisor.service.store.store import Store
+from advisor.sources.text.json_text import decode_json
 
 _LOG: Final = logging.getLogger("advisor.web.changes")
 _MAX_SETTINGS: Final = 6
@@ -47,10 +48,6 @@ _MAX_WITHOUT_SETTINGS: Final = 12
 """Reports of a rollout that may lie between the old and the new settings."""
 _TEXT_PREFIX: Final = "v"
 """Precedes a stored release: SQLite would read "1.10" as a number."""
-_Decoded = TypeVar("_Decoded")
-_PREDICTION: Final = msgspec.json.Decoder(ChangePrediction)
-_BASIS: Final = msgspec.json.Decoder(ChangeBasis)
-_MEASUREMENT: Final = msgspec.json.Decoder(ChangeMeasurement)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -191,7 +188,7 @@ class ChangeLog:
         """Return the change as a possible cause if it is recent, or if the last report already blamed it."""
         if time - change.time > self.rules.onset_seconds and last.change is None:
             return None
-        baseline = _decode(_BASIS, change.settings[0].predicted)
+        baseline = decode_json(change.settings[0].predicted or b"", ChangeBasis)
         if baseline is None or (severity := get_own_severity(baseline.before)) is None:
             return None
         return CausingChange(time=baseline.rollout or change.time, settings=change.changed, severity_before=severity)
@@ -203,7 +200,7 @@ class ChangeLog:
             return []
         stored = None if change.measured is None else change.measured.comparison
         is_final = is_settled(stored) and (report.change is None or change.outcome is Outcome.WORSE)
-        if is_final or (baseline := _decode(_BASIS, change.settings[0].predicted)) is None:
+        if is_final or (baseline := decode_json(change.settings[0].predicted or b"", ChangeBasis)) is None:
             return []
         comparison = measure_change(baseline.before, report, change.time, self.rules)
         if comparison is None or comparison.outcome is change.outcome:
@@ -216,14 +213,6 @@ class ChangeLog:
             measured = replace(measured, patches_back=back.patches)
         self._store.set_outcome(change.id, None, msgspec.json.encode(measured))
         return list_changes(self._store, operator, time, self.rules, limit=1)
-
-
-def _decode(decoder: "msgspec.json.Decoder[_Decoded]", document: bytes | None) -> _Decoded | None:
-    """Decode a document; None if it is missing or of another version."""
-    try:
-        return None if document is None else decoder.decode(document)
-    except msgspec.DecodeError:
-        return None
 
 
 def _group_by_time(rows: Sequence[ChangeRow]) -> Iterator[list[ChangeRow]]:
@@ -248,12 +237,12 @@ def list_changes(
 
 def _make_change(rows: Sequence[ChangeRow], following: float | None, now: float, rules: ChangeRules) -> Change:
     first = rows[0]
-    measured = _decode(_MEASUREMENT, first.measured)
+    measured = decode_json(first.measured or b"", ChangeMeasurement)
     return Change(
         id=first.id,
         time=first.time,
         settings=tuple(rows),
-        predicted=_decode(_PREDICTION, first.predicted),
+        predicted=decode_json(first.predicted or b"", ChangePrediction),
         measured=measured,
         state=get_change_state(None if measured is None else measured.comparison, first.time, following, now, rules),
         following=following,

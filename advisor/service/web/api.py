@@ -39,6 +39,7 @@ from advisor.service.web.request_args import (
     parse_number,
 )
 from advisor.service.web.whatif_requests import make_refusal, make_run_values, start_whatif
+from advisor.sources.text.json_text import JSON_ERRORS
 
 _JSON: Final = "application/json"
 _MAX_LIMIT: Final = 500
@@ -150,7 +151,7 @@ def _start_whatif(service: Service, name: str) -> Response:
         abort(HTTPStatus.UNSUPPORTED_MEDIA_TYPE, f"send the settings as {_JSON}")
     try:
         settings = msgspec.json.decode(request.get_data(), type=_Settings)
-    except msgspec.MsgspecError as error:
+    except JSON_ERRORS as error:
         abort(HTTPStatus.BAD_REQUEST, f"the settings are not valid: {error}")
     try:
         run = start_whatif(service, status, settings.texts())

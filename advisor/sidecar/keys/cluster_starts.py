@@ -20,7 +20,7 @@ def count_ready_workers(cluster: ObservedObject, pods: Sequence[ObservedObject])
     """
     if cluster.ready_workers is not None:
         return cluster
-    workers = (pod for pod in pods if pod.labels.get("ray.io/node-type") != "head")
+    workers = (pod for pod in pods if pod.node_type != "head")
     return replace(cluster, ready_workers=sum(bool(pod.ready) for pod in workers))
 
 

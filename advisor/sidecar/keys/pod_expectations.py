@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from advisor.knowledge.defaults import EXPECTATION_CREATE_TIMEOUT_SECONDS
-from advisor.sources.kubernetes.kinds import ObservedObject
+from advisor.sources.kubernetes.kinds import GROUP_LABEL, ObservedObject
 
 _TERMINATING_SECONDS: Final = 60.0
 """Time after which a terminating Pod is stuck: twice the default grace period."""
@@ -135,7 +135,7 @@ class PodExpectations:
         }
         for pod in pods:
             # The head's label differs from its group's name in the log.
-            group = _HEAD if pod.labels.get("ray.io/node-type") == _HEAD else pod.labels.get("ray.io/group", "")
+            group = _HEAD if pod.node_type == _HEAD else pod.labels.get(GROUP_LABEL, "")
             digests[group] = digests.get(group, 0) ^ hash(pod.name)
         changed = {group for group, digest in digests.items() if group not in before or before[group].digest != digest}
         self._members = tuple(

@@ -15,7 +15,7 @@ from advisor.sidecar.settings import LogPod, Settings
 from advisor.simulator.queueing.informer import Change
 from advisor.sources.kubernetes.api.client import ClientSettings, KubeClient, connect
 from advisor.sources.kubernetes.api.reader import KubeError
-from advisor.sources.kubernetes.kinds import PODS, ObservedObject
+from advisor.sources.kubernetes.kinds import ObservedObject
 from advisor.sources.kubernetes.pod_log import OPERATOR_SELECTORS, LogSource, PodLog, get_pod, make_pod_finder
 from advisor.sources.logs.operator_log import LogParser
 
@@ -88,12 +88,10 @@ class OperatorLog:
                 self._read_exit(pod, statement)
 
     def _read_exit(self, pod: ObservedObject, statement: Statement) -> None:
-        path = f"{PODS.path(pod.namespace, pod.name)}/log"
-        lines = str(_PREVIOUS_LINES)
         try:
             with closing(make_client(self._settings)) as client:
-                text = client.get_text(
-                    path, "Pod/log", container=statement.about, previous="true", timestamps="true", tailLines=lines
+                text = client.get_log(
+                    pod.namespace, pod.name, statement.about, previous="true", tailLines=str(_PREVIOUS_LINES)
                 )
         except KubeError as error:
             _LOG.warning("cannot read the log of the operator's previous container: %s", error)
