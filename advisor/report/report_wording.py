@@ -19,6 +19,7 @@ from advisor.model.formatting import (
     get_setting_name,
 )
 from advisor.model.report import EpisodeReport, Figure, Report
+from advisor.model.results.fleet import FleetVerdict
 from advisor.model.signal import MAX_SHOWN_SPREAD, Unit
 from advisor.model.start import START_PHASES, StartPhase
 
@@ -124,14 +125,20 @@ def profile_line(report: Report, *, verbose: bool = False) -> str:
     return f"Profile {used.name} ({used.title}): {used.why}."
 
 
+def format_setting_changes(advice: Advice | FleetVerdict) -> str:
+    """Format the advised changes of settings; "" if there is none."""
+    moved = ((name, knob) for name, knob in advice.knobs() if knob.moves)
+    return ", ".join(format_setting_change(name, knob.current, knob.value) for name, knob in moved)
+
+
 def summarise_advice(report: Report) -> str:
     """Summarise the advice: what to set, what to keep, or which figure would decide."""
     knobs = report.advice.knobs()
     changed = [format_setting_change(name, knob.current, knob.value) for name, knob in knobs if knob.should_change]
     first = report.findings[0]
     if report.advice.upgrade is not None:
-        changed = [format_setting_change(name, knob.current, knob.value) for name, knob in knobs if knob.moves]
-        return f"U{report.advice.upgrade.summary[1:]}." + (f" Also set {', '.join(changed)}." if changed else "")
+        moved = format_setting_changes(report.advice)
+        return f"U{report.advice.upgrade.summary[1:]}." + (f" Also set {moved}." if moved else "")
     if changed and first.until is None and rule_for(first.code).is_about_stuck_objects:
         return f"No operator setting helps this. For the load on the operator, set {', '.join(changed)}."
     if changed:

@@ -8,7 +8,7 @@ from typing import Final
 from advisor.analysis.whatif import wording as whatif_wording
 from advisor.model.advice import Patch
 from advisor.model.finding import Finding, FindingCode, Severity
-from advisor.model.formatting import describe_quantity, format_setting_change, format_value
+from advisor.model.formatting import describe_quantity, format_value
 from advisor.model.reason import Reason
 from advisor.model.report import Report
 from advisor.model.results.comparison import PredictionResult
@@ -64,9 +64,9 @@ def _describe_verdict(verdict: FleetVerdict) -> Iterator[str]:
         yield f"{now} {verdict.finding}"
     if verdict.queue_wait_seconds_now is not None:
         yield f"mean queue wait {format_value(verdict.queue_wait_seconds_now, Unit.SECONDS)}"
-    moved = [format_setting_change(name, knob.current, knob.value) for name, knob in verdict.knobs() if knob.moves]
+    moved = report_wording.format_setting_changes(verdict)
     purpose = " for the next such load" if moved and verdict.is_over else ""
-    yield f"advised{purpose}: {', '.join(moved) or 'no change of settings'}"
+    yield f"advised{purpose}: {moved or 'no change of settings'}"
 
 
 def _rank_state(state: OperatorState) -> tuple[int, float, str]:

@@ -7,9 +7,8 @@ from typing import Any, Final
 from flask import request, url_for
 
 from advisor.model.finding import FindingCode
-from advisor.model.formatting import UNKNOWN, format_age, format_setting_change, format_value
+from advisor.model.formatting import UNKNOWN, format_age, format_value
 from advisor.model.load_history import KeyHistory, PriorityHistory
-from advisor.model.results.fleet import FleetVerdict
 from advisor.model.signal import Unit
 from advisor.report import document_model as model
 from advisor.report.charts import Chart, Line
@@ -21,11 +20,6 @@ from advisor.service.state.service_state import Service
 from advisor.service.store.records import FailureRow, ReportRow
 from advisor.service.web.page_layout import make_time_span, render_link
 from advisor.service.web.request_args import TIME_RANGES, TimeRange
-
-
-def format_setting_changes(verdict: FleetVerdict) -> Iterator[str]:
-    """Yield the recommended changes of settings."""
-    return (format_setting_change(name, knob.current, knob.value) for name, knob in verdict.knobs() if knob.moves)
 
 
 def make_health_badge(health: Health) -> Span:

@@ -26,7 +26,7 @@ from advisor.report.document_model import (
 )
 from advisor.report.documents.report import make_report_document
 from advisor.report.rendering.html_renderer import render_sections
-from advisor.report.report_wording import format_utc
+from advisor.report.report_wording import format_setting_changes, format_utc
 from advisor.service.state.change_log import list_changes
 from advisor.service.state.freshness import (
     Health,
@@ -45,7 +45,6 @@ from advisor.service.web.pages.compare import earlier_links
 from advisor.service.web.pages.components import (
     describe_failure,
     format_seconds,
-    format_setting_changes,
     make_health_badge,
     make_report_link,
 )
@@ -164,7 +163,7 @@ def _earlier_reports(service: Service, row: ReportRow | None) -> Iterator[Sectio
             make_report_link(earlier),
             Health.from_severity(earlier.verdict.severity_now).label,
             _describe_finding(earlier.verdict),
-            ", ".join(format_setting_changes(earlier.verdict)) or "keep all",
+            format_setting_changes(earlier.verdict) or "keep all",
             format_seconds(earlier.verdict.queue_wait_seconds_now),
         )
         for earlier in reports

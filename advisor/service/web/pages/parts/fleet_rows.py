@@ -13,6 +13,7 @@ from advisor.model.formatting import UNKNOWN, format_age
 from advisor.report.document_model import Chart, Line, Row, Span
 from advisor.report.rendering.html_renderer import render_line
 from advisor.report.rendering.markup import Markup, element, join
+from advisor.report.report_wording import format_setting_changes
 from advisor.report.summary import Summary, make_summary
 from advisor.service.state.freshness import Health, Outdated, get_data_age_seconds, get_platform_health
 from advisor.service.state.notice_wording import describe_problem, is_leading
@@ -22,7 +23,6 @@ from advisor.service.store.records import OperatorStatus, RecentVerdict, ReportR
 from advisor.service.web.page_layout import is_export
 from advisor.service.web.pages.components import (
     format_seconds,
-    format_setting_changes,
     make_finding_link,
     make_health_badge,
 )
@@ -160,7 +160,7 @@ class FleetRows:
         code = make_finding_link(verdict.finding)
         segments = make_segments(trend.reports, now, self._service.stale_after())
         finding: tuple[str | Span, ...] = (code,)
-        step: Line = ", ".join(format_setting_changes(verdict)) or "nothing"
+        step: Line = format_setting_changes(verdict) or "nothing"
         if outdated is not None:
             segments = mark_unknown(segments, now - age_seconds)
             was_ok = verdict.severity_now is Severity.INFO
