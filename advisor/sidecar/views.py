@@ -4,10 +4,9 @@ from dataclasses import dataclass, field
 
 from advisor.model.signal import Quality
 from advisor.sidecar.runtime.metrics import HistogramSnapshot
+from advisor.simulator.queueing.types import to_ns
 
-DURATION_BOUNDS_NS = tuple(
-    round(seconds * 1e9) for seconds in (0.001, 0.01, 0.05, 0.1, 0.5, 1.0, 5.0, 10.0, 30.0, 60.0, 300.0, 600.0)
-)
+DURATION_BOUNDS_NS = tuple(map(to_ns, (0.001, 0.01, 0.05, 0.1, 0.5, 1.0, 5.0, 10.0, 30.0, 60.0, 300.0, 600.0)))
 """Buckets of the sidecar's own durations, 1 ms to 600 s."""
 
 

@@ -8,10 +8,10 @@ from hypothesis import strategies as st
 
 from advisor.sidecar.log.log_reader import QueueItem
 from advisor.sidecar.shadow.reconcile_tracker import ReconcileEnded, ReconcileStarted
-from advisor.sidecar.shadow.shadow_controller import NO_PRIORITIES, ShadowController, as_ns
+from advisor.sidecar.shadow.shadow_controller import NO_PRIORITIES, ShadowController
 from advisor.sidecar.views import PriorityView
 from advisor.simulator.queueing.handlers import LOW_PRIORITY
-from advisor.simulator.queueing.types import IMMEDIATE, AddOptions
+from advisor.simulator.queueing.types import IMMEDIATE, AddOptions, to_ns
 
 LOW = AddOptions(priority=LOW_PRIORITY)
 
@@ -25,7 +25,7 @@ class World:
 
     def add(self, time: float, *keys: str, options: AddOptions = IMMEDIATE) -> None:
         """Enqueue keys, as watch events do."""
-        self.shadow.add(as_ns(time), options, *keys)
+        self.shadow.add(to_ns(time), options, *keys)
 
     def begin(self, time: float, *keys: str) -> None:
         """Start a reconcile of each key."""
@@ -75,7 +75,7 @@ class TestReconciles:
         found = world.view(13.0)
         assert (found.active_workers, found.adds) == (0, 1)
         assert found.results == {"success": 1, "error": 0, "requeue": 0, "requeue_after": 0}
-        assert found.time.sum_ns == as_ns(0.5)
+        assert found.time.sum_ns == to_ns(0.5)
         assert (world.shadow.unseen, world.shadow.unexplained) == (0, 0)
 
     def test_a_requeue_keeps_the_priority(self, world: World) -> None:
@@ -97,7 +97,7 @@ class TestReconciles:
             assert world.end(time, "a", failed=is_failed) == "-100"
             delay = {0.0: 0.005, 1.0: 0.01, 2.0: 0.02, 3.0: None, 4.0: 0.005}[time]
             due = world.shadow._queue.waits_until_ns("a")
-            assert due == (None if delay is None else as_ns(time + delay))
+            assert due == (None if delay is None else to_ns(time + delay))
         assert world.view(5.0, "-100").results == {"success": 1, "error": 4, "requeue": 0, "requeue_after": 0}
 
     def test_event_during_reconcile_makes_a_blocked_key(self, world: World) -> None:
@@ -128,7 +128,7 @@ class TestReconciles:
         world.end(1.0, "a", requeue=2.0)
         late = ReconcileEnded(began, 1.5, 1.5, exact=False, failed=True, backoff=True, late=True)
         assert world.shadow.end_reconcile(late) == NO_PRIORITIES
-        assert world.shadow._queue.waits_until_ns("a") == as_ns(1.505)
+        assert world.shadow._queue.waits_until_ns("a") == to_ns(1.505)
         world.shadow.tick(2.0)
         assert world.shadow.depth() == {"-100": 1}
         assert sum(world.view(2.0, "-100").results.values()) == 1
@@ -341,7 +341,7 @@ class TestScraped:
     def test_unexplained_start_overtakes_no_key(self, world: World) -> None:
         world.add(0.0, "first", "second")
         world.begin(6.0, "unexplained")
-        world.add(6.0, "due", options=AddOptions(after_ns=as_ns(0.5)))
+        world.add(6.0, "due", options=AddOptions(after_ns=to_ns(0.5)))
         world.begin(6.2, "due")
         world.shadow.tick(8.0)
         world.shadow.add_scrape(8.0, {"0": 1.0})
@@ -399,16 +399,16 @@ class TestScraped:
 class TestContent:
     def test_dump_keeps_matching_keys_unchanged(self, world: World) -> None:
         world.add(0.0, "ready")
-        world.add(0.0, "waits", options=AddOptions(after_ns=as_ns(100.0)))
+        world.add(0.0, "waits", options=AddOptions(after_ns=to_ns(100.0)))
         world.shadow.content(10.0, [QueueItem("ready", 0, None), QueueItem("waits", 0, 100.001)])
         assert (world.shadow.unseen, world.shadow.unexplained) == (0, 0)
-        assert world.shadow._queue.waits_until_ns("waits") == as_ns(100.0)
+        assert world.shadow._queue.waits_until_ns("waits") == to_ns(100.0)
         world.begin(12.0, "ready")
         assert world.wait(12.0) == (1, 12.0)
 
     def test_dump_drops_keys_it_does_not_list(self, world: World) -> None:
         world.add(0.0, "ready")
-        world.add(0.0, "waits", options=AddOptions(after_ns=as_ns(100.0)))
+        world.add(0.0, "waits", options=AddOptions(after_ns=to_ns(100.0)))
         world.shadow.content(10.0, [])
         assert world.shadow._queue.pending() == ()
         assert world.shadow.unseen == 1
@@ -432,7 +432,7 @@ class TestContent:
         world.shadow.content(10.0, [QueueItem("a", theirs, None)])
         assert world.shadow.depth() == {str(mine): 0, str(theirs): 1}
         assert (world.shadow.unseen, world.shadow.unexplained) == (0, 0)
-        assert world.shadow._raised_ns == {"a": as_ns(10.0)}
+        assert world.shadow._raised_ns == {"a": to_ns(10.0)}
         world.begin(12.0, "a")
         assert world.wait(12.0, str(theirs)) == (1, 12.0)
 
@@ -441,13 +441,13 @@ class TestContent:
         world.shadow.content(10.0, [QueueItem("a", 0, 15.0)])
         assert world.shadow.depth() == {"0": 0}
         assert world.shadow.unseen == 1
-        assert world.shadow._queue.waits_until_ns("a") == as_ns(15.0)
+        assert world.shadow._queue.waits_until_ns("a") == to_ns(15.0)
 
     @pytest.mark.parametrize("due", [None, 40.0, 200.0])
     def test_dump_corrects_the_due_time(self, world: World, due: float | None) -> None:
-        world.add(0.0, "a", options=AddOptions(after_ns=as_ns(100.0)))
+        world.add(0.0, "a", options=AddOptions(after_ns=to_ns(100.0)))
         world.shadow.content(10.0, [QueueItem("a", 0, due)])
-        assert world.shadow._queue.waits_until_ns("a") == (None if due is None else as_ns(due))
+        assert world.shadow._queue.waits_until_ns("a") == (None if due is None else to_ns(due))
         assert world.shadow.depth() == ({"0": 1} if due is None else {})
 
     @given(
@@ -463,7 +463,7 @@ class TestContent:
         world = World()
         world.begin(0.0, *sorted(busy))
         for key, (priority, after) in mine.items():
-            world.add(1.0, key, options=AddOptions(after_ns=as_ns(after), priority=priority))
+            world.add(1.0, key, options=AddOptions(after_ns=to_ns(after), priority=priority))
         items = [QueueItem(key, priority, due) for key, (priority, due) in theirs.items()]
         world.shadow.content(20.0, items)
         queue = world.shadow._queue
@@ -472,7 +472,7 @@ class TestContent:
         for key, (priority, due) in theirs.items():
             assert found[key][0] == priority
             assert (found[key][1] is None) is (due is None)
-            assert due is None or abs((found[key][1] or 0) - as_ns(due)) <= as_ns(1.0)
+            assert due is None or abs((found[key][1] or 0) - to_ns(due)) <= to_ns(1.0)
         for label, depth in world.shadow.depth().items():
             assert depth == sum(1 for priority, due in theirs.values() if due is None and str(priority) == label)
 
@@ -504,8 +504,8 @@ class TestClassicQueue:
         for number in range(102):
             classic.begin(0.0, f"k{number}")
             classic.end(0.0, f"k{number}", failed=True)
-        assert classic.shadow._queue.waits_until_ns("k99") == as_ns(0.005)
-        assert classic.shadow._queue.waits_until_ns("k101") == as_ns(0.2)
+        assert classic.shadow._queue.waits_until_ns("k99") == to_ns(0.005)
+        assert classic.shadow._queue.waits_until_ns("k101") == to_ns(0.2)
 
 
 class TestViews:

@@ -7,7 +7,7 @@ from advisor.diagnosis.rule import Rule
 from advisor.diagnosis.thresholds import Thresholds
 from advisor.knowledge.metrics.metric import Metric
 from advisor.knowledge.profile import Default, Knob, Profile
-from advisor.model.formatting import format_setting, get_setting_name
+from advisor.model.formatting import format_setting, format_workers, get_setting_name
 from advisor.report.document_model import PIPE_WIDTH
 
 _LABEL_WIDTH = 16
@@ -79,7 +79,7 @@ def _rows(profile: Profile) -> Iterator[tuple[str, str]]:
         yield from (("", f"default {text}") for text in describe_defaults(name, knob))
     for controller in profile.controllers:
         workers = controller.workers
-        fixed = "" if workers is None else f"always {workers} worker{'s' if workers > 1 else ''}"
+        fixed = "" if workers is None else f"always {format_workers(workers)}"
         waits = {True: "waits for others than the API server", False: "calls the API server alone", None: ""}
         about = ", ".join(filter(None, (fixed, waits[controller.external_calls]))) or "nothing else is known"
         yield f"controller {controller.name}", f"{about} ({controller.source})"

@@ -20,6 +20,7 @@ from advisor.service.demo.story import FULL_NAMESPACE, PAST_BURST, START, Chapte
 from advisor.signals.samples.series_names import SELECTION
 from advisor.simulator.metrics import Family, SimulatedOperator
 from advisor.simulator.parameters import Faults, OperatorSettings, WorldParameters
+from advisor.simulator.queueing.types import NANOSECONDS_PER_SECOND, to_ns
 from advisor.simulator.simulation import Simulation
 from advisor.simulator.workload import Arrival, Deletion, Existing, Restart, Slowdown, Workload, Writer
 from advisor.sources.files.workload_file import WorkloadFile
@@ -51,7 +52,6 @@ _HOT_KEY: Final = "team-a/standing-0"
 """The RayCluster that another client writes to."""
 _DOWN_SECONDS: Final = 2.0
 _SEED: Final = 10
-_SECOND_NS: Final = 1_000_000_000
 _FOREVER_SECONDS: Final = 1e9
 AdvisedSettings = Callable[[], OperatorSettings | None]
 """Returns the settings that the last report advises, None without advice."""
@@ -102,7 +102,7 @@ class DemoOperator:
     @property
     def seconds(self) -> float:
         """Virtual time of its run."""
-        return self._operator.simulation.engine.now_ns / 1e9
+        return self._operator.simulation.engine.now_ns / NANOSECONDS_PER_SECOND
 
     @property
     def version(self) -> str:
@@ -129,7 +129,7 @@ class DemoOperator:
 
     def play(self, to_seconds: float) -> None:
         """Run up to a virtual time without waiting."""
-        self._operator.live(round(to_seconds * 1e9))
+        self._operator.live(to_ns(to_seconds))
 
     def answer(self, selection: Selection) -> Exposition | None:
         """Return the result of a scrape now, None while it is down."""
@@ -275,7 +275,7 @@ class _StoryWorkload:
                 slowdowns=() if chapter.slow_factor == 1.0 else (slowdown,),
             )
         )
-        self._simulation.engine.at(round(end * _SECOND_NS), self._begin, number + 1)
+        self._simulation.engine.at(to_ns(end), self._begin, number + 1)
 
     def _settings(self, chapter: Chapter) -> OperatorSettings | None:
         """Return the settings for a restart, None if nothing would change."""

@@ -64,8 +64,7 @@ def count_affected(report: Report, problem: Problem) -> int:
     """Return how many objects a problem holds up: those of its stated reasons, or else the peak backlog."""
     if problem.reasons:
         return sum(reason.object_count for reason in problem.reasons)
-    depths = (figure.value for name, figure in report.figures.items() if name.endswith(".backlog_peak"))
-    return round(max(depths, default=0.0))
+    return round(report.find_largest("backlog_peak") or 0.0)
 
 
 def _join(*lines: str) -> str:

@@ -20,6 +20,7 @@ from advisor.sidecar.keys.key_state import KeyStateView
 from advisor.sidecar.process import SelfView
 from advisor.sidecar.runtime.metrics import ControllerSnapshot, Families, HistogramSnapshot, add_controller
 from advisor.sidecar.views import HotKey, KeysView, KeyTotal, PeaksView, PriorityView, ShadowView
+from advisor.simulator.queueing.types import to_ns
 
 if TYPE_CHECKING:
     # Only for annotations: without watches there is no client.
@@ -30,10 +31,9 @@ OTHER = "other"
 """Value of the label `object_name` for all objects without series of their own."""
 _MAX_HOT_KEYS = 10
 _KEY_FAMILIES = (sidecar.KEY_BUSY, sidecar.KEY_RECONCILES, sidecar.KEY_ERRORS, sidecar.KEY_CONFLICTS)
-_SECOND_NS = 1_000_000_000
 # A subset of controller-runtime's bounds: its 12 and 40 buckets for each controller would be most of the series.
-_QUEUE_BOUNDS_NS = (_SECOND_NS,)
-_RECONCILE_BOUNDS_NS = (_SECOND_NS // 10,)
+_QUEUE_BOUNDS_NS = (to_ns(1.0),)
+_RECONCILE_BOUNDS_NS = (to_ns(0.1),)
 # The sidecar's own metrics are never dropped, as they report missing series.
 _DROPPABLE = tuple(exposed.family for exposed in reversed(EXPOSED) if exposed.section is not Section.SELF)
 

@@ -15,9 +15,9 @@ from advisor.knowledge.logs import LOGGERS
 from advisor.sidecar.keys.top_key_tracker import AgingTop
 from advisor.sidecar.views import HotKey, Reconcile
 from advisor.signals.objects.writers import find_main_writer
+from advisor.simulator.queueing.types import NANOSECONDS_PER_SECOND, to_ns
 from advisor.sources.kubernetes.kinds import ObservedObject, list_last_managers
 
-_NANOSECONDS = 1e9
 _PANE_SECONDS = 2.5
 _KIND_OF = {spec.controller: spec.key_field for spec in LOGGERS}
 _KINDS = frozenset(_KIND_OF.values())
@@ -80,7 +80,7 @@ class _Work:
         return self.by_key.get(key, 0) / self.whole if self.whole > 0 else 0.0
 
     def workers(self, key: str) -> float:
-        return self.by_key.get(key, 0) / _NANOSECONDS / self.seconds
+        return self.by_key.get(key, 0) / NANOSECONDS_PER_SECOND / self.seconds
 
 
 class HotKeys:
@@ -148,7 +148,7 @@ class HotKeys:
         since = controller.busy.since(now, seconds)
         by_key, whole = controller.busy.sums(since)
         for reconcile in running:
-            busy = round(max(0.0, min(reconcile.seen, now) - max(reconcile.began, since)) * _NANOSECONDS)
+            busy = to_ns(max(0.0, min(reconcile.seen, now) - max(reconcile.began, since)))
             by_key[reconcile.key] = by_key.get(reconcile.key, 0) + busy
             whole += busy
         return _Work(now - since, by_key, whole)

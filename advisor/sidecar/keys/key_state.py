@@ -22,13 +22,13 @@ from advisor.sidecar.runtime.metrics import HistogramSnapshot
 from advisor.sidecar.views import Reconcile
 from advisor.signals.objects.start_phases import is_quota_refusal
 from advisor.simulator.queueing.metrics import DurationHistogram
-from advisor.simulator.queueing.types import NANOSECONDS_PER_SECOND
+from advisor.simulator.queueing.types import to_ns
 from advisor.sources.kubernetes.kinds import ObservedObject
 
 NOTED_SUBJECTS: Final = frozenset({Subject.POD_CREATED, Subject.EXPECTATION, Subject.ERROR})
 """Log records that `KeyState.add_record` takes."""
 _CLUSTER: Final = "raycluster"
-_START_BOUNDS_NS: Final = tuple(seconds * NANOSECONDS_PER_SECOND for seconds in (5, 30, 120, 600))
+_START_BOUNDS_NS: Final = tuple(to_ns(seconds) for seconds in (5, 30, 120, 600))
 _START_REQUEUE_SECONDS: Final = 10.0
 """An image pull or a quota's refusal changes the phase without a change of an object."""
 _LONGEST_START_REQUEUE_SECONDS: Final = 120.0
@@ -230,7 +230,7 @@ class KeyState:
         state.start = None
         if current.created is not None and current.created >= self._since:
             for phase, seconds in phases.items():
-                self._starts[phase].observe(round(seconds * NANOSECONDS_PER_SECOND))
+                self._starts[phase].observe(to_ns(seconds))
         return math.inf
 
     def _drop_unseen(self, now: float) -> None:

@@ -11,10 +11,10 @@ from heapq import heapify, heapreplace
 from typing import NamedTuple
 
 from advisor.sidecar.views import KeysView, KeyTotal, Reconcile
+from advisor.simulator.queueing.types import NANOSECONDS_PER_SECOND, to_ns
 
 DEFAULT_PLACES = 20
 """Number of keys with series of their own."""
-_NANOSECONDS = 1_000_000_000
 _RANKED = 256
 """Number of ranked keys; includes each key with more than 1/256 of a measure."""
 _BOUNDED = 1024
@@ -124,14 +124,14 @@ class _Counts:
         return KeyTotal(
             controller=controller,
             key=key,
-            busy_seconds=self.busy_ns / _NANOSECONDS,
+            busy_seconds=self.busy_ns / NANOSECONDS_PER_SECOND,
             reconciles=self.reconciles,
             errors=self.errors,
             conflicts=self.conflicts,
         )
 
 
-_MIN_TOTALS = (_NANOSECONDS, 20, 5, 5, 20)
+_MIN_TOTALS = (NANOSECONDS_PER_SECOND, 20, 5, 5, 20)
 """Minimum total of each measure for its shares to be meaningful."""
 
 
@@ -204,7 +204,7 @@ class TopKeyTracker:
         """Add an ended reconcile."""
         key = _Key(reconcile.controller, reconcile.key)
         counts = _Counts(
-            busy_ns=max(0, round((reconcile.ended - reconcile.began) * _NANOSECONDS)),
+            busy_ns=max(0, to_ns(reconcile.ended - reconcile.began)),
             reconciles=1,
             errors=int(reconcile.failed),
             conflicts=int(reconcile.conflict),
@@ -228,7 +228,7 @@ class TopKeyTracker:
         return KeysView(
             totals=tuple(counts.total(*key) for key, counts in heaviest_first),
             rest=tuple(counts.total(controller, "") for controller, counts in sorted(self._rest.items())),
-            error_seconds={name: bound / _NANOSECONDS for name, bound in sorted(self._bounds().items())},
+            error_seconds={name: bound / NANOSECONDS_PER_SECOND for name, bound in sorted(self._bounds().items())},
         )
 
     def _review(self) -> None:
@@ -285,14 +285,14 @@ class AgingTop:
     def add_span(self, begin: float, end: float, key: str) -> None:
         """Add the nanoseconds between two times, each to its pane."""
         if begin <= end and self._number(begin) == self._number(end):
-            self.add(end, key, round((end - begin) * _NANOSECONDS))
+            self.add(end, key, to_ns(end - begin))
             return
         last = self._number(end)
         for number in range(max(self._number(begin), last - self._panes_kept), last + 1):
             start = number * self._pane_seconds
             seconds = min(end, start + self._pane_seconds) - max(begin, start)
             if seconds > 0.0:
-                self.add(max(begin, start), key, round(seconds * _NANOSECONDS))
+                self.add(max(begin, start), key, to_ns(seconds))
 
     def since(self, now: float, seconds: float) -> float:
         """Return the Unix time at which a window of some seconds starts."""

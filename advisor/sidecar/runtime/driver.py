@@ -14,7 +14,7 @@ from advisor.sidecar.runtime.metrics import ControllerSnapshot
 from advisor.simulator.queueing.controller_loop import ControllerLoop
 from advisor.simulator.queueing.outcome import SUCCESS, ReconcileOutcome, make_error_outcome
 from advisor.simulator.queueing.priority_queue import PriorityQueue
-from advisor.simulator.queueing.types import IMMEDIATE, NANOSECONDS_PER_SECOND, AddOptions, Handoff
+from advisor.simulator.queueing.types import IMMEDIATE, NANOSECONDS_PER_SECOND, AddOptions, Handoff, to_ns
 
 _LOGGER = logging.getLogger("advisor.runtime")
 
@@ -130,8 +130,4 @@ class Driver:
         except Exception as error:
             _LOGGER.exception("%s: reconcile of %s failed", self.name, key)
             return make_error_outcome(error)
-        return (
-            SUCCESS
-            if seconds is None
-            else ReconcileOutcome(requeue_after_ns=max(1, round(seconds * NANOSECONDS_PER_SECOND)))
-        )
+        return SUCCESS if seconds is None else ReconcileOutcome(requeue_after_ns=max(1, to_ns(seconds)))

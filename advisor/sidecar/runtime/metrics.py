@@ -242,7 +242,7 @@ class Families:
         metric = self._metrics[family.name]
         if not isinstance(metric, HistogramMetricFamily):
             raise TypeError(f"{family.name} is not a histogram")
-        metric.add_metric(labels, list(histogram.cumulative()), histogram.sum_ns / 1e9)
+        metric.add_metric(labels, list(histogram.cumulative()), histogram.sum_ns / NANOSECONDS_PER_SECOND)
 
     @property
     def series(self) -> int:
@@ -274,8 +274,8 @@ def add_controller(families: Families, snapshot: ControllerSnapshot) -> None:
     families.add(RETRIES, queue, snapshot.retries)
     families.observe(QUEUE_DURATION, queue, snapshot.queue_duration)
     families.observe(WORK_DURATION, queue, snapshot.work_duration)
-    families.add(UNFINISHED_WORK, queue, snapshot.unfinished_work_ns / 1e9)
-    families.add(LONGEST_RUNNING, queue, snapshot.longest_running_ns / 1e9)
+    families.add(UNFINISHED_WORK, queue, snapshot.unfinished_work_ns / NANOSECONDS_PER_SECOND)
+    families.add(LONGEST_RUNNING, queue, snapshot.longest_running_ns / NANOSECONDS_PER_SECOND)
     for result, count in snapshot.reconciles.items():
         families.add(RECONCILES, (name, result.value), count)
     families.add(RECONCILE_ERRORS, controller, snapshot.errors)

@@ -9,10 +9,10 @@ from advisor.model.inputs.source_data import LogRecord, Subject
 from advisor.sidecar.embedded.embedded_operator import RULES
 from advisor.sidecar.log.log_reader import QueueContent
 from advisor.sidecar.shadow.reconcile_tracker import Gauges, ReconcileEnded, ReconcileStarted, ReconcileTracker
-from advisor.sidecar.shadow.shadow_controller import NO_PRIORITIES, ShadowController, as_ns
+from advisor.sidecar.shadow.shadow_controller import NO_PRIORITIES, ShadowController
 from advisor.simulator.queueing.handlers import is_unchanged
 from advisor.simulator.queueing.informer import Change, ChangeType
-from advisor.simulator.queueing.types import AddOptions
+from advisor.simulator.queueing.types import AddOptions, to_ns
 from advisor.sources.kubernetes.kinds import ObservedObject
 
 _ONE_START_SECONDS = 10.0
@@ -66,7 +66,7 @@ class EventCorrelator:
         if change.type is ChangeType.UPDATE and is_unchanged(change):
             # The sidecar repeated its list; the operator did not.
             return
-        now_ns = as_ns(time)
+        now_ns = to_ns(time)
         for name, rules in RULES.items():
             for kind, watch in rules.watches:
                 if kind != obj.kind:

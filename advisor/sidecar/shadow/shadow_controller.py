@@ -23,7 +23,7 @@ from advisor.simulator.queueing.metrics import DurationHistogram
 from advisor.simulator.queueing.pending_keys import PLACE_WAITING, Record
 from advisor.simulator.queueing.priority_queue import ShadowQueue, TakenKey
 from advisor.simulator.queueing.rate_limiters import default_classic_limiter, default_priority_limiter
-from advisor.simulator.queueing.types import IMMEDIATE, NANOSECONDS_PER_SECOND, AddOptions, RetryLimiter
+from advisor.simulator.queueing.types import IMMEDIATE, NANOSECONDS_PER_SECOND, AddOptions, RetryLimiter, to_ns
 
 NO_PRIORITIES = ""
 """Priority label of a classic queue."""
@@ -33,11 +33,6 @@ _LATE_EVENT_NS = 50_000_000
 """Longest delay of a watch event that counts as the cause of an unexplained reconcile."""
 _RESULTS = ("success", "error", "requeue", "requeue_after")
 _LOW = AddOptions(priority=LOW_PRIORITY)
-
-
-def as_ns(seconds: float) -> int:
-    """Convert seconds to whole nanoseconds."""
-    return round(seconds * NANOSECONDS_PER_SECOND)
 
 
 class _Priority:
@@ -116,7 +111,7 @@ class ShadowController:
     def start(self, time: float, had: Collection[str] = ()) -> None:
         """Record a start of the controller, which queues all existing objects except those in ``had``."""
         self.stop()
-        self._started_ns = as_ns(time)
+        self._started_ns = to_ns(time)
         self._had.update(had)
 
     def stop(self) -> None:
@@ -140,7 +135,7 @@ class ShadowController:
 
     def start_reconcile(self, event: ReconcileStarted) -> None:
         """Record the start of a reconcile."""
-        now_ns, key = as_ns(event.time), event.key
+        now_ns, key = to_ns(event.time), event.key
         self._early_ns.pop(key, None)
         due_ns = self._queue.waits_until_ns(key)
         if due_ns is not None and due_ns > now_ns + _SETTLED_NS:
@@ -174,7 +169,7 @@ class ShadowController:
 
     def end_reconcile(self, event: ReconcileEnded) -> str:
         """Record the end of a reconcile, requeue its key, and return its priority label."""
-        key, now_ns = event.began.key, as_ns(event.likely_time)
+        key, now_ns = event.began.key, to_ns(event.likely_time)
         if event.late:
             self._add(now_ns, AddOptions(rate_limited=True, priority=self._queue.pending_priority(key)), key)
             return NO_PRIORITIES
@@ -184,19 +179,19 @@ class ShadowController:
         entry = self._by_priority[priority]
         entry.active -= 1
         entry.results[event.result] += 1
-        entry.time.observe(max(0, as_ns(event.time) - as_ns(event.began.time)))
+        entry.time.observe(max(0, to_ns(event.time) - to_ns(event.began.time)))
         if event.backoff:
             self._add(now_ns, AddOptions(rate_limited=True, priority=priority), key)
         else:
             self._queue.forget(key)
             if event.requeue_seconds is not None:
-                self._add(now_ns, AddOptions(after_ns=as_ns(event.requeue_seconds), priority=priority), key)
+                self._add(now_ns, AddOptions(after_ns=to_ns(event.requeue_seconds), priority=priority), key)
         self._queue.done(now_ns, key)
         return self._label(priority)
 
     def tick(self, now: float) -> None:
         """Handle due keys, and record which ranks were overtaken."""
-        now_ns = as_ns(now)
+        now_ns = to_ns(now)
         self._queue.tick(now_ns)
         while self._early_ns and next(iter(self._early_ns.values())) < now_ns - _SETTLED_NS:
             del self._early_ns[next(iter(self._early_ns))]
@@ -216,7 +211,7 @@ class ShadowController:
         first. If it has none, all keys that were ready long before are dropped. The depth error is recorded if all
         objects are known.
         """
-        now_ns = as_ns(time)
+        now_ns = to_ns(time)
         self._queue.tick(now_ns)
         own_depths = self.depth()
         errors = {label: own_depths.get(label, 0) - depths.get(label, 0.0) for label in {**depths, **own_depths}}
@@ -232,7 +227,7 @@ class ShadowController:
 
     def content(self, time: float, items: Iterable[QueueItem]) -> None:
         """Replace the queue's content by an exact queue dump."""
-        now_ns, queue = as_ns(time), self._queue
+        now_ns, queue = to_ns(time), self._queue
         queue.tick(now_ns)
         held = {item.key: item for item in items}
         since_ns: dict[str, int] = {}
@@ -250,7 +245,7 @@ class ShadowController:
         for item in held.values():
             if queue.pending_priority(item.key) is not None:
                 continue
-            after_ns = 0 if item.ready_at is None else max(1, as_ns(item.ready_at) - now_ns)
+            after_ns = 0 if item.ready_at is None else max(1, to_ns(item.ready_at) - now_ns)
             self.unexplained += after_ns == 0 and item.key not in since_ns
             options = AddOptions(after_ns=after_ns, priority=item.priority)
             queue.add(since_ns.get(item.key, now_ns), options, item.key)
@@ -272,7 +267,7 @@ class ShadowController:
 
     def count_waiting(self, now: float) -> int:
         """Count the keys ready for longer than a second, without blocked ones."""
-        settled_ns = as_ns(now) - _SETTLED_NS
+        settled_ns = to_ns(now) - _SETTLED_NS
         return sum(
             entry.ready_since_ns < settled_ns and entry.key not in self._in_progress for entry in self._queue.ready()
         )
@@ -285,7 +280,7 @@ class ShadowController:
 
     def views(self, now: float) -> dict[str, PriorityView]:
         """Return the view of each priority, highest first."""
-        now_ns = as_ns(now)
+        now_ns = to_ns(now)
         oldest_ns: dict[int, int] = {}
         blocked: dict[int, int] = {}
         for record in self._queue.ready():
@@ -326,4 +321,4 @@ def _agrees(record: Record, item: QueueItem) -> bool:
         return False
     if record.place != PLACE_WAITING or item.ready_at is None:
         return record.place != PLACE_WAITING and item.ready_at is None
-    return abs(record.ready_at_ns - as_ns(item.ready_at)) < _SETTLED_NS
+    return abs(record.ready_at_ns - to_ns(item.ready_at)) < _SETTLED_NS
