@@ -6,6 +6,7 @@ import signal
 import socket
 import subprocess
 import sys
+import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -14,6 +15,7 @@ import pytest
 
 from advisor import __version__
 from advisor.cli import entry
+from advisor.sources.net.interruption import first_signal
 from tests.cli.program import COMMAND, EXAMPLE
 from tests.support import HANG_SECONDS, run
 
@@ -94,6 +96,13 @@ cli.main = wait_forever
 main([])
 """
     assert subprocess.run([sys.executable, "-c", program], timeout=HANG_SECONDS, check=False).returncode == 143
+
+
+def test_first_signal_may_take_a_lock_that_the_main_thread_holds() -> None:
+    lock, taken = threading.Lock(), []
+    with first_signal(lambda: taken.append(lock.acquire(timeout=HANG_SECONDS))), lock:
+        signal.raise_signal(signal.SIGINT)
+    assert taken == [True]
 
 
 def test_interrupt_before_first_scrape_exits_3_and_leaves_no_folder(

@@ -118,30 +118,20 @@ def _listen_for_stop() -> Iterator["SimpleQueue[None]"]:
     """Yield a queue that gets an item at the first signal, and exit soon after it."""
     import os
     import threading
-    import time
     from queue import SimpleQueue
 
     from advisor.sources.net.interruption import first_signal
 
     requested: SimpleQueue[None] = SimpleQueue()
-    ends: SimpleQueue[bool] = SimpleQueue()
+    deadline = threading.Timer(_STOP_TIMEOUT_SECONDS, os._exit, (0,))
+    deadline.daemon = True
 
     def stop() -> None:
         requested.put(None)
-        ends.put(True)
+        deadline.start()
 
-    def exit_after_timeout() -> None:
-        if ends.get():
-            time.sleep(_STOP_TIMEOUT_SECONDS)
-            os._exit(0)
-
-    # Started now, since a signal may interrupt the start of another thread.
-    threading.Thread(target=exit_after_timeout, name="end", daemon=True).start()
-    try:
-        with first_signal(stop):
-            yield requested
-    finally:
-        ends.put(False)
+    with first_signal(stop):
+        yield requested
 
 
 def _settings(requested: dict[str, Any]) -> "Settings":

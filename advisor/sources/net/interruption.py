@@ -15,11 +15,16 @@ _WAKE_SECONDS = 0.1
 
 @contextmanager
 def first_signal(act: Callable[[], None]) -> Iterator[None]:
-    """On the first SIGINT or SIGTERM, restore the previous handlers and call ``act``; main thread only."""
+    """On the first SIGINT or SIGTERM, restore the previous handlers and call ``act``; main thread only.
+
+    ``act`` runs in a thread of its own. A handler runs wherever the main thread is, and would wait for ever for a lock
+    that this holds, such as that of an event which it polls.
+    """
     if threading.current_thread() is not threading.main_thread():
         yield
         return
     before = {number: signal.getsignal(number) for number in _SIGNALS}
+    is_signalled = SimpleQueue[bool]()  # its put is safe in a handler
 
     def restore() -> None:
         for number, handler in before.items():
@@ -27,14 +32,22 @@ def first_signal(act: Callable[[], None]) -> Iterator[None]:
 
     def handle(_number: int, _frame: FrameType | None) -> None:
         restore()
-        act()
+        is_signalled.put(True)
 
+    def wait() -> None:
+        if is_signalled.get():
+            act()
+
+    thread = threading.Thread(target=wait, name="first-signal", daemon=True)
+    thread.start()
     for number in _SIGNALS:
         signal.signal(number, handle)
     try:
         yield
     finally:
         restore()
+        is_signalled.put(False)
+        thread.join()
 
 
 @contextmanager
