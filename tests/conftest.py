@@ -1,20 +1,18 @@
 """Fixtures and settings that all tests share."""
 
 import contextlib
-import functools
 import gc
 import importlib
 import os
 import signal
 import sys
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Generator, Iterator
 from pathlib import Path
 from types import ModuleType
 from typing import Final
 
 import hypothesis
 import pytest
-from werkzeug.routing import Rule
 
 from advisor.simulator.simulation import Simulation
 from tests.simulation_cache import CALLERS, simulate_once
@@ -154,20 +152,6 @@ def _fast_simulator(request: pytest.FixtureRequest) -> Iterator[None]:
             patch.setattr(Simulation, "advance", untraced(Simulation.advance))
             for module in CALLERS:
                 patch.setattr(module, "simulate", simulate_once)
-        yield
-
-
-@pytest.fixture(autouse=True, scope="session")
-def _lazy_url_builders() -> Iterator[None]:
-    """Compile a route's URL builder on first use; compiling all takes most of the time of creating an app."""
-    compile_builder = Rule._compile_builder
-
-    def compile_later(rule: Rule, append_unknown: bool) -> Callable[..., object]:
-        get_builder = functools.cache(lambda: compile_builder(rule, append_unknown))
-        return lambda *args, **values: get_builder()(*args, **values)  # noqa: PLW0108 - it delays the call
-
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(Rule, "_compile_builder", compile_later)
         yield
 
 

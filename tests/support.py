@@ -2,6 +2,7 @@
 
 import dataclasses
 import difflib
+import importlib.util
 import os
 import re
 import shutil
@@ -9,6 +10,7 @@ import sys
 import time
 from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
+from types import ModuleType
 from typing import Final, NoReturn
 
 import pytest
@@ -40,6 +42,14 @@ def run(*args: str) -> int:
     code = exit_request.value.code
     assert isinstance(code, int)
     return code
+
+
+def import_file(path: Path) -> ModuleType:
+    """Return a script as a new module, whose functions a test may replace."""
+    spec = importlib.util.spec_from_file_location(path.stem, path)
+    module = importlib.util.module_from_spec(spec)
+    spec.loader.exec_module(module)
+    return module
 
 
 def until(holds: Callable[[], object], seconds: float = HANG_SECONDS) -> None:

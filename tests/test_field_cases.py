@@ -1,14 +1,13 @@
 """What people bring, judged by tests/shared/tools/field.py. A case must stay right once it is listed."""
 
 import contextlib
-import importlib.util
 import sys
 
 import pytest
 from click.testing import CliRunner
 
 from advisor.cli import main
-from tests.support import ROOT, SHARED
+from tests.support import ROOT, SHARED, import_file
 
 FIELD = SHARED / "field"
 RIGHT_CASES = "field-cases.txt"
@@ -31,9 +30,7 @@ def call_in_process(_binary, case, folder, words):
 @pytest.fixture(scope="module")
 def judge():
     """A function that returns the grade of a case, and its faults in words."""
-    spec = importlib.util.spec_from_file_location("field", SHARED / "tools" / "field.py")
-    tool = importlib.util.module_from_spec(spec)
-    spec.loader.exec_module(tool)
+    tool = import_file(SHARED / "tools" / "field.py")
     tool.call = call_in_process
     return lambda name: tool.judge(None, FIELD / name / "case.yaml")
 

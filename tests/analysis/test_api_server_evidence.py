@@ -136,6 +136,7 @@ def test_server_metrics_are_read_through_the_kubeconfig_after_a_failed_read(clus
     answers = iter([b"<html>\n"])
     text = read_server_scrapes("slow-webhook")[0]
     cluster.api.proxied["/metrics"] = lambda: next(answers, text)
+    cluster.hold_scrapes_until(lambda: sum(request.path == "/metrics" for request in cluster.api.requests) > 3)
     report = cluster.analyze("--kubernetes", seconds=1.0)
     assert "api_server.executing_writes_peak" in report["figures"]
 

@@ -25,7 +25,7 @@ EVALUATION_KEYS = ("id", "title", "source", "stated", "expected")
 def cases(shared: Path) -> Iterator[tuple[Path, dict[str, Any]]]:
     """Yield each case's path and expected answer."""
     for path in sorted((shared / "cases").glob("*.facts.yaml")):
-        yield path.resolve(), yaml.safe_load(path.read_text(encoding="utf-8"))["expected"]
+        yield path.resolve(), yaml.load(path.read_bytes(), yaml.CSafeLoader)["expected"]
 
 
 @functools.cache

@@ -47,9 +47,8 @@ def test_listed_functions_are_called_in_order() -> None:
     steps, called = STEP.findall(PAGE.split("## From a file")[0]), dict[tuple[str, str], None]()
 
     def note(frame: FrameType, event: str, _: object) -> None:
-        code = frame.f_code
-        if event == "call" and code.co_filename.startswith(str(PACKAGE)):
-            called.setdefault((Path(code.co_filename).relative_to(PACKAGE).as_posix(), code.co_qualname))
+        if event == "call":
+            called[frame.f_code.co_filename, frame.f_code.co_qualname] = None
 
     world = World(now=time.time())
     with serving(sequence(snapshots())) as server:
@@ -67,4 +66,5 @@ def test_listed_functions_are_called_in_order() -> None:
     assert FIGURE in PAGE
     assert FIGURE in text.replace("<wbr>", "")
     assert len(steps) <= 12
-    assert [function for function in called if function in steps] == steps
+    listed = [(str(PACKAGE / path), name) for path, name in steps]
+    assert [function for function in called if function in listed] == listed

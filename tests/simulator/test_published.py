@@ -33,7 +33,7 @@ DRAIN_NOT_REPRODUCIBLE = {
 def cases(shared: Path) -> Iterator[tuple[str, dict[str, Any]]]:
     """Yield the id and facts of each case."""
     for path in sorted((shared / "cases").glob("*.facts.yaml")):
-        yield path.name[:4], yaml.safe_load(path.read_text(encoding="utf-8"))
+        yield path.name[:4], yaml.load(path.read_bytes(), yaml.CSafeLoader)
 
 
 def figure(name: str, facts: dict[str, Any]) -> float:

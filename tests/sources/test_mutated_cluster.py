@@ -1,6 +1,5 @@
 """Fuzzing of whole commands: `why` and `analyze` get damaged objects, manifests, Ray logs and dashboard answers."""
 
-import importlib.util
 import json
 import os
 from random import Random
@@ -9,7 +8,7 @@ import pytest
 import yaml
 
 from tests.sources.mutated_input import mutate
-from tests.support import SHARED, run
+from tests.support import SHARED, import_file, run
 
 FOLDERS = sorted(path.parent for path in SHARED.glob("field/ray/*/objects.json"))
 SEED = int(os.environ.get("MUTATED_SEED", "1"))
@@ -57,10 +56,7 @@ def damage_objects(random, objects):
 
 @pytest.fixture(scope="module")
 def serve():
-    spec = importlib.util.spec_from_file_location("frozen_cluster", SHARED / "tools" / "frozen_cluster.py")
-    tool = importlib.util.module_from_spec(spec)
-    spec.loader.exec_module(tool)
-    return tool.serve
+    return import_file(SHARED / "tools" / "frozen_cluster.py").serve
 
 
 @pytest.mark.parametrize("seed", range(SEED, SEED + ROUNDS))
