@@ -83,8 +83,8 @@ def _walk(value: object, name: str) -> Iterator[tuple[str, Signal]]:
         for item in value:
             yield from _walk(item, f"{name}.{_item_name(item)}")
     elif isinstance(value, msgspec.Struct):
-        for field in value.__struct_fields__:
-            yield from _walk(getattr(value, field), f"{name}.{field}" if name else field)
+        for field, key in zip(value.__struct_fields__, value.__struct_encode_fields__, strict=True):
+            yield from _walk(getattr(value, field), f"{name}.{key}" if name else key)
 
 
 def _item_name(item: object) -> str:

@@ -3,7 +3,7 @@
 import logging
 import threading
 from dataclasses import replace
-from typing import Final
+from typing import Final, NamedTuple
 
 from advisor.model.inputs.source_data import Selection
 from advisor.service.state.history import SampleHistory
@@ -19,8 +19,18 @@ _MIN_SCRAPE_SECONDS: Final = 1.0
 """The time limit of a scrape is its interval, within these bounds."""
 
 
+class ScrapeSelection(NamedTuple):
+    """Which samples to store; those over `most_samples` per scrape are dropped."""
+
+    selection: Selection = SELECTION
+    most_samples: int = 100_000
+
+
+_DEFAULT_SELECTION: Final = ScrapeSelection()
+
+
 class BackgroundScraper:
-    """Scrapes one endpoint until it is stopped; samples over `max_samples` per scrape are dropped."""
+    """Scrapes one endpoint until it is stopped."""
 
     def __init__(
         self,
@@ -31,8 +41,7 @@ class BackgroundScraper:
         *,
         history: SampleHistory,
         clock: Clock | None = None,
-        selection: Selection = SELECTION,
-        max_samples: int = 100_000,
+        wanted: ScrapeSelection = _DEFAULT_SELECTION,
     ) -> None:
         self.operator = operator
         self.name = f"scrape {operator} {endpoint.instance}"
@@ -41,8 +50,7 @@ class BackgroundScraper:
         self._interval = interval_seconds
         self._history = history
         self._clock = clock or Clock()
-        self._selection = selection
-        self._max_samples = max_samples
+        self._wanted = wanted
         self._not_stored = ""
         self.state = ScrapeState(operator=operator, url=endpoint.url)
 
@@ -61,7 +69,7 @@ class BackgroundScraper:
     def once(self) -> None:
         """Scrape once."""
         time = round(self._clock.wall(), 3)
-        parser = ExpositionParser(self._selection, self._endpoint.instance)
+        parser = ExpositionParser(self._wanted.selection, self._endpoint.instance)
         seconds = min(_MAX_SCRAPE_SECONDS, max(_MIN_SCRAPE_SECONDS, self._interval))
         try:
             content_type = fetch(self._endpoint, self._access, seconds, parser.feed)
@@ -70,7 +78,7 @@ class BackgroundScraper:
             self._record_failure(str(error), getattr(error, "hint", ""))
             return
         self._record_success(time)
-        exposition = exposition._replace(samples=exposition.samples[: self._max_samples])
+        exposition = exposition._replace(samples=exposition.samples[: self._wanted.most_samples])
         try:
             self._history.keep(self.operator, time, exposition)
         except Exception as error:  # noqa: BLE001 - a full disk must not end the scraping

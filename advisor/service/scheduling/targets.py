@@ -24,7 +24,7 @@ from advisor.model.signal import Window
 from advisor.report.report_wording import format_utc
 from advisor.service.background import run_in_background, run_in_worker
 from advisor.service.configuration.operators import OperatorSpec
-from advisor.service.scheduling.background_scraper import BackgroundScraper
+from advisor.service.scheduling.background_scraper import BackgroundScraper, ScrapeSelection
 from advisor.service.scheduling.scheduler import Target
 from advisor.service.state.history import SampleHistory
 from advisor.service.state.object_index import ObjectIndex, ObjectList
@@ -275,6 +275,5 @@ def _make_sidecar_scraper(operator: str, spec: SidecarSpec, history: SampleHisto
         parse_duration(spec.interval),
         history=history,
         clock=clock,
-        selection=SIDECAR_SELECTION,
-        max_samples=_MAX_SIDECAR_SAMPLES,
+        wanted=ScrapeSelection(SIDECAR_SELECTION, _MAX_SIDECAR_SAMPLES),
     )
