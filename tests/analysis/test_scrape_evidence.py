@@ -145,6 +145,16 @@ def test_all_clear_of_a_filtered_scrape_is_only_for_its_controllers(
     assert "raycluster" in out
 
 
+def test_all_clear_without_counters_of_errors_is_only_about_the_queue(tmp_path, capsys):
+    text = "".join(
+        f'workqueue_{name}{{controller="{controller}",name="{controller}"}} {value}\n'
+        for name, value in (("depth", 0), ("queue_duration_seconds_sum", 0.1), ("queue_duration_seconds_count", 500))
+        for controller in ("raycluster", "rayjob", "rayservice")
+    )
+    run("analyze", str(save(tmp_path / "grep.txt", text, IDLE)))
+    assert "No queue holds the operator back" in capsys.readouterr().out
+
+
 def test_duplicate_scrape_counts_once(tmp_path: Path) -> None:
     evidence = read_evidence(save(tmp_path / "both.txt", paste(BUSY) * 2, BUSY))
     assert "one scrape" in join_notes(evidence)

@@ -36,7 +36,7 @@ def _examine(case: Case) -> Finding | None:
     failing = max(controllers, key=lambda controller: (controller.error_ratio.or_else(-1.0), controller is busiest))
     count = sum(case.count_reconciles(controller) or 0.0 for controller in controllers) if case.is_excerpt else None
     is_enough = (case.reconciles if count is None else count) >= case.thresholds.fewest_reconciles
-    unseen, title = _list_unseen_controllers(case), _PAGE.title
+    unseen, obstacle = _list_unseen_controllers(case), "Nothing"
     summary = "Objects are reconciled without delay."
     if case.waited_for_start(slowest) and slowest.queue_wait_seconds_mean.at_least(
         case.thresholds.wait_warning_seconds
@@ -45,16 +45,17 @@ def _examine(case: Case) -> Finding | None:
     if count == 0.0:
         summary = f"No object waits, and no controller {'in the input ' if unseen else ''}has had anything to do."
     elif not failing.error_ratio.known and case.failed_ratio is None:
+        obstacle = "No queue"
         summary += " Whether reconciles fail is not known."
     elif failing.error_ratio.at_least(_NOTICEABLE_ERROR_RATIO):
         summary += f" {_explain_errors(case, failing)}"
     if unseen:
-        title = f"Nothing holds {' or '.join(controller.controller for controller in controllers)} back"
         summary += f" The input has no figure of {' or '.join(unseen)}."
+    seen = " or ".join(controller.controller for controller in controllers) if unseen else "the operator"
     return finding(
         case,
         _PAGE,
-        title=title,
+        title=f"{obstacle} holds {seen} back",
         severity=Severity.INFO,
         confidence=Confidence.HIGH if is_enough else Confidence.MEDIUM,
         summary=summary,
