@@ -200,8 +200,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Updates fail because another client changed the object.
-          description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanizePercentage }} of its updates conflict, and their reconciles run again. Find out who else writes to these objects; the advisor''s sidecar names the writer.'
+          summary: Updates fail because the object has changed.
+          description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanizePercentage }} of its updates conflict, and their reconciles run again. Either the operator reads its own stale cache, or another client writes; the advisor''s sidecar names it.'
           runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
       - alert: KubeRayClustersNotProvisioned
         expr: |-

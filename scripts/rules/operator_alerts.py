@@ -281,10 +281,10 @@ _CLIENT: Final = (
         ),
         hold="10m",
         severity=Severity.WARNING,
-        summary="Updates fail because another client changed the object.",
+        summary="Updates fail because the object has changed.",
         description=(
             f"{WHO}: {{{{ $value | humanizePercentage }}}} of its updates conflict, and their reconciles run again."
-            " Find out who else writes to these objects; the advisor's sidecar names the writer."
+            " Either the operator reads its own stale cache, or another client writes; the advisor's sidecar names it."
         ),
         labels=OPERATOR_LABELS,
         findings=(FindingCode.WRITE_CONFLICTS,),
