@@ -14,8 +14,8 @@ TEST_PYTHON ?= $$(command -v .venv-python/bin/python || echo $(PYTHON))
 DEMO_ARGS ?=
 # Passed to pytest, for example: make unit PYTEST_ARGS="--randomly-seed=1 --durations=20"
 PYTEST_ARGS ?=
-# One more process than a small machine has cores, because tests often wait for servers.
-PYTEST_PROCESSES ?= 3
+# More processes than a small machine has cores, because tests often wait for servers.
+PYTEST_PROCESSES ?= 4
 # The tests of `make unit`; `make test-all` runs all, with more examples for property tests.
 SELECTION ?= -m "not release"
 # `make lock UPGRADE=--upgrade` moves every pin to the newest release; otherwise valid pins stay.

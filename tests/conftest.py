@@ -7,6 +7,7 @@ import os
 import signal
 import sys
 from collections.abc import Generator, Iterator
+from functools import partial
 from pathlib import Path
 from types import ModuleType
 from typing import Final
@@ -150,13 +151,16 @@ def _clean_environment(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.fixture(autouse=True, scope="module")
-def _fast_simulator(request: pytest.FixtureRequest) -> Iterator[None]:
+def _fast_simulator(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
     """Outside the simulator's own tests, reuse its runs and do not trace its event loop."""
+    own = tmp_path_factory.getbasetemp()
+    runs = (own.parent if "PYTEST_XDIST_WORKER" in os.environ else own) / "simulations"
+    runs.mkdir(exist_ok=True)
     with pytest.MonkeyPatch.context() as patch:
         if not request.path.is_relative_to(ROOT / "tests" / "simulator"):
             patch.setattr(Simulation, "advance", untraced(Simulation.advance))
             for module in CALLERS:
-                patch.setattr(module, "simulate", simulate_once)
+                patch.setattr(module, "simulate", partial(simulate_once, runs))
         yield
 
 

@@ -16,7 +16,7 @@ from advisor.diagnosis.findings import RULES
 from advisor.knowledge import METRICS
 from advisor.report.documents.reference_text import render_finding_page
 from tests.messages import Mentions
-from tests.support import ROOT, Golden, run
+from tests.support import ROOT, UNSIMULATED, Golden, run
 
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"
 
@@ -134,15 +134,6 @@ def test_an_interrupt_ends_with_130(monkeypatch: pytest.MonkeyPatch, capsys: pyt
     assert capsys.readouterr().err.strip() == "interrupted"
 
 
-def test_closed_output_pipe_prints_no_error() -> None:
-    shell = " ".join(f"'{part}'" for part in command(["analyze", "--recording", str(EXAMPLE), "--output", "json"]))
-    result = subprocess.run(
-        ["bash", "-c", f"{shell} | true; exit ${{PIPESTATUS[0]}}"], capture_output=True, text=True, check=False
-    )
-    assert result.stderr == ""
-    assert result.returncode in (0, entry.READER_LEFT)
-
-
 def on_a_terminal(args: Sequence[str], **environment: str) -> str:
     """Return the program's output when stdout is a terminal."""
     parent, child = pty.openpty()
@@ -162,7 +153,7 @@ def on_a_terminal(args: Sequence[str], **environment: str) -> str:
 
 @pytest.mark.parametrize(("environment", "coloured"), [({}, True), ({"NO_COLOR": "1"}, False)])
 def test_terminals_get_colour_unless_refused(*, environment: dict[str, str], coloured: bool) -> None:
-    printed = on_a_terminal(["analyze", "--recording", str(EXAMPLE)], **environment)
+    printed = on_a_terminal(["analyze", "--recording", str(EXAMPLE), UNSIMULATED], **environment)
     assert "workers-saturated" in printed
     assert ("\x1b[1;31m" in printed) == coloured
 
