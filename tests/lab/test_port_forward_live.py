@@ -68,4 +68,4 @@ def test_port_forward_returns_whole_body_or_reason(tmp_path):
             assert client.get_forwarded(OPERATOR_NAMESPACE, "operator", 8080, "/metrics", timeout_seconds=60.0) == BODY
         with pytest.raises(KubeError, match="error forwarding port 8081"):
             client.get_forwarded(OPERATOR_NAMESPACE, "operator", 8081, "/metrics", timeout_seconds=60.0)
-        assert client.now() == pytest.approx(time.time(), abs=0.1)
+        assert time.time() <= client.now() <= time.time()

@@ -95,4 +95,3 @@ def test_clock_follows_api_server_but_not_proxied_pod(tmp_path):
         assert client.now() == pytest.approx(time.time(), abs=30)
         client.list_page(Selection(PODS))
         assert client.now() == pytest.approx(time.time() - 3600, abs=30)
-        assert client.now() == pytest.approx(time.time() - 3600, abs=30)
