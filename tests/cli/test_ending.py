@@ -65,7 +65,6 @@ def start_blocked(folder: Path, server: socket.socket, *args: str) -> Iterator[s
     ],
     ids=["prometheus", "sidecar", "all", "record"],
 )
-@pytest.mark.process_coverage
 def test_signal_exits_with_its_code_and_leaves_no_files(
     args: tuple[str, ...], number: signal.Signals, code: int, silent: tuple[str, socket.socket], tmp_path: Path
 ) -> None:
