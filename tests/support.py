@@ -15,7 +15,9 @@ from typing import Final, NoReturn
 
 import pytest
 
+from advisor.analysis import Options
 from advisor.cli import main
+from advisor.model.inputs.policy import Policy
 
 ROOT: Final = Path(__file__).resolve().parent.parent
 SHARED: Final = ROOT / "tests" / "shared"
@@ -26,8 +28,9 @@ HANG_SECONDS: Final = 240.0
 """Limit of every wait that should succeed. It only ends a hang, so it allows for a very busy machine."""
 FAST_GO: Final = {"GOGC": "800", "GOMAXPROCS": "1"}
 """Environment in which short-lived Go programs, such as promtool and helm, need a third less CPU time."""
-UNSIMULATED: Final = "--set=policy.most_simulated_pods=0"
-"""Halves the time of an analysis in a process of its own, where the test is not about the advice."""
+UNSIMULATED: Final = Options(policy=Policy(most_simulated_pods=0))
+"""Advice from formulas alone, which saves the simulator's time where a test is not about the advice."""
+UNSIMULATED_FLAG: Final = "--set=policy.most_simulated_pods=0"
 PATIENT_SCRAPES: Final = {"_LATE_SECONDS": 60.0, "_TIMEOUT_SHARE": 1000.0}
 """Limits of advisor.sources.metrics.scraping under which a busy machine loses no scrape, even at short intervals."""
 PATIENT_MAIN: Final = (

@@ -6,7 +6,7 @@ import shutil
 
 import pytest
 
-from advisor.analysis import Options, analyse, make_report, override
+from advisor.analysis import analyse, make_report
 from advisor.analysis.inputs.file_loading import load_files
 from advisor.errors import InputNotFoundError, NothingToAnalyseError
 from advisor.model.advice import Direction
@@ -20,11 +20,10 @@ from advisor.sources.recordings.recording import RecordingSource
 from tests.cli.live_cluster import get_notes, serve_cluster
 from tests.sources.kubernetes.operator_cluster import get_metrics_path, install_operator, read_idle_metrics
 from tests.sources.servers import FastClock, answer, serving
-from tests.support import ROOT
+from tests.support import ROOT, UNSIMULATED
 
 RUNS = ROOT / "tests" / "data" / "api-server"
 WEBHOOK = "pods.policy.example.com"
-UNSIMULATED = override(Options(), ("policy.most_simulated_pods=0",))
 DIRECTIONS = [("slow-webhook", Direction.RAISE), ("fairness-queue", Direction.KEEP)]
 
 

@@ -10,18 +10,16 @@ from typing import Any
 
 import pytest
 
-from advisor.analysis import Options, analyse, override
+from advisor.analysis import Options, analyse
 from advisor.model.report import Report
 from advisor.report.rendering.json_report import render_json
 from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.contradictions import find_contradictions
 from tests.report import readability
-from tests.support import shared_recordings
+from tests.support import UNSIMULATED, shared_recordings
 from tests.verdicts import Answer
 
 ENOUGH = 0.95
-UNSIMULATED = override(Options(), ("policy.most_simulated_pods=0",))
-"""Directions of the advice are those of the rules; simulating its effect takes most of the time."""
 ANSWER_FILES = ("expected.json",)
 OPERATORS_OWN = ("version", "args", "start", "end")
 """Of setup.json, what an operator knows about itself; everything else may be part of the answer key."""

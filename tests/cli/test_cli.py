@@ -16,7 +16,7 @@ from advisor.diagnosis.findings import RULES
 from advisor.knowledge import METRICS
 from advisor.report.documents.reference_text import render_finding_page
 from tests.messages import Mentions
-from tests.support import ROOT, UNSIMULATED, Golden, run
+from tests.support import ROOT, UNSIMULATED_FLAG, Golden, run
 
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"
 
@@ -153,7 +153,7 @@ def on_a_terminal(args: Sequence[str], **environment: str) -> str:
 
 @pytest.mark.parametrize(("environment", "coloured"), [({}, True), ({"NO_COLOR": "1"}, False)])
 def test_terminals_get_colour_unless_refused(*, environment: dict[str, str], coloured: bool) -> None:
-    printed = on_a_terminal(["analyze", "--recording", str(EXAMPLE), UNSIMULATED], **environment)
+    printed = on_a_terminal(["analyze", "--recording", str(EXAMPLE), UNSIMULATED_FLAG], **environment)
     assert "workers-saturated" in printed
     assert ("\x1b[1;31m" in printed) == coloured
 

@@ -17,7 +17,7 @@ from advisor import __version__
 from advisor.cli import entry
 from advisor.sources.net.interruption import first_signal
 from tests.cli.program import COMMAND, EXAMPLE
-from tests.support import HANG_SECONDS, UNSIMULATED, run
+from tests.support import HANG_SECONDS, UNSIMULATED_FLAG, run
 
 
 @pytest.fixture
@@ -134,7 +134,9 @@ needs_full = pytest.mark.skipif(not Path(FULL).exists(), reason="no /dev/full he
 
 
 @needs_full
-@pytest.mark.parametrize("args", ["--help", "explain", f"analyze --recording '{EXAMPLE}' {UNSIMULATED} --output json"])
+@pytest.mark.parametrize(
+    "args", ["--help", "explain", f"analyze --recording '{EXAMPLE}' {UNSIMULATED_FLAG} --output json"]
+)
 @pytest.mark.process_coverage
 def test_full_disk_on_stdout_exits_3_without_traceback(args: str) -> None:
     done = shell(f"advisor {args} > {FULL}")
@@ -148,7 +150,7 @@ def test_full_disk_on_stderr_keeps_the_exit_code(args: str, code: int) -> None:
     assert shell(f"advisor {args} 2> {FULL}").returncode == code
 
 
-@pytest.mark.parametrize("args", ["explain", f"analyze --recording '{EXAMPLE}' {UNSIMULATED} --output json"])
+@pytest.mark.parametrize("args", ["explain", f"analyze --recording '{EXAMPLE}' {UNSIMULATED_FLAG} --output json"])
 def test_closed_pipe_is_silent_and_does_not_exit_1(args: str) -> None:
     """Exit code 1 is that of --fail-on."""
     done = shell(f"advisor {args} | true; exit ${{PIPESTATUS[0]}}")

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Final
 
-from advisor.analysis import Options, load_source, make_report, override
+from advisor.analysis import load_source, make_report
 from advisor.model.report import Report
 from advisor.model.signal import Window
 from advisor.sources.prometheus.client import PrometheusClient
@@ -16,10 +16,10 @@ from advisor.sources.prometheus.operators import OperatorFilter, find_operator
 from advisor.sources.prometheus.source import PrometheusSource
 from tests.prometheusserver.remote_write import Histogram, WrittenSeries
 from tests.prometheusserver.targets import target, with_target
+from tests.support import UNSIMULATED
 
 _PART: Final = re.compile(r"_(sum|count|bucket)$")
 _LABEL: Final = re.compile(r'(\w+)="((?:[^"\\]|\\.)*)"')
-UNSIMULATED = override(Options(), ("policy.most_simulated_pods=0",))
 
 
 def read_text(recording: Path) -> list[str]:

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from advisor.analysis import Options, analyse, load_source, make_report, override
+from advisor.analysis import analyse, load_source, make_report
 from advisor.model.inputs.source_data import Series
 from advisor.model.report import Report
 from advisor.model.signal import Window
@@ -21,11 +21,10 @@ from tests.messages import Mentions
 from tests.prometheusserver.server import create_tsdb, running, served
 from tests.prometheusserver.synthetic import Week
 from tests.prometheusserver.tools import Tool, find_or_leave_out, installed
-from tests.support import shared_recordings
+from tests.support import UNSIMULATED, shared_recordings
 
 LOOK_BACK = "--query.lookback-delta=2100ms"
 """Imported blocks have no staleness markers; a lookback of one scrape interval replaces them."""
-UNSIMULATED = override(Options(), ("policy.most_simulated_pods=0",))
 TOLERANCE = 0.02
 AT_SCRAPES_ONLY = ("demand.unready_cluster_seconds", "demand.unready_clusters_peak")
 """A cluster is counted twice in the one interval in which queries still return its old condition."""

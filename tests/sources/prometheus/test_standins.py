@@ -25,7 +25,6 @@ from tests.prometheusserver.synthetic import Fleet
 from tests.prometheusserver.targets import target
 from tests.prometheusserver.tools import find_or_leave_out
 from tests.sources.prometheus.histories import (
-    UNSIMULATED,
     numbers,
     read_recording_window,
     read_written,
@@ -35,7 +34,7 @@ from tests.sources.prometheus.histories import (
     write_history,
 )
 from tests.sources.prometheus.stores import Handler, refuse, send, serving
-from tests.support import run
+from tests.support import UNSIMULATED, run
 
 NAME = "throttled-one-worker"
 Change = Callable[[dict[str, Any]], dict[str, Any]]
