@@ -29,8 +29,10 @@ IMAGE_ARGS ?=
 PIP_CHECK := check
 VENV_PYTHON = $(PYTHON)
 
+# Debian also has Chromium without its user interface, which runs the browser tests in half the CPU time.
+CHROMIUM := $(if $(shell grep -sx ID=debian /etc/os-release),chromium-headless-shell,chromium)
 # The programs that tests need, as COMMAND:DEBIAN-PACKAGE. None has to run as a service.
-SYSTEM_TOOLS ?= prometheus:prometheus promtool:prometheus chromium:chromium curl:curl sqlite3:sqlite3 cc:build-essential \
+SYSTEM_TOOLS ?= prometheus:prometheus promtool:prometheus $(CHROMIUM):$(CHROMIUM) curl:curl sqlite3:sqlite3 cc:build-essential \
   docker-registry:docker-registry victoria-metrics:victoria-metrics prometheus-alertmanager:prometheus-alertmanager
 
 # Tests of the pure core, which start no process and no server.

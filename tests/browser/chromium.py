@@ -69,8 +69,8 @@ def require_tool(name: str, found: str | Path | None) -> str:
 
 @contextmanager
 def launch_chromium() -> Iterator[Browser]:
-    """Launch Debian's Chromium."""
-    path = require_tool("chromium", shutil.which("chromium"))
+    """Launch Chromium, without its user interface if that build is installed."""
+    path = require_tool("chromium", shutil.which("chromium-headless-shell") or shutil.which("chromium"))
     expect.set_options(timeout=_TIMEOUT_MS)
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=path, args=list(_OPTIONS))
