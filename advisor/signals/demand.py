@@ -48,12 +48,15 @@ class DemandSeries:
         self._log = log
         self._origin = store.origin
         self._timeline = timeline
+        self._starts: dict[Window, list[ClusterStart]] = {}
         self._info = {kind: instances.count_objects(store.get(name)) for kind, name in OBJECT_SERIES.items()}
         self._unprovisioned = instances.count_objects(map(_select_unprovisioned, store.get(PROVISIONED)))
 
     def starts(self, window: Window) -> list[ClusterStart]:
         """Return the starts of the RayClusters created in a window."""
-        return self._timeline.starts(window, self._log)
+        if window not in self._starts:
+            self._starts[window] = self._timeline.starts(window, self._log)
+        return self._starts[window]
 
     def signals(self, window: Window) -> DemandSignals:
         """Return all demand signals of one window."""

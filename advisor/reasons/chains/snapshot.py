@@ -63,7 +63,7 @@ class Snapshot:
         return ObjectId("RayCluster", owner.namespace, name) if name else None
 
     def get_cluster(self, owner: ObjectChange) -> ObjectChange | None:
-        """Return that RayCluster, if it exists."""
+        """Return the RayCluster of `get_cluster_id`, if it exists."""
         wanted = self.get_cluster_id(owner)
         return None if wanted is None else self.get_object(wanted)
 

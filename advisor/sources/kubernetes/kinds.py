@@ -201,7 +201,6 @@ def as_object_change(
     is_pod = obj.kind == PODS.name
     # The Events of a ready Pod are about its past.
     events = () if get_events is None or (is_pod and obj.ready) else get_events(obj)
-    owners = (f"{owner.kind}/{owner.name}" for owner in obj.owners if owner.kind in RAY_KINDS)
     return ObjectChange(
         t=round(time, 3),
         event=_event(change),
@@ -219,10 +218,14 @@ def as_object_change(
         node_type=obj.node_type if is_pod else None,
         pod_start=obj.pod_start if get_start is None else get_start(obj),
         created_at=obj.created,
-        owner=None if is_pod else next(owners, None),
+        owner=None if is_pod else _find_ray_owner(obj),
         statements=(*obj.statements, *events),
         details=obj.details or UNSET,
     )
+
+
+def _find_ray_owner(obj: ObservedObject) -> str | None:
+    return next((f"{owner.kind}/{owner.name}" for owner in obj.owners if owner.kind in RAY_KINDS), None)
 
 
 def _event(change: Change[ObservedObject]) -> str:

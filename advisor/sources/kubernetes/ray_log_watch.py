@@ -71,7 +71,9 @@ class RayLogWatch:
             return self._autoscalers.get(observed.key, _UNREAD).statements
         if _is_unsubmitted(observed, self._now):
             return self._submitters.get((observed.key, observed.state), _UNREAD).statements
-        suspects = list_suspects(observed, self._now) if self._errors and observed.kind == PODS.name else ()
+        if not self._errors or observed.kind != PODS.name:
+            return ()
+        suspects = list_suspects(observed, self._now)
         readings = ((suspect, self._errors.get((observed.key, suspect.state.about))) for suspect in suspects)
         return tuple(
             suspect.make_statement(reading.error) for suspect, reading in readings if reading and reading.error

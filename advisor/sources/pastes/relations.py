@@ -9,7 +9,7 @@ import msgspec
 
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, ObjectId, Statement, StatementSource
-from advisor.reasons.holds import REPLACED_PHASE
+from advisor.reasons.holds import HEAD_CONDITION, REPLACED_PHASE
 from advisor.reasons.matching import match_statement
 from advisor.sources.pastes import names
 from advisor.sources.pastes.kubectl.parts import PastedObject, make_change
@@ -88,7 +88,7 @@ class Relations:
         cluster = self._objects.get(ObjectId("RayCluster", pod.namespace, pod.cluster or ""))
         if cluster is None or pod.node_type != "head" or pod.ready:
             return []
-        copies = (statement for statement in cluster.change.statements if statement.about == "HeadPodReady")
+        copies = (statement for statement in cluster.change.statements if statement.about == HEAD_CONDITION)
         return [msgspec.structs.replace(statement, about="Pod") for statement in copies if match_statement(statement)]
 
 

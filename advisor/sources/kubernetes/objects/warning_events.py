@@ -40,9 +40,11 @@ class WarningEvents(EventReceiver):
 
     def get_statements(self, observed: ObservedObject) -> tuple[Statement, ...]:
         """Return the Events of an object, without those of an earlier object with the same name."""
+        if not self._statements:
+            return ()
         kind = "Pod" if observed.kind == OPERATOR_KIND else observed.kind
         statements = self._statements.get((kind, observed.key), ())
-        if kind == "Pod" and (cluster := get_cluster_key(observed)) and observed.phase == "Pending":
+        if kind == "Pod" and observed.phase == "Pending" and (cluster := get_cluster_key(observed)):
             # A RayJob's PodGroup has the RayJob's name, and its RayCluster has that with a suffix.
             keys = (cluster, _SUFFIX.sub("", cluster))
             statements += next(filter(None, (self._statements.get((_POD_GROUP, key)) for key in keys)), ())
