@@ -97,7 +97,8 @@ def retry(attempt: Callable[[], None], retries: int) -> None:
 
 def run_section(text: str, folder: Path) -> None:
     """Run the commands in order, as in a checkout but on free ports."""
-    for name in ("advisor", "tests"):
+    for name in ("advisor/examples", "tests/data/recordings"):
+        (folder / name).parent.mkdir(parents=True)
         (folder / name).symlink_to(ROOT / name)
     shutil.copy(ROOT / "tests/data/inject/kustomize-install.yaml", folder / "operator.yaml")
     Store.open(folder / "history.db", now=time.time()).close()
