@@ -13,7 +13,6 @@ from advisor.sources.files.allowed_ranges import read_allowed_ranges
 from tests.support import ROOT
 
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"
-BURST = ROOT / "advisor" / "examples" / "workloads" / "burst.yaml"
 
 
 def write(folder: Path, figures: str) -> Path:
@@ -51,7 +50,9 @@ def test_unknown_figure_fails_the_gate(tmp_path: Path) -> None:
 
 
 def test_workload_is_simulated_and_checked(tmp_path: Path) -> None:
-    result = run(write(tmp_path, "{demand.clusters_created: {least: 100, most: 100}}"), "--workload", str(BURST))
+    workload = tmp_path / "workload.yaml"
+    workload.write_text("clusters: {rc: {count: 10, workers: 1}}\n", encoding="utf-8")
+    result = run(write(tmp_path, "{demand.clusters_created: {least: 10, most: 10}}"), "--workload", str(workload))
     assert result.return_value == 0
 
 

@@ -11,8 +11,12 @@ from advisor.cli.analyzing.compare import load_report
 from advisor.cli.entry import FOUND
 from advisor.cli.options.option_types import PATH, output_option
 from advisor.cli.output import delayed_progress, show_result
+from advisor.model.inputs.policy import Policy
 from advisor.model.inputs.source_data import Setup
 from advisor.model.report import Report
+
+_OPTIONS = Options(policy=Policy(most_simulated_pods=0))
+"""Only figures are checked, so no advice is simulated."""
 
 
 @click.command()
@@ -38,7 +42,7 @@ def gate(*, allowed: Path, measured: Path | None, workload: Path | None, output:
             report = _simulate(workload, progress)
         else:
             assert measured is not None
-            report = load_report(measured, Options(), progress, Setup())
+            report = load_report(measured, _OPTIONS, progress, Setup())
     checked = check_ranges(report, ranges)
     show_result(checked, output, make_gate_document)
     return 0 if all(check.is_allowed for check in checked) else FOUND
@@ -52,4 +56,4 @@ def _simulate(path: Path, progress: Progress) -> Report:
     file = read_workload(path)
     with TemporaryDirectory(prefix="kuberay-advisor-") as folder:
         record_simulation(file, Path(folder), RecordingPlan(), progress)
-        return load_report(Path(folder), Options(), progress, Setup())
+        return load_report(Path(folder), _OPTIONS, progress, Setup())
