@@ -3,15 +3,13 @@
 Only the module of the command that runs is imported: all of them would more than double the start-up time.
 """
 
-import gc
-import sys
 from importlib import import_module
 from importlib.util import find_spec
-from types import ModuleType
 
 import click
 
 from advisor import __version__
+from advisor.cli.imports import fast_imports
 from advisor.errors import nearest
 
 _MODULES = {
@@ -68,7 +66,8 @@ class _Commands(click.Group):
         """Return the command, or None if there is none of that name."""
         if cmd_name not in _MODULES:
             return None
-        command = getattr(_import(_MODULES[cmd_name]), cmd_name)
+        with fast_imports():
+            command = getattr(import_module(_MODULES[cmd_name]), cmd_name)
         assert isinstance(command, click.Command)
         return command
 
@@ -93,19 +92,6 @@ class _Commands(click.Group):
         ]
         with formatter.section("Commands"):
             formatter.write_dl(rows)
-
-
-def _import(name: str) -> ModuleType:
-    """Import a module with garbage collection off, which saves start-up time."""
-    if name in sys.modules:
-        # Frozen garbage is never freed, so a process that runs many commands must not freeze each time.
-        return sys.modules[name]
-    gc.disable()
-    try:
-        return import_module(name)
-    finally:
-        gc.freeze()
-        gc.enable()
 
 
 @click.group(cls=_Commands, epilog=_EPILOG, context_settings={"help_option_names": ["-h", "--help"]})

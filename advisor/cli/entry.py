@@ -1,6 +1,7 @@
 """Entry point: runs a command and maps errors to exit codes, which the help text of ``commands.cli`` explains."""
 
 import errno
+import gc
 import logging
 import os
 import signal
@@ -33,6 +34,9 @@ def main(args: list[str] | None = None) -> None:
     """Run the command line and exit."""
     with wake_on_signal(), _exit_on_signal() as requested:
         code = _flush(_run(args))
+    if args is None:
+        # The process ends now, and the system frees its memory faster than a last garbage collection.
+        gc.freeze()
     sys.exit(TERMINATED if requested and code == INTERRUPTED else code)
 
 

@@ -1,11 +1,16 @@
 """Commands import only what they need, to start quickly."""
 
+import gc
 import json
+import operator
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
+
+from advisor.service.background import run_in_worker
+from tests.support import HANG_SECONDS, run
 
 _PROGRAM = """
 import json, sys
@@ -29,6 +34,12 @@ def test_bare_program_imports_no_analysis(option: str) -> None:
     assert "advisor.cli.commands" in modules
     if option == "--version":
         assert not modules & {"rich", "yaml", "ssl", "advisor.analysis", "advisor.cli.analyzing.record"}
+
+
+def test_garbage_collection_is_on_after_the_imports() -> None:
+    assert run("explain") == 0
+    assert gc.isenabled()
+    assert run_in_worker(operator.call, gc.isenabled, HANG_SECONDS)
 
 
 def test_facts_analysis_imports_no_other_sources_or_formats(tmp_path: Path) -> None:

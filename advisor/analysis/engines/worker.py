@@ -17,6 +17,7 @@ from advisor.analysis.engines.base import pack_outcome, run_task
 READY = b"\n"
 """Written when the worker has read and imported everything."""
 _POLL_SECONDS = 0.5
+_OBJECTS_PER_COLLECTION: Final = 20_000
 
 
 def main() -> None:
@@ -40,13 +41,21 @@ def exit_with_parent(parent: int) -> None:
     os._exit(1)
 
 
+def enable_gc() -> None:
+    """Turn on garbage collection, without which a worker starts; call it after the imports."""
+    # Imported modules stay, so the collector can skip them.
+    gc.freeze()
+    # Most objects of a task live until it ends, so collecting more often only visits them again.
+    gc.set_threshold(_OBJECTS_PER_COLLECTION)
+    gc.enable()
+
+
 def serve(requests: IO[bytes], results: IO[bytes]) -> None:
     """Run requested tasks until the input ends."""
     try:
         # Unpickling imports the modules that function and tasks need.
         function, tasks = pickle.load(requests)  # noqa: S301 - written by our own parent
-        # Imported modules stay, so the garbage collector can skip them.
-        gc.freeze()
+        enable_gc()
         results.write(READY)
         results.flush()
         while True:
@@ -58,13 +67,13 @@ def serve(requests: IO[bytes], results: IO[bytes]) -> None:
 
 
 _PROGRAM: Final = (
-    "import json, sys; from importlib import import_module; "
+    "import gc; gc.disable(); import json, sys; from importlib import import_module; "
     "sys.path[:] = json.loads(sys.argv[1]); import_module(sys.argv[2]).main()"
 )
 
 
 def start_process(module: str) -> "subprocess.Popen[bytes]":
-    """Start an interpreter that runs the ``main`` of a module."""
+    """Start an interpreter that runs the ``main`` of a module, which must call `enable_gc`."""
     return subprocess.Popen(
         [sys.executable, "-c", _PROGRAM, json.dumps(sys.path), module],
         stdin=subprocess.PIPE,

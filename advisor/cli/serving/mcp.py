@@ -11,6 +11,7 @@ import click
 from advisor.analysis import Options, override
 from advisor.analysis.inputs.loading import ignore_progress
 from advisor.analysis.inputs.source_opening import open_source
+from advisor.cli.imports import fast_imports
 from advisor.cli.options.fleet_options import FleetOptions
 from advisor.cli.options.input_options import StderrReporter, input_options, require_input, take_shared
 from advisor.cli.options.option_types import option_group, select_input, set_option
@@ -84,10 +85,11 @@ def mcp(
         raise click.UsageError("--before, --version, --args and --profile do not go with --service or --fleet.")
     if service and assignments:
         raise click.UsageError("--set does not go with --service.")
-    from advisor.cli.analyzing.compare import load_report
-    from advisor.service.mcp.local_operators import LocalOperators
-    from advisor.service.mcp.operators import WAIT_SECONDS
-    from advisor.service.mcp.tools import call_tool
+    with fast_imports():
+        from advisor.cli.analyzing.compare import load_report
+        from advisor.service.mcp.local_operators import LocalOperators
+        from advisor.service.mcp.operators import WAIT_SECONDS
+        from advisor.service.mcp.tools import call_tool
 
     options = override(Options(), assignments)
     operators = LocalOperators(
@@ -123,7 +125,8 @@ def _make_chain_reader(given: SourceSpec) -> "ReadChains | None":
 
 def _require_sdk() -> None:
     try:
-        import_module("advisor.service.mcp.server")
+        with fast_imports():
+            import_module("advisor.service.mcp.server")
     except ImportError as error:
         raise SettingsError(f"the MCP server needs its SDK: {error}", hint=make_install_hint("mcp")) from error
 

@@ -10,7 +10,10 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from advisor.cli.entry import log_to_stderr
+from advisor.cli.imports import fast_imports
 from advisor.cli.options.option_types import PATH
+from advisor.sources.net.interruption import first_signal
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -48,8 +51,8 @@ def serve(**requested: Any) -> int:
     It reads from stores and operators and changes nothing there. SIGTERM or Ctrl-C ends it, SIGHUP reads the settings
     again.
     """
-    from advisor.cli.entry import log_to_stderr
-    from advisor.service.configuration.settings import load_config, print_config
+    with fast_imports():
+        from advisor.service.configuration.settings import load_config, print_config
 
     given = _flags(requested)
     config = load_config(requested["config"], os.environ, given)
@@ -79,8 +82,8 @@ def _flags(requested: dict[str, Any]) -> dict[str, object]:
 
 
 def _run(config: "Config", file: Path | None, flags: dict[str, object]) -> int:
-    from advisor.service.server import Advisor
-    from advisor.sources.net.interruption import first_signal
+    with fast_imports():
+        from advisor.service.server import Advisor
 
     requested: SimpleQueue[str] = SimpleQueue()
     with first_signal(lambda: requested.put(_END)), _on_hangup(lambda: requested.put(_RELOAD)):
