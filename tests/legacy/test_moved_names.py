@@ -69,11 +69,13 @@ def test_function_or_class_with_old_calls_can_be_pickled(place):
 
 def test_product_uses_no_old_name():
     program = """
-import importlib, pkgutil, sys, advisor
+import gc, importlib, pkgutil, sys, advisor
+gc.disable()
 for module in pkgutil.walk_packages(advisor.__path__, "advisor."):
     if "._" not in module.name:
         importlib.import_module(module.name)
 print(*sorted(name for name in sys.modules if name.startswith("advisor._legacy.")))
+gc.freeze()
 """
     command = [sys.executable, "-W", "error::DeprecationWarning", "-c", program]
     done = subprocess.run(command, capture_output=True, text=True, check=False)

@@ -14,7 +14,7 @@ import pytest
 import yaml
 
 from advisor import __version__
-from tests.support import ROOT, find_tool, skip_unless_linux, until
+from tests.support import FAST_GO, ROOT, find_tool, skip_unless_linux, until
 
 WORKFLOW = ROOT / ".github" / "workflows" / "release.yaml"
 PULL_REQUESTS = WORKFLOW.with_name("test.yaml")
@@ -36,7 +36,7 @@ def shell(tmp_path: Path) -> Shell:
     (tmp_path / "CHANGELOG.md").write_text(f"## [Unreleased]\n## [{__version__}] - today\n- New.\n## [0.0.1]\n- Old.\n")
     for name in ("bin", "dist"):
         (tmp_path / name).mkdir()
-    environ = {"PATH": f"{tmp_path}/bin:{ROOT}/.venv-tools/bin:{os.environ['PATH']}", "HOME": str(tmp_path)}
+    environ = {"PATH": f"{tmp_path}/bin:{ROOT}/.venv-tools/bin:{os.environ['PATH']}", "HOME": str(tmp_path), **FAST_GO}
 
     def run(command: str, *, fails: bool = False) -> str:
         words = ["bash", "-euc", command]

@@ -14,7 +14,7 @@ import yaml
 from advisor import __version__
 from advisor.manifests.inject.injection import inject
 from advisor.manifests.inject.options import ANNOTATION, Options
-from tests.chart.helm import find_helm
+from tests.chart.helm import find_helm, parsed
 from tests.support import HANG_SECONDS, ROOT, find_tool
 
 HELM: Final = ROOT / "helm"
@@ -24,8 +24,8 @@ OPTIONS: Final = Options(image=f"kuberay-advisor:{__version__}")
 def find_operator(text: str) -> dict[str, Any]:
     (found,) = (
         document
-        for document in yaml.safe_load_all(text)
-        if document and document["kind"] == "Deployment" and document["metadata"]["name"] == "kuberay-operator"
+        for document in parsed(text)
+        if document["kind"] == "Deployment" and document["metadata"]["name"] == "kuberay-operator"
     )
     assert isinstance(found, dict)
     return found

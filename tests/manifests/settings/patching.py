@@ -4,12 +4,12 @@ import difflib
 from typing import Any
 
 import pytest
-import yaml
 
 from advisor.errors import AdvisorError
 from advisor.knowledge.command_line import flag_values
 from advisor.manifests.settings.checkout import Checkout
 from advisor.model.advice import KNOBS, Advice, Direction, KnobAdvice, keep_setting
+from tests.chart.helm import parsed
 
 ALL = {"concurrency": 16, "qps": 300, "burst": 600, "cpu_cores": 2.5}
 FLAGS = {"reconcile-concurrency": "16", "qps": "300", "burst": "600"}
@@ -34,7 +34,7 @@ def diff(before: str, after: str) -> list[str]:
 
 def split_settings(text: str) -> tuple[dict[str, str], object, list[Any]]:
     """Split manifests into the operator's tuning flags, CPU limit and the rest."""
-    objects = [item for document in yaml.safe_load_all(text) if document for item in document.get("items", [document])]
+    objects = [item for document in parsed(text) for item in document.get("items", [document])]
     pods = [obj["spec"]["template"]["spec"] for obj in objects if "template" in obj.get("spec", {})]
     (container,) = (
         container for pod in pods for container in pod["containers"] if "kuberay/operator" in container["image"]

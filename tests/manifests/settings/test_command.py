@@ -9,12 +9,11 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.support import ROOT, run
+from tests.support import ROOT, UNSIMULATED_FLAG, run
 
 EXAMPLE = str(ROOT / "advisor" / "examples" / "saturated-one-worker")
 JOBS = ROOT / "helm" / "gitops" / "pull-request"
 BEFORE, AFTER = b"reconcileConcurrency: 1 # default\r\n", b"reconcileConcurrency: 8 # default\r\n"
-SUBJECT = "Set KubeRay operator concurrency to 8"
 
 
 @pytest.fixture(autouse=True)
@@ -32,7 +31,7 @@ def test_summary_has_forecast_and_runnable_check(values: Path, shared: Path, cap
     assert analyze("--output", "json", "--out", "old report.json") == 0
     assert values.read_bytes() == AFTER
     summary = capsys.readouterr().out
-    assert summary.startswith(f"{SUBJECT}\n\n`workers-saturated`")
+    assert summary.startswith("Set KubeRay operator concurrency to 8\n\n`workers-saturated`")
     assert "`values.yaml: reconcileConcurrency`: `1` to `8`" in summary
     assert "| mean queue wait | 9.1 s |" in summary
     after = f"--recording '{shared}/recordings/after-ten-workers'"
@@ -51,9 +50,10 @@ def test_without_advice_or_with_the_setting_in_place_nothing_is_written(values: 
     assert (values.stat().st_ino, values.read_bytes()) == (inode, AFTER)
 
 
-def test_one_refused_setting_prevents_all_writes(values: Path, shared: Path) -> None:
+def test_one_refused_setting_prevents_all_writes(values: Path, data: Path, capsys) -> None:
     values.write_text(text := "kubeClient: {qps: 20, burst: $BURST}\n")
-    assert analyze(recording=shared / "recordings" / "throttled-client") == 2
+    assert analyze(UNSIMULATED_FLAG, recording=data / "recordings" / "throttled-one-worker") == 2
+    assert "$BURST" in capsys.readouterr().err
     assert values.read_text() == text
 
 
@@ -79,7 +79,9 @@ def test_job_pushes_one_commit_and_opens_one_pull_request(name: str, tmp_path: P
     """The Git host is a bare repository that records its push options, and a fake ``gh``."""
     job = yaml.safe_load((JOBS / name).read_text())
     script = job["jobs"]["advise"]["steps"][-1]["run"] if "jobs" in job else job["tune-kuberay-operator"]["script"][0]
-    script = script.replace('--prometheus "$PROMETHEUS_URL" --last 7d', f"--recording '{EXAMPLE}'")
+    script = script.replace(
+        '--prometheus "$PROMETHEUS_URL" --last 7d', f"--recording '{EXAMPLE}' --cautious {UNSIMULATED_FLAG}"
+    )
     start = f"import sys; sys.path[:] = {sys.path!r}; from advisor.cli import main; main()"
     programs = f"""
         kuberay-advisor() {{ {shlex.join([sys.executable, "-c", start])} "$@"; }}
@@ -98,9 +100,10 @@ def test_job_pushes_one_commit_and_opens_one_pull_request(name: str, tmp_path: P
         git -c user.name=a -c user.email=a@example.invalid commit -qm Start
     """)
     shell(script)
+    subject = "Set KubeRay operator concurrency to 4"
     requests = Path("requests").read_text()
-    assert all(part in requests for part in ("create", SUBJECT, "kuberay-advisor compare"))
+    assert all(part in requests for part in ("create", subject, "kuberay-advisor compare"))
     shell(script)
     assert Path("requests").read_text() == requests
-    assert shell("git -C host log --format=%s advice").splitlines() == [SUBJECT, "Start"]
+    assert shell("git -C host log --format=%s advice").splitlines() == [subject, "Start"]
     assert shell("git -C host show --format= --numstat advice") == "1\t1\tvalues.yaml\n"

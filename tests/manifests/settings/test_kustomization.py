@@ -1,6 +1,7 @@
 """Kustomizations, built by the real kustomize before and after the change."""
 
 import json
+import re
 import subprocess
 from pathlib import Path
 
@@ -120,14 +121,41 @@ def build(folder: Path, files: dict[str, str]) -> str:
     return done.stdout
 
 
+def build_all(folder: Path, cases: dict[str, dict[str, str]]) -> dict[str, str]:
+    """Return each case's manifests from one run of kustomize, which needs most of its time to start."""
+    prefixes = {case: re.sub(r"\W", "-", case) + "--" for case in cases}
+    files = {TOP: f"resources: {[f'../{prefix}' for prefix in prefixes.values()]}"}
+    for case, prefix in prefixes.items():
+        files[f"{prefix}/kustomization.yaml"] = f"{{resources: [top], namePrefix: {prefix}}}"
+        files |= {f"{prefix}/{name}": text for name, text in cases[case].items()}
+    documents = build(folder, files).split("\n---\n")
+    return {
+        case: "\n---\n".join(document for document in documents if f"name: {prefix}" in document)
+        for case, prefix in prefixes.items()
+    }
+
+
+@pytest.fixture(scope="module")
+def before(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
+    return build_all(tmp_path_factory.mktemp("before"), {case: FILES | files for case, files in CASES.items()})
+
+
+@pytest.fixture(scope="module")
+def after(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
+    cases = {case: FILES | files | patch(FILES | files, **ALL) for case, files in CASES.items()}
+    return build_all(tmp_path_factory.mktemp("after"), cases)
+
+
 @pytest.mark.parametrize("case", CASES)
-def test_kustomize_output_differs_only_in_the_settings(case: str, tmp_path: Path) -> None:
+def test_kustomize_output_differs_only_in_the_settings(
+    case: str, before: dict[str, str], after: dict[str, str]
+) -> None:
+    *_, rest = split_settings(before[case])
+    assert split_settings(after[case]) == (FLAGS, "2500m", rest)
     files = FILES | CASES[case]
-    *_, rest = split_settings(build(tmp_path, files))
     changed = patch(files, **ALL)
     assert all(name.startswith("top/") for name in changed)
     files |= changed
-    assert split_settings(build(tmp_path, files)) == (FLAGS, "2500m", rest)
     assert patch(files, **ALL) == {}
     ((name, text),) = patch(files, qps=900).items()
     assert text == files[name].replace("300", "900")
