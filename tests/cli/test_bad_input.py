@@ -4,39 +4,41 @@ import gzip
 import json
 import resource
 import subprocess
-import sys
 from collections.abc import Callable
+from contextlib import redirect_stderr, redirect_stdout
+from io import StringIO
 from pathlib import Path
 
 import pytest
 
-from tests.support import ROOT, run, skip_unless_linux
+from tests.cli.program import COMMAND
+from tests.support import ROOT, UNSIMULATED_FLAG, run, skip_unless_linux
 
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker" / "metrics.om.gz"
 MEMORY_BYTES = 512 << 20
 """Less than half the unpacked size of the largest input."""
 
 
-def run_analyze(*args: str) -> tuple[int, str, str]:
-    """Run ``analyze`` with limited memory; return exit code, stdout and stderr."""
+def report(path: Path) -> dict[str, object]:
+    """Return the JSON report on a partly readable file."""
+    with redirect_stdout(StringIO()) as printed, redirect_stderr(StringIO()) as errors:
+        code = run("analyze", "--recording", str(path), "--output", "json")
+    assert (code, errors.getvalue()) == (0, "")
+    return json.loads(printed.getvalue())
+
+
+def report_in_limited_memory(path: Path) -> dict[str, object]:
+    """Return the JSON report on a large file, from a process with a memory limit."""
     skip_unless_linux()
     done = subprocess.run(
-        [sys.executable, "-c", "from advisor.cli import main; main()", "analyze", *args],
+        [*COMMAND, "analyze", "--recording", path, "--output", "json", UNSIMULATED_FLAG],
         capture_output=True,
         text=True,
         check=False,
         preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_AS, (MEMORY_BYTES, MEMORY_BYTES)),
     )
-    assert "Traceback" not in done.stderr
-    return done.returncode, done.stdout, done.stderr
-
-
-def report(path: Path) -> dict[str, object]:
-    """Return the JSON report on a partly readable file."""
-    code, printed, errors = run_analyze("--recording", str(path), "--output", "json")
-    assert (code, errors) == (0, "")
-    document: dict[str, object] = json.loads(printed)
-    return document
+    assert (done.returncode, done.stderr) == (0, "")
+    return json.loads(done.stdout)
 
 
 def get_notes(document: dict[str, object]) -> list[str]:
@@ -160,7 +162,7 @@ def test_million_label_values_are_cut_off_with_a_note(lines: list[bytes], tmp_pa
         for begin in range(0, 1_000_000, 10_000):
             file.write(b"".join(b'workqueue_depth{name="k%d"} 1 5\n' % index for index in range(begin, begin + 10_000)))
         file.write(b"# EOF\n")
-    document = report(path)
+    document = report_in_limited_memory(path)
     notes = get_notes(document)
     assert get_finding_codes(document)[0] == "workers-saturated"
     for message in ("samples of series beyond the first", "controllers left out"):
@@ -175,6 +177,6 @@ def test_a_line_of_a_gigabyte_is_skipped(lines: list[bytes], tmp_path: Path) -> 
         for _ in range(64):
             file.write(piece)
         file.write(gzip.compress(b"\n".join([b"", *lines[len(lines) // 2 :], b"# EOF", b""])))
-    document = report(path)
+    document = report_in_limited_memory(path)
     assert get_finding_codes(document)[0] == "workers-saturated"
     assert any("skipped" in note for note in get_notes(document)), get_notes(document)

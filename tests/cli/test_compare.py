@@ -15,10 +15,11 @@ operator: {version: "1.7.0"}
 """
 
 
-@pytest.fixture
-def written(tmp_path: Path) -> tuple[str, str]:
+@pytest.fixture(scope="module")
+def written(tmp_path_factory: pytest.TempPathFactory) -> tuple[str, str]:
     """Write the worked example's two JSON reports; return their paths."""
-    before, after = tmp_path / "before.json", tmp_path / "after.json"
+    folder = tmp_path_factory.mktemp("reports")
+    before, after = folder / "before.json", folder / "after.json"
     before.write_text(render_json(analyse(RecordingSource(EXAMPLE), Options())), encoding="utf-8")
     after.write_text(render_json(after_ten()), encoding="utf-8")
     return str(before), str(after)
@@ -63,14 +64,16 @@ def test_a_facts_file_is_an_input(tmp_path: Path, capsys: pytest.CaptureFixture[
     assert "cannot be compared" in capsys.readouterr().out
 
 
-def test_json_output_is_one_comparison_document(capsys: pytest.CaptureFixture[str]) -> None:
-    assert run("compare", str(EXAMPLE), str(AFTER), "--output", "json") == 0
+def test_json_output_is_one_comparison_document(written: tuple[str, str], capsys: pytest.CaptureFixture[str]) -> None:
+    assert run("compare", *written, "--output", "json") == 0
     document = json.loads(capsys.readouterr().out)
     assert (document["schema"], document["outcome"]) == ("kuberay-advisor/comparison/v1", "better")
 
 
-def test_markdown_output_matches_golden(capsys: pytest.CaptureFixture[str], golden: Golden) -> None:
-    assert run("compare", str(EXAMPLE), str(AFTER), "--output", "markdown") == 0
+def test_markdown_output_matches_golden(
+    written: tuple[str, str], capsys: pytest.CaptureFixture[str], golden: Golden
+) -> None:
+    assert run("compare", *written, "--output", "markdown") == 0
     golden.check("comparison/worked-example.md", capsys.readouterr().out)
 
 
@@ -124,8 +127,10 @@ def test_wrong_use_and_missing_input_have_their_exit_codes(args: tuple[str, ...]
     assert run("compare", *args) == code
 
 
-def test_terminal_gets_colour(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+def test_terminal_gets_colour(
+    written: tuple[str, str], monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
     monkeypatch.setenv("FORCE_COLOR", "1")
     monkeypatch.setenv("TERM", "xterm")
-    assert run("compare", str(EXAMPLE), str(AFTER)) == 0
+    assert run("compare", *written) == 0
     assert "\x1b[1;32mIt got better" in capsys.readouterr().out

@@ -3,6 +3,7 @@
 import os
 import subprocess
 import sys
+from collections.abc import Callable
 from pathlib import Path
 
 import pytest
@@ -12,6 +13,7 @@ from advisor.knowledge import METRICS
 from tests.cli.program import COMMAND
 from tests.support import run, skip_unless_linux
 
+Suggest = Callable[..., list[str]]
 _ASK = """
 source completion.bash
 COMP_WORDS=({words}) COMP_CWORD=$((${{#COMP_WORDS[@]}} - 1))
@@ -51,33 +53,44 @@ def complete(folder: Path, *words: str) -> list[str]:
     return done.stdout.split("\n")[:-1]
 
 
+@pytest.fixture
+def suggest(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> Suggest:
+    """A function that calls the program as the completion script does, and returns its ``type,value`` lines."""
+
+    def call(*words: str) -> list[str]:
+        monkeypatch.setenv("_KUBERAY_ADVISOR_COMPLETE", "bash_complete")
+        monkeypatch.setenv("COMP_WORDS", " ".join(("kuberay-advisor", *words)))
+        monkeypatch.setenv("COMP_CWORD", str(len(words)))
+        assert run() == 0
+        return capsys.readouterr().out.splitlines()
+
+    return call
+
+
 def test_subcommands_are_completed(folder: Path) -> None:
     assert complete(folder, "co") == ["compare", "completion"]
 
 
-def test_options_and_their_values_are_completed(folder: Path) -> None:
+def test_options_and_their_values_are_completed(folder: Path, suggest: Suggest) -> None:
     assert complete(folder, "analyze", "--fa") == ["--facts", "--fail-on"]
-    assert complete(folder, "analyze", "--output", "") == ["text", "json", "markdown", "html"]
+    assert suggest("analyze", "--output", "") == ["plain,text", "plain,json", "plain,markdown", "plain,html"]
 
 
-@pytest.mark.process_coverage
-def test_finding_codes_are_completed(folder: Path) -> None:
-    assert complete(folder, "explain", "") == [rule.code.value for rule in RULES]
-    assert complete(folder, "explain", "hot") == ["hot-key"]
+def test_finding_codes_are_completed(suggest: Suggest) -> None:
+    assert suggest("explain", "") == [f"plain,{rule.code.value}" for rule in RULES]
+    assert suggest("explain", "hot") == ["plain,hot-key"]
 
 
-@pytest.mark.process_coverage
-def test_metric_names_are_completed(folder: Path) -> None:
-    assert complete(folder, "metrics", "workqueue_d") == [
-        metric.name for metric in METRICS if metric.name.startswith("workqueue_d")
+def test_metric_names_are_completed(suggest: Suggest) -> None:
+    assert suggest("metrics", "workqueue_d") == [
+        f"plain,{metric.name}" for metric in METRICS if metric.name.startswith("workqueue_d")
     ]
 
 
-@pytest.mark.parametrize(
-    "words", [("analyze", "--facts", ""), ("analyze", "--recording", "/tmp/x"), ("whatif", "--workload", "")]
-)
-def test_file_options_fall_back_to_file_completion(folder: Path, words: tuple[str, ...]) -> None:
-    assert complete(folder, *words) == ["compopt -o default", ""]
+def test_file_options_fall_back_to_file_completion(folder: Path, suggest: Suggest) -> None:
+    assert complete(folder, "analyze", "--facts", "") == ["compopt -o default", ""]
+    assert suggest("analyze", "--recording", "/tmp/x") == ["file,/tmp/x"]
+    assert suggest("whatif", "--workload", "") == ["file,"]
 
 
 @pytest.mark.parametrize(("shell", "said"), [("zsh", "#compdef kuberay-advisor"), ("fish", "complete --no-files")])

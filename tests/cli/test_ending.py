@@ -135,9 +135,13 @@ needs_full = pytest.mark.skipif(not Path(FULL).exists(), reason="no /dev/full he
 
 @needs_full
 @pytest.mark.parametrize(
-    "args", ["--help", "explain", f"analyze --recording '{EXAMPLE}' {UNSIMULATED_FLAG} --output json"]
+    "args",
+    [
+        "--help",
+        pytest.param("explain", marks=pytest.mark.process_coverage),
+        f"analyze --recording '{EXAMPLE}' {UNSIMULATED_FLAG} --output json",
+    ],
 )
-@pytest.mark.process_coverage
 def test_full_disk_on_stdout_exits_3_without_traceback(args: str) -> None:
     done = shell(f"advisor {args} > {FULL}")
     assert done.returncode == 3

@@ -11,7 +11,7 @@ import pytest
 
 from advisor import RecordingSource, load_source
 from tests.pastes import EXAMPLE, list_scrape_times, paste, save
-from tests.support import run
+from tests.support import UNSIMULATED_FLAG, run
 
 BUSY: Final = list_scrape_times()[8]
 LINE: Final = "Waited for 17.2s due to client-side throttling, not priority and fairness\n"
@@ -91,7 +91,7 @@ def test_facts_fill_only_what_the_recording_lacks(facts: str, capsys: pytest.Cap
         "process: {cpu_limit_cores: 2}\n",
         encoding="utf-8",
     )
-    document = report(capsys, "--recording", str(EXAMPLE), "--facts", facts)
+    document = report(capsys, "--recording", str(EXAMPLE), "--facts", facts, UNSIMULATED_FLAG)
     figures = {name: figure["value"] for name, figure in document["figures"].items()}
     assert figures["controllers.raycluster.max_concurrent_reconciles"] == 1.0
     assert figures["controllers.raycluster.api_calls_per_reconcile"] == 7.0
@@ -99,7 +99,7 @@ def test_facts_fill_only_what_the_recording_lacks(facts: str, capsys: pytest.Cap
     assert document["settings"]["cpu_limit_cores"]["value"] == 2.0
     notes = "; ".join(note["message"] for note in document["source"]["notes"])
     assert "controllers.raycluster.max_concurrent_reconciles 1, not 8 as in facts" in notes
-    alone = report(capsys, "--recording", str(EXAMPLE))
+    alone = report(capsys, "--recording", str(EXAMPLE), UNSIMULATED_FLAG)
     assert [finding["code"] for finding in document["findings"]] == [finding["code"] for finding in alone["findings"]]
 
 
@@ -151,7 +151,8 @@ def test_unusable_file_is_a_note_beside_another_and_an_error_alone(name, facts, 
 
 def test_other_samples_and_unusable_logs_beside_a_recording_are_notes(scrape, tmp_path, capsys):
     logs = [str(save(tmp_path / name, UNUSABLE["letter"], BUSY)) for name in ("a.log", "b.log")]
-    source = report(capsys, scrape, str(EXAMPLE), str(EXAMPLE.parent), "--log", logs[0], "--log", logs[1])["source"]
+    files = (scrape, str(EXAMPLE), str(EXAMPLE.parent), "--log", logs[0], "--log", logs[1])
+    source = report(capsys, *files, UNSIMULATED_FLAG)["source"]
     assert source["kind"] == "recording"
     assert {note["where"] for note in source["notes"]} >= {"metrics.txt", EXAMPLE.parent.name, "a.log"}
 

@@ -7,21 +7,22 @@ import pytest
 
 from advisor.knowledge.versions import latest
 from tests.messages import Mentions
-from tests.support import ROOT, run
+from tests.support import ROOT, UNSIMULATED_FLAG, run
 
 SAMPLES = ROOT / "advisor" / "examples" / "saturated-one-worker" / "metrics.om.gz"
 
 
 def test_args_option_supplies_qps_and_burst(capsys: pytest.CaptureFixture[str]) -> None:
     stated = ("--version", "1.7.0", "--args", "--qps=37 --burst '74'")
-    assert run("analyze", "--recording", str(SAMPLES), "--output", "json", *stated) == 0
+    assert run("analyze", "--recording", str(SAMPLES), "--output", "json", UNSIMULATED_FLAG, *stated) == 0
     settings = json.loads(capsys.readouterr().out)["settings"]
     assert (settings["qps"]["value"], settings["burst"]["value"]) == (37.0, 74.0)
     assert (settings["version"], settings["version_inferred"]) == ("1.7.0", False)
 
 
 def test_overrides_take_precedence_over_the_recording(capsys: pytest.CaptureFixture[str]) -> None:
-    assert run("analyze", "--recording", str(SAMPLES.parent), "--output", "json", "--args", "--qps=37") == 0
+    stated = ("--args", "--qps=37")
+    assert run("analyze", "--recording", str(SAMPLES.parent), "--output", "json", UNSIMULATED_FLAG, *stated) == 0
     settings = json.loads(capsys.readouterr().out)["settings"]
     assert (settings["qps"]["value"], settings["version"]) == (37.0, "1.7.0")
 

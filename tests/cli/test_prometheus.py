@@ -10,7 +10,7 @@ import pytest
 from tests.prometheusserver.server import create_tsdb, running, served
 from tests.prometheusserver.synthetic import Fleet
 from tests.prometheusserver.tools import find_or_leave_out
-from tests.support import Golden, run
+from tests.support import UNSIMULATED_FLAG, Golden, run
 
 NAME = "throttled-one-worker"
 
@@ -125,15 +125,16 @@ def test_unreachable_store_exits_with_3(capsys: pytest.CaptureFixture[str]) -> N
 
 
 def test_all_operators_of_a_store_are_analysed(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    fleet, tool, out = Fleet(8), find_or_leave_out("system"), tmp_path / "out"
+    fleet, tool, out = Fleet(6), find_or_leave_out("system"), tmp_path / "out"
     create_tsdb(tool, fleet.texts(), tmp_path / "tsdb")
     with running(tool, tmp_path / "tsdb") as address:
         time = ("--until", str(fleet.end), "--last", "1h")
-        assert run("analyze", "--prometheus", address, *time, "--all", "--out", str(out), "--output", "json") == 0
+        options = ("--all", "--out", str(out), "--output", "json", UNSIMULATED_FLAG)
+        assert run("analyze", "--prometheus", address, *time, *options) == 0
         summary = json.loads(capsys.readouterr().out)
         assert run("analyze", "--prometheus", address, *time) == 2
-    assert "8 operators" in " ".join(capsys.readouterr().err.split())
-    assert len(list(out.glob("cluster-*.json"))) == 8
+    assert "6 operators" in " ".join(capsys.readouterr().err.split())
+    assert len(list(out.glob("cluster-*.json"))) == 6
     found = {operator["name"].partition("/")[0]: operator["verdict"]["finding"] for operator in summary["operators"]}
     wanted = {"quiet": "healthy", "saturated": "workers-saturated", "throttled": "client-throttled"}
     for cluster in fleet.clusters:

@@ -1,6 +1,6 @@
 import json
-import os
 import signal
+import socket
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -11,7 +11,7 @@ import pytest
 
 from tests.served import OPERATOR_METRICS, get, read_port
 from tests.sources.servers import answer, serving
-from tests.support import HANG_SECONDS, until
+from tests.support import HANG_SECONDS, run, until
 
 PROGRAM = (sys.executable, "-c", "from advisor.cli import main; main()", "serve")
 
@@ -53,13 +53,6 @@ def test_serve_shows_an_operator_and_keeps_its_history(tmp_path: Path) -> None:
         assert row["report"] is not None
 
 
-def test_unreachable_operator_is_shown_and_service_continues(tmp_path: Path) -> None:
-    with service(tmp_path, "--sidecar", "http://127.0.0.1:1", "--schedule-interval", "1s") as (process, port):
-        until(lambda: "Connection refused" in get(port, "/")[1])
-        assert "Connection refused" in get(port, "/data")[1]
-        assert process.poll() is None
-
-
 def test_signal_that_reaches_another_thread_ends_the_service(tmp_path):
     signal_on_input = (
         "import signal, sys, threading; "
@@ -72,13 +65,26 @@ def test_signal_that_reaches_another_thread_ends_the_service(tmp_path):
         assert process.wait(HANG_SECONDS) == 0
 
 
+@pytest.fixture
+def refusing_port() -> Iterator[int]:
+    """A port that is taken, and refuses connections."""
+    with socket.socket() as holder:
+        holder.bind(("127.0.0.1", 0))
+        yield holder.getsockname()[1]
+
+
 @pytest.mark.process_coverage
-def test_sighup_reloads_only_valid_settings(tmp_path: Path) -> None:
+def test_service_outlasts_an_unreachable_operator_and_reloads_only_valid_settings(
+    tmp_path: Path, refusing_port: int
+) -> None:
     config, log = tmp_path / "config.toml", tmp_path / "log"
-    config.write_text('[[operators]]\nname = "first"\nsidecar = { url = "http://127.0.0.1:1" }\n')
+    source = f'sidecar = {{ url = "http://127.0.0.1:{refusing_port}" }}\n'
+    config.write_text(f'[[operators]]\nname = "first"\n{source}')
     with service(tmp_path, "--config", str(config)) as (process, port):
-        until(lambda: "first" in get(port, "/data")[1])
-        config.write_text('[[operators]]\nname = "second"\nsidecar = { url = "http://127.0.0.1:1" }\n')
+        until(lambda: "Connection refused" in get(port, "/")[1])
+        assert "Connection refused" in get(port, "/data")[1]
+        assert "first" in get(port, "/data")[1]
+        config.write_text(f'[[operators]]\nname = "second"\n{source}')
         process.send_signal(signal.SIGHUP)
         until(lambda: "second" in get(port, "/data")[1])
         assert "first" not in get(port, "/data")[1]
@@ -88,26 +94,28 @@ def test_sighup_reloads_only_valid_settings(tmp_path: Path) -> None:
         assert "second" in get(port, "/data")[1]
 
 
-@pytest.mark.process_coverage
-def test_print_config_shows_origins_without_serving(tmp_path: Path) -> None:
-    environ = {**os.environ, "KUBERAY_ADVISOR_LISTEN_PORT": "9999"}
-    command = [*PROGRAM, "--print-config", "--store-path", str(tmp_path / "x.db"), "--prometheus", "http://p"]
-    done = subprocess.run(command, capture_output=True, text=True, check=True, env=environ, timeout=HANG_SECONDS)
-    assert "environment KUBERAY_ADVISOR_LISTEN_PORT" in done.stdout
-    assert "http://p" in done.stdout
+def test_print_config_shows_origins_without_serving(tmp_path: Path, monkeypatch, capsys) -> None:
+    monkeypatch.setenv("KUBERAY_ADVISOR_LISTEN_PORT", "9999")
+    operators = ("--prometheus", "http://store", "--sidecar", "http://beside")
+    assert run("serve", "--print-config", "--store-path", str(tmp_path / "x.db"), *operators) == 0
+    printed = capsys.readouterr().out
+    assert "environment KUBERAY_ADVISOR_LISTEN_PORT" in printed
+    assert "http://store" in printed
+    assert "http://beside" in printed
     assert not (tmp_path / "x.db").exists()
 
 
 @pytest.mark.parametrize(
-    ("args", "code", "text"),
-    [
-        (("--schedule-interval", "never"), 2, "schedule.interval"),
-        (("--config", "/nowhere/x.toml"), 2, "/nowhere/x.toml"),
-        (("--listen-host", "192.0.2.1"), 3, "192.0.2.1"),
-    ],
+    ("args", "text"),
+    [(("--schedule-interval", "never"), "schedule.interval"), (("--config", "/nowhere/x.toml"), "/nowhere/x.toml")],
 )
-def test_invalid_settings_prevent_the_start(tmp_path: Path, args: tuple[str, ...], code: int, text: str) -> None:
-    command = [*PROGRAM, "--store-path", str(tmp_path / "h.db"), *args]
+def test_invalid_settings_prevent_the_start(tmp_path: Path, args: tuple[str, ...], text: str, capsys) -> None:
+    assert run("serve", "--store-path", str(tmp_path / "h.db"), *args) == 2
+    assert text in capsys.readouterr().err
+
+
+def test_address_of_another_machine_prevents_the_start(tmp_path: Path) -> None:
+    command = [*PROGRAM, "--store-path", str(tmp_path / "h.db"), "--listen-host", "192.0.2.1"]
     done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=HANG_SECONDS)
-    assert text in done.stderr
-    assert done.returncode == code
+    assert "192.0.2.1" in done.stderr
+    assert done.returncode == 3

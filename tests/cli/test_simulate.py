@@ -4,6 +4,7 @@ import http.client
 import json
 import re
 import signal
+import socket
 import sys
 import threading
 import time
@@ -14,7 +15,7 @@ import pytest
 from advisor.cli.forecasting.simulate import _keep_up
 from tests.cli.served import serving
 from tests.messages import Mentions
-from tests.support import HANG_SECONDS, run, until
+from tests.support import HANG_SECONDS, UNSIMULATED_FLAG, run, until
 
 WORKLOAD = """
 schema: kuberay-advisor/workload/v1
@@ -50,7 +51,7 @@ class TestRecord:
         assert printed.err == ""
         line = rf"recorded \d+ s in {folder}.* kuberay-advisor analyze --recording '{folder}'\n"
         assert re.fullmatch(line, printed.out)
-        assert run("analyze", "--recording", str(folder), "--output", "json") == 0
+        assert run("analyze", "--recording", str(folder), "--output", "json", UNSIMULATED_FLAG) == 0
         document = json.loads(capsys.readouterr().out)
         assert document["findings"][0]["code"] == "workers-saturated"
         assert document["source"]["notes"] == []
@@ -101,8 +102,8 @@ class TestWrongUse:
         assert list(tmp_path.iterdir()) == []
 
     def test_address_in_use_exits_with_3(self, workload: Path, capsys: pytest.CaptureFixture[str]) -> None:
-        with serving(str(workload), "--serve", "127.0.0.1:0") as (_, port):
-            assert run("simulate", str(workload), "--serve", f"127.0.0.1:{port}") == 3
+        with socket.create_server(("127.0.0.1", 0)) as other:
+            assert run("simulate", str(workload), "--serve", f"127.0.0.1:{other.getsockname()[1]}") == 3
         printed = capsys.readouterr().err
         assert "Address already in use" in printed
         assert "hint: name another address" in printed
@@ -129,7 +130,7 @@ class TestServe:
         workload.write_text(WORKLOAD.replace("count: 60", "count: 300"), encoding="utf-8")
         with serving(str(workload), "--serve", "127.0.0.1:0") as (process, port):
             url = f"http://127.0.0.1:{port}"
-            args = ("--scrape", url, "--for", "2s", "--interval", "0.2s", "--output", "json")
+            args = ("--scrape", url, "--for", "2s", "--interval", "0.2s", "--output", "json", UNSIMULATED_FLAG)
             assert run("analyze", *args) == 0
             lines = get(port, "/log").splitlines()
             objects = get(port, "/objects?tailLines=1").splitlines()
