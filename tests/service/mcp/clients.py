@@ -9,6 +9,7 @@ from functools import partial
 from pathlib import Path
 
 import httpx2
+import pytest
 from anyio.from_thread import BlockingPortal, start_blocking_portal
 from mcp import Client, StdioServerParameters
 from mcp.client.stdio import stdio_client
@@ -18,13 +19,14 @@ from advisor.analysis import Options
 from advisor.service.configuration.settings import load_config
 from advisor.service.mcp.answer_text import MAX_BYTES
 from advisor.service.mcp.local_operators import LocalOperators
+from advisor.service.mcp.server import create_server
 from advisor.service.server import Advisor
 from advisor.service.store.store import Store
 from advisor.sources.fleet_file import FleetEntry
 from advisor.sources.metrics.scraping import Clock
 from tests.service.web.running_service import NOW
-from tests.service.web.whatif_requests import WhatIfWorld
-from tests.support import PATIENT_MAIN, ROOT
+from tests.service.web.whatif_requests import TINY, WhatIfWorld
+from tests.support import PATIENT_MAIN, ROOT, UNSIMULATED, run
 
 SATURATED = ROOT / "advisor" / "examples" / "saturated-one-worker"
 RECORDINGS = ROOT / "tests" / "data" / "recordings"
@@ -62,6 +64,15 @@ def connect_stdio(*options: object):
     return connect(stdio_client(parameters, errlog=sys.__stderr__))
 
 
+def connect_command(*options: object):
+    """Connect to the server that the command builds, in this process, which saves the SDK's import."""
+    calls = []
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("advisor.service.mcp.server.serve_stdio", calls.append)
+        assert run("mcp", *map(str, options)) == 0
+    return connect(create_server(*calls))
+
+
 @contextmanager
 def connect_http(url: str, token: str, mode: str = "auto") -> Iterator[Agent]:
     http = httpx2.AsyncClient(headers={"Authorization": f"Bearer {token}"}, timeout=120.0, trust_env=False)
@@ -73,10 +84,10 @@ def connect_http(url: str, token: str, mode: str = "auto") -> Iterator[Agent]:
         yield Agent(portal, client)
 
 
-def make_operators(**source: object) -> LocalOperators:
+def make_operators(options: Options = UNSIMULATED, **source: object) -> LocalOperators:
     """One operator with a source as in a fleet file."""
     entry = FleetEntry(name="one", **{key: str(value) for key, value in source.items()})
-    return LocalOperators(lambda: {"one": entry}, Options(), wait_seconds=None)
+    return LocalOperators(lambda: {"one": entry}, options, wait_seconds=None)
 
 
 @contextmanager
@@ -85,7 +96,9 @@ def run_service(folder: Path, settings: dict[str, object]) -> Iterator[Advisor]:
     with Store.open(folder / "history.db", now=NOW) as store:
         WhatIfWorld(store=store).watched("one")
     flags = {"listen.port": 0, "store.path": str(folder / "history.db"), **settings}
-    advisor = Advisor(load_config(None, {}, flags), _StoppedCalendar())
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("advisor.service.server.RunLimits", lambda **_: TINY)
+        advisor = Advisor(load_config(None, {}, flags), _StoppedCalendar())
     advisor.start()
     try:
         yield advisor

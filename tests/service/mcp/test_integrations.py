@@ -18,7 +18,7 @@ from tests.prometheusserver.fixtures import system_prometheus_of
 from tests.service.mcp.clients import RECORDINGS, SATURATED, run_service
 from tests.sources.kubernetes.fake_api_server import ApiServer, served, write_kubeconfig
 from tests.sources.kubernetes.operator_cluster import get_metrics_path, install_operator, read_idle_metrics
-from tests.support import ROOT, run
+from tests.support import ROOT, UNSIMULATED_FLAG, run
 
 __all__ = ["system_prometheus_of"]
 
@@ -88,7 +88,9 @@ def render_tool(name, given):
     (tool,) = (tool for tool in TOOLSET["tools"] if tool["name"] == f"kuberay_{name}")
     assert set(re.findall(r"{{ (\w+) }}", tool["command"])) == set(tool["parameters"])
     assert set(tool["parameters"]) == set(TOOLS[name].__struct_fields__) - {"refresh"}
-    command = tool["command"].replace("$KUBERAY_ADVISOR_INPUT", shlex.join(["--recording", str(SATURATED)]))
+    command = tool["command"].replace(
+        "$KUBERAY_ADVISOR_INPUT", shlex.join(["--recording", str(SATURATED), UNSIMULATED_FLAG])
+    )
     return Template(command).render({key: shlex.quote(str(value)) for key, value in given.items()})
 
 

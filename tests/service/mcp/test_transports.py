@@ -10,14 +10,15 @@ from jsonschema import Draft202012Validator
 from mcp import MCPError
 
 from advisor.model.finding import FindingCode
+from tests.cli.live_cluster import observe_patiently
 from tests.served import OPERATOR_METRICS
-from tests.service.mcp.clients import PROGRAM, SATURATED, connect_http, connect_stdio, run_service
+from tests.service.mcp.clients import PROGRAM, SATURATED, connect_command, connect_http, connect_stdio, run_service
 from tests.service.web.running_service import World
 from tests.sources import servers
 from tests.sources.kubernetes.fake_api_server import ApiServer, served, write_kubeconfig
 from tests.sources.kubernetes.operator_cluster import get_metrics_path, install_operator, read_idle_metrics
 from tests.sources.prometheus import stores
-from tests.support import HANG_SECONDS, run, until
+from tests.support import HANG_SECONDS, UNSIMULATED_FLAG, run, until
 
 TOKEN = "sesame"
 
@@ -38,15 +39,15 @@ def url(token_file):
 @pytest.fixture(scope="module")
 def agents(url, token_file):
     with (
-        connect_stdio("--recording", SATURATED) as stdio,
-        connect_stdio("--service", url, "--bearer-token-file", token_file) as relayed,
+        connect_stdio("--recording", SATURATED, UNSIMULATED_FLAG) as stdio,
+        connect_command("--service", url, "--bearer-token-file", token_file) as relayed,
         connect_http(url, TOKEN) as http,
         connect_http(url, TOKEN, "legacy") as legacy,
     ):
-        yield {"stdio": stdio, "stdio to service": relayed, "http": http, "http with handshake": legacy}
+        yield {"stdio": stdio, "relay to service": relayed, "http": http, "http with handshake": legacy}
 
 
-@pytest.fixture(params=["stdio", "stdio to service", "http", "http with handshake"])
+@pytest.fixture(params=["stdio", "relay to service", "http", "http with handshake"])
 def agent(agents, request):
     return agents[request.param]
 
@@ -117,13 +118,17 @@ def test_a_refusal_of_the_service_is_passed_on(url, capsys):
     assert "401" in capsys.readouterr().err
 
 
-def test_a_cluster_is_observed_with_reads_alone(tmp_path):
+@pytest.mark.usefixtures("patient_scrapes")
+def test_a_cluster_is_observed_with_reads_alone(tmp_path, monkeypatch):
+    observe_patiently(monkeypatch)
     api = ApiServer()
     install_operator(api)
     api.proxied[get_metrics_path()] = read_idle_metrics
     with served(api) as address:
         kubeconfig = write_kubeconfig(tmp_path / "kubeconfig", address)
-        with connect_stdio("--kubernetes", "--kubeconfig", kubeconfig, "--for", "0.5s", "--interval", "0.1s") as agent:
+        with connect_command(
+            "--kubernetes", "--kubeconfig", kubeconfig, "--for", "0.5s", "--interval", "0.1s"
+        ) as agent:
             assert "Source: kuberay operator v1.7.0: kubernetes" in agent.call("diagnose")
     assert api.verbs == {"GET"}
 
@@ -131,7 +136,7 @@ def test_a_cluster_is_observed_with_reads_alone(tmp_path):
 def test_a_broken_store_is_an_error_and_the_server_continues(token_file):
     with (
         stores.serving(stores.refuse("bad_data", "obey me", 400)) as store,
-        connect_stdio("--prometheus", store.url, "--bearer-token-file", token_file) as agent,
+        connect_command("--prometheus", store.url, "--bearer-token-file", token_file) as agent,
     ):
         text = agent.call("diagnose", fails=True)
         assert "obey me" in text.rpartition("«")[2].partition("»")[0]
@@ -139,7 +144,9 @@ def test_a_broken_store_is_an_error_and_the_server_continues(token_file):
         assert "One object takes" in agent.call("explain", name="hot-key")
 
 
-@pytest.mark.parametrize(("number", "code"), [(None, 0), (signal.SIGTERM, 143), (signal.SIGINT, 130)])
+@pytest.mark.parametrize(
+    ("number", "code"), [(None, 0), (signal.SIGTERM, 143), pytest.param(signal.SIGINT, 130, marks=pytest.mark.release)]
+)
 def test_the_server_ends_during_an_observation(number, code):
     messages = (
         '{"jsonrpc":"2.0","id":1,"method":"initialize","params":{"protocolVersion":"2025-06-18","capabilities":{},'

@@ -11,6 +11,7 @@ from advisor.service.store.store import Store
 from tests.service.store.store_examples import HOUR, NOW, make_document, make_samples, verdict
 
 REPORTS = 60
+DOCUMENTS = [make_document(number) for number in range(REPORTS)]
 
 
 @pytest.mark.parametrize("path", ["history.db", None])
@@ -20,7 +21,7 @@ def test_readers_see_whole_reports_while_others_write(tmp_path: Path, path: str 
 
         def write(operator: str) -> int:
             for number in range(REPORTS):
-                store.add_report(operator, NOW + number, verdict(wait_seconds=number), make_document(number))
+                store.add_report(operator, NOW + number, verdict(wait_seconds=number), DOCUMENTS[number])
                 store.add_samples(operator, NOW - 4 * HOUR + number * 15, make_samples(number, 1.0))
             return REPORTS
 
@@ -31,7 +32,7 @@ def test_readers_see_whole_reports_while_others_write(tmp_path: Path, path: str 
                     assert status.report is not None
                     number = round(status.report.time - NOW)
                     assert status.report.verdict.queue_wait_seconds == number
-                    assert store.document(status.report.id) == make_document(number)
+                    assert store.document(status.report.id) == DOCUMENTS[number]
                     seen += 1
                 latest = store.latest("a")
                 assert (latest.id if latest else 0) >= newest

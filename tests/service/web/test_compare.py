@@ -5,9 +5,10 @@ from urllib.parse import urlencode
 
 import pytest
 
+from advisor.analysis.fleet import summarise_report
 from tests.analysis.report_examples import after_ten, shift_report
 from tests.messages import Mentions
-from tests.service.web.running_service import NOW, World
+from tests.service.web.running_service import NOW, World, report
 from tests.service.web.setting_changes import Watched, before
 from tests.service.web.test_pages import HOSTILE, ParsedPage, page
 from tests.service.web.test_routes import assert_matches_schema
@@ -60,10 +61,15 @@ def test_two_operators_are_compared_by_their_newest_reports() -> None:
 
 def test_older_report_choices_are_thinned_out() -> None:
     world = World()
-    kept = [world.analysed("one", NOW - 48 * HOUR + 600.0 * at) for at in range(289)]
-    odd = kept[7]
-    seen = page(world, f"/compare?a={odd}&b={kept[-1]}")
-    assert get_selected_options(seen) == ["one", str(odd), "one", str(kept[-1])]
+    chosen, verdict = {}, summarise_report(report("one"))
+    for step in range(289):
+        time = NOW - 48 * HOUR + 600.0 * step
+        if step in (7, 288):
+            chosen[step] = world.analysed("one", time)
+        else:  # only the chosen reports' documents are read
+            world.store.add_report("one", time, verdict, b"{}")
+    seen = page(world, f"/compare?a={chosen[7]}&b={chosen[288]}")
+    assert get_selected_options(seen) == ["one", str(chosen[7]), "one", str(chosen[288])]
     offered = [found for tag, found in seen.elements if tag == "option"]
     assert 60 < len(offered) < 100
 

@@ -26,6 +26,12 @@ def make_world(name: str = "one") -> World:
     return world
 
 
+@pytest.fixture(scope="module")
+def world() -> World:
+    """A service for the tests that only read."""
+    return make_world()
+
+
 def export_page(client: FlaskClient, path: str, form: str) -> str:
     separator = "&" if "?" in path else "?"
     answer = client.get(f"{path}{separator}export={form}")
@@ -35,8 +41,8 @@ def export_page(client: FlaskClient, path: str, form: str) -> str:
 
 
 @pytest.mark.parametrize("path", PAGES)
-def test_html_export_is_self_contained(path: str) -> None:
-    text = export_page(make_world().client(), path, "html")
+def test_html_export_is_self_contained(world: World, path: str) -> None:
+    text = export_page(world.client(), path, "html")
     assert "Content-Security-Policy" in text
     assert "<script" not in text
     assert not re.findall(r"<(?:link|img|iframe|form)\b", text)
@@ -46,16 +52,16 @@ def test_html_export_is_self_contained(path: str) -> None:
 
 
 @pytest.mark.parametrize("path", PAGES)
-def test_json_export_has_address_title_and_data(path: str) -> None:
-    found = json.loads(export_page(make_world().client(), path, "json"))
+def test_json_export_has_address_title_and_data(world: World, path: str) -> None:
+    found = json.loads(export_page(world.client(), path, "json"))
     assert found["page"] == f"http://localhost{path}"
     assert found["title"]
     assert found["data"]
 
 
 @pytest.mark.parametrize("path", PAGES)
-def test_markdown_export_has_no_html(path: str) -> None:
-    text = export_page(make_world().client(), path, "markdown")
+def test_markdown_export_has_no_html(world: World, path: str) -> None:
+    text = export_page(world.client(), path, "markdown")
     assert re.search(r"^# ", text, re.MULTILINE)
     assert not re.search(r"(?<!\\)<(?!https?://|!-- -->)", text)
     assert f"From <http://localhost{path}>" in text
@@ -94,12 +100,12 @@ class _Tags(HTMLParser):
 
 
 @pytest.mark.parametrize("name", HOSTILE)
-@pytest.mark.parametrize("path", ["/", "/data", "/operators/NAME", "/changes/NAME", "/compare"])
-def test_hostile_name_is_escaped_in_every_export(path: str, name: str) -> None:
+def test_hostile_name_is_escaped_in_every_export(name: str) -> None:
     client = make_world(name).client()
-    path = path.replace("NAME", quote(name))
-    assert not _Tags(export_page(client, path, "html")).names & {"script", "img", "iframe", "object"}
-    text = export_page(client, path, "markdown")
-    assert "\u202e" not in text
-    assert not re.search(r"(?<!\\)<(script|img)", text)
-    assert name in json.dumps(json.loads(export_page(client, path, "json")), ensure_ascii=False).replace('\\"', '"')
+    for path in ("/", "/data", f"/operators/{quote(name)}", f"/changes/{quote(name)}", "/compare"):
+        assert not _Tags(export_page(client, path, "html")).names & {"script", "img", "iframe", "object"}, path
+        text = export_page(client, path, "markdown")
+        assert "\u202e" not in text, path
+        assert not re.search(r"(?<!\\)<(script|img)", text), path
+        document = json.dumps(json.loads(export_page(client, path, "json")), ensure_ascii=False)
+        assert name in document.replace('\\"', '"'), path

@@ -25,8 +25,7 @@ DAMAGES: Final = {
 }
 
 
-@pytest.fixture
-def world() -> World:
+def make_world() -> World:
     """An operator with rows in every table, and a second operator."""
     world = World()
     for at in range(3):
@@ -40,6 +39,18 @@ def world() -> World:
     return world
 
 
+@pytest.fixture
+def world() -> World:
+    return make_world()
+
+
+@pytest.fixture(scope="module")
+def before() -> dict[str, int]:
+    """The status of each address while nothing is damaged."""
+    client = make_world().client()
+    return {address: client.get(address).status_code for address in addresses(client)}
+
+
 def addresses(client: FlaskClient) -> list[str]:
     """List the GET paths that need at most an operator's name."""
     rules = [rule for rule in client.application.url_map.iter_rules() if "GET" in (rule.methods or ())]
@@ -47,15 +58,12 @@ def addresses(client: FlaskClient) -> list[str]:
 
 
 @pytest.mark.parametrize("damage", DAMAGES)
-def test_damaged_row_breaks_no_page(world: World, damage: str) -> None:
-    client = world.client()
-    before = {address: client.get(address).status_code for address in addresses(client)}
+def test_damaged_row_breaks_no_page(world: World, before: dict[str, int], damage: str) -> None:
     assert {"/", "/metrics", "/api/v1/operators", "/api/v1/operators/a/reports", "/operators/a"} <= before.keys()
     statement, data = DAMAGES[damage]
     with world.store._connections.write() as connection:
         assert connection.execute(statement, (data,) if data else ()).rowcount > 0
     world.store._samples._shapes.clear()
-    # A new application, as after a restart, has no cached reports.
     client = world.client()
     assert {address: client.get(address).status_code for address in before} == before
     newest = world.analysed("a", NOW)

@@ -10,7 +10,7 @@ from queue import SimpleQueue
 
 from flask import Flask
 
-from advisor.analysis.inputs.loading import load_source
+from advisor.analysis.inputs.loading import LoadedInput, load_source
 from advisor.analysis.whatif.candidate_settings import make_axes_around, parse_candidate
 from advisor.analysis.whatif.job_queue import JobQueueRules
 from advisor.analysis.whatif.process import ResultMessage, WhatIfTask, WorkerMessage, run
@@ -28,9 +28,14 @@ TINY = RunLimits(seconds=120.0, draws=1, draws_around=0, workers=2, qps_values=1
 
 
 @cache
+def _load_example() -> LoadedInput:
+    return load_source(RecordingSource(ROOT / "advisor" / "examples" / "saturated-one-worker"))
+
+
+@cache
 def make_snapshot(name: str = "one") -> WhatIfSnapshot:
     """Take a what-if snapshot of a real recording."""
-    return take_snapshot(name, load_source(RecordingSource(ROOT / "advisor" / "examples" / "saturated-one-worker")))
+    return take_snapshot(name, _load_example())
 
 
 @cache
