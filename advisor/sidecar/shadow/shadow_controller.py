@@ -195,10 +195,9 @@ class ShadowController:
         self._queue.tick(now_ns)
         while self._early_ns and next(iter(self._early_ns.values())) < now_ns - _SETTLED_NS:
             del self._early_ns[next(iter(self._early_ns))]
-        priorities = self._priorities()
         while self._handed_out and self._handed_out[0].time_ns <= now_ns - _SETTLED_NS:
             entry = self._handed_out.popleft()
-            for priority in priorities:
+            for priority in self._priorities():
                 # Earlier keys of the same priority and all keys of higher ones were handed out before.
                 before_ns = entry.ranked_ns if priority == entry.priority else entry.time_ns
                 if priority >= entry.priority:

@@ -18,7 +18,7 @@ from advisor.sources.text.text_stream import LineReader
 
 _KEY = re.compile(r"([a-zA-Z_:][a-zA-Z0-9_:]*)\s*(?:\{(.*)\})?\Z", re.DOTALL)
 _LABEL = re.compile(
-    r'\s*([a-zA-Z_][a-zA-Z0-9_]*|"(?:[^"\\]|\\.)*+")\s*=\s*"((?:[^"\\]|\\.)*+)"\s*(?:,\s*|\Z)', re.DOTALL
+    r'\s*([a-zA-Z_][a-zA-Z0-9_]*|"(?:[^"\\]|\\.)*+")\s*=\s*"((?:[^"\\]++|\\.)*+)"\s*(?:,\s*|\Z)', re.DOTALL
 )
 _ESCAPES = {"\\n": "\n", '\\"': '"', "\\\\": "\\"}
 _ESCAPE = re.compile(r'\\[n"\\]')
@@ -62,7 +62,7 @@ def parse_series_key(key: str) -> tuple[str, dict[str, str]] | None:
 
 
 def _unescape(text: str) -> str:
-    return _ESCAPE.sub(lambda match: _ESCAPES[match.group()], text)
+    return _ESCAPE.sub(lambda match: _ESCAPES[match.group()], text) if "\\" in text else text
 
 
 class _Times(dict[bytes, float]):

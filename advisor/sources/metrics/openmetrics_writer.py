@@ -12,6 +12,7 @@ from collections import Counter
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field
+from functools import lru_cache
 from pathlib import Path
 from typing import BinaryIO, Final, Protocol
 
@@ -27,6 +28,7 @@ _GZIP = zlib.MAX_WBITS | 16
 _LARGEST_EXACT = 2.0**53
 _SAMPLES_AT_ONCE = 8_000_000
 _MAX_SERIES = 500_000
+_CACHED_KEYS = 1 << 14
 _ESCAPES = str.maketrans({"\\": r"\\", "\n": r"\n", '"': r"\""})
 
 
@@ -83,6 +85,7 @@ class SampleSpool:
         self._types: dict[str, str] = {}
         self._counts: Counter[str] = Counter()
         self._series: set[str] = set()
+        self._format_key = lru_cache(_CACHED_KEYS)(series_key)  # each scrape repeats the series
         self.refused = 0
 
     def take(self, time: float, exposition: Exposition) -> None:
@@ -93,7 +96,7 @@ class SampleSpool:
 
     def _texts(self, time: str, samples: Sequence[Sample]) -> Iterator[str]:
         for sample in samples:
-            key = series_key(sample.name, sample.labels)
+            key = self._format_key(sample.name, sample.labels)
             if key not in self._series:
                 if len(self._series) >= _MAX_SERIES:
                     self.refused += 1
