@@ -9,11 +9,10 @@ import pytest
 
 from tests.dashboards.panels import Query, filled, queries
 from tests.prometheusserver.remote_write import FLAGS, write
-from tests.prometheusserver.server import running
+from tests.prometheusserver.server import CLIENT, running
 from tests.prometheusserver.tools import Tool
 from tests.rules.cases import BAD
 from tests.rules.histogram_forms import FORMS, START, WHOLE, make_series
-from tests.support import HANG_SECONDS
 
 HISTOGRAM_QUERIES: Final = [query for query in queries() if re.search(r"_(sum|count|bucket)\{", query.expr)]
 """Queries that read a histogram."""
@@ -31,10 +30,7 @@ def results(address: str, query: Query, form: str) -> list[dict[str, Any]]:
     """Run a panel's query on the operator with this histogram form."""
     expr = filled(query.expr.replace("$cluster", form), "5m", "10m")
     answer = httpx.post(
-        f"{address}/api/v1/query",
-        data={"query": expr, "time": f"{START + 60 * (BAD + 20)}"},
-        trust_env=False,
-        timeout=HANG_SECONDS,
+        f"{address}/api/v1/query", data={"query": expr, "time": f"{START + 60 * (BAD + 20)}"}, **CLIENT
     ).json()
     assert answer["status"] == "success", answer
     found: list[dict[str, Any]] = answer["data"]["result"]

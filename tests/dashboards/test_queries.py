@@ -18,10 +18,10 @@ from tests.dashboards.advisor_series import write_history
 from tests.dashboards.panels import DASHBOARDS, FOLDER, filled, panels, queries
 from tests.dashboards.ranges import INTERVAL, LOOKBACK, RANGE, ranged
 from tests.prometheusserver.fixtures import PrometheusOf
-from tests.prometheusserver.server import served
+from tests.prometheusserver.server import CLIENT, served
 from tests.prometheusserver.targets import OPERATOR_TARGET
 from tests.prometheusserver.tools import system_tool
-from tests.support import HANG_SECONDS, ROOT, shared_recordings
+from tests.support import ROOT, shared_recordings
 
 NATIVE: Final = "operator-overview: Queue wait [2]"
 WITHOUT_DATA: Final = {
@@ -51,7 +51,7 @@ def answers(address: str, recording: Path) -> Answers:
     """Run every query over a recording."""
     setup = json.loads((recording / "setup.json").read_text(encoding="utf-8"))
     found = {}
-    with httpx.Client(base_url=address, trust_env=False, timeout=HANG_SECONDS) as client:
+    with httpx.Client(base_url=address, **CLIENT) as client:
         for query in queries():
             expr = filled(query.expr, INTERVAL, RANGE)
             curves, complaint = ranged(client, expr, setup["start"], setup["end"])
@@ -155,7 +155,7 @@ def test_each_dashboard_marks_a_change_at_its_time(recording_queries: RecordingQ
     """Grafana reads the value as milliseconds, and fills in labels: `annotations.ts` in grafana-prometheus."""
     setup = json.loads((shared / "recordings" / "restart-resync" / "setup.json").read_text(encoding="utf-8"))
     assert len(ANNOTATIONS) == len(DASHBOARDS)
-    with httpx.Client(base_url=recording_queries.serve("restart-resync"), trust_env=False) as client:
+    with httpx.Client(base_url=recording_queries.serve("restart-resync"), **CLIENT) as client:
         for annotation in ANNOTATIONS:
             (curve,), _ = ranged(client, filled(annotation["expr"]), setup["start"], setup["end"])
             (milliseconds,) = {value for _, value in curve["values"]}
@@ -198,7 +198,7 @@ def test_panels_ignore_standby_cpu_and_embedded_controllers(system_prometheus_of
     path = tmp_path / "replicas.om"
     path.write_text(_replicas(), encoding="utf-8")
     found = {}
-    with httpx.Client(base_url=system_prometheus_of(path, flags=LOOKBACK), trust_env=False) as client:
+    with httpx.Client(base_url=system_prometheus_of(path, flags=LOOKBACK), **CLIENT) as client:
         for query in queries():
             curves, complaint = ranged(client, filled(query.expr, INTERVAL, RANGE), 1_796_000_030, 1_796_000_050)
             assert complaint == ""

@@ -4,14 +4,14 @@ from typing import Any
 
 import httpx
 
+from tests.prometheusserver.server import CLIENT
+
 Labels = frozenset[tuple[str, str]]
 
 
 def instant(address: str, query: str, time: float) -> list[dict[str, Any]]:
     """Run an instant query and return its result."""
-    answer = httpx.post(
-        f"{address}/api/v1/query", data={"query": query, "time": f"{time}"}, trust_env=False, timeout=30.0
-    )
+    answer = httpx.post(f"{address}/api/v1/query", data={"query": query, "time": f"{time}"}, **CLIENT)
     found: list[dict[str, Any]] = answer.raise_for_status().json()["data"]["result"]
     return found
 

@@ -10,6 +10,8 @@ from typing import Final
 
 import httpx
 
+from tests.prometheusserver.server import CLIENT
+
 FLAGS: Final = ("--web.enable-remote-write-receiver", "--enable-feature=native-histograms")
 """Server flags that enable remote write and native histograms."""
 _ZERO_THRESHOLD: Final = 0.001
@@ -41,9 +43,7 @@ def write(address: str, series: Iterable[WrittenSeries]) -> None:
         "Content-Type": "application/x-protobuf",
         "X-Prometheus-Remote-Write-Version": "0.1.0",
     }
-    answer = httpx.post(
-        f"{address}/api/v1/write", content=_snappy(body), headers=headers, trust_env=False, timeout=30.0
-    )
+    answer = httpx.post(f"{address}/api/v1/write", content=_snappy(body), headers=headers, **CLIENT)
     assert answer.is_success, answer.text
 
 

@@ -20,7 +20,7 @@ from tests.lab.processes import DIE_WITH_PARENT, LabError, Process, wait_until
 from tests.ports import free_ports
 from tests.prometheusserver.targets import Target, with_target
 from tests.prometheusserver.tools import Tool
-from tests.support import find_tool
+from tests.support import HANG_SECONDS, find_tool
 
 Command = Sequence[str | Path]
 Text = Path | Iterable[str]
@@ -28,8 +28,8 @@ Text = Path | Iterable[str]
 
 _START_SECONDS: Final = 120.0
 _TRIES: Final = 3
-# Without TLS, there is no need to load the system's certificates for each request.
-_CLIENT: Final = {"trust_env": False, "verify": False, "timeout": _START_SECONDS}
+CLIENT: Final = {"trust_env": False, "verify": False, "timeout": HANG_SECONDS}
+"""Options of httpx for these servers. They have no TLS, and loading certificates costs more than a request."""
 _SETTINGS: Final = (
     # Keep samples of any date.
     "--storage.tsdb.retention.time=100y",
@@ -162,7 +162,7 @@ def victoria_metrics(folder: Path, texts: Iterable[Iterable[str]]) -> Iterator[s
     with _listening("victoria-metrics", command, lambda url: str(folder) in _get(f"{url}/flags").text) as address:
         for text in texts:
             content = "".join(text)
-            httpx.post(f"{address}/api/v1/import/prometheus", content=content, **_CLIENT).raise_for_status()
+            httpx.post(f"{address}/api/v1/import/prometheus", content=content, **CLIENT).raise_for_status()
         _get(f"{address}/internal/force_flush").raise_for_status()
         yield address
 
@@ -181,7 +181,7 @@ def alertmanager(folder: Path, config: Path) -> Iterator[str]:
 
 
 def _get(url: str) -> httpx.Response:
-    return httpx.get(url, **_CLIENT)
+    return httpx.get(url, **CLIENT)
 
 
 @contextmanager

@@ -20,7 +20,7 @@ from tests.ports import free_ports
 from tests.prometheusserver import server as module
 from tests.prometheusserver.direct_queries import Labels, instant, samples
 from tests.prometheusserver.fixtures import PrometheusOf
-from tests.prometheusserver.server import ServerError, create_tsdb, metrics_file, running, served
+from tests.prometheusserver.server import CLIENT, ServerError, create_tsdb, metrics_file, running, served
 from tests.prometheusserver.targets import Target, target, with_target
 from tests.prometheusserver.tools import Tool
 from tests.support import HANG_SECONDS, ROOT, skip_unless_linux
@@ -149,9 +149,9 @@ def test_consecutive_files_form_one_history(prometheus_tool: Tool, tmp_path: Pat
 def test_server_scrapes_nothing(prometheus_of: PrometheusOf, data: Path) -> None:
     lines = read_lines(data / "recordings" / "standby-replica")
     address = prometheus_of(data / "recordings" / "standby-replica")
-    targets = httpx.get(f"{address}/api/v1/targets", trust_env=False, timeout=HANG_SECONDS).json()["data"]
+    targets = httpx.get(f"{address}/api/v1/targets", **CLIENT).json()["data"]
     assert targets["activeTargets"] == []
-    names = httpx.get(f"{address}/api/v1/label/__name__/values", trust_env=False, timeout=HANG_SECONDS).json()["data"]
+    names = httpx.get(f"{address}/api/v1/label/__name__/values", **CLIENT).json()["data"]
     assert set(names) == {dict(labels)["__name__"] for labels in parse_samples(lines)}
 
 
@@ -162,7 +162,7 @@ def test_process_and_folder_are_removed_on_exit(prometheus_tool: Tool, data: Pat
     assert find_server_pids(address) == []
     assert list(temporary.iterdir()) == []
     with pytest.raises(httpx.ConnectError):
-        httpx.get(f"{address}/-/ready", trust_env=False, timeout=HANG_SECONDS)
+        httpx.get(f"{address}/-/ready", **CLIENT)
 
 
 def test_process_and_folder_are_removed_on_exception(prometheus_tool: Tool, data: Path, temporary: Path) -> None:
@@ -226,12 +226,7 @@ def test_start_failure_includes_the_log(prometheus_tool: Tool, tmp_path: Path) -
 def test_flags_reach_the_server(prometheus_tool: Tool, tmp_path: Path) -> None:
     create_tsdb(prometheus_tool, [["a 1 5\nb 1 5\n", "# EOF\n"]], tmp_path)
     with running(prometheus_tool, tmp_path, flags=["--query.max-samples=1"]) as address:
-        answer = httpx.get(
-            f"{address}/api/v1/query",
-            params={"query": '{__name__!=""}', "time": "5"},
-            trust_env=False,
-            timeout=HANG_SECONDS,
-        )
+        answer = httpx.get(f"{address}/api/v1/query", params={"query": '{__name__!=""}', "time": "5"}, **CLIENT)
     assert answer.status_code == 422
     assert "too many samples" in answer.json()["error"]
 
@@ -255,7 +250,7 @@ def test_port_in_use_is_retried_with_another(
     monkeypatch.setattr(module, "free_ports", lambda count: next(offered))
     with running(prometheus_tool, tmp_path) as address:
         assert not address.endswith(f":{taken}")
-        assert httpx.get(f"{address}/-/ready", trust_env=False, timeout=HANG_SECONDS).is_success
+        assert httpx.get(f"{address}/-/ready", **CLIENT).is_success
 
 
 def test_other_prometheus_on_the_port_is_not_used(

@@ -12,10 +12,11 @@ from typing import Any, Final
 import httpx
 import yaml
 
+from tests.prometheusserver.server import CLIENT
+
 RECORDED: Final = re.compile(r"\b(?:instance|controller|operator|container):[a-z0-9_]+:[a-z0-9_]+\b")
 _MS: Final = re.compile(r"(\d+)(ms|s|m|h|d)")
 _UNITS: Final = {"ms": 0.001, "s": 1.0, "m": 60.0, "h": 3600.0, "d": 86400.0}
-_SECONDS: Final = 30.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,19 +38,20 @@ class Rules:
     @classmethod
     def of(cls, recording: str, alerts: str) -> "Rules":
         """Parse the texts of the two rule files."""
-        records = {rule["record"]: rule["expr"] for group in _groups(recording) for rule in group["rules"]}
+        records = {rule["record"]: rule["expr"] for group in parse_groups(recording) for rule in group["rules"]}
         return cls(
             {
                 rule["alert"]: (inlined(rule["expr"], records), duration(rule["for"]))
-                for group in _groups(alerts)
+                for group in parse_groups(alerts)
                 for rule in group["rules"]
             },
-            duration(_groups(alerts)[0]["interval"]),
+            duration(parse_groups(alerts)[0]["interval"]),
         )
 
 
-def _groups(text: str) -> list[dict[str, Any]]:
-    found: list[dict[str, Any]] = yaml.safe_load(text)["groups"]
+def parse_groups(text: str) -> list[dict[str, Any]]:
+    """Return the groups of a rule file."""
+    found: list[dict[str, Any]] = yaml.load(text, yaml.CSafeLoader)["groups"]
     return found
 
 
@@ -70,7 +72,7 @@ def inlined(expr: str, records: Mapping[str, str]) -> str:
 def fired(address: str, rules: Rules, start: float, end: float) -> list[Firing]:
     """Return the alerts that fire between two times, earliest first."""
     found: list[Firing] = []
-    with httpx.Client(base_url=address, trust_env=False, timeout=_SECONDS) as client:
+    with httpx.Client(base_url=address, **CLIENT) as client:
         for name, (expr, hold) in rules.alerts.items():
             params = {"query": expr, "start": f"{start}", "end": f"{end}", "step": f"{rules.interval_seconds}"}
             answer = client.post("/api/v1/query_range", data=params)

@@ -9,7 +9,7 @@ import yaml
 
 from scripts.rules import ALERTS
 from scripts.rules.rendering import seconds
-from tests.prometheusserver.server import alertmanager
+from tests.prometheusserver.server import CLIENT, alertmanager
 from tests.support import ROOT, until
 
 EXAMPLE: Final = ROOT / "rules" / "alertmanager-example.yaml"
@@ -21,7 +21,7 @@ CAUSE, SYMPTOM = "KubeRayClientThrottled", "KubeRayWorkersSaturated"
 def client(tmp_path):
     with (
         alertmanager(tmp_path, EXAMPLE) as address,
-        httpx.Client(base_url=f"{address}/api/v2", trust_env=False, timeout=120) as client,
+        httpx.Client(base_url=f"{address}/api/v2", **CLIENT) as client,
     ):
         yield client
 

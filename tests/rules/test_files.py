@@ -22,7 +22,7 @@ RULES: Final = ROOT / "rules"
 
 
 def loaded(name: str) -> Any:
-    return yaml.safe_load((RULES / name).read_text(encoding="utf-8"))
+    return yaml.load((RULES / name).read_text(encoding="utf-8"), yaml.CSafeLoader)
 
 
 def test_files_are_not_stale(capsys: pytest.CaptureFixture[str]) -> None:
@@ -57,7 +57,7 @@ def test_classic_histograms_option_avoids_native_functions(tmp_path: Path) -> No
     assert main(["--out", str(tmp_path), "--classic-histograms"]) == 0
     text = (tmp_path / "prometheusrule.yaml").read_text(encoding="utf-8")
     assert "histogram_" not in text
-    groups = yaml.safe_load(text)["spec"]["groups"]
+    groups = yaml.load(text, yaml.CSafeLoader)["spec"]["groups"]
     assert [len(group["rules"]) for group in groups] == [
         len(group["rules"]) for group in loaded("prometheusrule.yaml")["spec"]["groups"]
     ]

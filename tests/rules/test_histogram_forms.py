@@ -8,7 +8,6 @@ from collections.abc import Iterator, Mapping
 from typing import Final
 
 import pytest
-import yaml
 
 from tests.prometheusserver.direct_queries import instant
 from tests.prometheusserver.remote_write import FLAGS, write
@@ -16,7 +15,7 @@ from tests.prometheusserver.server import running
 from tests.prometheusserver.tools import Tool
 from tests.rules.cases import BAD, CASES
 from tests.rules.histogram_forms import FORMS, MINUTES, START, WHOLE, make_series
-from tests.rules.replaying import Rules, fired, inlined
+from tests.rules.replaying import Rules, fired, inlined, parse_groups
 from tests.support import ROOT
 
 HISTOGRAM_CASES: Final = {
@@ -64,19 +63,20 @@ def test_alerts_fire_in_the_same_minute_in_every_form(address: str) -> None:
 
 def recorded() -> Mapping[str, str]:
     """Return the recording rules' expressions in terms of scraped series."""
-    groups = yaml.safe_load(rules()[0])["groups"]
+    groups = parse_groups(rules()[0])
     records = {rule["record"]: rule["expr"] for group in groups for rule in group["rules"]}
     return {name: inlined(expr, records) for name, expr in records.items()}
 
 
 @pytest.mark.parametrize("name", [name for name, expr in recorded().items() if "histogram_" in expr])
 def test_recorded_figures_are_the_same_in_every_form(address: str, name: str) -> None:
+    found = instant(address, recorded()[name], START + 60 * (BAD + 20))
     figures = {
         form: {
             frozenset(series["metric"].items()) - {("cluster", f"whole-{form}"), ("namespace", f"whole-{form}")}: float(
                 series["value"][1]
             )
-            for series in instant(address, recorded()[name], START + 60 * (BAD + 20))
+            for series in found
             if series["metric"]["cluster"] == f"whole-{form}"
         }
         for form in FORMS

@@ -1,17 +1,20 @@
 """Each alert with its production ``for``, in promtool's unit tests."""
 
-import shutil
+import json
 import subprocess
+from collections.abc import Collection
 from pathlib import Path
 from typing import Any, Final
 
 import pytest
-import yaml
 
+from advisor.model.finding import Severity
 from scripts.rules import ALERTS
+from scripts.rules.recording import RECORDS
 from scripts.rules.rendering import GUIDE, seconds
 from tests.prometheusserver.tools import Tool, find_or_leave_out
 from tests.rules.cases import BAD, CASES, END, Case, labelled, values, without
+from tests.rules.replaying import RECORDED, parse_groups
 from tests.support import ROOT
 
 RULES: Final = ROOT / "rules"
@@ -23,16 +26,28 @@ def tool() -> Tool:
     return find_or_leave_out("system")
 
 
-def run(tool: Tool, folder: Path, tests: list[dict[str, Any]], interval: str = "1m") -> None:
-    """Run promtool's unit tests; fail with its output if any fails."""
-    for name in ("recording.yaml", "alerts.yaml"):
-        shutil.copy(RULES / name, folder / name)
-    file = folder / "tests.yaml"
-    file.write_text(
-        yaml.safe_dump(
-            {"rule_files": ["recording.yaml", "alerts.yaml"], "evaluation_interval": interval, "tests": tests}
-        )
-    )
+def select_groups(names: Collection[str]) -> list[dict[str, Any]]:
+    """Return the committed groups with only these rules and the records that they need."""
+    files = ("recording.yaml", "alerts.yaml")
+    groups = [group for file in files for group in parse_groups((RULES / file).read_text("utf-8"))]
+    missing = set(names)
+    # Backwards, because a record comes before the rules that read it.
+    for group in reversed(groups):
+        rules, group["rules"] = group["rules"], []
+        for rule in reversed(rules):
+            if (name := rule.get("alert") or rule["record"]) in missing:
+                missing.remove(name)
+                missing.update(RECORDED.findall(rule["expr"]))
+                group["rules"].insert(0, rule)
+    assert missing == set()
+    return groups
+
+
+def run(tool: Tool, folder: Path, rules: Collection[str], tests: list[dict[str, Any]], interval: str = "1m") -> None:
+    """Run promtool's unit tests on the named rules; fail with its output if any fails."""
+    (folder / "rules.json").write_text(json.dumps({"groups": select_groups(rules)}))
+    file = folder / "tests.json"
+    file.write_text(json.dumps({"rule_files": ["rules.json"], "evaluation_interval": interval, "tests": tests}))
     done = subprocess.run([tool.promtool, "test", "rules", file], capture_output=True, text=True, check=False)
     assert done.returncode == 0, (done.stdout + done.stderr)[-8000:]
 
@@ -81,7 +96,7 @@ def test_alerts_fire_in_time_and_resolve(tool: Tool, tmp_path: Path) -> None:
                 "exp_samples": [{"labels": "{}", "value": 1}],
             }
         )
-    run(tool, tmp_path, [{"interval": "1m", "input_series": series, "promql_expr_test": tests}])
+    run(tool, tmp_path, [*RECORDS, *ALERTS], [{"interval": "1m", "input_series": series, "promql_expr_test": tests}])
 
 
 def test_alerts_are_silent_without_their_series(tool: Tool, tmp_path: Path) -> None:
@@ -99,7 +114,7 @@ def test_alerts_are_silent_without_their_series(tool: Tool, tmp_path: Path) -> N
             )
     series.append({"series": labelled("up", "nothing"), "values": f"1+0x{END}"})
     tests.append({"expr": 'ALERTS{cluster="nothing"}', "eval_time": f"{BAD + 30}m", "exp_samples": []})
-    run(tool, tmp_path, [{"interval": "1m", "input_series": series, "promql_expr_test": tests}])
+    run(tool, tmp_path, ALERTS, [{"interval": "1m", "input_series": series, "promql_expr_test": tests}])
 
 
 @pytest.mark.parametrize("gone", ["_x60", "0+0x59"], ids=["no target", "no answer"])
@@ -115,14 +130,20 @@ def test_stopped_operator_pages_once(tool: Tool, tmp_path: Path, gone: str) -> N
         {"expr": page, "eval_time": "130m", "exp_samples": []},
         expect_alert("KubeRayNoOperatorScraped", "", 100, fires=False),
     ]
-    run(tool, tmp_path, [{"interval": "1m", "input_series": series, "promql_expr_test": expectations}])
+    rules = ["KubeRayNoOperatorScraped", *(name for name in ALERTS if ALERTS[name].severity is Severity.CRITICAL)]
+    run(tool, tmp_path, rules, [{"interval": "1m", "input_series": series, "promql_expr_test": expectations}])
 
 
 def test_renamed_job_is_not_an_outage(tool: Tool, tmp_path: Path) -> None:
     jobs = (("kuberay-operator", "1+0x59"), ("ray/kuberay-operator", "_x60 1+0x60"))
     series = [{"series": labelled(f'up{{job="{job}"}}', "one"), "values": levels} for job, levels in jobs]
     expectations = [expect_alert("KubeRayOperatorDown", "one", 90, fires=False)]
-    run(tool, tmp_path, [{"interval": "1m", "input_series": series, "promql_expr_test": expectations}])
+    run(
+        tool,
+        tmp_path,
+        ["KubeRayOperatorDown"],
+        [{"interval": "1m", "input_series": series, "promql_expr_test": expectations}],
+    )
 
 
 def test_few_failing_clusters_warn_but_do_not_page(tool: Tool, tmp_path: Path) -> None:
@@ -133,11 +154,9 @@ def test_few_failing_clusters_warn_but_do_not_page(tool: Tool, tmp_path: Path) -
         'controller_runtime_reconcile_total{result="requeue_after"}': " ".join(f"{5 * step}+0x4" for step in range(24)),
     }
     series = [{"series": labelled(name, "one"), "values": levels} for name, levels in counts.items()]
-    expectations = [
-        expect_alert(name, "one", 90, fires=fires)
-        for name, fires in (("KubeRayErrorStorm", False), ("KubeRayReconcilesFail", True))
-    ]
-    run(tool, tmp_path, [{"interval": "1m", "input_series": series, "promql_expr_test": expectations}])
+    alerts = {"KubeRayErrorStorm": False, "KubeRayReconcilesFail": True}
+    expectations = [expect_alert(name, "one", 90, fires=fires) for name, fires in alerts.items()]
+    run(tool, tmp_path, alerts, [{"interval": "1m", "input_series": series, "promql_expr_test": expectations}])
 
 
 def test_embedded_controllers_are_excluded(tool: Tool, tmp_path: Path) -> None:
@@ -152,7 +171,8 @@ def test_embedded_controllers_are_excluded(tool: Tool, tmp_path: Path) -> None:
         {"expr": "controller:workqueue_depth:sum", "eval_time": "0m", "exp_samples": []},
     ]
     series = make_input_series(Case({**storm.series, **levels}, storm.fires), "one")
-    run(tool, tmp_path, [{"interval": "1m", "input_series": series, "promql_expr_test": expectations}])
+    rules = ["KubeRayErrorStorm", "controller:workqueue_depth:sum"]
+    run(tool, tmp_path, rules, [{"interval": "1m", "input_series": series, "promql_expr_test": expectations}])
     assert (RULES / "prometheusrule.yaml").read_text(encoding="utf-8").count('"advisor-.*"') == 1
 
 
@@ -161,6 +181,7 @@ def test_no_target_fires_after_ten_minutes_and_resolves(tool: Tool, tmp_path: Pa
     run(
         tool,
         tmp_path,
+        [name],
         [
             {
                 "interval": "1m",
@@ -191,7 +212,8 @@ def test_open_advice_fires_after_three_days_and_resolves(tool: Tool, tmp_path: P
     expectations = [
         expect_alert("KubeRayAdviceOpen", "kuberayadviceopen", 60 * hour, fires=fires) for hour, fires in hours
     ]
-    run(tool, tmp_path, [{"interval": "1h", "input_series": series, "promql_expr_test": expectations}], "1h")
+    test = {"interval": "1h", "input_series": series, "promql_expr_test": expectations}
+    run(tool, tmp_path, ["KubeRayAdviceOpen"], [test], "1h")
 
 
 def test_annotations_render_labels_values_and_runbook(tool: Tool, tmp_path: Path) -> None:
@@ -201,6 +223,7 @@ def test_annotations_render_labels_values_and_runbook(tool: Tool, tmp_path: Path
     run(
         tool,
         tmp_path,
+        [memory.name, advisor.name],
         [
             {
                 "interval": "1m",

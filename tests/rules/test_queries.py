@@ -1,13 +1,13 @@
 """Static checks of the rules, including those that pint makes offline."""
 
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from datetime import timedelta
+from functools import cache
 from typing import Any, Final
 
 import promql_parser as promql
 import pytest
-import yaml
 
 from advisor.model.finding import Severity
 from scripts.embedded_controllers import EMBEDDED_RECORD
@@ -15,7 +15,7 @@ from scripts.rules import ALERT_GROUPS, ALERTS, RECORDING_GROUPS
 from scripts.rules.model import Alert, Record
 from scripts.rules.rendering import Settings, render_query, seconds
 from tests.rules.queries import TARGET, is_a, known, lookup_family, walk
-from tests.rules.replaying import RECORDED
+from tests.rules.replaying import RECORDED, parse_groups
 from tests.support import ROOT
 
 RULES: Final = [rule for group in (*RECORDING_GROUPS, *ALERT_GROUPS) for rule in group.rules]
@@ -31,8 +31,9 @@ COUNTER_FUNCTIONS: Final = {"rate", "increase"}
 GAUGE_FUNCTIONS: Final = {"delta", "changes", "max_over_time", "min_over_time", "avg_over_time", "present_over_time"}
 
 
-def nodes(rule: Record | Alert) -> Iterator[tuple[Any, tuple[Any, ...]]]:
-    return walk(promql.parse(render_query(rule, Settings())))
+@cache
+def nodes(rule: Record | Alert) -> tuple[tuple[Any, tuple[Any, ...]], ...]:
+    return tuple(walk(promql.parse(render_query(rule, Settings()))))
 
 
 def rules(kind: type = object) -> pytest.MarkDecorator:
@@ -199,7 +200,7 @@ def test_rules_are_unique_ordered_by_dependency_and_run_every_minute() -> None:
         assert used <= seen, rule.name
         seen.add(rule.name)
     for name in ("recording.yaml", "alerts.yaml"):
-        groups = yaml.safe_load((ROOT / "rules" / name).read_text("utf-8"))["groups"]
+        groups = parse_groups((ROOT / "rules" / name).read_text("utf-8"))
         assert {group["interval"] for group in groups} == {"1m"}
         assert len({group["name"] for group in groups}) == len(groups)
         for group in groups:
