@@ -39,7 +39,18 @@ def _say(text: str) -> None:
     click.echo(text, err=True)
 
 
-@click.group()
+class _Commands(click.Group):
+    """Commands that report the lab's errors in one line."""
+
+    def invoke(self, ctx: click.Context) -> Any:
+        try:
+            return super().invoke(ctx)
+        except (BuildError, LabError, ScenarioError) as problem:
+            _say(f"lab: {problem}")
+            sys.exit(1)
+
+
+@click.group(cls=_Commands)
 def main() -> None:
     """A real control plane and the real KubeRay controllers on loopback."""
     # Treat SIGTERM like Ctrl-C, so that the lab cleans up.
@@ -216,7 +227,4 @@ def report(out: Path, shared: Path) -> None:
 
 
 if __name__ == "__main__":
-    try:
-        main()
-    except (BuildError, LabError, ScenarioError) as problem:
-        sys.exit(f"lab: {problem}")
+    main()

@@ -235,6 +235,6 @@ def load_scenario(name: str, folder: Path = FOLDER) -> Scenario:
 
 def _read(path: Path) -> Scenario:
     try:
-        return msgspec.convert(yaml.safe_load(path.read_text(encoding="utf-8")), Scenario)
+        return msgspec.convert(yaml.load(path.read_text(encoding="utf-8"), yaml.CSafeLoader), Scenario)
     except (yaml.YAMLError, msgspec.ValidationError) as error:
         raise ScenarioError(f"{path}: {error}") from error

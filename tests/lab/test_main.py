@@ -1,33 +1,41 @@
-import os
 import re
+import signal
 import subprocess
 import sys
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
+from click.testing import CliRunner, Result
 
+from tests.lab.__main__ import main
 from tests.lab.binaries import KUBERAY_RELEASES, MODULES
 from tests.lab.scenario import load_scenario, names
 from tests.support import ROOT
 
-
-def lab(cache: Path, *args: str) -> subprocess.CompletedProcess[str]:
-    """Run the lab's command line with this build cache."""
-    environ = {**os.environ, "PYTHONPATH": str(ROOT), "KUBERAY_LAB_CACHE": str(cache)}
-    command = [sys.executable, "-m", "tests.lab", *args]
-    return subprocess.run(command, cwd=cache, env=environ, capture_output=True, text=True, check=False)
+Lab = Callable[..., Result]
 
 
-def test_scenarios_are_listed(tmp_path: Path) -> None:
-    done = lab(tmp_path, "list")
-    assert (done.returncode, done.stderr) == (0, "")
+@pytest.fixture
+def lab(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Lab]:
+    """Run the lab's command line in this process, with an empty build cache."""
+    monkeypatch.setenv("KUBERAY_LAB_CACHE", str(tmp_path))
+    monkeypatch.chdir(tmp_path)
+    handler = signal.getsignal(signal.SIGTERM)
+    yield lambda *args: CliRunner().invoke(main, args, catch_exceptions=False)
+    signal.signal(signal.SIGTERM, handler)
+
+
+def test_scenarios_are_listed(lab: Lab) -> None:
+    done = lab("list")
+    assert (done.exit_code, done.stderr) == (0, "")
     lines = [line.split(maxsplit=1) for line in done.stdout.splitlines()]
     assert lines == [[name, load_scenario(name).description] for name in names()]
 
 
-def test_smoke_run_is_skipped_if_lab_is_not_built(tmp_path: Path) -> None:
-    done = lab(tmp_path, "smoke")
-    assert (done.returncode, done.stderr) == (0, "")
+def test_smoke_run_is_skipped_if_lab_is_not_built(lab: Lab, tmp_path: Path) -> None:
+    done = lab("smoke")
+    assert (done.exit_code, done.stderr) == (0, "")
     assert done.stdout.startswith("lab: left out, ")
     assert done.stdout.endswith(" not built; make lab-build builds everything\n")
     needed = {"faultproxy", "operator-1.6.1", "operator-1.7.0", "operator-1.8.0", "etcd", "kwok", "kube-apiserver"}
@@ -42,38 +50,41 @@ def test_optional_programs_have_their_own_modules() -> None:
     assert set.union(*extra) == {"helm", "prometheus", "promtool"}
 
 
-def test_unknown_scenario_fails_before_any_run(tmp_path: Path) -> None:
-    done = lab(tmp_path, "run", "smoke", "nosuch")
-    assert done.returncode == 1
+def test_unknown_scenario_fails_before_any_run(lab: Lab) -> None:
+    done = lab("run", "smoke", "nosuch")
+    assert done.exit_code == 1
     assert done.stdout == ""
     assert re.fullmatch(f"lab: .*nosuch.*: {re.escape(', '.join(names()))}\n", done.stderr)
 
 
 @pytest.mark.parametrize("name", ["classic", "priority", "1.8.0"])
-def test_build_option_accepts_release_or_queue_name(tmp_path: Path, name: str) -> None:
-    done = lab(tmp_path, "up", "--build", name)
-    assert done.returncode == 1
+def test_build_option_accepts_release_or_queue_name(lab: Lab, name: str) -> None:
+    done = lab("up", "--build", name)
+    assert done.exit_code == 1
     assert re.fullmatch(r"lab: etcd .*make lab-build\n", done.stderr)
 
 
-def test_unknown_release_lists_the_known_ones(tmp_path: Path) -> None:
-    done = lab(tmp_path, "up", "--build", "1.5.0")
-    assert done.returncode == 2
+def test_unknown_release_lists_the_known_ones(lab: Lab) -> None:
+    done = lab("up", "--build", "1.5.0")
+    assert done.exit_code == 2
     assert all(release in done.stderr for release in KUBERAY_RELEASES)
 
 
-def test_report_without_runs_fails_and_keeps_the_page(tmp_path: Path) -> None:
+def test_report_without_runs_fails_and_keeps_the_page(lab: Lab) -> None:
     document = ROOT / "docs" / "validation" / "lab.md"
     before = document.read_bytes()
-    done = lab(tmp_path, "report", "--out", "missing")
-    assert done.returncode == 1
+    done = lab("report", "--out", "missing")
+    assert done.exit_code == 1
     assert re.fullmatch(r"lab: .* missing.*make lab-test\n", done.stderr)
     assert document.read_bytes() == before
 
 
 def test_build_without_go_fails_in_one_line(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PATH", str(tmp_path))
-    done = lab(tmp_path, "build")
+    monkeypatch.setenv("PYTHONPATH", str(ROOT))
+    monkeypatch.setenv("KUBERAY_LAB_CACHE", str(tmp_path))
+    command = [sys.executable, "-m", "tests.lab", "build"]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert done.returncode == 1
     assert re.match("lab: .*go on PATH", done.stderr)
     assert done.stderr.count("\n") == 1

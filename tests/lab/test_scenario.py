@@ -284,7 +284,7 @@ class TestRefused:
     def test_non_mapping_is_rejected(self, tmp_path: Path, text: str) -> None:
         assert read_error(tmp_path, text).startswith("Expected `object`, got ")
 
-    @pytest.mark.parametrize("text", ["load: [", "a: b: c\n", "load: !!python/object:os.system {}\n", "\tload: 1\n"])
+    @pytest.mark.parametrize("text", ["load: [}", "a: b: c\n", "load: !!python/object:os.system {}\n", "\tload: 1\n"])
     def test_invalid_yaml_is_rejected_with_position(self, tmp_path: Path, text: str) -> None:
         assert "line 1, column " in read_error(tmp_path, text)
 

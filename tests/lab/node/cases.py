@@ -136,7 +136,7 @@ def load_cases(names: Sequence[str] = (), folder: Path = _CASES) -> dict[str, Ca
     cases = {}
     for path in sorted(folder.glob("*.yaml")):
         try:
-            cases[path.stem] = case = msgspec.convert(yaml.safe_load(path.read_text(encoding="utf-8")), Case)
+            cases[path.stem] = case = msgspec.convert(yaml.load(path.read_bytes(), yaml.CSafeLoader), Case)
         except (yaml.YAMLError, msgspec.ValidationError) as error:
             raise LabError(f"{path}: {error}") from error
         if case.runs_on_old_ray:
