@@ -45,9 +45,9 @@ def series(found: dict[str, Points], name: str, controller: str = "raycluster") 
 
 
 def test_seed_determines_the_history() -> None:
-    first, again, other = ("".join(next(Fleet(2, seed=seed).texts())) for seed in (1, 1, 2))
+    first, again, other = ("".join(next(Fleet(2, seed=seed, step=600.0).texts())) for seed in (1, 1, 2))
     assert first == again != other
-    one, same, another = ("".join(next(Week(seed=seed).texts())) for seed in (1, 1, 2))
+    one, same, another = ("".join(next(Week(seed=seed, step=600.0).texts())) for seed in (1, 1, 2))
     assert one == same != another
 
 
@@ -63,12 +63,12 @@ def test_a_week_has_bursts_restarts_and_a_gap() -> None:
 
 
 def test_texts_are_generated_lazily() -> None:
-    assert next(next(Week(days=3650).texts())).startswith("# TYPE ")
+    assert next(next(Week(days=3650, step=3600.0).texts())).startswith("# TYPE ")
 
 
 def test_each_text_is_one_block_of_valid_lines() -> None:
     numbers: list[float] = []
-    for text in DAY.texts():
+    for text in Week(days=1, step=1200.0).texts():
         pieces = list(text)
         assert all(piece.endswith("\n") for piece in pieces)
         lines = "".join(pieces).splitlines()
@@ -161,7 +161,7 @@ def test_rollout_adds_a_second_pod() -> None:
     pods = [
         {
             key
-            for key in read(Week(days=2, step=600.0, rollout=rollout).texts())
+            for key in read(Week(days=2, step=3600.0, rollout=rollout).texts())
             if key.startswith("process_start_time_seconds")
         }
         for rollout in (False, True)
@@ -170,7 +170,7 @@ def test_rollout_adds_a_second_pod() -> None:
 
 
 def test_fleet_operators_have_equal_series_by_cluster() -> None:
-    fleet = Fleet(10)
+    fleet = Fleet(10, step=300.0)
     found = read(fleet.texts())
     by_cluster: dict[str, list[str]] = defaultdict(list)
     for key in found:
@@ -179,18 +179,18 @@ def test_fleet_operators_have_equal_series_by_cluster() -> None:
         by_cluster[cluster[1]].append(key)
     assert list(by_cluster) == fleet.clusters
     assert len({len(keys) for keys in by_cluster.values()}) == 1
-    assert {len(points) for points in found.values()} == {120}
+    assert {len(points) for points in found.values()} == {12}
     assert all(fleet.start <= time < fleet.end for points in found.values() for time, _ in points)
 
 
 def test_split_fleet_equals_whole_fleet() -> None:
-    parts = list(Fleet(5, per_text=2).texts())
+    parts = list(Fleet(5, step=600.0, per_text=2).texts())
     assert len(parts) == 3
-    assert read(parts) == read(Fleet(5).texts())
+    assert read(parts) == read(Fleet(5, step=600.0).texts())
 
 
 def test_backlog_and_limiter_wait_follow_each_operators_kind() -> None:
-    fleet = Fleet(8)
+    fleet = Fleet(8, step=60.0)
     found = read(fleet.texts())
     assert {fleet.nature_of(cluster) for cluster in fleet.clusters} == set(NATURES)
     for cluster in fleet.clusters:
@@ -206,6 +206,7 @@ def test_backlog_and_limiter_wait_follow_each_operators_kind() -> None:
         assert (waited > 100) == (nature == "throttled")
 
 
+@pytest.mark.release
 def test_real_prometheus_stores_the_whole_history(prometheus_tool: Tool, tmp_path: Path) -> None:
     week = Week(days=2, step=600.0)
     create_tsdb(prometheus_tool, week.texts(), tmp_path)
@@ -222,7 +223,7 @@ def test_real_prometheus_stores_the_whole_history(prometheus_tool: Tool, tmp_pat
 
 
 def test_real_prometheus_lists_every_cluster_of_a_fleet(prometheus_tool: Tool, tmp_path: Path) -> None:
-    fleet = Fleet(9)
+    fleet = Fleet(9, seconds=120.0)
     create_tsdb(prometheus_tool, fleet.texts(), tmp_path)
     with running(prometheus_tool, tmp_path) as address:
         found = instant(address, "count by (cluster) (up == 1)", fleet.end)

@@ -13,7 +13,7 @@ from advisor.model.signal import Window
 from advisor.sources.prometheus.client import PrometheusClient
 from advisor.sources.prometheus.copies import check_leaders
 from advisor.sources.prometheus.operators import MARK, OperatorFilter, find_operators
-from tests.prometheusserver.server import served
+from tests.prometheusserver.server import create_tsdb, running, served
 from tests.prometheusserver.synthetic import Fleet
 from tests.prometheusserver.tools import find_or_leave_out
 from tests.sources.prometheus.histories import (
@@ -40,10 +40,12 @@ def test_ha_pair_gives_the_report_of_its_gapless_replica(label: str, recording: 
     lines = [*api_server(span), *read_text(recording)]
     whole = write_history(lines, tmp_path / "a.om", {label: "b"}, late=0.7)
     other = write_history(lines, tmp_path / "b.om", {label: "a"}, gap=gap)
-    tool = find_or_leave_out("system")
-    with served(tool, whole) as address:
+    tool, tsdb = find_or_leave_out("system"), tmp_path / "tsdb"
+    create_tsdb(tool, [whole], tsdb)
+    with running(tool, tsdb) as address:
         alone = report_on(address, span)
-    with served(tool, [whole, other]) as address:
+    create_tsdb(tool, [other], tsdb)
+    with running(tool, tsdb) as address:
         pair = report_on(address, span)
     assert numbers(pair) == numbers(alone)
     assert pair.figures["api_server.rejected_per_second"].value == pytest.approx(2.0, rel=0.1)
@@ -65,15 +67,16 @@ def api_server(span: Window) -> Iterator[str]:
 
 def test_long_range_of_ha_pair_takes_at_most_twelve_requests(tmp_path: Path) -> None:
     history = Fleet(1, seconds=7600.0, step=5.0)
-    text = "".join(chain(*history.texts()))
-    lines = [line for line in text.splitlines(keepends=True) if "_bucket" not in line]
+    lines = [chunk for chunk in chain(*history.texts()) if "_bucket{" not in chunk]
     span, late = Window(history.start, history.end), Window(history.start, history.start + 3000.0)
     whole = write_history(lines, tmp_path / "a.om", {"replica": "1"})
     other = write_history(lines, tmp_path / "b.om", {"replica": "0"}, gap=late)
-    tool = find_or_leave_out("system")
-    with served(tool, whole) as address:
+    tool, tsdb = find_or_leave_out("system"), tmp_path / "tsdb"
+    create_tsdb(tool, [whole], tsdb)
+    with running(tool, tsdb) as address:
         alone = report_on(address, span)
-    with served(tool, [whole, other]) as address, PrometheusClient(address) as client:
+    create_tsdb(tool, [other], tsdb)
+    with running(tool, tsdb) as address, PrometheusClient(address) as client:
         pair = report_with(client, span)
         assert len(client.costs) <= 12
     assert "as scraped" in source_notes(pair)

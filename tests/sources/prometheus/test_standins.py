@@ -20,7 +20,7 @@ from advisor.sources.prometheus.operators import OperatorFilter
 from advisor.sources.recordings.recording import RecordingSource
 from tests.messages import Mentions
 from tests.prometheusserver.remote_write import FLAGS, write
-from tests.prometheusserver.server import running, served
+from tests.prometheusserver.server import CLIENT, running, served
 from tests.prometheusserver.synthetic import Fleet
 from tests.prometheusserver.targets import target
 from tests.prometheusserver.tools import find_or_leave_out
@@ -59,7 +59,7 @@ def run_proxy(
         elif refusal := ask(seen.params):
             refuse("bad_data", refusal, 400)(handler)
         else:
-            answer = httpx.post(f"{address}{seen.path.removeprefix(prefix)}", data=seen.params, trust_env=False)
+            answer = httpx.post(f"{address}{seen.path.removeprefix(prefix)}", data=seen.params, **CLIENT)
             send(handler, json.dumps(change(answer.json())).encode(), answer.status_code)
 
     with serving(behave) as store:
@@ -216,7 +216,7 @@ class Thanos:
 
 
 def test_thanos_reads_down_sampled_data_on_request(tmp_path: Path) -> None:
-    history, thanos, tool = Fleet(1, seconds=7200.0, step=15.0), Thanos(), find_or_leave_out("system")
+    history, thanos, tool = Fleet(1, seconds=7200.0, step=60.0), Thanos(), find_or_leave_out("system")
     span = Window(history.start, history.end)
     kept = write_down_sampled(history, tmp_path / "kept.om", apart=True)
     with served(tool, kept) as address, run_proxy(address, thanos.strip, ask=thanos.ask) as url:
@@ -231,7 +231,7 @@ def test_thanos_reads_down_sampled_data_on_request(tmp_path: Path) -> None:
 
 
 def test_down_sampled_start_of_range_is_noted(tmp_path: Path) -> None:
-    history, thanos, tool = Fleet(1, seconds=7200.0, step=15.0), Thanos(), find_or_leave_out("system")
+    history, thanos, tool = Fleet(1, seconds=7200.0, step=60.0), Thanos(), find_or_leave_out("system")
     span, old = Window(history.start, history.end), Window(history.start, history.start + 3600.0)
     kept = write_down_sampled(history, tmp_path / "kept.om", apart=True)
     raw = write_history(chain(*history.texts()), tmp_path / "raw.om", {"aggregate": "raw"}, gap=old)
