@@ -34,9 +34,9 @@ class Value:
 def read_values(file: Path = CHART / "values.yaml") -> list[Value]:
     """Return all keys of all mappings, in the order of the file."""
     text = file.read_text(encoding="utf-8")
-    root = yaml.compose(text, Loader=yaml.SafeLoader)
+    root = yaml.compose(text, Loader=yaml.CSafeLoader)
     assert isinstance(root, yaml.MappingNode)
-    return list(_keys(root, (), text.splitlines(), yaml.safe_load(text)))
+    return list(_keys(root, (), text.splitlines(), yaml.load(text, yaml.CSafeLoader)))
 
 
 def _keys(node: yaml.MappingNode, path: tuple[str, ...], lines: list[str], value: Any) -> Iterator[Value]:

@@ -42,6 +42,7 @@ class Helm:
 
     def __init__(self, program: Path, folder: Path) -> None:
         self._program, self._folder = program, folder
+        self._texts: dict[tuple[str, ...], str] = {}
         self._rendered: dict[str, tuple[Manifest, ...]] = {}
 
     def run(self, *arguments: str, code: int = 0) -> subprocess.CompletedProcess[str]:
@@ -56,13 +57,14 @@ class Helm:
         return done
 
     def text(self, name: str, *more: str, release: str = "advisor", namespace: str = "ray") -> str:
-        """Return the output of ``helm template`` for a values set."""
-        return self.run(
-            "template", release, str(CHART), f"--namespace={namespace}", f"--values={values_path(name)}", *more
-        ).stdout
+        """Return the output of ``helm template`` for a values set; rendered once."""
+        arguments = (release, str(CHART), f"--namespace={namespace}", f"--values={values_path(name)}", *more)
+        if arguments not in self._texts:
+            self._texts[arguments] = self.run("template", *arguments).stdout
+        return self._texts[arguments]
 
     def manifests(self, name: str) -> tuple[Manifest, ...]:
-        """The objects of a values set; rendered once."""
+        """The objects of a values set; parsed once."""
         if name not in self._rendered:
             self._rendered[name] = parsed(self.text(name))
         return self._rendered[name]

@@ -7,24 +7,24 @@ from typing import Any, Final
 
 import promql_parser
 import pytest
-import yaml
 
 from scripts.dashboards.build import flat_panels
 from scripts.rules import ALERT_GROUPS, ALERTS, RECORDING_GROUPS
 from scripts.rules.rendering import GUIDE, Settings, plain
-from tests.chart.helm import Helm, Manifest, named
+from tests.chart.helm import Helm, Manifest, named, parsed
+from tests.rules.replaying import parse_groups
 from tests.service.web.running_service import World
 from tests.support import ROOT
 
 
 def generate_groups(settings: Settings) -> Any:
     """Return the rule groups that the project's generator produces."""
-    return yaml.safe_load(plain((*RECORDING_GROUPS, *ALERT_GROUPS), settings))["groups"]
+    return parse_groups(plain((*RECORDING_GROUPS, *ALERT_GROUPS), settings))
 
 
 def test_default_rules_equal_the_committed_ones(helm: Helm) -> None:
     rule = named(helm.rendered({"prometheusRule.enabled": True}), "PrometheusRule")
-    committed = yaml.safe_load((ROOT / "rules" / "prometheusrule.yaml").read_text(encoding="utf-8"))
+    (committed,) = parsed((ROOT / "rules" / "prometheusrule.yaml").read_text(encoding="utf-8"))
     assert rule["spec"] == committed["spec"]
 
 

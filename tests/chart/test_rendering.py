@@ -9,7 +9,7 @@ from typing import Final
 import pytest
 import yaml
 
-from tests.chart.helm import CHART, SETS, Helm, named
+from tests.chart.helm import CHART, SETS, Helm, named, parsed
 from tests.support import Golden
 
 LONG: Final = "a-release-whose-name-is-as-long-as-helm-lets-it-be-ab"
@@ -64,9 +64,7 @@ def test_package_excludes_ci_values(helm: Helm, tmp_path: Path) -> None:
 def test_long_names_stay_valid_and_unique(helm: Helm, name: str) -> None:
     text = helm.text(name, release=LONG, namespace="n" * 63)
     seen = set()
-    for manifest in yaml.safe_load_all(text):
-        if manifest is None:
-            continue
+    for manifest in parsed(text):
         metadata = manifest["metadata"]
         assert len(metadata["name"]) <= 63
         assert re.fullmatch(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?", metadata["name"])

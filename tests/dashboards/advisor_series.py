@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Final
 
-from advisor.analysis import Options, analyse
+from advisor.analysis import analyse
 from advisor.analysis.fleet import summarise_report
 from advisor.model.report import Report
 from advisor.report.rendering.json_report import render_json
@@ -19,6 +19,7 @@ from tests.prometheusserver.targets import target, with_target
 from tests.service.web.running_service import World
 from tests.service.web.running_service import target as schedule
 from tests.service.web.sidecar_history import render_exposition, views
+from tests.support import UNSIMULATED
 
 STEP_SECONDS: Final = 2.0
 """The sidecar's scrape interval, the same as in the recordings."""
@@ -45,7 +46,7 @@ def write_history(recording: Path, path: Path, report: Report | None = None) -> 
         report: the service's report; by default that of the shipped example, unless a quota blocks objects.
     """
     if report is None:
-        report = analyse(RecordingSource(recording), Options()) if "quota" in recording.name else example()
+        report = analyse(RecordingSource(recording), UNSIMULATED) if "quota" in recording.name else example()
     with (
         gzip.open(recording / "metrics.om.gz", "rt", encoding="utf-8") as operator,
         path.open("w", encoding="utf-8") as to,

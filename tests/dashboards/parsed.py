@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import timedelta
+from functools import cache
 from typing import Final
 
 import promql_parser
@@ -33,17 +34,23 @@ def tree(expr: str) -> promql_parser.Expr:
     return promql_parser.parse(expr)
 
 
-def _nodes(expr: str) -> list[promql_parser.Expr]:
+@cache
+def _nodes(expr: str) -> tuple[promql_parser.Expr, ...]:
     found: list[promql_parser.Expr] = []
 
     def visit(node: promql_parser.Expr) -> None:
         found.append(node)
 
     promql_parser.walk(tree(expr), visit)
-    return found
+    return tuple(found)
 
 
-def selected(expr: str) -> Iterator[Selected]:
+@cache
+def selected(expr: str) -> tuple[Selected, ...]:
+    return tuple(_find_selectors(expr))
+
+
+def _find_selectors(expr: str) -> Iterator[Selected]:
     nodes = _nodes(expr)
     functions: dict[str, str] = {}
     for node in nodes:

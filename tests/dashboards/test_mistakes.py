@@ -20,7 +20,11 @@ from tests.support import ROOT
 KINDS = {metric.name: metric.kind for metric in METRICS} | {
     exposed.family.name: exposed.family.type for exposed in EXPOSED
 }
-SERVICE = re.compile(r"`(kuberay_advisor_\w+)`")
+SERVICE_SERIES = {
+    *re.findall(r"`(kuberay_advisor_\w+)`", (ROOT / "docs" / "service.md").read_text(encoding="utf-8")),
+    "kuberay_advisor_analysis_failures_in_a_row",
+    EMBEDDED_RECORD,
+}
 PART = re.compile(r"_(bucket|sum|count)$")
 DECADES = {
     metric.name
@@ -43,12 +47,8 @@ def get_metric_type(name: str) -> str:
 
 @each_query
 def test_each_series_is_known(query: Query) -> None:
-    service = set(SERVICE.findall((ROOT / "docs" / "service.md").read_text(encoding="utf-8")))
-    service.add("kuberay_advisor_analysis_failures_in_a_row")
     for selector in selected(query.expr):
-        assert get_metric_type(selector.name) != "service" or selector.name in {*service, EMBEDDED_RECORD}, (
-            selector.name
-        )
+        assert get_metric_type(selector.name) != "service" or selector.name in SERVICE_SERIES, selector.name
 
 
 @each_query
