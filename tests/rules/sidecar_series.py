@@ -17,6 +17,7 @@ from advisor.sidecar.shadow.observer import Observer
 from advisor.sources.metrics.exposition_parser import Exposition
 from advisor.sources.recordings.recording import RecordingSource
 from tests.service.web.sidecar_history import pieces, render_exposition
+from tests.sidecar.replay import drop_repeats
 
 NAMES: Final = frozenset(
     {
@@ -36,7 +37,9 @@ def with_sidecar(folder: Path, step: float) -> Iterator[str]:
         yield from (line for line in lines if line != "# EOF\n")
     by_series: dict[str, list[str]] = {}
     for time, text in _replay_sidecar(folder, step):
-        for family in text_string_to_metric_families(text):
+        # The parser is slow, and most lines are of other series.
+        needed = "\n".join(line for line in text.splitlines() if line.startswith(tuple(NAMES)))
+        for family in text_string_to_metric_families(needed):
             for sample in family.samples:
                 if sample.name in NAMES:
                     labels = ",".join(f'{key}="{value}"' for key, value in sorted({**sample.labels, **_LABELS}.items()))
@@ -65,17 +68,18 @@ def _replay_sidecar(folder: Path, step: float) -> Iterator[tuple[float, str]]:
             case LogRecord():
                 lines.append(item)
             case Exposition():
-                observer.add_log_batch(LogBatch(lines))
+                observer.add_log_batch(LogBatch(list(drop_repeats(lines))))
                 lines = []
                 observer.add_scrape(time, item)
             case _:
                 observer.add_change(time, item)
                 embedded.add_change(time, item)
-        embedded.advance(time)
         while time >= due:
+            embedded.advance(time)
             yield due, _text(observer, due)
             due += step
     observer.add_log_batch(LogBatch(lines))
+    embedded.advance(last)
     yield last + step, _text(observer, last + step)
 
 

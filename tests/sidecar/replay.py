@@ -123,7 +123,7 @@ def replay(
     streams: tuple[Iterable[tuple[float, Action]], ...] = (
         (
             (record.time, _call(EventCorrelator.record, record))
-            for record in _drop_repeats(source.log() if log is None else log)
+            for record in drop_repeats(source.log() if log is None else log)
         ),
         ((time, _call(EventCorrelator.change, time, change)) for time, change in received),
         ((listed, _call(EventCorrelator.mark_listed, kind)) for kind in sorted(_KINDS)),
@@ -141,7 +141,7 @@ def replay(
     return result
 
 
-def _drop_repeats(records: Iterable[LogRecord]) -> Iterator[LogRecord]:
+def drop_repeats(records: Iterable[LogRecord]) -> Iterator[LogRecord]:
     """Drop immediate repeats of one record object, which stand for equivalent lines."""
     before = None
     for record in records:

@@ -4,7 +4,7 @@ import heapq
 import json
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
-from functools import cache
+from functools import cache, partial
 from itertools import count
 from pathlib import Path
 from typing import Any
@@ -20,7 +20,7 @@ from advisor.sidecar.views import HotKey, Reconcile
 from advisor.simulator.queueing.informer import Change, ChangeType
 from advisor.sources.kubernetes.kinds import ObservedObject
 from advisor.sources.recordings.recording import RecordingSource
-from tests.sidecar.replay import changes, scrapes
+from tests.sidecar.replay import changes, drop_repeats, scrapes
 from tests.support import shared_recordings
 
 SOON_SECONDS = 15.0
@@ -79,26 +79,25 @@ def _play(folder: Path) -> Iterator[tuple[float, tuple[HotKey, ...]]]:
     player = Player()
     store = source.series(Selection(GAUGE_NAMES, {}))
     received = list(changes(source))
-    records = list(source.log())
+    records = list(drop_repeats(source.log()))
     listed = max((time for time, change in received if change.is_initial_list), default=float("-inf"))
     times = [*(time for time, _ in received), *(record.time for record in records)]
     begin, end = min(times), max(times) + AFTER_SECONDS
 
-    def bind(action: Callable[..., None], *arguments: object) -> Callable[[], None]:
-        return lambda: action(*arguments)
-
     streams: list[list[tuple[float, Callable[[], object]]]] = [
-        [(record.time, bind(player.correlator.record, record)) for record in records],
-        [(time, bind(player.change, time, change)) for time, change in received],
-        [(listed, bind(player.correlator.mark_listed, kind)) for kind in sorted(KINDS)],
-        [(time, bind(player.correlator.add_scrape, time, gauges)) for time, gauges in scrapes(store)],
-        [(second, lambda second=second: player.look(second)) for second in _seconds(begin, end)],
+        [(record.time, partial(player.correlator.record, record)) for record in records],
+        [(time, partial(player.change, time, change)) for time, change in received],
+        [(listed, partial(player.correlator.mark_listed, kind)) for kind in sorted(KINDS)],
+        [(time, partial(player.correlator.add_scrape, time, gauges)) for time, gauges in scrapes(store)],
+        [(second, partial(player.look, second)) for second in _seconds(begin, end)],
     ]
     numbers = count()
     ranked = [[(time, rank, next(numbers), action) for time, action in stream] for rank, stream in enumerate(streams)]
+    now = float("-inf")
     for time, rank, _, action in heapq.merge(*ranked):
-        if time > float("-inf"):
-            player.correlator.tick(time)
+        if time > now:
+            now = time
+            player.correlator.tick(now)
         answer = action()
         if rank == len(streams) - 1:
             assert isinstance(answer, tuple)

@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 import pytest
 from msgspec import structs
 
-from advisor.analysis import Options, analyse
+from advisor.analysis import analyse
 from advisor.model.inputs.source_data import LogRecord, Subject
 from advisor.model.reason import Statement, StatementSource
 from advisor.sidecar.export.collected_data import CollectedData
@@ -27,7 +27,7 @@ from advisor.sources.recordings.sidecar import SidecarSource, parse_sidecar_url
 from tests.ports import free_port
 from tests.sidecar.test_sidecar_service import operator, samples, sidecar, value
 from tests.sources.kubernetes.fake_api_server import ApiServer, owned_by, raw, served, write_kubeconfig
-from tests.support import until
+from tests.support import UNSIMULATED, until
 
 POD = ObservedObject(kind="Pod", namespace="ns", name="stuck", phase="Pending", ready=False)
 SELECTOR = "kuberay/app.kubernetes.io/name=kuberay-operator"
@@ -153,7 +153,7 @@ def list_blocked(address):
 
 def analyse_sidecar(address):
     with SidecarSource(parse_sidecar_url(address), ScrapeAccess()) as source:
-        return analyse(source, Options()), source.setup()
+        return analyse(source, UNSIMULATED), source.setup()
 
 
 def wait_for_scrapes(address, outcome):

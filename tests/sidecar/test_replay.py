@@ -204,7 +204,7 @@ def sum_by_key(result: Replay) -> tuple[Counter[str], Counter[str]]:
     return counts, milliseconds
 
 
-@pytest.fixture(params=["small", "shared"])
+@pytest.fixture(scope="module", params=["small", "shared"])
 def verbose(request: pytest.FixtureRequest, data: Path) -> Path:
     """The recording with a verbose log: the repository's excerpt, then the whole."""
     root: Path = data if request.param == "small" else request.getfixturevalue("shared")
@@ -217,7 +217,7 @@ def exact(verbose: Path) -> Replay:
     return replayed(verbose)
 
 
-@pytest.fixture
+@pytest.fixture(scope="module")
 def bounded(verbose: Path) -> Replay:
     """A replay of the info-level log."""
     return replay(verbose, log=info_records(verbose))

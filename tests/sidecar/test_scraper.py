@@ -153,17 +153,23 @@ class TestScraper:
 
     def test_many_object_series_are_read_less_often(self) -> None:
         objects = b"".join(
-            b'kuberay_cluster_info{name="rc-%d",owner_kind="None"} 1\n' % number for number in range(9000)
+            b'kuberay_cluster_info{name="rc-%d",owner_kind="None"} 1\n' % number for number in range(15_000)
         )
-        listener, _ = run_scraper(answer(process(1.0, 1.0) + objects), 60)
-        wide = ["kuberay_cluster_info" in names for names in listener.names()]
-        assert wide[:4] == [False, False, True, False]
-        assert 1 < sum(wide) < 40
+        listener, clock, wide = Listener(), FastClock(), list[bool]()
+        with serving(answer(process(1.0, 1.0) + objects)) as server:
+            scraper = Scraper(server.endpoint, SELECTION, on_scrape=listener.take, clock=clock)
+            while sum(wide) < 3:
+                assert len(wide) < 200
+                scraper.once()
+                clock.move(scraper.interval_seconds)
+                wide.append("kuberay_cluster_info" in listener.names()[-1])
+        assert wide[:3] == [False, False, True]
+        assert (True, True) not in pairwise(wide)
         assert all("workqueue_depth" in names for names in listener.names())
         counts = {
             s.value for _, received in listener.scrapes for s in received.samples if s.name == "kuberay_cluster_info"
         }
-        assert counts == {9000.0}
+        assert counts == {15_000.0}
 
     def test_slow_response_after_fast_one_keeps_interval(self):
         clock = SharedClock()

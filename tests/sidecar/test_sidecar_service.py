@@ -16,7 +16,7 @@ from urllib.request import urlopen
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
-from advisor.analysis import Options, analyse
+from advisor.analysis import analyse
 from advisor.signals.samples.series_names import SELECTION
 from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.sidecar import SidecarSource
@@ -27,7 +27,7 @@ from tests.sidecar.test_process import PROGRAM
 from tests.sources.kubernetes.fake_api_server import ApiServer, owned_by, raw, served, write_kubeconfig
 from tests.sources.kubernetes.operator_cluster import put_pulled_pod
 from tests.sources.servers import Handler, answer, serving
-from tests.support import HANG_SECONDS, until
+from tests.support import HANG_SECONDS, UNSIMULATED, until
 
 METRICS = """\
 controller_runtime_active_workers{controller="raycluster"} 0
@@ -146,7 +146,7 @@ class TestBesideAnOperator:
                 assert 0.1 < busy < HANG_SECONDS
                 until(lambda: (value(address, "kuberay_advisor_sidecar_scrapes_total", outcome="ok") or 0) >= 3)
                 with SidecarSource(parsed(address), ScrapeAccess()) as source:
-                    report = analyse(source, Options())
+                    report = analyse(source, UNSIMULATED)
                     changes = [(change.kind, change.event) for change in source.changes()]
                 assert report.findings
                 assert source.log_lines >= 2

@@ -169,7 +169,7 @@ def test_invalid_value_error_names_its_key(tmp_path: Path, content: str, message
         ("client: {qps: !!bool abc}", "YAML ... 'abc'"),
         ("client: {qps: !!timestamp abc}", "YAML"),
         ("client: {qps: 2020-99-01}", "'2020-99-01' ... unit ... qps"),
-        ("[" * 3000, "YAML ... recursion"),
+        ("- " * 3000, "YAML ... recursion"),
     ],
 )
 def test_malformed_facts_file_is_an_error(tmp_path: Path, content: str, message: str) -> None:

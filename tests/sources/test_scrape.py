@@ -5,7 +5,7 @@ from contextlib import ExitStack
 
 import pytest
 
-from advisor.analysis import Options, load_source, make_report
+from advisor.analysis import load_source, make_report
 from advisor.errors import InputNotFoundError
 from advisor.model.inputs.source_data import SeriesStore
 from advisor.signals.samples.series_names import SELECTION
@@ -34,7 +34,7 @@ from tests.sources.servers import (
     serving,
     snapshots,
 )
-from tests.support import HANG_SECONDS
+from tests.support import HANG_SECONDS, UNSIMULATED
 
 UP = b"workqueue_depth 1\n"
 QUICK = ScrapePlan(0.2, 0.05)
@@ -321,8 +321,8 @@ class TestWhole:
     def test_scrape_gives_the_same_figures_as_its_recording(self) -> None:
         with serving(sequence(snapshots())) as server:
             source = make_source(server, clock=FastClock(), plan=ScrapePlan(36.0, 2.0))
-            live = make_report(load_source(source), Options())
-        recording = make_report(load_source(MetricsOnly()), Options())
+            live = make_report(load_source(source), UNSIMULATED)
+        recording = make_report(load_source(MetricsOnly()), UNSIMULATED)
         assert live.source.kind == "scrape"
         assert live.findings[0].code == recording.findings[0].code == "workers-saturated"
         assert live.figures.keys() <= recording.figures.keys()
@@ -336,13 +336,13 @@ class TestWhole:
                 stack.enter_context(serving(handler)) for handler in (sequence(snapshots()), answer(standby))
             )
             source = make_source(leader, other, clock=FastClock(), plan=ScrapePlan(36.0, 2.0))
-            assert make_report(load_source(source), Options()).findings[0].code == "workers-saturated"
+            assert make_report(load_source(source), UNSIMULATED).findings[0].code == "workers-saturated"
 
     def test_standby_alone_gives_not_leader_finding(self) -> None:
         body = b"leader_election_master_status 0\nprocess_start_time_seconds 1\nprocess_cpu_seconds_total 1\n"
         with serving(answer(body)) as server:
             source = make_source(server, clock=FastClock(), plan=ScrapePlan(60.0, 2.0))
-            report = make_report(load_source(source), Options())
+            report = make_report(load_source(source), UNSIMULATED)
         assert report.findings[0].code == "not-leader"
         assert (source.log(), source.changes(), source.log_lines) == ((), (), 0)
 

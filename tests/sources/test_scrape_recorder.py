@@ -29,6 +29,7 @@ from advisor.sources.recordings.recorder import Recorder, RecordingDetails
 from advisor.sources.recordings.recording import RecordingSource
 from tests.messages import Mentions
 from tests.sources.servers import EXAMPLE, FastClock, Server, answer, sequence, serving, snapshots
+from tests.support import UNSIMULATED
 
 PLAN = ScrapePlan(36.0, 2.0)
 ARGS = ("ray-operator", "--reconcile-concurrency", "1", "--watch-namespace=team-a,team-b", "--qps=100.0", "--burst=200")
@@ -58,8 +59,8 @@ def record(
     return recorder, recorder.record(scraping, plan)
 
 
-def analyse_recording(folder: Path) -> Report:
-    return make_report(load_source(RecordingSource(folder)), Options())
+def analyse_recording(folder: Path, options: Options = UNSIMULATED) -> Report:
+    return make_report(load_source(RecordingSource(folder)), options)
 
 
 def get_figures(report: Report) -> dict[str, float]:
@@ -72,7 +73,7 @@ def test_a_recording_gives_the_same_figures_as_the_live_scrape(tmp_path: Path) -
         record(tmp_path / "out", first, beside=RecordingDetails())
         # One address, so that all but the port is the same.
         source = ScrapeSource([second.endpoint], ScrapeAccess(), PLAN, clock=FastClock())
-        live = make_report(load_source(source), Options())
+        live = make_report(load_source(source), UNSIMULATED)
     recorded = analyse_recording(tmp_path / "out")
     assert get_figures(recorded) == get_figures(live)
     assert [finding.code for finding in recorded.findings] == [finding.code for finding in live.findings]
@@ -128,8 +129,14 @@ class TestPseudonyms:
         found.update(re.findall(r'"(?:name|namespace|podName)":"([^"]+)"', text))
         return found - {""}
 
-    @pytest.mark.parametrize("all_series", [False, True])
-    def test_anonymising_removes_all_names_and_keeps_findings(self, tmp_path: Path, *, all_series: bool) -> None:
+    @pytest.mark.parametrize(
+        ("all_series", "options"),
+        [(False, UNSIMULATED), (True, UNSIMULATED), pytest.param(False, Options(), marks=pytest.mark.release)],
+        ids=["used series", "all series", "simulated advice"],
+    )
+    def test_anonymising_removes_all_names_and_keeps_findings(
+        self, tmp_path: Path, options: Options, *, all_series: bool
+    ) -> None:
         names = self.names(EXAMPLE)
         assert {"team-a", "rc-000"} <= names
         pseudonyms = Pseudonyms()
@@ -137,10 +144,11 @@ class TestPseudonyms:
         with serving(sequence(bodies)) as first, serving(sequence(bodies)) as second:
             record(tmp_path / "plain", first, all_series=all_series)
             record(tmp_path / "clean", second, pseudonyms=pseudonyms, all_series=all_series)
-        text = read_files(tmp_path / "clean")
+        # No name contains a quote, and most of the quoted parts repeat.
+        text = "\n".join(set(read_files(tmp_path / "clean").split('"')))
         survivors = [name for name in (*names, "rc-secret", "127.0.0.1", "10.0.0.", "/var/") if name in text]
         assert survivors == []
-        plain, clean = analyse_recording(tmp_path / "plain"), analyse_recording(tmp_path / "clean")
+        plain, clean = (analyse_recording(tmp_path / target, options) for target in ("plain", "clean"))
         assert get_figures(clean) == get_figures(plain)
         for part in ("advice", "findings", "verdict"):
             shown = json.loads(msgspec.json.encode(getattr(clean, part)))
@@ -205,9 +213,7 @@ def read_files(folder: Path, names: Sequence[str] = ()) -> str:
 def without_names(part: object, names: set[str], pseudonyms: Pseudonyms) -> object:
     """Return part of a report as JSON data, with pseudonyms for names."""
     text = msgspec.json.encode(part).decode()
-    for name in sorted(names, key=len, reverse=True):
-        text = re.sub(rf"(?<![\w-]){re.escape(name)}(?![\w-])", pseudonyms.get(name), text)
-    return json.loads(text)
+    return json.loads(re.sub(r"[\w-]+", lambda word: pseudonyms.get(word[0]) if word[0] in names else word[0], text))
 
 
 class TestTrouble:
