@@ -171,7 +171,8 @@ class ClassicQueue:
             key = queue.popleft()
             self.started_ns[key] = now_ns
             self.metrics.count_handoff(_LABEL, now_ns - self._ready_since_ns.pop(key))
-            self.handoffs.append(Handoff(waiters.popleft(), key, 0))
+            # A third of the cost of Handoff(...), whose constructor is written in Python.
+            self.handoffs.append(tuple.__new__(Handoff, (waiters.popleft(), key, 0)))
         while waiters and self.is_shut_down:
             self.handoffs.append(Handoff(waiters.popleft(), None, 0))
 

@@ -279,50 +279,42 @@ class Watch:
         self._event_cpu_ns = to_ns(world.event_cpu_seconds)
         self._random = random.random
         self._lags_ns = tuple(to_ns(world.watch_lag_seconds * factor) for factor in world.watch_lag_spread)
-        self._lag_ns = self._lags_ns[0]
         # With one possible lag no random number is drawn, so that deterministic runs need none.
-        self._is_plain = len(self._lags_ns) == 1 and not self._event_cpu_ns
+        self._choices = float(len(self._lags_ns)) if len(self._lags_ns) > 1 else 0.0
+        self._on_arrival = self._read
 
     def deliver(self, callback: Callable[[Any], None], argument: object) -> None:
         """Call back when the operator's cache has a change that was just written.
 
         The event waits for a share of the server's backlog.
         """
-        engine = self._engine
-        seen_ns = engine.now_ns
+        seen_ns = self._engine.now_ns
         backlog_ns = self._line.free_ns - seen_ns
         if backlog_ns > 0:
             seen_ns += int(backlog_ns * self._share)
-        if self._is_plain:
-            # Inlined `EventLoop.at`: saves a call.
-            engine.scheduled = number = engine.scheduled + 1
-            heappush(self._heap, (seen_ns + self._lag_ns, number, callback, argument))
-        else:
-            self._deliver_with_lag(seen_ns, callback, argument)
+        self._deliver_with_lag(seen_ns, callback, argument)
 
     def write(self, work_ns: int, callback: Callable[[Any], None], argument: object) -> None:
         """Write on behalf of another client now; call back when the operator's cache has the change."""
-        # Inlined `ServerQueue.finish_ns` and `EventLoop.at`: saves two calls.
-        engine, line = self._engine, self._line
-        now_ns, free_ns = engine.now_ns, line.free_ns
+        # Inlined `ServerQueue.finish_ns`: saves a call.
+        line = self._line
+        now_ns, free_ns = self._engine.now_ns, line.free_ns
         line.free_ns = written_ns = (now_ns if free_ns < now_ns else free_ns) + work_ns
         line.served += 1
         line.busy_ns += work_ns
-        if self._is_plain:
-            engine.scheduled = number = engine.scheduled + 1
-            heappush(self._heap, (written_ns + self._lag_ns, number, callback, argument))
-        else:
-            self._deliver_with_lag(written_ns, callback, argument)
+        self._deliver_with_lag(written_ns, callback, argument)
 
     def _deliver_with_lag(self, written_ns: int, callback: Callable[[Any], None], argument: object) -> None:
         """Deliver an event with a random lag and with CPU time for decoding."""
-        lags_ns = self._lags_ns
-        arrival_ns = written_ns + (lags_ns[int(self._random() * len(lags_ns))] if len(lags_ns) > 1 else self._lag_ns)
+        engine, draw, choices = self._engine, self._random, self._choices
+        arrival_ns = written_ns + self._lags_ns[int(draw() * choices) if choices else 0]
         if self._event_cpu_ns:
-            self._engine.at(arrival_ns, self._read, (callback, argument))
-        else:
-            self._engine.at(arrival_ns, callback, argument)
+            callback, argument = self._on_arrival, (callback, argument)
+        # Inlined `EventLoop.at`: saves a call.
+        engine.scheduled = number = engine.scheduled + 1
+        heappush(self._heap, (arrival_ns, number, callback, argument))
 
     def _read(self, event: tuple[Callable[[Any], None], object]) -> None:
         engine = self._engine
-        engine.at(self._cpu.finish_ns(engine.now_ns, self._event_cpu_ns), *event)
+        callback, argument = event
+        engine.at(self._cpu.finish_ns(engine.now_ns, self._event_cpu_ns), callback, argument)

@@ -64,7 +64,7 @@ class Cluster(ClusterPods):
         self.since_ns = since_ns  # when a user created it or its owner
         self.origin = origin  # kind and key of the object that the user created
         # All groups of Pods, the head's first.
-        self.groups = (Group(self, 1, is_head=True), *(Group(self, 0) for _ in range(groups)))
+        self.groups = (Group(self, 1, is_head=True), *[Group(self, 0) for _ in range(groups)])
         self.spread(workers)
         self.scaled_ns: int | None = None  # time of the last scaling; None once it is complete
         self.wake_owner: Callable[[], None] | None = None

@@ -163,13 +163,14 @@ class CpuQuota:
             self.used_ns += work_ns
             return now_ns + work_ns
         period = now_ns // CFS_PERIOD_NS
+        start_ns = now_ns
         if period < self._period:
             work_ns = int(work_ns * self._throttled_share)
-        self.used_ns += work_ns
-        if period > self._period:
+            start_ns = self._period * CFS_PERIOD_NS
+        elif period > self._period:
             self._period = period
             self._used_ns = 0
-        start_ns = max(now_ns, self._period * CFS_PERIOD_NS)
+        self.used_ns += work_ns
         left_ns = self._share_ns - self._used_ns
         if work_ns <= left_ns:
             self._used_ns += work_ns
@@ -183,15 +184,11 @@ class CpuQuota:
             # A job runs on one core, so it takes at least its CPU time.
             finish_ns = max(self._period * CFS_PERIOD_NS + rest_ns + 1, now_ns + work_ns)
         self.throttled_ns += finish_ns - now_ns - work_ns
-        self._count_periods(period)
-        return finish_ns
-
-    def _count_periods(self, first: int) -> None:
-        """Count the periods from the start of a job to its end, each once."""
-        first = max(first, self._counted_period + 1)
-        if self._period >= first:
-            self.periods += self._period - first + 1
+        if self._period > self._counted_period:
+            # The periods from the start of the job to its end count, each once.
+            self.periods += self._period - max(period - 1, self._counted_period)
             self._counted_period = self._period
+        return finish_ns
 
     def _count_throttled(self, stopped_ns: int, whole_periods: int) -> None:
         """Count the throttled rest of this period, and whole periods after it."""
