@@ -122,7 +122,7 @@ def _list_tunable_loads(diagnoses: Sequence[Diagnosis], basis: Diagnosis, curren
 
 
 def _simulate(operator: Operator, step: Advice, basis: Diagnosis, policy: Policy) -> "SimulatedLoad | None":
-    if basis.case.scrapes is None:
+    if basis.case.scrapes is None or not policy.most_simulated_pods:
         return None
     # Imported here: most reports simulate nothing, and are faster without.
     from advisor.diagnosis.advice.simulated_predictions import simulate_load

@@ -59,6 +59,7 @@ class _LoadFitter:
         self._random = random
         self._rates = rates
         self._settings = settings
+        self._runs: dict[tuple[int, float], RunResult] = {}
         calls = rates.requests / rates.reconciles
         rest = rates.reconcile_seconds - calls * rates.api_seconds
         self._world = WorldParameters(
@@ -101,7 +102,11 @@ class _LoadFitter:
         return self._run(count, seconds).get_queue_wait_seconds(_MAIN)
 
     def _run(self, count: int, seconds: float) -> RunResult:
-        return simulate(self._make_workload(count, seconds), self._settings, self._world, self._random(1))
+        """Run a load. The second round often repeats the first, so runs are reused."""
+        if (count, seconds) not in self._runs:
+            workload = self._make_workload(count, seconds)
+            self._runs[count, seconds] = simulate(workload, self._settings, self._world, self._random(1))
+        return self._runs[count, seconds]
 
     def _make_workload(self, count: int, seconds: float) -> Workload:
         rates = self._rates
