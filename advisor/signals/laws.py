@@ -106,7 +106,8 @@ class Relation:
         for side, other in ((self.left, self.right), (self.right, self.left)):
             total = _product(ranges, other)
             for index, name in enumerate(side):
-                derived = total.over(_product(ranges, side[:index] + side[index + 1 :]))
+                rest = side[:index] + side[index + 1 :]
+                derived = total.over(_product(ranges, rest)) if rest else total
                 if not self.is_equal:
                     derived = Interval(0.0, derived.high) if side is self.left else Interval(derived.low)
                 yield name, derived
@@ -161,38 +162,39 @@ def narrow(ranges: Ranges, laws: Sequence[Law]) -> tuple[Contradiction, ...]:
     """Narrow the ranges in place; a figure that contradicts the others keeps its range and is returned."""
     contradictions: dict[str, Contradiction] = {}
     # A law is skipped unless one of its quantities has changed since its last evaluation began.
-    changes = 0
-    changed_at: dict[str, int] = {}
-    names = [law.names for law in laws]
-    turns = [-1] * len(laws)
+    due, laws_by_name = set(range(len(laws))), _index_by_name(laws)
     for _ in range(_MAX_ROUNDS):
-        before_round = changes
         for index, law in enumerate(laws):
-            turn = turns[index]
-            if turn >= 0 and all(changed_at.get(name, -1) < turn for name in names[index]):
+            if index not in due:
                 continue
-            turns[index] = changes
+            due.remove(index)
             for name, derived in law.bounds(ranges):
                 before = ranges[name]
-                after = Interval(max(before.low, derived.low), min(before.high, derived.high))
-                if after.low > after.high:
-                    if after.low > (1.0 + _TOLERANCE) * after.high:
+                low, high = max(before.low, derived.low), min(before.high, derived.high)
+                if low > high:
+                    if low > (1.0 + _TOLERANCE) * high:
                         contradictions.setdefault(name, Contradiction(name, before, derived, law.text))
-                elif _is_narrower(after, before):
-                    ranges[name] = after
+                elif low > before.low * (1.0 + _MIN_CHANGE) or high < before.high * (1.0 - _MIN_CHANGE):
+                    ranges[name] = Interval(low, high)
                     ranges.reasons[name] = law.text
-                    changed_at[name] = changes
-                    changes += 1
-        if changes == before_round:
+                    due.update(laws_by_name[name])
+        if not due:
             break
     return tuple(contradictions.values())
 
 
-def _is_narrower(after: Interval, before: Interval) -> bool:
-    return after.low > before.low * (1.0 + _MIN_CHANGE) or after.high < before.high * (1.0 - _MIN_CHANGE)
+def _index_by_name(laws: Sequence[Law]) -> dict[str, list[int]]:
+    """Return the indexes of the laws that have each quantity."""
+    indexes: dict[str, list[int]] = {}
+    for index, law in enumerate(laws):
+        for name in law.names:
+            indexes.setdefault(name, []).append(index)
+    return indexes
 
 
 def _product(ranges: Ranges, names: Sequence[str]) -> Interval:
+    if len(names) == 1:
+        return ranges[names[0]]
     return reduce(Interval.times, [ranges[name] for name in names]) if names else _ONE
 
 

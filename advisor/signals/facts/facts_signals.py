@@ -5,6 +5,7 @@ means but no window, so counts are those of one hour.
 """
 
 from collections.abc import Mapping, Sequence
+from functools import cache
 from typing import Final, TypeVar
 
 import msgspec
@@ -139,11 +140,16 @@ def _signals(
     **given: object,
 ) -> _Group:
     """Return a group of signals from facts of the same name, except for those in ``given``."""
-    for field in msgspec.structs.fields(kind):
-        if field.name not in given and field.type is Signal:
-            key = (renamed or {}).get(field.name, field.name)
-            given[field.name] = _signal(origins, getattr(facts, key, None), field.name, f"{part}.{key}")
+    for name in _list_signal_names(kind):
+        if name not in given:
+            key = (renamed or {}).get(name, name)
+            given[name] = _signal(origins, getattr(facts, key, None), name, f"{part}.{key}")
     return kind(**given)
+
+
+@cache  # msgspec evaluates the annotations at each call
+def _list_signal_names(kind: type[msgspec.Struct]) -> tuple[str, ...]:
+    return tuple(field.name for field in msgspec.structs.fields(kind) if field.type is Signal)
 
 
 def _signal(origins: Origins, value: float | None, name: str, key: str, *, quality: Quality = Quality.EXACT) -> Signal:
