@@ -109,7 +109,7 @@ class World:
         store, setup = source.series(SELECTION), source.setup()
         sparse = (_thin(series) for series in store if _get_scope(series) is not Scope.CONTAINER)
         return [
-            Evidence(store, setup, list(source.log()), list(source.changes())),
+            Evidence(store, setup, source),
             Evidence(store, setup),
             Evidence(SeriesStore(filter(len, sparse), origin=store.origin), msgspec.structs.replace(setup, end=None)),
         ]
@@ -126,8 +126,7 @@ class Evidence:
 
     store: SeriesStore
     stated: Setup
-    records: Sequence[LogRecord] = ()
-    object_changes: Sequence[ObjectChange] = ()
+    recording: RecordingSource | None = None  # for its log and object changes
     kind: str = "recording"
     notes: Sequence[ReadNote] = ()
     log_lines: int = 0
@@ -138,11 +137,11 @@ class Evidence:
 
     def log(self) -> Iterable[LogRecord]:
         """Return the log."""
-        return self.records
+        return self.recording.log() if self.recording else ()
 
     def changes(self) -> Iterable[ObjectChange]:
         """Return the object changes."""
-        return self.object_changes
+        return self.recording.changes() if self.recording else ()
 
     def setup(self) -> Setup:
         """Return version and arguments."""
