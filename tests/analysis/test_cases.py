@@ -78,7 +78,7 @@ def test_no_forbidden_warning_is_given(all_shared: Path) -> None:
 def test_renaming_a_case_keeps_findings_and_advice(all_shared: Path, tmp_path: Path) -> None:
     """KubeRay's controllers keep their names, because the analysis knows what they do."""
     for number, (path, _) in enumerate(cases(all_shared)):
-        document = yaml.safe_load(path.read_text(encoding="utf-8"))
+        document = yaml.load(path.read_bytes(), yaml.CSafeLoader)
         for key in EVALUATION_KEYS:
             document.pop(key, None)
         if document["operator"].get("name") != "kuberay":
@@ -90,7 +90,7 @@ def test_renaming_a_case_keeps_findings_and_advice(all_shared: Path, tmp_path: P
             objects = document.get("demand", {}).get("objects", {})
             document.setdefault("demand", {})["objects"] = {names.get(kind, kind): n for kind, n in objects.items()}
         renamed = tmp_path / f"{number}.yaml"
-        renamed.write_text(yaml.safe_dump(document), encoding="utf-8")
+        renamed.write_text(yaml.dump(document, Dumper=yaml.CSafeDumper), encoding="utf-8")
         one, other = report(path), report(renamed)
         assert [found.code for found in one.findings] == [found.code for found in other.findings], path.name
         assert [knob.direction for _, knob in one.advice.knobs()] == [

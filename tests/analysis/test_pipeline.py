@@ -5,11 +5,17 @@ import pytest
 
 from advisor.analysis import Options, analyse, override
 from advisor.errors import NothingToAnalyseError, UnknownNameError
+from advisor.model.report import Report
 from advisor.sources.recordings.recording import RecordingSource
 from tests.messages import Mentions
-from tests.support import ROOT
+from tests.support import ROOT, UNSIMULATED
 
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"
+
+
+@pytest.fixture(scope="module")
+def report() -> Report:
+    return analyse(RecordingSource(EXAMPLE), UNSIMULATED)
 
 
 def test_the_shipped_example_is_small() -> None:
@@ -18,18 +24,16 @@ def test_the_shipped_example_is_small() -> None:
 
 def test_progress_names_each_step() -> None:
     steps: list[str] = []
-    analyse(RecordingSource(EXAMPLE), Options(), steps.append)
+    analyse(RecordingSource(EXAMPLE), UNSIMULATED, steps.append)
     assert steps == ["reading metrics", "reading the log", "reading object changes", "computing signals"]
 
 
-def test_verdict_names_its_episode() -> None:
-    report = analyse(RecordingSource(EXAMPLE), Options())
+def test_verdict_names_its_episode(report: Report) -> None:
     assert report.verdict.startswith("At 19:31:31 UTC, for 28 s (over)")
     assert [episode.episode.kind.value for episode in report.episodes if episode.is_verdict] == ["load"]
 
 
-def test_episodes_cover_the_window_without_gaps() -> None:
-    report = analyse(RecordingSource(EXAMPLE), Options())
+def test_episodes_cover_the_window_without_gaps(report: Report) -> None:
     windows = [episode.episode.window for episode in report.episodes]
     assert windows[0].start == report.source.window.start
     assert windows[-1].end == report.source.window.end
@@ -50,8 +54,8 @@ def test_a_metrics_file_alone_is_enough(tmp_path: Path) -> None:
     assert report.keys == ()
 
 
-def test_figures_carry_unit_quality_and_origin() -> None:
-    figure = analyse(RecordingSource(EXAMPLE), Options()).figures["controllers.raycluster.queue_wait_seconds_mean"]
+def test_figures_carry_unit_quality_and_origin(report: Report) -> None:
+    figure = report.figures["controllers.raycluster.queue_wait_seconds_mean"]
     assert (figure.unit, figure.quality) == ("seconds", "exact")
     assert figure.value == pytest.approx(9.0992, abs=0.0001)
     assert figure.origin == (
@@ -60,8 +64,8 @@ def test_figures_carry_unit_quality_and_origin() -> None:
     )
 
 
-def test_derived_figures_follow_from_the_signals() -> None:
-    figures = analyse(RecordingSource(EXAMPLE), Options()).figures
+def test_derived_figures_follow_from_the_signals(report: Report) -> None:
+    figures = report.figures
     raycluster = {name.split(".")[-1]: figure.value for name, figure in figures.items() if ".raycluster." in name}
     workers = raycluster["max_concurrent_reconciles"]
     assert figures["throughput_per_second"].value == raycluster["reconciles_per_second"]

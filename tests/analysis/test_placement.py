@@ -3,15 +3,15 @@
 import json
 import shutil
 
-from advisor.analysis import Options, analyse
+from advisor.analysis import analyse
 from advisor.sources.recordings.recording import RecordingSource
-from tests.support import ROOT
+from tests.support import ROOT, UNSIMULATED
 
 
 def test_patch_names_recorded_deployment(tmp_path):
     folder = shutil.copytree(ROOT / "advisor" / "examples" / "saturated-one-worker", tmp_path / "recording")
     names = {"namespace": "ml", "deployment": "ray-controller", "container": "manager"}
     (folder / "setup.json").write_text(json.dumps(json.loads((folder / "setup.json").read_text()) | names))
-    patches = {patch.kind: patch for patch in analyse(RecordingSource(folder), Options()).advice.patches}
+    patches = {patch.kind: patch for patch in analyse(RecordingSource(folder), UNSIMULATED).advice.patches}
     assert patches["deployment-args"].title.startswith("kubectl --namespace ml patch deployment ray-controller ")
     assert json.loads(patches["deployment-args"].text)[0]["value"] == "manager"

@@ -18,6 +18,7 @@ from advisor.simulator.workload import Arrival, Existing, Restart, Scaling, Work
 from benchmarks.regret.loads import DrawnLoad, Server
 from benchmarks.regret.world import World
 from tests.analysis.test_classic_forecasts import REAL
+from tests.support import UNSIMULATED
 
 SERVER = Server(0.04, 1000.0, 0.0, dashboard_seconds=0.2, pod_start_seconds=0.05, cpu_factor=1.0)
 NEW = OperatorSettings()
@@ -127,7 +128,7 @@ def test_unknown_cpu_limit_gets_a_least_value_but_no_patch(tmp_path):
 @pytest.mark.parametrize("count", [25, 15])
 def test_backlog_between_two_scrapes_is_found_by_the_counters(tmp_path, count):
     burst = tuple(replace(item, at_seconds=8.0) for item in clusters(count, 3))
-    report = analyse(observe(tmp_path, Workload(arrivals=burst), SPARSE), Options())
+    report = analyse(observe(tmp_path, Workload(arrivals=burst), SPARSE), UNSIMULATED)
     assert report.figures["controllers.raycluster.depth_peak"].value == 0.0
     assert report.findings[0].code == "workers-saturated"
 

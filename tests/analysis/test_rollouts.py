@@ -5,15 +5,15 @@ from pathlib import Path
 
 import pytest
 
-from advisor.analysis import Options, load_source, make_report
+from advisor.analysis import load_source, make_report
 from advisor.analysis.inputs.simulated_operator import RecordingPlan, record_simulation
-from advisor.model.inputs.policy import Policy
 from advisor.model.inputs.source_data import Setup
 from advisor.report.summary import make_summary
 from advisor.simulator.parameters import OperatorSettings, QueueKind, WorldParameters
 from advisor.simulator.workload import Arrival, Restart, Workload
 from advisor.sources.files.workload_file import WorkloadFile
 from advisor.sources.recordings.recording import RecordingSource
+from tests.support import UNSIMULATED
 
 
 @pytest.mark.parametrize(
@@ -31,7 +31,7 @@ def test_lowered_workers_lead_the_report_and_raised_ones_do_not(
     world = WorldParameters(request_seconds=dict.fromkeys(("POST", "PUT", "PATCH", "DELETE"), 0.09))
     record_simulation(WorkloadFile(workload, world, settings, 1), tmp_path, RecordingPlan(interval_seconds=5.0))
     loaded = load_source(RecordingSource(tmp_path), overrides=Setup(args=(f"--reconcile-concurrency={after}",)))
-    report = make_report(loaded, Options(policy=Policy(most_simulated_pods=0)))
+    report = make_report(loaded, UNSIMULATED)
     summary = make_summary(report)
     assert summary.headline.startswith(f"Concurrency changed from {before} to {after}") == is_named
     assert ("Go back" in summary.next_step) == is_named

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from advisor.analysis import Options, analyse, load_source
+from advisor.analysis import analyse, load_source
 from advisor.analysis.comparing.comparison import compare_reports
 from advisor.analysis.inputs.simulated_operator import (
     DEFAULT_START,
@@ -27,6 +27,7 @@ from advisor.simulator.run_result import RunResult
 from advisor.simulator.workload import Arrival, Existing, Restart, Workload, Writer
 from advisor.sources.files.workload_file import WorkloadFile
 from advisor.sources.recordings.recording import RecordingSource
+from tests.support import UNSIMULATED
 
 SETTINGS = OperatorSettings()
 WORLD = WorldParameters()
@@ -46,7 +47,7 @@ def make_workload_file(
 def record_and_analyse(folder: Path, file: WorkloadFile, plan: RecordingPlan | None = None) -> tuple[RunResult, Report]:
     """Record a simulated run; return its result and the report on it."""
     result = record_simulation(file, folder, plan or RecordingPlan())
-    report = analyse(RecordingSource(folder), Options())
+    report = analyse(RecordingSource(folder), UNSIMULATED)
     assert [note for note in report.source.notes if "no samples for" not in note.message] == []
     return result, report
 
@@ -182,7 +183,7 @@ class TestFiles:
         for name, plan in (("all", replace(some, selection=None)), ("some", some)):
             record_simulation(make_workload_file(), tmp_path / name, plan)
         stores = {name: RecordingSource(tmp_path / name) for name in ("all", "some")}
-        whole = {name: analyse(source, Options()) for name, source in stores.items()}
+        whole = {name: analyse(source, UNSIMULATED) for name, source in stores.items()}
         assert whole["all"].findings == whole["some"].findings
         assert (tmp_path / "all" / "metrics.om.gz").stat().st_size > (
             tmp_path / "some" / "metrics.om.gz"

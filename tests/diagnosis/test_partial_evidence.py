@@ -96,7 +96,7 @@ def test_answering_the_questions_leads_to_the_right_finding(shared: Path) -> Non
     tool = runpy.run_path(str(shared / "tools" / "partial.py"))
     tally, rounds = Counter[str](), []
     for path in sorted((shared / "cases").glob("*.facts.yaml")):
-        case = yaml.safe_load(path.read_text(encoding="utf-8"))
+        case = yaml.load(path.read_bytes(), yaml.CSafeLoader)
         if case["expected"]["confidence"] == "high":
             report, answer_count = _answer_questions(case, _keep_stated(case, tool))
             expected, first = case["expected"], report.findings[0].code.value
@@ -152,7 +152,7 @@ def test_small_reports_get_no_wrong_verdict(all_shared: Path) -> None:
     tally = Counter[str]()
     for path in sorted((all_shared / "partial").glob("*.facts.yaml")):
         report = json.loads(render_json(make_report(load_facts(read_facts(path)), Options())))
-        word, _ = tool["judge"](report, yaml.safe_load(path.read_text(encoding="utf-8"))["expected"])
+        word, _ = tool["judge"](report, yaml.load(path.read_bytes(), yaml.CSafeLoader)["expected"])
         tally[word] += 1
     assert tally["wrong"] == 0
     assert tally["right"] + tally["narrowed"] >= tally.total() - 1

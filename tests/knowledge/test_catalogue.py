@@ -86,8 +86,8 @@ def test_every_recorded_series_is_catalogued(data: Path) -> None:
 def test_the_list_of_recorded_series_is_current(shared: Path, data: Path) -> None:
     names: set[str] = set()
     for path in recordings(shared):
-        with gzip.open(path, "rt", encoding="utf-8") as lines:
-            names.update(re.split(r"[{ ]", line, maxsplit=1)[0] for line in lines if not line.startswith("#"))
+        text = gzip.decompress(path.read_bytes()).decode()
+        names.update(re.findall(r"\n([^#{ \n][^{ \n]*)", f"\n{text}"))
     listed = (data / "knowledge" / "recorded_series.txt").read_text(encoding="utf-8").split()
     assert sorted(names) == listed
 

@@ -19,7 +19,7 @@ from tests.reasons import cluster as objects
 from tests.reasons.cluster import Cluster, container, ended, make, operator_pod, pod, running, waiting
 from tests.reasons.examples import BACKOFF, PULL, job
 from tests.report.forms import plain_report, render_html, render_markdown_report
-from tests.support import ROOT
+from tests.support import ROOT, UNSIMULATED
 
 BURST = ROOT / "advisor" / "examples" / "saturated-one-worker"
 NODE = ROOT / "tests" / "data" / "node"
@@ -38,12 +38,12 @@ def report_with(tmp_path, monkeypatch, shared):
             lines = [line for line in lines if json.loads(line)["t"] <= setup["end"]]
             samples = gzip.decompress((folder / "metrics.om.gz").read_bytes()).splitlines(keepends=True)
             kept = (line for line in samples if line.startswith(b"#") or float(line.split()[-1]) <= setup["end"])
-            (folder / "metrics.om.gz").write_bytes(gzip.compress(b"".join(kept)))
+            (folder / "metrics.om.gz").write_bytes(gzip.compress(b"".join(kept), compresslevel=1))
             (folder / "setup.json").write_text(json.dumps(setup))
         monkeypatch.setattr(objects, "NOW", setup["end"])
         added = map(msgspec.json.encode, Cluster(*make_objects(), age=0).changes)
-        (folder / "objects.jsonl.gz").write_bytes(gzip.compress(b"\n".join((*lines, *added, b""))))
-        return analyse(RecordingSource(folder), Options())
+        (folder / "objects.jsonl.gz").write_bytes(gzip.compress(b"\n".join((*lines, *added, b"")), compresslevel=1))
+        return analyse(RecordingSource(folder), UNSIMULATED)
 
     return analyse_with
 

@@ -50,7 +50,7 @@ def test_headline_names_the_writer_of_most_changes(shared, tmp_path, managers, n
         json.dumps(change | {"details": {"written_by": managers[number % len(managers)]}}) + "\n"
         for number, change in enumerate(changes)
     )
-    objects.write_bytes(gzip.compress("".join(lines).encode()))
+    objects.write_bytes(gzip.compress("".join(lines).encode(), compresslevel=1))
 
     report = analyse(RecordingSource(folder), Options())
 

@@ -32,9 +32,9 @@ def burst(clusters: int = 4) -> Workload:
     return Workload(arrivals=tuple(Arrival(0.0, f"ns/cluster-{index}", 2) for index in range(clusters)))
 
 
-def tasks(count: int = 6, *, draws: int = 1, workload: Workload | None = None) -> list[ForecastTask]:
+def tasks(count: int = 6, *, draws: int = 1) -> list[ForecastTask]:
     """Tasks that differ in concurrency."""
-    load = burst() if workload is None else workload
+    load = burst()
     return [
         ForecastTask(load, replace(SETTINGS, concurrency=1 + index), CALIBRATION, draws, seed=7)
         for index in range(count)

@@ -17,7 +17,7 @@ from advisor.analysis.engines.worker import READY, serve
 from advisor.analysis.whatif.forecast import forecast_weight
 from advisor.errors import AdvisorError
 from tests.analysis.engines.material import DIES, HANGS, RAISES, SUM, broken, tasks
-from tests.support import ROOT, skip_unless_linux, until
+from tests.support import skip_unless_linux, until
 
 
 @pytest.fixture
@@ -59,17 +59,17 @@ def test_one_worker_or_little_work_runs_inline(
 def test_task_error_propagates_and_ends_workers() -> None:
     before = children()
     found: list[tuple[int, object]] = []
-    running = LocalEngine(2).run(run_forecast, [*tasks(2), broken(), *tasks(2)])
-    with pytest.raises(AttributeError):
+    running = LocalEngine(2).run(eval, [SUM, SUM, RAISES, SUM, SUM])
+    with pytest.raises(ValueError, match="seven"):
         found.extend(running)
-    assert (0, run_forecast(tasks(1)[0])) in found
+    assert (0, 45) in found
     assert children() == before
 
 
 @pytest.mark.usefixtures("_at_once")
 def test_closing_ends_the_workers() -> None:
     before = children()
-    running = LocalEngine(2).run(run_forecast, tasks(20))
+    running = LocalEngine(2).run(eval, [SUM] * 20)
     assert isinstance(running, Generator)
     next(running)
     next(running)
@@ -81,7 +81,7 @@ def test_closing_ends_the_workers() -> None:
 @pytest.mark.usefixtures("_at_once")
 def test_killed_worker_is_an_error_with_its_signal() -> None:
     before = children()
-    running = LocalEngine(2).run(run_forecast, tasks(200, draws=3))
+    running = LocalEngine(2).run(eval, [SUM, SUM, HANGS, HANGS])
     next(running)
     next(running)
     for pid in children() - before:
@@ -92,14 +92,11 @@ def test_killed_worker_is_an_error_with_its_signal() -> None:
 
 
 _PROGRAM = """
-import sys
 from advisor.analysis.engines import local
-from advisor._legacy.functions import run_forecast
-from tests.analysis.engines.material import burst, tasks
 local.WORTH_SECONDS = 0.0
 done = 0
 try:
-    for _ in local.LocalEngine(2).run(run_forecast, tasks(400, draws=3, workload=burst(40))):
+    for _ in local.LocalEngine(2).run(eval, ["__import__('time').sleep(0.05)"] * 4000):
         done += 1
         if done == 2:
             print("running", flush=True)
@@ -111,10 +108,7 @@ except KeyboardInterrupt:
 @pytest.mark.parametrize("sent", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
 def test_workers_end_when_the_parent_is_signalled(sent: signal.Signals) -> None:
     skip_unless_linux()
-    environment = {**os.environ, "PYTHONPATH": str(ROOT)}
-    with subprocess.Popen(
-        [sys.executable, "-c", _PROGRAM], stdout=subprocess.PIPE, text=True, env=environment
-    ) as process:
+    with subprocess.Popen([sys.executable, "-c", _PROGRAM], stdout=subprocess.PIPE, text=True) as process:
         assert process.stdout is not None
         assert process.stdout.readline() == "running\n"
         listed = Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text(encoding="utf-8")

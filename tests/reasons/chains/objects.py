@@ -1,11 +1,12 @@
 """Ray objects in each state that KubeRay writes, and an API server that has them."""
 
 import time
+from contextlib import contextmanager
 
 from advisor.sources.kubernetes.api.client import ClientSettings
 from advisor.sources.kubernetes.chain_reader import ChainQuery, read_chains
 from tests.reasons.cluster import NOW, ago, condition, container, event, make, pod, running
-from tests.sources.kubernetes.fake_api_server import ApiServer
+from tests.sources.kubernetes.fake_api_server import ApiServer, served, write_kubeconfig
 
 QUEUE = {"kueue.x-k8s.io/queue-name": "gpus"}
 QUOTA = 'pods "demo-x" is forbidden: exceeded quota: cpu, requested: requests.cpu=2, used: requests.cpu=8'
@@ -104,3 +105,12 @@ class Namespace:
         self.put(*objects)
         (chain,) = self.read(f"{objects[0]['kind']}/{objects[0]['metadata']['name']}").chains
         return chain
+
+
+@contextmanager
+def serve_namespace(folder):
+    """Yield an empty `Namespace` whose kubeconfig is in a folder; assert that it is only read."""
+    api = ApiServer()
+    with served(api) as address:
+        yield Namespace(api, write_kubeconfig(folder / "kubeconfig", address, namespace="team-a"))
+    assert api.verbs <= {"GET"}

@@ -2,12 +2,13 @@
 
 import json
 import random
+from functools import cache
 
 import pytest
 
 from tests.reasons.chains import evidence_cases, test_links
 from tests.reasons.chains.evidence_cases import CASES, LOW_DISK
-from tests.reasons.chains.objects import cluster
+from tests.reasons.chains.objects import cluster, serve_namespace
 from tests.reasons.chains.test_links import summarise
 from tests.reasons.cluster import NOW, Cluster, container, ended, pod, running
 from tests.sources.pastes.pasting import read
@@ -16,15 +17,27 @@ ALL = {name: case[1:] for name, case in test_links.CASES.items()} | {name: case[
 READABLE = ("events", "pods", "workloads", "rayclusters")
 
 
+@pytest.fixture(scope="module")
+def explain(tmp_path_factory):
+    """Return the chain of a case when all its objects can be read."""
+
+    @cache
+    def explain_case(name):
+        with serve_namespace(tmp_path_factory.mktemp("evidence")) as namespace:
+            return namespace.explain(*ALL[name])
+
+    return explain_case
+
+
 def list_words(chain):
     cause = chain.cause
     return " ".join((cause.summary, cause.message, cause.fix, cause.next_step)) if cause else ""
 
 
 @pytest.mark.parametrize("name", CASES)
-def test_answer_is_what_the_objects_state(name, namespace):
-    expected, words, *objects = CASES[name]
-    chain = namespace.explain(*objects)
+def test_answer_is_what_the_objects_state(name, explain):
+    expected, words, *_ = CASES[name]
+    chain = explain(name)
     assert summarise(chain) == expected
     assert words in list_words(chain)
 
@@ -43,8 +56,9 @@ def test_wait_is_usual_only_if_nothing_shows_or_hides_a_fault(objects, forbidden
 
 
 @pytest.mark.parametrize("name", ALL)
-def test_less_evidence_gives_the_same_cause_or_a_less_certain_answer(name, namespace):
-    whole = namespace.explain(*ALL[name])
+def test_less_evidence_gives_the_same_cause_or_a_less_certain_answer(name, explain, namespace):
+    whole = explain(name)
+    namespace.put(*ALL[name])
     kinds = [kind for kind in READABLE if kind != f"{whole.kind.lower()}s"]
     draws = random.Random(name)
     for forbidden in ([draws.choice(kinds)], draws.sample(kinds, 2)):
@@ -62,8 +76,8 @@ WITHOUT_EVENTS = {"killed by its liveness probe": "container-crashes"}
 
 
 @pytest.mark.parametrize("name", ALL)
-def test_paste_of_the_objects_agrees_with_why(name, namespace):
-    cause = namespace.explain(*ALL[name]).cause
+def test_paste_of_the_objects_agrees_with_why(name, explain):
+    cause = explain(name).cause
     objects = list(ALL[name])
     random.Random(name).shuffle(objects)
     reasons = read(json.dumps({"kind": "List", "items": objects})).reasons

@@ -7,7 +7,8 @@ from advisor.simulator.queueing.priority_queue import PriorityQueue
 from advisor.simulator.queueing.types import IMMEDIATE, AddOptions
 from tests.simulator.queueing.driving import MILLISECOND, SECOND, check_structure, entries
 
-MOVES = 100_000
+MOVES = 2_000
+"""Far more than the 33 stale entries that an order may keep."""
 HOUR = 3600 * SECOND
 LOW = AddOptions(priority=-100)
 
@@ -122,7 +123,7 @@ def test_memory_does_not_grow_with_repeated_adds() -> None:
         rounds(0, 2_000)
         gc.collect()
         before, _ = tracemalloc.get_traced_memory()
-        rounds(2_000, 32_000)
+        rounds(2_000, 12_000)
         gc.collect()
         after, _ = tracemalloc.get_traced_memory()
     finally:

@@ -1,6 +1,7 @@
 """The priority queue against a reference model, on random operations."""
 
 from collections import Counter
+from functools import cache
 from itertools import pairwise
 from typing import Final
 
@@ -20,6 +21,7 @@ KEYS: Final = st.lists(st.sampled_from("abcdefg"), min_size=1, max_size=3)
 DELAYS_MS: Final = (0, 0, 1, 2, 3, 5, 8, 40, -1)
 
 
+@cache  # Hypothesis validates each new strategy, which takes longer than a step
 def options(priorities: st.SearchStrategy[int | None]) -> st.SearchStrategy[AddOptions]:
     """Generate add options whose delays often end at the same time."""
     delays = st.sampled_from(DELAYS_MS).map(lambda milliseconds: milliseconds * MILLISECOND)
