@@ -6,6 +6,7 @@ model, such as goroutines and request sizes, are absent.
 
 from collections.abc import Iterable, Iterator
 from functools import lru_cache
+from itertools import accumulate
 from typing import NamedTuple
 
 from advisor.simulator.parameters import QueueKind
@@ -21,6 +22,8 @@ CONTAINER = (("container", "kuberay-operator"), ("namespace", "kuberay"), ("pod"
 _REFRESH_NS = 500_000_000
 _MEMORY_BYTES = 45_000_000
 _POD_BYTES = 50_000  # in the operator's cache, as for the lab's Pods
+# A third of the cost of Sample(...), whose constructor is written in Python.
+_new = tuple.__new__
 
 Labels = tuple[tuple[str, str], ...]
 """Label names and values."""
@@ -263,29 +266,31 @@ def _object_families(watcher: RunRecorder) -> Iterator[Family]:
     yield _make_family("kuberay_service_info", "gauge", services)
 
 
+@lru_cache(maxsize=4096)
 def _object_labels(key: str, uid: str, **more: str) -> Labels:
     namespace, _, name = key.rpartition("/")
     return tuple(sorted((("name", name), ("namespace", namespace), ("uid", uid), *more.items())))
 
 
 def _make_family(name: str, kind: str, values: Iterable[tuple[Labels, float]]) -> Family:
-    return Family(name, kind, tuple(Sample(name, labels, float(value)) for labels, value in values))
+    return Family(name, kind, tuple([_new(Sample, (name, labels, float(value))) for labels, value in values]))
 
 
 def _histograms(name: str, histograms: Iterable[tuple[Labels, DurationHistogram]]) -> Family:
     samples: list[Sample] = []
+    bucket_name = f"{name}_bucket"
     for labels, histogram in histograms:
-        count = 0
-        for bound, count in histogram.cumulative():
-            samples.append(Sample(f"{name}_bucket", _bucket(labels, bound), float(count)))
+        buckets = zip(_list_bucket_labels(labels, histogram.bounds_ns), accumulate(histogram.buckets), strict=True)
+        samples += [_new(Sample, (bucket_name, bucket, float(count))) for bucket, count in buckets]
         samples.append(Sample(f"{name}_sum", labels, histogram.sum_ns / 1e9))
-        samples.append(Sample(f"{name}_count", labels, float(count)))
+        samples.append(Sample(f"{name}_count", labels, float(histogram.count)))
     return Family(name, "histogram", tuple(samples))
 
 
 @lru_cache(maxsize=1024)
-def _bucket(labels: Labels, bound: float) -> Labels:
-    return tuple(sorted((*labels, ("le", "+Inf" if bound == float("inf") else f"{bound:g}"))))
+def _list_bucket_labels(labels: Labels, bounds_ns: tuple[int, ...]) -> tuple[Labels, ...]:
+    bounds = (*(f"{bound_ns / 1e9:g}" for bound_ns in bounds_ns), "+Inf")
+    return tuple(tuple(sorted((*labels, ("le", bound)))) for bound in bounds)
 
 
 def _memory_bytes(watcher: RunRecorder) -> float:

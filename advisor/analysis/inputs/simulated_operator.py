@@ -182,11 +182,11 @@ def _select(families: Iterable[Family], selection: Selection | None) -> Iterator
     for family in families:
         kept = None if selection is None else selection.aggregated.get(family.name)
         if kept is None:
-            yield from (sample for sample in family.samples if selection is None or sample.name in selection.names)
+            yield from [sample for sample in family.samples if selection is None or sample.name in selection.names]
             continue
         sums: dict[Labels, float] = {}
         for sample in family.samples:
-            shown = tuple(label for label in sample.labels if label[0] in kept)
+            shown = tuple([label for label in sample.labels if label[0] in kept])
             sums[shown] = sums.get(shown, 0.0) + sample.value
         for labels, value in sums.items():
             # The labels of single objects, and so their namespaces, are gone.

@@ -72,7 +72,7 @@ class EventLoop:
                 self.now_ns, _, callback, argument = take(heap)
                 callback(argument)
         except _EndOfRun:
-            pass
+            self._marks -= 1
         finally:
             self._unmark()
 
@@ -82,11 +82,10 @@ class EventLoop:
 
     def _unmark(self) -> None:
         """Remove end-of-run entries that were not reached."""
-        self._marks = 0
-        heap = self._heap
-        if any(entry[2] is _end for entry in heap):
-            heap[:] = [entry for entry in heap if entry[2] is not _end]
-            heapify(heap)
+        if self._marks:
+            self._marks = 0
+            self._heap[:] = [entry for entry in self._heap if entry[2] is not _end]
+            heapify(self._heap)
 
 
 class _EndOfRun(Exception):
