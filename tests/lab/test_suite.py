@@ -172,7 +172,6 @@ class TestClosedLoop:
             closed_loop(lab, tmp_path, print)
 
 
-@pytest.mark.release
 class TestReports:
     def test_runs_are_read_from_their_folders(self, runs: list[Run], out: Path) -> None:
         assert [str(run.folder.relative_to(out)) for run in runs] == [
