@@ -162,16 +162,21 @@ class _Collector:
     def collect(self, lines: Iterable[bytes]) -> None:
         """Read all lines, with a fast path for known and unselected series."""
         takes, times, unneeded, finite = self._takes, self.times, self._unneeded, math.isfinite
-        number = 0
+        number, skipped_key = 0, None
         for number, line in enumerate(lines, 1):
             try:
                 key, value_text, time_text = line.rsplit(None, 2)
+                # The samples of a series usually follow each other.
+                if key == skipped_key:
+                    continue
                 take = takes.get(key)
                 if take is not None:
                     value, time = float(value_text), times[time_text]
                     if finite(value):
                         take(time, value)
-                elif key.partition(b"{")[0] not in unneeded:
+                elif key.partition(b"{")[0] in unneeded:
+                    skipped_key = key
+                else:
                     self._other(line, number)
             except ValueError:
                 self._other(line, number)
