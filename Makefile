@@ -73,8 +73,8 @@ quick: ## check style, types and layers, and test the core
 	$(MAKE) --jobs=2 types core-tests lint layers
 
 .PHONY: test
-test: system-deps ## run all checks and tests that a change must pass
-	$(MAKE) --jobs=2 unit types lint layers smoke
+test: ## run all checks and tests that a change must pass
+	$(MAKE) --jobs=2 system-deps unit types lint layers smoke
 	@echo "test: passed"
 	@cat $(SKIP_SUMMARY)
 
@@ -109,7 +109,9 @@ core-tests: .venv-test/.stamp ## test the core in the source tree, without slow 
 
 # PYTHONSAFEPATH keeps the source tree off sys.path, so the tests use the installed wheel.
 # A file's tests stay in one process (loadfile), because they may share a server.
+# Debian's packages are installed beside the environments, and only the tests wait for them.
 .PHONY: unit
+unit: $(filter system-deps,$(MAKECMDGOALS))
 unit: .venv-test/.compiled .venv-sbom/.stamp .venv-dashboards/.stamp $(BROWSER)/node_modules/.stamp tools chart-tools
 unit: ## test the installed wheel, with branch coverage
 	$(TEST)/coverage erase
