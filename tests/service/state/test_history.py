@@ -13,7 +13,7 @@ from advisor.service.state.notices import Notice, Notifier, NotifyRules
 from advisor.service.store.errors import StoreWriteError
 from advisor.service.store.store import Store
 from advisor.sources.metrics.exposition_parser import Exposition, Sample
-from tests.service.state.test_notices import SATURATED
+from tests.service.state.test_notices import saturated
 from tests.service.web.running_service import NOW, failure, report
 
 HOUR = Window(NOW - 3600.0, NOW)
@@ -116,24 +116,24 @@ class TestOverARestart:
         for start, sent in ((NOW, 1), (NOW + 60.0, 0), (NOW + 1e8, 0), (NOW - 1e8, 0)):
             with Store.open(path, now=NOW) as store:
                 run = Run(store)
-                run.sink.report("one", start, SATURATED)
-                run.sink.report("one", start + 60.0, SATURATED)
+                run.sink.report("one", start, saturated())
+                run.sink.report("one", start + 60.0, saturated())
                 assert len(run.sent) == sent
 
     def test_cooldown_survives_a_restart(self, tmp_path: Path) -> None:
         path = tmp_path / "history.db"
-        fine = msgspec.structs.replace(SATURATED.findings[0], code=FindingCode.HEALTHY, severity=Severity.INFO)
+        fine = msgspec.structs.replace(saturated().findings[0], code=FindingCode.HEALTHY, severity=Severity.INFO)
         healthy = msgspec.structs.replace(report("one"), findings=(fine,))
         with Store.open(path, now=NOW) as store:
             run = Run(store)
-            run.sink.report("one", NOW, SATURATED)
+            run.sink.report("one", NOW, saturated())
             run.sink.report("one", NOW + 60.0, healthy)
             assert [notice.kind.value for notice in run.sent] == ["new", "resolved"]
         with Store.open(path, now=NOW) as store:
             run = Run(store)
-            run.sink.report("one", NOW + 120.0, SATURATED)
+            run.sink.report("one", NOW + 120.0, saturated())
             assert run.sent == []
-            run.sink.report("one", NOW + 6 * 3600.0, SATURATED)
+            run.sink.report("one", NOW + 6 * 3600.0, saturated())
             assert [notice.kind.value for notice in run.sent] == ["new"]
             run.sink.report("one", NOW + 7 * 3600.0, healthy)
             run.sink.report("one", NOW + 20 * 3600.0, healthy)
@@ -145,7 +145,7 @@ class TestOverARestart:
         with caplog.at_level(logging.WARNING):
             run = Run(store)
         assert "may be sent again" in caplog.text
-        run.sink.report("one", NOW, SATURATED)
+        run.sink.report("one", NOW, saturated())
         assert len(run.sent) == 1
 
     def test_unsaved_notice_state_is_saved_with_the_next_report(self, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -156,17 +156,17 @@ class TestOverARestart:
 
         with monkeypatch.context() as full:
             full.setattr(run.store, "set_sent_notices", refuse)
-            run.sink.report("one", NOW, SATURATED)
+            run.sink.report("one", NOW, saturated())
         assert run.store.get_sent_notices() == {}
         assert run.sink.not_kept == {"one": "the disk is full"}
-        run.sink.report("one", NOW + 60.0, SATURATED)
+        run.sink.report("one", NOW + 60.0, saturated())
         assert list(run.store.get_sent_notices()) == ["one"]
-        run.sink.report("one", NOW + 120.0, SATURATED)
+        run.sink.report("one", NOW + 120.0, saturated())
         assert run.sink.not_kept == {}
 
     def test_pruned_operators_are_forgotten(self) -> None:
         run = Run()
-        run.sink.report("one", NOW, SATURATED)
+        run.sink.report("one", NOW, saturated())
         run.sink.forget()
         assert list(run.notifier.known) == ["one"]
         run.store.prune(NOW)

@@ -25,8 +25,12 @@ def finding(code: FindingCode, severity: Severity = Severity.CRITICAL, *, refuse
     return msgspec.structs.replace(report, findings=(ongoing,), state=state)
 
 
-SATURATED = finding(FindingCode.WORKERS_SATURATED)
-HEALTHY = finding(FindingCode.HEALTHY, Severity.INFO)
+def saturated() -> Report:
+    return finding(FindingCode.WORKERS_SATURATED)
+
+
+def healthy() -> Report:
+    return finding(FindingCode.HEALTHY, Severity.INFO)
 
 
 def list_kinds_and_codes(notices: Sequence[Notice]) -> list[tuple[str, str]]:
@@ -35,26 +39,26 @@ def list_kinds_and_codes(notices: Sequence[Notice]) -> list[tuple[str, str]]:
 
 def test_finding_is_notified_once_when_new_and_once_when_resolved() -> None:
     notifier = Notifier(NotifyRules())
-    (new,) = notifier.report("eu", 0.0, SATURATED)
+    (new,) = notifier.report("eu", 0.0, saturated())
     assert (new.operator, new.kind, new.code) == ("eu", NoticeKind.NEW, FindingCode.WORKERS_SATURATED)
-    assert (new.title, new.verdict, new.time) == (SATURATED.findings[0].title, SATURATED.verdict, 0.0)
-    assert notifier.report("eu", 60.0, SATURATED) == ()
-    (resolved,) = notifier.report("eu", 120.0, HEALTHY)
+    assert (new.title, new.verdict, new.time) == (saturated().findings[0].title, saturated().verdict, 0.0)
+    assert notifier.report("eu", 60.0, saturated()) == ()
+    (resolved,) = notifier.report("eu", 120.0, healthy())
     assert (resolved.kind, resolved.title, resolved.severity) == (NoticeKind.RESOLVED, new.title, Severity.CRITICAL)
-    assert notifier.report("eu", 180.0, HEALTHY) == ()
+    assert notifier.report("eu", 180.0, healthy()) == ()
 
 
 def test_resolved_notice_marks_a_remaining_finding_as_information() -> None:
     notifier = Notifier(NotifyRules())
-    notifier.report("eu", 0.0, SATURATED)
+    notifier.report("eu", 0.0, saturated())
     (resolved,) = notifier.report("eu", 60.0, finding(FindingCode.API_SERVER_SLOW, Severity.INFO))
     assert resolved.summary.startswith("Now OK. For information: ")
 
 
 def test_each_operator_and_code_has_its_own_notice() -> None:
     notifier = Notifier(NotifyRules())
-    assert len(notifier.report("eu", 0.0, SATURATED)) == 1
-    assert len(notifier.report("us", 0.0, SATURATED)) == 1
+    assert len(notifier.report("eu", 0.0, saturated())) == 1
+    assert len(notifier.report("us", 0.0, saturated())) == 1
     assert list_kinds_and_codes(notifier.report("eu", 1.0, finding(FindingCode.HOT_KEY))) == [
         ("new", "hot-key"),
         ("resolved", "workers-saturated"),
@@ -63,22 +67,22 @@ def test_each_operator_and_code_has_its_own_notice() -> None:
 
 def test_flapping_finding_is_notified_once_per_cooldown() -> None:
     notifier = Notifier(NotifyRules(cooldown_seconds=HOUR))
-    reports = [SATURATED, HEALTHY] * 5
+    reports = [saturated(), healthy()] * 5
     notices = [notifier.report("eu", 60.0 * number, report) for number, report in enumerate(reports)]
     assert [list_kinds_and_codes(notice) for notice in notices[:2]] == [
         [("new", "workers-saturated")],
         [("resolved", "workers-saturated")],
     ]
     assert not any(notices[2:])
-    assert list_kinds_and_codes(notifier.report("eu", HOUR, SATURATED)) == [("new", "workers-saturated")]
+    assert list_kinds_and_codes(notifier.report("eu", HOUR, saturated())) == [("new", "workers-saturated")]
 
 
 def test_returned_finding_is_notified_after_the_cooldown() -> None:
     notifier = Notifier(NotifyRules(cooldown_seconds=HOUR))
-    for time, report in ((0.0, SATURATED), (60.0, HEALTHY), (120.0, SATURATED)):
+    for time, report in ((0.0, saturated()), (60.0, healthy()), (120.0, saturated())):
         notifier.report("eu", time, report)
-    assert notifier.report("eu", HOUR - 1.0, SATURATED) == ()
-    assert list_kinds_and_codes(notifier.report("eu", HOUR, SATURATED)) == [("new", "workers-saturated")]
+    assert notifier.report("eu", HOUR - 1.0, saturated()) == ()
+    assert list_kinds_and_codes(notifier.report("eu", HOUR, saturated())) == [("new", "workers-saturated")]
 
 
 def test_only_configured_severities_are_notified() -> None:
@@ -86,56 +90,56 @@ def test_only_configured_severities_are_notified() -> None:
     assert Notifier(NotifyRules()).report("eu", 0.0, warning) == ()
     every = Notifier(NotifyRules(severities=frozenset(Severity)))
     assert list_kinds_and_codes(every.report("eu", 0.0, warning)) == [("new", "hot-key")]
-    assert list_kinds_and_codes(every.report("us", 0.0, HEALTHY)) == []
+    assert list_kinds_and_codes(every.report("us", 0.0, healthy())) == []
     assert list_kinds_and_codes(every.report("us", 0.0, finding(FindingCode.INSUFFICIENT_DATA))) == []
 
 
 def test_highest_severity_of_a_code_is_used() -> None:
-    both = (msgspec.structs.replace(SATURATED.findings[0], severity=Severity.INFO), SATURATED.findings[0])
-    report = msgspec.structs.replace(SATURATED, findings=both)
+    both = (msgspec.structs.replace(saturated().findings[0], severity=Severity.INFO), saturated().findings[0])
+    report = msgspec.structs.replace(saturated(), findings=both)
     assert [notice.severity for notice in Notifier(NotifyRules()).report("eu", 0.0, report)] == [Severity.CRITICAL]
 
 
 def test_lower_severity_does_not_resolve_a_finding() -> None:
     notifier = Notifier(NotifyRules())
-    notifier.report("eu", 0.0, SATURATED)
+    notifier.report("eu", 0.0, saturated())
     assert notifier.report("eu", 1.0, finding(FindingCode.WORKERS_SATURATED, Severity.WARNING)) == ()
-    assert len(notifier.report("eu", 2.0, HEALTHY)) == 1
+    assert len(notifier.report("eu", 2.0, healthy())) == 1
 
 
 def test_report_without_verdict_resolves_nothing() -> None:
     notifier = Notifier(NotifyRules())
-    notifier.report("eu", 0.0, SATURATED)
+    notifier.report("eu", 0.0, saturated())
     assert notifier.report("eu", 1.0, finding(FindingCode.INSUFFICIENT_DATA, Severity.INFO)) == ()
     assert notifier.report("eu", 2.0, finding(FindingCode.NOT_LEADER, Severity.WARNING, refuses=True)) == ()
-    assert list_kinds_and_codes(notifier.report("eu", 3.0, HEALTHY)) == [("resolved", "workers-saturated")]
+    assert list_kinds_and_codes(notifier.report("eu", 3.0, healthy())) == [("resolved", "workers-saturated")]
 
 
 def test_clock_set_back_silences_at_most_one_cooldown() -> None:
     notifier = Notifier(NotifyRules(cooldown_seconds=HOUR))
-    notifier.report("eu", 1e9, SATURATED)
-    notifier.report("eu", 1e9, HEALTHY)
-    notifier.report("eu", 1000.0, SATURATED)
-    assert list_kinds_and_codes(notifier.report("eu", 1000.0 + HOUR, SATURATED)) == [("new", "workers-saturated")]
+    notifier.report("eu", 1e9, saturated())
+    notifier.report("eu", 1e9, healthy())
+    notifier.report("eu", 1000.0, saturated())
+    assert list_kinds_and_codes(notifier.report("eu", 1000.0 + HOUR, saturated())) == [("new", "workers-saturated")]
 
 
 def test_restored_state_prevents_duplicate_notices() -> None:
     first = Notifier(NotifyRules())
-    first.report("eu", 0.0, SATURATED)
+    first.report("eu", 0.0, saturated())
     kept = msgspec.json.decode(msgspec.json.encode(first.known), type=dict[str, dict[FindingCode, SentNotice]])
     second = Notifier(NotifyRules(), kept)
-    assert second.report("eu", 60.0, SATURATED) == ()
-    assert list_kinds_and_codes(second.report("eu", 120.0, HEALTHY)) == [("resolved", "workers-saturated")]
+    assert second.report("eu", 60.0, saturated()) == ()
+    assert list_kinds_and_codes(second.report("eu", 120.0, healthy())) == [("resolved", "workers-saturated")]
 
 
 def test_expired_and_removed_entries_are_forgotten() -> None:
     notifier = Notifier(NotifyRules(cooldown_seconds=HOUR))
-    notifier.report("eu", 0.0, SATURATED)
-    notifier.report("eu", 60.0, HEALTHY)
+    notifier.report("eu", 0.0, saturated())
+    notifier.report("eu", 60.0, healthy())
     assert "eu" in notifier.known
-    notifier.report("eu", HOUR, HEALTHY)
+    notifier.report("eu", HOUR, healthy())
     assert notifier.known == {}
-    notifier.report("us", 0.0, SATURATED)
+    notifier.report("us", 0.0, saturated())
     notifier.forget(["us", "nobody"])
     assert notifier.known == {}
 
@@ -144,7 +148,7 @@ def test_expired_and_removed_entries_are_forgotten() -> None:
 def test_notices_alternate_and_respect_the_cooldown(steps: list[tuple[float, set[FindingCode]]]) -> None:
     notifier, time = Notifier(NotifyRules(cooldown_seconds=HOUR)), 0.0
     history: dict[FindingCode, list[Notice]] = {code: [] for code in CODES}
-    base = SATURATED.findings[0]
+    base = saturated().findings[0]
     present: set[FindingCode] = set()
     for seconds, present in steps:
         time += seconds
@@ -152,7 +156,9 @@ def test_notices_alternate_and_respect_the_cooldown(steps: list[tuple[float, set
             msgspec.structs.replace(base, code=code, severity=Severity.CRITICAL, refuses=False)
             for code in sorted(present)
         )
-        for notice in notifier.report("eu", time, msgspec.structs.replace(HEALTHY, findings=found or HEALTHY.findings)):
+        for notice in notifier.report(
+            "eu", time, msgspec.structs.replace(healthy(), findings=found or healthy().findings)
+        ):
             history[notice.code].append(notice)
     for code, notices in history.items():
         kinds = [notice.kind for notice in notices]
@@ -165,13 +171,13 @@ def test_notices_alternate_and_respect_the_cooldown(steps: list[tuple[float, set
 def test_higher_severity_is_notified_as_worse():
     notifier = Notifier(NotifyRules(severities=(Severity.WARNING, Severity.CRITICAL)))
     notifier.report("eu", 0.0, finding(FindingCode.WORKERS_SATURATED, Severity.WARNING))
-    (worse,) = notifier.report("eu", 60.0, SATURATED)
+    (worse,) = notifier.report("eu", 60.0, saturated())
     assert (worse.kind, worse.severity) == (NoticeKind.WORSE, Severity.CRITICAL)
-    assert notifier.report("eu", 120.0, SATURATED) == ()
+    assert notifier.report("eu", 120.0, saturated()) == ()
 
 
 def with_backlog(count):
-    return msgspec.structs.replace(SATURATED, figures=make_example({f"{CONTROLLER}backlog_peak": count}).figures)
+    return msgspec.structs.replace(saturated(), figures=make_example({f"{CONTROLLER}backlog_peak": count}).figures)
 
 
 def test_twice_as_many_waiting_objects_are_notified_as_worse():
@@ -183,7 +189,7 @@ def test_twice_as_many_waiting_objects_are_notified_as_worse():
 def test_cooldown_does_not_hide_a_return_that_is_worse():
     notifier = Notifier(NotifyRules())
     notifier.report("eu", 0.0, with_backlog(20))
-    notifier.report("eu", 60.0, HEALTHY)
+    notifier.report("eu", 60.0, healthy())
     assert list_kinds_and_codes(notifier.report("eu", 120.0, with_backlog(200))) == [("new", "workers-saturated")]
 
 
@@ -193,7 +199,7 @@ def test_past_notice_is_sent_once_and_delays_no_new_one():
     assert notifier.report("eu", end + 600.0, example()) == ()
     notifier = Notifier(NotifyRules())
     notifier.report("eu", end, example())
-    assert list_kinds_and_codes(notifier.report("eu", end + 1.0, SATURATED)) == [("new", "workers-saturated")]
+    assert list_kinds_and_codes(notifier.report("eu", end + 1.0, saturated())) == [("new", "workers-saturated")]
 
 
 def test_lost_operator_is_notified_once_and_resolved_only_by_contact():
@@ -202,7 +208,7 @@ def test_lost_operator_is_notified_once_and_resolved_only_by_contact():
     (lost,) = notifier.follow_contact("e u", 1.0, outdated)
     assert (lost.kind, lost.next_step, lost.link) == ("lost", "check the port", "http://advisor/operators/e%20u")
     assert "refused" in lost.summary
-    assert notifier.follow_contact("e u", 2.0, outdated) == notifier.report("e u", 3.0, HEALTHY) == ()
+    assert notifier.follow_contact("e u", 2.0, outdated) == notifier.report("e u", 3.0, healthy()) == ()
     assert [notice.kind for notice in notifier.follow_contact("e u", 4.0, None)] == ["resolved"]
     assert notifier.follow_contact("e u", 5.0, outdated) == ()
 
@@ -211,4 +217,4 @@ def test_state_of_an_earlier_release_is_resolved():
     stored = b'{"hot-key": {"told": 5.0, "is_open": true, "severity": "critical", "title": "Hot"}}'
     notifier = Notifier(NotifyRules(), {"eu": msgspec.json.decode(stored, type=dict[FindingCode, SentNotice])})
     assert notifier.report("eu", 6.0, finding(FindingCode.HOT_KEY)) == ()
-    assert list_kinds_and_codes(notifier.report("eu", 7.0, HEALTHY)) == [("resolved", "hot-key")]
+    assert list_kinds_and_codes(notifier.report("eu", 7.0, healthy())) == [("resolved", "hot-key")]
