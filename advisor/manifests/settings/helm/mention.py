@@ -41,6 +41,8 @@ class Mention:
 
 def find_mention(name: str, text: str, *, is_strict: bool = True) -> Mention | None:
     """Return where a text installs the chart; unless ``is_strict``, its name in a text about Helm is enough."""
+    if CHART not in text:
+        return None
     lines = ["" if _NO_EVIDENCE.match(line) else _NAMESPACE.sub("", line) for line in text.splitlines()]
     named = [number for number, line in enumerate(lines) if CHART in line and re.search(_NAME, line)]
     commands = [number for number in named if _COMMAND.search("".join(lines[n] for n in _list_command(lines, number)))]
