@@ -54,22 +54,27 @@ def start_blocked(folder: Path, server: socket.socket, *args: str) -> Iterator[s
         process.communicate()
 
 
-@pytest.mark.parametrize(("number", "code"), [(signal.SIGINT, 130), (signal.SIGTERM, 143)])
+BLOCKING = {
+    "prometheus": ("analyze", "--prometheus"),
+    "sidecar": ("analyze", "--sidecar"),
+    "all": ("analyze", "--all", "--out", "reports", "--prometheus"),
+    "record": ("record", "--out", "recording", "--prometheus"),
+}
+
+
 @pytest.mark.parametrize(
-    "args",
+    ("name", "number", "code"),
     [
-        ("analyze", "--prometheus"),
-        ("analyze", "--sidecar"),
-        ("analyze", "--all", "--out", "reports", "--prometheus"),
-        ("record", "--out", "recording", "--prometheus"),
+        *((name, signal.SIGTERM, 143) for name in BLOCKING),
+        ("record", signal.SIGINT, 130),
+        *(pytest.param(name, signal.SIGINT, 130, marks=pytest.mark.release) for name in BLOCKING if name != "record"),
     ],
-    ids=["prometheus", "sidecar", "all", "record"],
 )
 def test_signal_exits_with_its_code_and_leaves_no_files(
-    args: tuple[str, ...], number: signal.Signals, code: int, silent: tuple[str, socket.socket], tmp_path: Path
+    name: str, number: signal.Signals, code: int, silent: tuple[str, socket.socket], tmp_path: Path
 ) -> None:
     url, server = silent
-    with start_blocked(tmp_path, server, *args, url) as process:
+    with start_blocked(tmp_path, server, *BLOCKING[name], url) as process:
         process.send_signal(number)
         printed, errors = process.communicate(timeout=HANG_SECONDS)
     assert (process.returncode, printed, errors.strip()) == (code, "", "interrupted")

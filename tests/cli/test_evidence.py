@@ -73,8 +73,9 @@ def test_request_path_in_log_line_selects_the_profile(
 
 def test_log_option_adds_a_log_to_a_metrics_file(capsys: pytest.CaptureFixture[str]) -> None:
     log = EXAMPLE.parent / "operator.log.gz"
-    assert report(capsys, "--recording", str(EXAMPLE))["source"]["log_lines"] == 0
-    assert report(capsys, "--recording", str(EXAMPLE), "--log", str(log))["source"]["log_lines"] > 0
+    metrics = ("--recording", str(EXAMPLE), UNSIMULATED_FLAG)
+    assert report(capsys, *metrics)["source"]["log_lines"] == 0
+    assert report(capsys, *metrics, "--log", str(log))["source"]["log_lines"] > 0
 
 
 def test_scrape_is_read_from_stdin(scrape: str) -> None:

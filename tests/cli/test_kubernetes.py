@@ -22,7 +22,7 @@ from tests.sources.kubernetes.operator_cluster import (
     read_idle_metrics,
     simulated_metrics,
 )
-from tests.support import ROOT
+from tests.support import ROOT, UNSIMULATED_FLAG
 
 WORKLOADS = ROOT / "advisor" / "examples" / "workloads"
 
@@ -38,7 +38,7 @@ def test_an_operator_is_found_and_analysed_with_reads_alone(cluster: Cluster) ->
     cluster.api.put(raw("RayCluster", "one"))
     cluster.api.say(f"kuberay/{POD}", *make_log_line(time.time(), "a line"))
     with simulated_metrics(cluster.api, WORKLOADS / "burst.yaml"):
-        report = cluster.analyze("--kubernetes", seconds=3)
+        report = cluster.analyze("--kubernetes", UNSIMULATED_FLAG, seconds=3)
     settings = report["settings"]
     assert report["source"]["kind"] == "kubernetes"
     assert settings["version"] == "v1.7.0"

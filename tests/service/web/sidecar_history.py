@@ -25,7 +25,7 @@ from advisor.sources.kubernetes.kinds import KINDS, ObservedObject, as_object_ch
 from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser, Sample
 from advisor.sources.recordings.recording import RecordingSource
 from tests.service.web.running_service import NOW, World
-from tests.sidecar.replay import changes
+from tests.sidecar.replay import changes, drop_repeats
 from tests.sidecar.sidecar_views import durations
 
 INSTANCE = "10.0.0.1:8090"
@@ -166,7 +166,7 @@ def pieces(folder: Path) -> Iterator[tuple[float, int, _Item]]:
             scrapes.setdefault(time, []).append(Sample(series.name, labels, value))
     numbers = count()
     streams: list[list[tuple[float, int, _Item]]] = [
-        [(record.time, next(numbers), record) for record in source.log()],
+        [(record.time, next(numbers), record) for record in drop_repeats(source.log())],
         [(time, next(numbers), change) for time, change in changes(source)],
         [(time, next(numbers), Exposition(scrapes[time], {}, 0, ended=True)) for time in sorted(scrapes)],
     ]

@@ -339,6 +339,7 @@ class TestKept:
             scrape.once()
         assert len(world.store.series("one", Window(0.0, time.time() + 1.0))) == 500
 
+    @pytest.mark.usefixtures("inline_analyses")
     def test_running_service_shows_the_key_of_its_sidecar(self, tmp_path: Path) -> None:
         with sidecar(make_growing_views(1000)) as url:
             operators = [{"name": "eu/one", "sidecar": {"url": url, "interval": "1s"}}]

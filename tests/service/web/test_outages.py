@@ -84,6 +84,7 @@ def test_unreachable_operator_is_notified_as_lost(tmp_path):
     assert "port" in notice["next_step"]
 
 
+@pytest.mark.usefixtures("inline_analyses")
 def test_sidecar_without_watches_or_log_gives_no_priorities_and_stale_keys(tmp_path: Path) -> None:
     reading, writing = os.pipe()
     operators = [{"name": "op0", "sidecar": {"url": "", "interval": "1s"}}]
