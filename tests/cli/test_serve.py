@@ -1,6 +1,5 @@
 import json
 import signal
-import socket
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -9,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.ports import free_port
 from tests.served import OPERATOR_METRICS, get, read_port
 from tests.sources.servers import answer, serving
 from tests.support import HANG_SECONDS, run, until
@@ -65,20 +65,10 @@ def test_signal_that_reaches_another_thread_ends_the_service(tmp_path):
         assert process.wait(HANG_SECONDS) == 0
 
 
-@pytest.fixture
-def refusing_port() -> Iterator[int]:
-    """A port that is taken, and refuses connections."""
-    with socket.socket() as holder:
-        holder.bind(("127.0.0.1", 0))
-        yield holder.getsockname()[1]
-
-
 @pytest.mark.process_coverage
-def test_service_outlasts_an_unreachable_operator_and_reloads_only_valid_settings(
-    tmp_path: Path, refusing_port: int
-) -> None:
+def test_service_outlasts_an_unreachable_operator_and_reloads_only_valid_settings(tmp_path: Path) -> None:
     config, log = tmp_path / "config.toml", tmp_path / "log"
-    source = f'sidecar = {{ url = "http://127.0.0.1:{refusing_port}" }}\n'
+    source = f'sidecar = {{ url = "http://127.0.0.1:{free_port()}" }}\n'
     config.write_text(f'[[operators]]\nname = "first"\n{source}')
     with service(tmp_path, "--config", str(config)) as (process, port):
         until(lambda: "Connection refused" in get(port, "/")[1])

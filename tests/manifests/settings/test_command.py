@@ -79,9 +79,8 @@ def test_job_pushes_one_commit_and_opens_one_pull_request(name: str, tmp_path: P
     """The Git host is a bare repository that records its push options, and a fake ``gh``."""
     job = yaml.safe_load((JOBS / name).read_text())
     script = job["jobs"]["advise"]["steps"][-1]["run"] if "jobs" in job else job["tune-kuberay-operator"]["script"][0]
-    script = script.replace(
-        '--prometheus "$PROMETHEUS_URL" --last 7d', f"--recording '{EXAMPLE}' --cautious {UNSIMULATED_FLAG}"
-    )
+    options = f"--recording '{EXAMPLE}' --cautious {UNSIMULATED_FLAG}"
+    script = script.replace('--prometheus "$PROMETHEUS_URL" --last 7d', options)
     start = f"import sys; sys.path[:] = {sys.path!r}; from advisor.cli import main; main()"
     programs = f"""
         kuberay-advisor() {{ {shlex.join([sys.executable, "-c", start])} "$@"; }}

@@ -26,7 +26,7 @@ from advisor.sources.fleet_file import FleetEntry
 from advisor.sources.metrics.scraping import Clock
 from tests.service.web.running_service import NOW
 from tests.service.web.whatif_requests import TINY, WhatIfWorld
-from tests.support import PATIENT_MAIN, ROOT, UNSIMULATED, run
+from tests.support import PATIENT_MAIN, ROOT, run
 
 SATURATED = ROOT / "advisor" / "examples" / "saturated-one-worker"
 RECORDINGS = ROOT / "tests" / "data" / "recordings"
@@ -84,10 +84,10 @@ def connect_http(url: str, token: str, mode: str = "auto") -> Iterator[Agent]:
         yield Agent(portal, client)
 
 
-def make_operators(options: Options = UNSIMULATED, **source: object) -> LocalOperators:
+def make_operators(**source: object) -> LocalOperators:
     """One operator with a source as in a fleet file."""
     entry = FleetEntry(name="one", **{key: str(value) for key, value in source.items()})
-    return LocalOperators(lambda: {"one": entry}, options, wait_seconds=None)
+    return LocalOperators(lambda: {"one": entry}, Options(), wait_seconds=None)
 
 
 @contextmanager

@@ -12,7 +12,6 @@ import pytest
 from hypothesis import given, seed
 from hypothesis import strategies as st
 
-from advisor.analysis import Options
 from advisor.report.rendering.json_report import render_json
 from advisor.service.mcp.answer_text import DATA_NOTICE, MAX_BYTES, NAME_BYTES, format_command, join_answer, quote
 from advisor.service.mcp.answers import describe_diagnosis, describe_starts
@@ -30,7 +29,7 @@ from tests.verdicts import SHORT_SETTINGS
 
 @pytest.fixture(scope="module")
 def saturated():
-    return partial(call_tool, make_operators(Options(), recording=SATURATED))
+    return partial(call_tool, make_operators(recording=SATURATED))
 
 
 def test_one_call_gives_finding_and_setting_for_each_verdict(shared):
@@ -43,7 +42,7 @@ def test_one_call_gives_finding_and_setting_for_each_verdict(shared):
     smallest = {key["primary"]: folder for folder, key in keys.items() if key.get("primary")}
     assert len(smallest) >= 10
     for verdict, folder in smallest.items():
-        with connect(create_server(partial(call_tool, make_operators(Options(), recording=folder)))) as agent:
+        with connect(create_server(partial(call_tool, make_operators(recording=folder)))) as agent:
             text = agent.call("diagnose")
         assert re.search(r"^Finding: (\S+)", text, re.MULTILINE)[1] in (verdict, *keys[folder]["also_accept"])
         advice = dict(re.findall(r"^- (concurrency|qps|burst): ([a-z-]+),", text, re.MULTILINE))

@@ -88,9 +88,8 @@ def render_tool(name, given):
     (tool,) = (tool for tool in TOOLSET["tools"] if tool["name"] == f"kuberay_{name}")
     assert set(re.findall(r"{{ (\w+) }}", tool["command"])) == set(tool["parameters"])
     assert set(tool["parameters"]) == set(TOOLS[name].__struct_fields__) - {"refresh"}
-    command = tool["command"].replace(
-        "$KUBERAY_ADVISOR_INPUT", shlex.join(["--recording", str(SATURATED), UNSIMULATED_FLAG])
-    )
+    options = shlex.join(["--recording", str(SATURATED), UNSIMULATED_FLAG])
+    command = tool["command"].replace("$KUBERAY_ADVISOR_INPUT", options)
     return Template(command).render({key: shlex.quote(str(value)) for key, value in given.items()})
 
 

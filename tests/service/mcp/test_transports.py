@@ -126,9 +126,8 @@ def test_a_cluster_is_observed_with_reads_alone(tmp_path, monkeypatch):
     api.proxied[get_metrics_path()] = read_idle_metrics
     with served(api) as address:
         kubeconfig = write_kubeconfig(tmp_path / "kubeconfig", address)
-        with connect_command(
-            "--kubernetes", "--kubeconfig", kubeconfig, "--for", "0.5s", "--interval", "0.1s"
-        ) as agent:
+        options = ("--kubernetes", "--kubeconfig", kubeconfig, "--for", "0.5s", "--interval", "0.1s")
+        with connect_command(*options) as agent:
             assert "Source: kuberay operator v1.7.0: kubernetes" in agent.call("diagnose")
     assert api.verbs == {"GET"}
 
