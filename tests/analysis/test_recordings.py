@@ -61,23 +61,21 @@ def test_recordings_get_their_expected_verdicts(all_shared: Path, capsys: pytest
     assert right >= ENOUGH * len(rows), table(rows)
 
 
-def select_reports(shared: Path, sample: slice) -> dict[str, Report]:
-    """Return reports on all recordings with a verdict and a sample of others.
-
-    Other tests need the former anyway, and they are cached.
-    """
-    judged = [folder for folder, _ in recordings_with_verdict(shared)]
-    others = [folder for folder in shared_recordings(shared).values() if folder not in judged]
-    return {folder.name: report_on(folder) for folder in (*judged, *others[sample])}
+@pytest.fixture(params=["with a verdict", pytest.param("others", marks=pytest.mark.release)])
+def reports(request: pytest.FixtureRequest, all_shared: Path) -> dict[str, Report]:
+    """Reports by the name of their recording. The others are mostly one load under many settings."""
+    judged = [folder for folder, _ in recordings_with_verdict(all_shared)]
+    others = [folder for folder in shared_recordings(all_shared).values() if folder not in judged]
+    return {folder.name: report_on(folder) for folder in (others if request.param == "others" else judged)}
 
 
-def test_default_reports_are_short_and_in_the_readers_words(all_shared: Path, sample: slice) -> None:
-    faults = {name: readability.list_faults(report) for name, report in select_reports(all_shared, sample).items()}
+def test_default_reports_are_short_and_in_the_readers_words(reports: dict[str, Report]) -> None:
+    faults = {name: readability.list_faults(report) for name, report in reports.items()}
     assert {name: found for name, found in faults.items() if found} == {}
 
 
-def test_reports_do_not_contradict_themselves(all_shared: Path, sample: slice) -> None:
-    faults = {name: find_contradictions(report) for name, report in select_reports(all_shared, sample).items()}
+def test_reports_do_not_contradict_themselves(reports: dict[str, Report]) -> None:
+    faults = {name: find_contradictions(report) for name, report in reports.items()}
     assert {name: found for name, found in faults.items() if found} == {}
 
 
