@@ -3,7 +3,6 @@
 import enum
 import math
 from collections.abc import Callable
-from functools import lru_cache
 from typing import Self
 
 import msgspec
@@ -36,7 +35,6 @@ _UNITS_BY_NAME = (
 )
 
 
-@lru_cache(maxsize=512)
 def unit_of(name: str) -> Unit:
     """Return the unit from the name of a signal."""
     return next((unit for part, unit in _UNITS_BY_NAME if part in name), Unit.COUNT)

@@ -2,15 +2,13 @@
 
 import gc
 import json
-import operator
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
 
-from advisor.service.background import run_in_worker
-from tests.support import HANG_SECONDS, run
+from tests.support import run
 
 _PROGRAM = """
 import json, sys
@@ -39,7 +37,6 @@ def test_bare_program_imports_no_analysis(option: str) -> None:
 def test_garbage_collection_is_on_after_the_imports() -> None:
     assert run("explain") == 0
     assert gc.isenabled()
-    assert run_in_worker(operator.call, gc.isenabled, HANG_SECONDS)
 
 
 def test_facts_analysis_imports_no_other_sources_or_formats(tmp_path: Path) -> None:

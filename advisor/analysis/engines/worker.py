@@ -17,7 +17,6 @@ from advisor.analysis.engines.base import pack_outcome, run_task
 READY = b"\n"
 """Written when the worker has read and imported everything."""
 _POLL_SECONDS = 0.5
-_OBJECTS_PER_COLLECTION: Final = 20_000
 
 
 def main() -> None:
@@ -41,21 +40,13 @@ def exit_with_parent(parent: int) -> None:
     os._exit(1)
 
 
-def enable_gc() -> None:
-    """Turn on garbage collection, without which a worker starts; call it after the imports."""
-    # Imported modules stay, so the collector can skip them.
-    gc.freeze()
-    # Most objects of a task live until it ends, so collecting more often only visits them again.
-    gc.set_threshold(_OBJECTS_PER_COLLECTION)
-    gc.enable()
-
-
 def serve(requests: IO[bytes], results: IO[bytes]) -> None:
     """Run requested tasks until the input ends."""
     try:
         # Unpickling imports the modules that function and tasks need.
         function, tasks = pickle.load(requests)  # noqa: S301 - written by our own parent
-        enable_gc()
+        # Imported modules stay, so the garbage collector can skip them.
+        gc.freeze()
         results.write(READY)
         results.flush()
         while True:
@@ -67,13 +58,13 @@ def serve(requests: IO[bytes], results: IO[bytes]) -> None:
 
 
 _PROGRAM: Final = (
-    "import gc; gc.disable(); import json, sys; from importlib import import_module; "
+    "import json, sys; from importlib import import_module; "
     "sys.path[:] = json.loads(sys.argv[1]); import_module(sys.argv[2]).main()"
 )
 
 
 def start_process(module: str) -> "subprocess.Popen[bytes]":
-    """Start an interpreter that runs the ``main`` of a module, which must call `enable_gc`."""
+    """Start an interpreter that runs the ``main`` of a module."""
     return subprocess.Popen(
         [sys.executable, "-c", _PROGRAM, json.dumps(sys.path), module],
         stdin=subprocess.PIPE,

@@ -3,6 +3,7 @@
 It runs at low priority, so that pages stay responsive, and exits with its parent process.
 """
 
+import gc
 import os
 import time
 from collections.abc import Callable, Iterator
@@ -13,7 +14,7 @@ import msgspec
 
 from advisor.analysis.engines.base import BoundedEngine
 from advisor.analysis.engines.local import LocalEngine
-from advisor.analysis.engines.worker import ChildProcess, connect_to_parent, enable_gc
+from advisor.analysis.engines.worker import ChildProcess, connect_to_parent
 from advisor.analysis.whatif.candidate_settings import CandidateSettings
 from advisor.analysis.whatif.forecast import ForecastRequest, forecast_settings
 from advisor.analysis.whatif.scenario import WhatIfSnapshot, scenario_from_snapshot
@@ -23,6 +24,7 @@ from advisor.model.results.whatif import WhatIf
 from advisor.simulator.forecast import GridAxes
 
 _NICE: Final = 10
+_OBJECTS_PER_COLLECTION: Final = 20_000
 _SEED: Final = 1
 
 
@@ -65,7 +67,9 @@ def main() -> None:
     """Run the task from standard input; entry point of the worker process."""
     requests, answers = connect_to_parent()
     os.nice(_NICE)
-    enable_gc()
+    # Most objects of a simulation live until it ends, so collecting more often only visits them again.
+    gc.freeze()
+    gc.set_threshold(_OBJECTS_PER_COLLECTION)
 
     def report(message: WorkerMessage) -> None:
         answers.write(msgspec.json.encode(message) + b"\n")
