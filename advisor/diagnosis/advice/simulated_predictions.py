@@ -16,7 +16,7 @@ from advisor.simulator.fitting.calibration import RandomSource
 from advisor.simulator.fitting.operating_point import OperatingPoint
 from advisor.simulator.fitting.process_fit import scale_cpu, spread_cpu
 from advisor.simulator.fitting.reduced_load import ReducedLoad, list_sizes
-from advisor.simulator.forecast import Estimate, Forecast, RunCache, forecast, make_forecast_task, make_world
+from advisor.simulator.forecast import Estimate, Forecast, forecast, make_forecast_task, make_world
 from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.run_result import RunResult
 from advisor.simulator.simulation import simulate
@@ -67,7 +67,6 @@ class SimulatedLoad:
         self._task = replace(make_forecast_task(point, self.calibration, 0), controller=self.controller)
         self._measured_load = replace(self._task.workload, arrival_wait_share=0.0)
         self._runs: dict[tuple[Sizing, Server], RunResult] = {}
-        self._caches = {server: RunCache() for server in Server}
         self._present = forecast(replace(self._task, workload=self._measured_load), random).result
 
     @property
@@ -82,30 +81,13 @@ class SimulatedLoad:
         creation of objects, and so seem to shorten their waits.
         """
         if (sizing, server) not in self._runs:
-            if self._may_equal_present_qps(sizing, server):
-                self.run(sizing.with_value("qps", self.current.qps), server)
             work_seconds = getattr(self.calibration.parameter("server_work_seconds"), server.value)
             world = make_world(self.calibration, {"server_work_seconds": work_seconds})
             if sizing.cpu_cores < self.current.cpu_cores == math.inf:
                 world = scale_cpu(spread_cpu(world), self._cpu_factor)
-            workload, settings, world = self._reduced.reduce(self._measured_load, self._get_settings(sizing), world)
-            task = replace(self._task, workload=workload, settings=settings)
-            self._runs[sizing, server] = self._caches[server].run(task, 0, world, self._random)
+            inputs = self._reduced.reduce(self._measured_load, self._get_settings(sizing), world)
+            self._runs[sizing, server] = simulate(*inputs, self._random(1))
         return self._runs[sizing, server]
-
-    def _may_equal_present_qps(self, sizing: Sizing, server: Server) -> bool:
-        """Whether nothing waits for the limiter at present, nor with the same workers and CPU at another QPS.
-
-        A search then usually comes down to the present QPS, and that run stands for all steps on the way (`RunCache`).
-        """
-        return (
-            sizing.qps > self.current.qps
-            and self._present.limiter_wait_seconds_mean == 0.0
-            and any(
-                key == (sizing.with_value("qps", key[0].qps), server) and result.limiter_wait_seconds_mean == 0.0
-                for key, result in self._runs.items()
-            )
-        )
 
     @cached_property
     def _cpu_factor(self) -> float:
@@ -244,7 +226,7 @@ def simulate_load(
     Failing that, return one that it only reproduces, so that the report can say why there is no forecast; else None.
     """
     found = None
-    for point in points:
+    for point in points if policy.most_simulated_pods else ():
         sizes, standing = list_sizes(point.workload), (cluster.workers + 1 for cluster in point.workload.existing)
         if (sizes or point.measured.polling) and sum(sizes) + len(sizes) + sum(standing) <= policy.most_simulated_pods:
             simulated = SimulatedLoad(point, random, current, get_burst)

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from advisor.diagnosis.advice.capacity import Server, Sizing
+from advisor.diagnosis.advice.capacity import Sizing
 from advisor.diagnosis.advice.search import search_settings
 from advisor.diagnosis.advice.simulated_predictions import simulate_load
 from advisor.model.inputs.policy import Policy
@@ -73,15 +73,6 @@ def test_setting_that_gains_nothing_stays():
     chosen = search_settings(load, current, Sizing(32.0, 400.0, 4.0), Policy())
     assert chosen.concurrency > 1
     assert (chosen.qps, chosen.cpu_cores) == (100.0, 1.0)
-
-
-@pytest.mark.parametrize(("workload", "waits"), [(clusters(20, 3), False), (clusters(16, 60), True)])
-def test_run_does_not_depend_on_earlier_runs_with_another_qps(workload, waits):
-    searched, fresh = (simulate(point(ONE, workload)) for _ in range(2))
-    high, middle, present = (Sizing(16.0, qps, math.inf) for qps in (4000.0, 150.0, 100.0))
-    assert searched.run(high, Server.FAST).limiter_wait_seconds_mean == 0.0
-    assert searched.run(middle, Server.FAST) == fresh.run(middle, Server.FAST)
-    assert (searched.run(present, Server.FAST).limiter_wait_seconds_mean > 0.0) is waits
 
 
 def test_next_point_is_taken_if_the_first_is_not_reproduced():
