@@ -40,10 +40,7 @@ def test_notes_match_golden(helm: Helm, golden: Golden, name: str) -> None:
     golden.check(f"chart/{name}.txt", helm.notes(name))
 
 
-@pytest.mark.parametrize(
-    "name",
-    [name if name in ("default", "everything") else pytest.param(name, marks=pytest.mark.release) for name in SETS],
-)
+@pytest.mark.parametrize("name", SETS)
 def test_strict_lint_passes(helm: Helm, name: str) -> None:
     output = helm.run("lint", "--strict", str(CHART), f"--values={CHART / 'ci' / name}-values.yaml").stdout
     assert "[WARNING]" not in output

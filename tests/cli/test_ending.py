@@ -54,27 +54,22 @@ def start_blocked(folder: Path, server: socket.socket, *args: str) -> Iterator[s
         process.communicate()
 
 
-BLOCKING = {
-    "prometheus": ("analyze", "--prometheus"),
-    "sidecar": ("analyze", "--sidecar"),
-    "all": ("analyze", "--all", "--out", "reports", "--prometheus"),
-    "record": ("record", "--out", "recording", "--prometheus"),
-}
-
-
+@pytest.mark.parametrize(("number", "code"), [(signal.SIGINT, 130), (signal.SIGTERM, 143)])
 @pytest.mark.parametrize(
-    ("name", "number", "code"),
+    "args",
     [
-        *((name, signal.SIGTERM, 143) for name in BLOCKING),
-        ("record", signal.SIGINT, 130),
-        *(pytest.param(name, signal.SIGINT, 130, marks=pytest.mark.release) for name in BLOCKING if name != "record"),
+        ("analyze", "--prometheus"),
+        ("analyze", "--sidecar"),
+        ("analyze", "--all", "--out", "reports", "--prometheus"),
+        ("record", "--out", "recording", "--prometheus"),
     ],
+    ids=["prometheus", "sidecar", "all", "record"],
 )
 def test_signal_exits_with_its_code_and_leaves_no_files(
-    name: str, number: signal.Signals, code: int, silent: tuple[str, socket.socket], tmp_path: Path
+    args: tuple[str, ...], number: signal.Signals, code: int, silent: tuple[str, socket.socket], tmp_path: Path
 ) -> None:
     url, server = silent
-    with start_blocked(tmp_path, server, *BLOCKING[name], url) as process:
+    with start_blocked(tmp_path, server, *args, url) as process:
         process.send_signal(number)
         printed, errors = process.communicate(timeout=HANG_SECONDS)
     assert (process.returncode, printed, errors.strip()) == (code, "", "interrupted")
