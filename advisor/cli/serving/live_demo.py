@@ -1,7 +1,6 @@
 """Runs the service with simulated operators, after it has filled their history."""
 
 import gc
-import math
 import threading
 import time
 from collections.abc import Callable
@@ -72,7 +71,7 @@ def make_operator_spec(operator: DemoOperator, intervals: WatchIntervals) -> Ope
 class PastService:
     """Scrapes and analyses operators at past times; calls `seen` with name, Unix time and report.
 
-    Each what-if snapshot replaces the one before, so they are taken only from `snapshots_since` on. Before that, an
+    Each what-if snapshot replaces the one before, so one is taken only if the time `is_recent`. At earlier times, an
     operator is analysed only if `is_due` returns True for it. Its advice is simulated only if `is_simulated` does.
     """
 
@@ -82,8 +81,8 @@ class PastService:
         sink: StoreSink,
         intervals: WatchIntervals,
         seen: Callable[[str, float, Report], None] = lambda _operator, _time, _report: None,
-        snapshots_since: float = math.inf,
         *,
+        is_recent: Callable[[float], bool] = lambda _time: False,
         is_due: Callable[[DemoOperator], bool] = lambda _operator: True,
         is_simulated: Callable[[DemoOperator], bool] = lambda _operator: False,
         objects: ObjectIndex | None = None,
@@ -97,7 +96,7 @@ class PastService:
         self._is_simulated = is_simulated
         self._seen = seen
         self._objects = objects
-        self._snapshots_since = snapshots_since
+        self._is_recent = is_recent
 
     def keep(self, operator: DemoOperator, time: float, exposition: Exposition) -> None:
         """Store one scrape, or pass it to the operator's sidecar."""
@@ -108,7 +107,7 @@ class PastService:
 
     def analyse(self, operator: DemoOperator, time: float) -> None:
         """Analyse an operator as of a Unix time, and store the result."""
-        snapshots = self._store if time >= self._snapshots_since else None
+        snapshots = self._store if self._is_recent(time) else None
         context = AnalysisContext(
             Options() if self._is_simulated(operator) else _PAST_OPTIONS,
             _TIMEOUT_SECONDS,
@@ -191,12 +190,11 @@ class LiveDemo:
         """Replay the past, then follow the clock and start the service, so that its first page has data."""
         for operator in self._operators:
             operator.serve()
-        recently = time.time() - self._intervals.analysis_seconds
         service = PastService(
             self._advisor.store,
             self._advisor.sink,
             self._intervals,
-            snapshots_since=recently,
+            is_recent=lambda past: past >= time.time() - self._intervals.analysis_seconds,
             is_due=self._is_due,
             is_simulated=self._is_advice_applied,
             objects=self._advisor.objects,
