@@ -108,6 +108,7 @@ def test_newer_release_does_not_change_installed_versions(tmp_path: Path, where:
     assert install(tmp_path, options, lock) == ("", read_pins(lock))
 
 
+@pytest.mark.release
 def test_install_that_resolves_fails_on_the_test_index(tmp_path: Path) -> None:
     if int(subprocess.check_output([*PIP, "--version"], text=True).split()[1].split(".")[0]) >= 26:
         pytest.skip("this pip applies a pin to a requirement with extras too")

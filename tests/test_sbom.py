@@ -66,6 +66,7 @@ def test_dependency_graph_reaches_every_component(document: Any) -> None:
     assert set().union(*needs.values()) == {component["bom-ref"] for component in document["components"]}
 
 
+@pytest.mark.release
 def test_output_is_reproducible_and_depends_on_built_files(tmp_path: Path) -> None:
     wheel = tmp_path / "a.whl"
     wheel.write_bytes(b"wheel")

@@ -121,6 +121,7 @@ def test_only_a_compiled_image_is_saved(shell: Shell, tmp_path: Path, build: str
     assert ("save --output dist/image-arm64.tar" in calls) == bool(build)
 
 
+@pytest.mark.release
 def test_published_release_can_be_installed_and_verified(shell: Shell, registry: str, tmp_path: Path) -> None:
     for tool in ("crane", "cosign", "helm"):
         find_tool(tool)
