@@ -28,6 +28,8 @@ IMAGE_ARGS ?=
 # The pip command that verifies a new environment; .venv-dashboards overrides it.
 PIP_CHECK := check
 VENV_PYTHON = $(PYTHON)
+VENV_ARGS :=
+VENV_PIP = $(@D)/bin/python -m pip
 
 # Debian also has Chromium without its user interface, which runs the browser tests in half the CPU time.
 CHROMIUM := $(if $(shell grep -sx ID=debian /etc/os-release),chromium-headless-shell,chromium)
@@ -57,7 +59,8 @@ help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-20s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 .PHONY: demo
-demo: install ## install into .venv and serve a demo with a simulated operator
+demo: ## install into .venv and serve a demo with a simulated operator
+	$(MAKE) --jobs=2 --no-print-directory install
 	$(DEMO)/kuberay-advisor demo $(DEMO_ARGS)
 
 .PHONY: install
@@ -364,13 +367,17 @@ clean: ## remove environments, builds and caches
 .venv-dashboards/.stamp: requirements/dashboards.txt
 # The compiled wheel must fit the Python that tests it.
 .venv-test/.stamp .venv-compile/.stamp: private VENV_PYTHON = $(TEST_PYTHON)
+# Installing pip takes longer than installing these two, so they use that of .venv-build.
+.venv-sbom/.stamp .venv-dashboards/.stamp: | .venv-build/.stamp
+.venv-sbom/.stamp .venv-dashboards/.stamp: private VENV_ARGS := --without-pip
+.venv-sbom/.stamp .venv-dashboards/.stamp: private VENV_PIP = $(BUILD)/python -m pip --python $(@D)/bin/python
 # `pip check` would fail: the lock file omits the builder's upload client and Kerberos, which we do not use.
-.venv-dashboards/.stamp: PIP_CHECK := --version
+.venv-dashboards/.stamp: private PIP_CHECK := --version
 .venv/.stamp .venv-test/.stamp .venv-build/.stamp .venv-compile/.stamp .venv-lock/.stamp .venv-sbom/.stamp .venv-dashboards/.stamp:
 	rm -rf $(@D)
-	$(VENV_PYTHON) -m venv $(@D)
-	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check --no-deps --no-compile --require-hashes --requirement $<
-	$(@D)/bin/python -m pip $(PIP_CHECK)
+	$(VENV_PYTHON) -m venv $(VENV_ARGS) $(@D)
+	$(VENV_PIP) install --quiet --disable-pip-version-check --no-deps --no-compile --require-hashes --requirement $<
+	$(VENV_PIP) $(PIP_CHECK)
 	touch $@
 
 # JavaScript packages for the browser tests. Without npm those tests are skipped; in CI they fail.
