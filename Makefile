@@ -75,9 +75,10 @@ smoke: install ## analyse an example with this machine's Python and without extr
 quick: ## check style, types and layers, and test the core
 	$(MAKE) --jobs=2 types core-tests lint layers
 
+# With only two jobs, the longest chain of set-up steps starts last, and a core is idle at its end.
 .PHONY: test
 test: ## run all checks and tests that a change must pass
-	$(MAKE) --jobs=2 system-deps unit types lint layers smoke
+	$(MAKE) --jobs=4 system-deps unit types lint layers smoke
 	@echo "test: passed"
 	@cat $(SKIP_SUMMARY)
 
@@ -191,7 +192,8 @@ CONDA_CREATE = rm -rf $(@D); micromamba create --yes --quiet --no-deps --prefix 
 # The pins are for Linux on x86-64; elsewhere, programs on PATH are used. Tests that lack one are skipped; in CI they fail.
 .PHONY: tools
 tools: .venv-tools/.stamp ## install actionlint, cosign, crane, helm, kubectl, kustomize and shellcheck (needs micromamba)
-.venv-tools/.stamp: requirements/tools.conda
+# Python comes first, because both write to micromamba's cache.
+.venv-tools/.stamp: requirements/tools.conda | .venv-python/.stamp
 	@$(CONDA_CREATE) && touch $@ || echo "tools: not installed, so those on PATH are used"
 
 RECORDINGS ?= tests/shared/recordings tests/shared/recordings-1.8.0
