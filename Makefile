@@ -14,8 +14,6 @@ TEST_PYTHON ?= $$(command -v .venv-python/bin/python || echo $(PYTHON))
 DEMO_ARGS ?=
 # Passed to pytest, for example: make unit PYTEST_ARGS="--randomly-seed=1 --durations=20"
 PYTEST_ARGS ?=
-# More processes than a small machine has cores, because tests often wait for servers.
-PYTEST_PROCESSES ?= 4
 # The tests of `make unit`; `make test-all` runs all, with more examples for property tests.
 SELECTION ?= -m "not release"
 # `make lock UPGRADE=--upgrade` moves every pin to the newest release; otherwise valid pins stay.
@@ -51,6 +49,8 @@ SBOM := .venv-sbom/bin
 BUILDER := .venv-dashboards/bin
 COMPILE := .venv-compile/bin
 BROWSER := tests/browser
+# See tests/shards.py. More than a small machine has cores, because tests often wait for servers.
+SHARDS := 1 2 3 4
 SKIP_SUMMARY := .venv-test/skipped.txt
 VERSION := $(shell sed -n 's/^__version__ = "\(.*\)"/\1/p' advisor/__init__.py)
 
@@ -99,9 +99,10 @@ format: .venv-test/.stamp ## format the code and apply ruff's fixes
 	$(TEST)/ruff check --fix
 	$(TEST)/ruff format
 
+# At the lowest priority, mypy uses the time in which tests wait or coverage is reported.
 .PHONY: types
 types: .venv-test/.stamp ## check types with mypy
-	$(TEST)/mypy
+	nice -n 19 $(TEST)/mypy
 
 .PHONY: layers
 layers: .venv-test/.stamp ## check that imports follow the layers and the core stays pure
@@ -112,31 +113,32 @@ core-tests: .venv-test/.stamp ## test the core in the source tree, without slow 
 	PYTHONPATH="$(CURDIR)" $(TEST)/python -m pytest --quiet -m "not slow and not release" $(CORE_TESTS) $(PYTEST_ARGS)
 
 # PYTHONSAFEPATH keeps the source tree off sys.path, so the tests use the installed wheel.
-# A file's tests stay in one process (loadfile), because they may share a server.
 # Debian's packages are installed beside the environments, and only the tests wait for them.
 .PHONY: unit
 unit: $(filter system-deps,$(MAKECMDGOALS))
-unit: .venv-test/.compiled .venv-sbom/.stamp .venv-dashboards/.stamp $(BROWSER)/node_modules/.stamp tools chart-tools
+unit: wheel .venv-sbom/.stamp .venv-dashboards/.stamp $(BROWSER)/node_modules/.stamp tools chart-tools
 unit: ## test the installed wheel, with branch coverage
 	$(TEST)/coverage erase
-	PYTHONSAFEPATH=1 ADVISOR_EXPECT_WHEEL=1 ADVISOR_SKIP_SUMMARY=$(SKIP_SUMMARY) $(TEST)/coverage run -m pytest $(SELECTION) \
-	  --numprocesses $(PYTEST_PROCESSES) --dist loadfile --no-loadscope-reorder $(PYTEST_ARGS)
+	: >$(SKIP_SUMMARY)
+	printf '%s\n' $(SHARDS) | PYTHONSAFEPATH=1 ADVISOR_EXPECT_WHEEL=1 ADVISOR_SKIP_SUMMARY=$(SKIP_SUMMARY) xargs -P $(words $(SHARDS)) -I % \
+	  env ADVISOR_TEST_SHARD=% $(TEST)/coverage run -m pytest --randomly-seed=$$RANDOM -o verbosity_test_cases=-1 \
+	  -o console_output_style=classic $(SELECTION) $(PYTEST_ARGS)
 	$(TEST)/coverage combine --quiet
 	$(TEST)/coverage report
 
 .PHONY: fuzz
-fuzz: .venv-test/.stamp ## give damaged input to every reader (FUZZ_ROUNDS=100000 for more), and new examples to property tests
-	MUTATED_ROUNDS=$(FUZZ_ROUNDS) MUTATED_SEED=$$RANDOM $(TEST)/python -m pytest -n2 tests/sources/test_mutated_*.py
-	$(TEST)/python -m pytest -n2 -m hypothesis --hypothesis-profile random
+fuzz: ## give damaged input to every reader (FUZZ_ROUNDS=100000 for more), and new examples to property tests
+	$(MAKE) --jobs=2 fuzz-readers fuzz-properties
+
+.PHONY: fuzz-readers fuzz-properties
+fuzz-readers: .venv-test/.stamp
+	MUTATED_ROUNDS=$(FUZZ_ROUNDS) MUTATED_SEED=$$RANDOM $(TEST)/python -m pytest tests/sources/test_mutated_*.py
+fuzz-properties: .venv-test/.stamp
+	$(TEST)/python -m pytest -m hypothesis --hypothesis-profile random
 
 .PHONY: wheel
 wheel: .venv-test/.stamp build
 	$(TEST)/python -m pip install --quiet --no-deps --force-reinstall dist/*.whl
-
-# Compile the tests once, instead of in each test process. Errors in a test show when it runs.
-.venv-test/.compiled: .venv-test/.stamp | wheel
-	PYTHONSAFEPATH=1 $(TEST)/python -m pytest --collect-only --quiet >/dev/null || true
-	touch $@
 
 # grafana-dashboard-builder generates the dashboards from the YAML files in dashboards/sources.
 .PHONY: dashboards

@@ -7,7 +7,6 @@ import os
 import signal
 import sys
 from collections.abc import Generator, Iterator
-from functools import partial
 from pathlib import Path
 from types import ModuleType
 from typing import Final
@@ -16,6 +15,7 @@ import hypothesis
 import pytest
 
 from advisor.simulator.simulation import Simulation
+from tests.shards import SHARD, get_shard
 from tests.simulation_cache import CALLERS, simulate_once
 from tests.sources.servers import FastClock
 from tests.support import (
@@ -60,32 +60,6 @@ for _name in {"benchmarks", "scripts"} - sys.modules.keys():
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
     signal.signal(signal.SIGINT, signal.default_int_handler)
 
-# Parallel workers take whole files in this order, so that no slow file starts last.
-_LONGEST: Final = (
-    "image/test_build.py",
-    "browser/test_looks.py",
-    "diagnosis/test_partial_evidence.py",
-    "sources/prometheus/test_source.py",
-    "docs/test_commands.py",
-    "analysis/test_recordings.py",
-    "service/demo/test_demo.py",
-    "test_field_cases.py",
-    "cli/test_kubernetes_faults.py",
-    "browser/test_live.py",
-    "service/mcp/test_transports.py",
-    "service/web/test_faults.py",
-    "analysis/test_backtest.py",
-    "test_released.py",
-    "sidecar/test_replay.py",
-    "rules/test_promtool.py",
-    "analysis/test_rebuilt_loads.py",
-    "service/demo/test_story.py",
-    "service/web/test_outages.py",
-    "analysis/test_regret.py",
-    "test_installs.py",
-    "test_reproducible.py",
-)
-
 # Property tests try the same examples in each run. `make test-all` tries more of them, and `make fuzz` new ones.
 # Timing varies on busy machines, so deadlines and the speed check are off.
 _SEEDED: Final = hypothesis.settings(
@@ -97,11 +71,11 @@ hypothesis.settings.register_profile("random", _SEEDED, max_examples=150, derand
 hypothesis.settings.load_profile("short")
 
 
-@pytest.hookimpl(trylast=True)
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Run the slowest files first; keep the shuffled order of the rest."""
-    places = {ROOT / "tests" / name: place for place, name in enumerate(_LONGEST)}
-    items.sort(key=lambda item: places.get(item.path, len(places)))
+def pytest_ignore_collect(collection_path: Path) -> bool | None:
+    """Leave out the tests of other shards."""
+    if SHARD and collection_path.parent == ROOT / "tests" and get_shard(collection_path) != SHARD:
+        return True
+    return None
 
 
 @pytest.hookimpl(wrapper=True)
@@ -131,12 +105,14 @@ def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
-    """Count tests skipped for missing programs; `make test` repeats the line."""
+    """Count tests skipped for missing programs; `make test` repeats the line of each shard."""
     count = sum(MISSING_PROGRAM in str(report.longrepr) for report in terminalreporter.stats.get("skipped", ()))
-    line = f"{count} tests were skipped because programs are missing. Run: sudo make system-deps\n" if count else ""
-    terminalreporter.write(line, yellow=True)
-    if path := os.environ.get("ADVISOR_SKIP_SUMMARY"):
-        Path(path).write_text(line, encoding="utf-8")
+    if count:
+        line = f"{count} tests were skipped because programs are missing. Run: sudo make system-deps\n"
+        terminalreporter.write(line, yellow=True)
+        if path := os.environ.get("ADVISOR_SKIP_SUMMARY"):
+            with Path(path).open("a", encoding="utf-8") as file:
+                file.write(line)
 
 
 @pytest.fixture(autouse=True)
@@ -150,16 +126,13 @@ def _clean_environment(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.fixture(autouse=True, scope="module")
-def _fast_simulator(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+def _fast_simulator(request: pytest.FixtureRequest) -> Iterator[None]:
     """Outside the simulator's own tests, reuse its runs and do not trace its event loop."""
-    own = tmp_path_factory.getbasetemp()
-    runs = (own.parent if "PYTEST_XDIST_WORKER" in os.environ else own) / "simulations"
-    runs.mkdir(exist_ok=True)
     with pytest.MonkeyPatch.context() as patch:
         if not request.path.is_relative_to(ROOT / "tests" / "simulator"):
             patch.setattr(Simulation, "advance", untraced(Simulation.advance))
             for module in CALLERS:
-                patch.setattr(module, "simulate", partial(simulate_once, runs))
+                patch.setattr(module, "simulate", simulate_once)
         yield
 
 

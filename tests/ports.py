@@ -1,19 +1,17 @@
 """Ports for servers that cannot choose their own.
 
 The system hands out ports from 32768 on, so another process could get one between our choice and its use. These are
-lower, and each process of pytest-xdist has its own share.
+lower, and each shard of the tests has its own share.
 """
 
 import itertools
-import os
 import secrets
 import socket
 from typing import Final
 
-_PORTS: Final = range(12_000, 30_000)
-_SHARES: Final = 18
-_WORKER: Final = os.environ.get("PYTEST_XDIST_WORKER", "").removeprefix("gw")
-_OWN_PORTS: Final = _PORTS[int(_WORKER) % _SHARES :: _SHARES] if _WORKER else _PORTS
+from tests.shards import LAST_SHARD, SHARD
+
+_OWN_PORTS: Final = range(12_000, 30_000)[SHARD::LAST_SHARD]
 # Start at a random position, so that child processes and other runs pick other ports.
 _POSITIONS: Final = itertools.count(secrets.randbelow(len(_OWN_PORTS)))
 

@@ -2,8 +2,6 @@ import json
 from collections.abc import Iterator
 from contextlib import ExitStack
 from http import HTTPStatus
-from itertools import product
-from pathlib import Path
 from typing import Any, Final
 
 import pytest
@@ -39,8 +37,8 @@ PAGES: Final = {
     "about": "/about",
     "not-found": "/operators/nobody",
 }
-THEMES: Final = ("light", "dark")
-WIDTHS: Final = (360, 1440)
+NARROW: Final = 360
+WIDE: Final = 1440
 HEIGHT: Final = 900
 AXE: Final = """
 axe.run(document, {resultTypes: ["violations"], preload: false, iframes: false}).then(
@@ -118,11 +116,14 @@ class Tabs:
         if scripts not in self._pages:
             watch = Watch()
             options: dict[str, Any] = {"java_script_enabled": scripts, "base_url": self.address}
-            self._pages[scripts] = (self._stack.enter_context(open_page(self._browser, watch, **options)), watch)
+            page = self._stack.enter_context(open_page(self._browser, watch, **options))
+            if scripts:
+                page.add_init_script(path=require_tool("axe-core", MODULES / "axe-core" / "axe.min.js"))
+            self._pages[scripts] = (page, watch)
         page, watch = self._pages[scripts]
         watch.said.clear()
         page.emulate_media(color_scheme="light")
-        page.set_viewport_size({"width": WIDTHS[-1], "height": HEIGHT})
+        page.set_viewport_size({"width": WIDE, "height": HEIGHT})
         answer = page.goto(path)
         assert answer is not None
         assert answer.status == (HTTPStatus.NOT_FOUND if path == PAGES["not-found"] else HTTPStatus.OK), path
@@ -135,23 +136,21 @@ def tabs(browser: Browser) -> Iterator[Tabs]:
         yield Tabs(browser, stack, stack.enter_context(serve_app(make_world().app())))
 
 
-@pytest.mark.parametrize("scripts", [True, False], ids=["scripts", "plain"])
-@pytest.mark.parametrize("name", PAGES)
-def test_page_fits_every_theme_and_width_without_errors(tabs: Tabs, name: str, scripts: bool) -> None:
-    page, watch = tabs.at(PAGES[name], scripts=scripts)
+def check_fit(page: Page, name: str, theme: str, width: int) -> None:
+    """Show a page in a theme and width; nothing may be too wide."""
+    page.emulate_media(color_scheme=theme)
+    page.set_viewport_size({"width": width, "height": HEIGHT})
+    page.wait_for_function(SETTLED)
+    over = page.evaluate("document.documentElement.scrollWidth - document.documentElement.clientWidth")
+    assert over <= 0, f"{theme} {width}: {over} pixels too wide"
+    assert page.evaluate(CUT_TABLES) == [], width
+    save_screenshot(page, f"{name}-{theme}-{width}")
+
+
+def check_content(page: Page, watch: Watch, *, scripts: bool) -> None:
+    """A page has its titles, shows each chart once, and caused no error."""
     assert page.title().endswith(" - kuberay-advisor")
     assert page.locator("h1").count() == 1
-    # A picture of each theme at each width: two with scripts, two without.
-    pictured = set(zip(THEMES, WIDTHS if scripts else reversed(WIDTHS), strict=True))
-    for theme, width in product(THEMES, WIDTHS) if scripts else sorted(pictured):
-        page.emulate_media(color_scheme=theme)
-        page.set_viewport_size({"width": width, "height": HEIGHT})
-        page.wait_for_function(SETTLED)
-        over = page.evaluate("document.documentElement.scrollWidth - document.documentElement.clientWidth")
-        assert over <= 0, f"{theme} {width}: {over} pixels too wide"
-        assert page.evaluate(CUT_TABLES) == [], width
-        if (theme, width) in pictured:
-            save_screenshot(page, f"{name}-{'scripts' if scripts else 'plain'}-{theme}-{width}")
     live, pictures = page.locator(".live-chart").count(), page.locator("svg[data-chart]").count()
     assert live == (pictures if scripts else 0)
     unfolded = page.locator("svg[data-chart]:not(details:not([open]) *)").count()
@@ -160,10 +159,8 @@ def test_page_fits_every_theme_and_width_without_errors(tabs: Tabs, name: str, s
     assert watch.said == []
 
 
-@pytest.mark.parametrize("name", PAGES)
-def test_page_passes_axe_and_shows_focus(tabs: Tabs, name: str) -> None:
-    axe = require_tool("axe-core", MODULES / "axe-core" / "axe.min.js")
-    page, _ = tabs.at(PAGES[name], scripts=True)
+def check_keyboard(page: Page) -> None:
+    """The first key skips to the content, and focus is visible everywhere."""
     page.keyboard.press("Tab")
     skip = page.locator("a.skip")
     assert skip.evaluate("(one) => document.activeElement === one")
@@ -173,13 +170,32 @@ def test_page_passes_axe_and_shows_focus(tabs: Tabs, name: str) -> None:
     page.keyboard.press("Enter")
     assert page.evaluate("document.querySelector(location.hash).matches('main section')")
     assert page.evaluate(UNSEEN_FOCUS) == []
-    page.evaluate(Path(axe).read_text(encoding="utf-8"))
-    for theme, width in zip(THEMES, WIDTHS, strict=True):
-        page.emulate_media(color_scheme=theme)
-        page.set_viewport_size({"width": width, "height": HEIGHT})
-        page.wait_for_function(SETTLED)
-        found = page.evaluate(AXE)
-        assert found == [], json.dumps(found, indent=1)
+
+
+@pytest.mark.parametrize("name", PAGES)
+def test_page_fits_and_is_accessible_in_every_theme_and_width(tabs: Tabs, name: str) -> None:
+    page, watch = tabs.at(PAGES[name], scripts=True)
+    # This order changes the theme or the width, never both, and ends where the next page begins.
+    for theme, width, is_audited in (
+        ("dark", WIDE, True),
+        ("dark", NARROW, False),
+        ("light", NARROW, True),
+        ("light", WIDE, False),
+    ):
+        check_fit(page, f"{name}-scripts", theme, width)
+        if is_audited:
+            found = page.evaluate(AXE)
+            assert found == [], json.dumps(found, indent=1)
+    check_keyboard(page)
+    check_content(page, watch, scripts=True)
+
+
+@pytest.mark.parametrize("name", PAGES)
+def test_page_fits_without_scripts(tabs: Tabs, name: str) -> None:
+    page, watch = tabs.at(PAGES[name], scripts=False)
+    for theme, width in (("dark", NARROW), ("light", WIDE)):
+        check_fit(page, f"{name}-plain", theme, width)
+    check_content(page, watch, scripts=False)
 
 
 def test_next_step_is_on_the_first_screen_of_a_phone(tabs):
@@ -198,7 +214,7 @@ def test_a_long_name_wraps_between_its_parts(browser: Browser) -> None:
       range.selectNode(text);
       return range.getClientRects().length;
     })"""
-    phone = {"width": WIDTHS[0], "height": HEIGHT}
+    phone = {"width": NARROW, "height": HEIGHT}
     with serve_app(world.app()) as address, open_page(browser, Watch(), viewport=phone) as page:
         page.goto(address)
         link = page.locator("tbody th a")

@@ -20,10 +20,9 @@ import pytest
 
 from advisor.cli.commands import cli
 from advisor.service.store.store import Store
-from tests.browser.chromium import require_tool
 from tests.docs.pages import BLOCK, PAGES, read_section
 from tests.ports import free_port
-from tests.support import HANG_SECONDS, PATIENT_MAIN, ROOT, run
+from tests.support import HANG_SECONDS, PATIENT_MAIN, ROOT, find_tool, run
 
 pytestmark = pytest.mark.slow
 
@@ -122,7 +121,7 @@ def run_section(text: str, folder: Path) -> None:
 def runs(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, Future[None]]]:
     """Sections run in parallel, since the long ones mostly wait."""
     for program in ("curl", "prometheus", "promtool", "sqlite3"):
-        require_tool(program, shutil.which(program))
+        find_tool(program)
     with ThreadPoolExecutor(3) as pool:
         yield {name: pool.submit(run_section, text, tmp_path_factory.mktemp("docs")) for name, text in SECTIONS.items()}
 

@@ -226,7 +226,7 @@ def simulate_load(
     Failing that, return one that it only reproduces, so that the report can say why there is no forecast; else None.
     """
     found = None
-    for point in points if policy.most_simulated_pods else ():
+    for point in points:
         sizes, standing = list_sizes(point.workload), (cluster.workers + 1 for cluster in point.workload.existing)
         if (sizes or point.measured.polling) and sum(sizes) + len(sizes) + sum(standing) <= policy.most_simulated_pods:
             simulated = SimulatedLoad(point, random, current, get_burst)
