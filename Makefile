@@ -83,7 +83,7 @@ test: ## run all checks and tests that a change must pass
 	@cat $(SKIP_SUMMARY)
 
 .PHONY: test-all
-test-all: system-deps lab-build ## as `test`, plus what a release needs: image, compiled wheel, lab, Ray and exhaustive tests
+test-all: system-deps lab-build .venv-sbom/.stamp ## as `test`, plus what a release needs: image, compiled wheel, lab, Ray and exhaustive tests
 	PATH="$$PATH:$(CURDIR)/.venv-tools/bin" $(MAKE) --jobs=2 SELECTION='--hypothesis-profile thorough' unit types lint layers smoke $(if $(filter Linux,$(shell uname)),compiled-test) lab-proxy
 	$(MAKE) ray-test lab-smoke
 	@echo "test-all: passed"
@@ -116,7 +116,7 @@ core-tests: .venv-test/.stamp ## test the core in the source tree, without slow 
 # Debian's packages are installed beside the environments, and only the tests wait for them.
 .PHONY: unit
 unit: $(filter system-deps,$(MAKECMDGOALS))
-unit: wheel .venv-sbom/.stamp .venv-dashboards/.stamp $(BROWSER)/node_modules/.stamp tools chart-tools
+unit: wheel .venv-dashboards/.stamp $(BROWSER)/node_modules/.stamp tools chart-tools
 unit: ## test the installed wheel, with branch coverage
 	$(TEST)/coverage erase
 	: >$(SKIP_SUMMARY)

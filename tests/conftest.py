@@ -166,7 +166,7 @@ def all_shared(tmp_path_factory: pytest.TempPathFactory) -> Path:
     params=[slice(None, None, 4), pytest.param(slice(None), marks=pytest.mark.release)], ids=["some", "all"]
 )
 def sample(request: pytest.FixtureRequest) -> slice:
-    """Select recordings for a costly test: every fourth, or all for releases."""
+    """Select the cases of a costly test: every fourth, or all for releases."""
     return request.param
 
 

@@ -14,8 +14,8 @@ SHARD: Final = int(os.environ.get("ADVISOR_TEST_SHARD", "0"))
 # Move an entry of tests/ when the two slowest shards end more than half a minute apart.
 _ENTRIES: Final = {
     1: ("analysis", "diagnosis", "signals", "simulator"),
-    2: ("browser", "service"),
-    3: ("cli", "docs", "sidecar", "test_field_cases.py", "test_released.py"),
+    2: ("browser", "dashboards", "service", "test_released.py"),
+    3: ("cli", "docs", "sidecar", "test_field_cases.py"),
 }
 LAST_SHARD: Final = len(_ENTRIES) + 1
 """It runs all that the others do not name."""

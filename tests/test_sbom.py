@@ -12,6 +12,7 @@ import pytest
 from scripts.licences import pins
 from tests.support import ROOT
 
+pytestmark = pytest.mark.release
 WRITER = ROOT / ".venv-sbom" / "bin" / "python"
 RUNTIME = list(pins(ROOT / "requirements" / "runtime.txt"))
 
@@ -66,7 +67,6 @@ def test_dependency_graph_reaches_every_component(document: Any) -> None:
     assert set().union(*needs.values()) == {component["bom-ref"] for component in document["components"]}
 
 
-@pytest.mark.release
 def test_output_is_reproducible_and_depends_on_built_files(tmp_path: Path) -> None:
     wheel = tmp_path / "a.whl"
     wheel.write_bytes(b"wheel")

@@ -40,6 +40,8 @@ PAGES: Final = {
 NARROW: Final = 360
 WIDE: Final = 1440
 HEIGHT: Final = 900
+VIEWS: Final = (("dark", WIDE), ("dark", NARROW), ("light", NARROW), ("light", WIDE))
+"""Each differs from the one before in theme or width alone, which saves layouts."""
 AXE: Final = """
 axe.run(document, {resultTypes: ["violations"], preload: false, iframes: false}).then(
   (found) => found.violations.filter((one) => ["moderate", "serious", "critical"].includes(one.impact)))
@@ -173,19 +175,16 @@ def check_keyboard(page: Page) -> None:
 
 
 @pytest.mark.parametrize("name", PAGES)
-def test_page_fits_and_is_accessible_in_every_theme_and_width(tabs: Tabs, name: str) -> None:
+def test_page_fits_and_is_accessible_in_every_theme_and_width(tabs: Tabs, name: str, sample: slice) -> None:
     page, watch = tabs.at(PAGES[name], scripts=True)
-    # This order changes the theme or the width, never both, and ends where the next page begins.
-    for theme, width, is_audited in (
-        ("dark", WIDE, True),
-        ("dark", NARROW, False),
-        ("light", NARROW, True),
-        ("light", WIDE, False),
-    ):
-        check_fit(page, f"{name}-scripts", theme, width)
-        if is_audited:
+    # Each page has another view first, so the samples of the pages together cover all views.
+    first = list(PAGES).index(name) % len(VIEWS)
+    audited = (VIEWS[first:] + VIEWS[:first])[sample]
+    for view in VIEWS:
+        check_fit(page, f"{name}-scripts", *view)
+        if view in audited:
             found = page.evaluate(AXE)
-            assert found == [], json.dumps(found, indent=1)
+            assert found == [], json.dumps([view, found], indent=1)
     check_keyboard(page)
     check_content(page, watch, scripts=True)
 

@@ -169,6 +169,7 @@ def test_million_label_values_are_cut_off_with_a_note(lines: list[bytes], tmp_pa
         assert any(note.startswith(message) for note in notes), notes
 
 
+@pytest.mark.release
 def test_a_line_of_a_gigabyte_is_skipped(lines: list[bytes], tmp_path: Path) -> None:
     path = tmp_path / "metrics.om.gz"
     piece = gzip.compress(b"x" * (1 << 24), compresslevel=1)

@@ -12,6 +12,7 @@ from tests.prometheusserver.server import create_tsdb, running
 from tests.prometheusserver.synthetic import BLOCK_SECONDS, NATURES, START, Fleet, Week
 from tests.prometheusserver.tools import Tool
 
+pytestmark = pytest.mark.release
 LE = re.compile(r'le="([^"]*)",')
 CLUSTER = re.compile(r',cluster="([^"]*)"')
 DAY = Week(days=1)
@@ -206,7 +207,6 @@ def test_backlog_and_limiter_wait_follow_each_operators_kind() -> None:
         assert (waited > 100) == (nature == "throttled")
 
 
-@pytest.mark.release
 def test_real_prometheus_stores_the_whole_history(prometheus_tool: Tool, tmp_path: Path) -> None:
     week = Week(days=2, step=600.0)
     create_tsdb(prometheus_tool, week.texts(), tmp_path)

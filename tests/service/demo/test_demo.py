@@ -12,6 +12,9 @@ from pathlib import Path
 
 import pytest
 
+from advisor.model.finding import FindingCode
+from advisor.model.report import Report
+from advisor.service.state.service_state import decode_report
 from tests.served import get, read_port
 from tests.support import HANG_SECONDS, until
 
@@ -39,6 +42,14 @@ def list_files(folder: Path) -> list[str]:
     return [path.name for path in folder.iterdir() if not path.name.startswith(".coverage")]
 
 
+def check_stuck_clusters_lead(report: Report) -> None:
+    """The closing chapter leads with its reason, while earlier faults are over."""
+    assert (report.reasons[0].kind, report.state.is_ongoing) == ("quota-exceeded", True)
+    assert [finding.code for finding in report.findings if finding.until is None] == [FindingCode.ERROR_RETRIES]
+    assert FindingCode.API_SERVER_SLOW in {episode.findings[0].code for episode in report.episodes}
+    assert report.source.window.seconds > 300.0
+
+
 @pytest.mark.process_coverage
 def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) -> None:
     with run_demo(tmp_path, "--listen-port", "0") as (process, log):
@@ -53,9 +64,11 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
         metrics = get(port, "/metrics")[1]
         assert 'kuberay_advisor_current{operator="kuberay",setting="concurrency"}' in metrics
         kept = json.loads(get(port, "/api/v1/operators/kuberay/reports?limit=100")[1])["reports"]
-        found = {report["verdict"]["finding"] for report in kept}
-        assert {"healthy", "workers-saturated", "client-throttled", "hot-key", "api-server-slow"} <= found
-        assert "error-retries" in found
+        first_reports = {report["verdict"]["finding"]: report["id"] for report in kept}
+        assert "healthy" in first_reports
+        faults = ["workers-saturated", "client-throttled", "hot-key", "api-server-slow", "error-retries"]
+        assert sorted(faults, key=lambda fault: first_reports[fault]) == faults
+        check_stuck_clusters_lead(decode_report(get(port, f"/api/v1/reports/{first_reports[faults[-1]]}")[1].encode()))
         assert 'state{operator="kuberay-staging",state="critical"} 0.0' in metrics
         changes = json.loads(get(port, "/api/v1/operators/kuberay/changes")[1])["changes"]
         assert [([move["setting"] for move in step["settings"]], step["outcome"]) for step in changes] == [

@@ -25,7 +25,6 @@ from advisor.service.demo.demo_operator import (
 from advisor.service.demo.story import CHAPTERS, CLOSING_CHAPTER, PERIODS, START, Chapter, SeenFinding, Story, judge
 from advisor.service.state.history import StoreSink
 from advisor.service.state.notices import Notifier, NotifyRules
-from advisor.service.state.service_state import decode_report
 from advisor.service.store.store import Store
 from advisor.signals.samples.series_names import SELECTION
 from advisor.simulator.metrics import operator_families
@@ -46,7 +45,7 @@ class PhaseObserver:
     Only the demo's own analyses are stored and have their advice applied.
     """
 
-    def __init__(self, store: Store, other_phases: set[float]) -> None:
+    def __init__(self, store: Store) -> None:
         self.seen: dict[float, list[SeenFinding]] = {phase: [] for phase in PHASES}
         self._sink = StoreSink(store, Notifier(NotifyRules()), lambda _: None)
         self._service = PastService(
@@ -58,7 +57,7 @@ class PhaseObserver:
         )
         self._beside = {
             phase: PastService(store, self._nowhere(), INTERVALS, lambda *args, phase=phase: self._see(phase, *args))
-            for phase in other_phases
+            for phase in PHASES[1:]
         }
         self.actor: DemoOperator | None = None
 
@@ -82,11 +81,10 @@ class PhaseObserver:
 
 
 @pytest.fixture(scope="module")
-def replayed_story(request: pytest.FixtureRequest) -> tuple[PhaseObserver, Store]:
-    """Replay the whole story once, with the phases of the selected tests."""
+def replayed_story() -> tuple[PhaseObserver, Store]:
+    """Replay the whole story once. For each change, test_demo.py checks the replay of the demo itself."""
     store = Store.open(None, now=BEGIN)
-    names = {item.name for item in request.session.items if item.path == request.path}
-    watching = PhaseObserver(store, {phase for phase in PHASES[1:] if any(f"[{phase}]" in name for name in names)})
+    watching = PhaseObserver(store)
     actor = watching.actor = make_main_operator(STORY, BEGIN, store, INTERVALS)
     actor.serve()
     try:
@@ -96,9 +94,8 @@ def replayed_story(request: pytest.FixtureRequest) -> tuple[PhaseObserver, Store
     return watching, store
 
 
-@pytest.mark.parametrize(
-    "phase", [PHASES[0], *(pytest.param(phase, marks=pytest.mark.release) for phase in PHASES[1:])]
-)
+@pytest.mark.release
+@pytest.mark.parametrize("phase", PHASES)
 def test_each_fault_is_found_within_two_analyses(replayed_story: tuple[PhaseObserver, Store], phase: float) -> None:
     judged = judge(STORY, replayed_story[0].seen[phase])
     assert [(judgement.chapter.name, judgement.found) for judgement in judged if not judgement.is_right] == []
@@ -110,6 +107,7 @@ def test_each_fault_is_found_within_two_analyses(replayed_story: tuple[PhaseObse
     )
 
 
+@pytest.mark.release
 def test_demo_applies_the_advice_and_service_records_changes(replayed_story: tuple[PhaseObserver, Store]) -> None:
     store = replayed_story[1]
     changes = [(change.setting, change.before, change.after) for change in reversed(store.changes(MAIN))]
@@ -122,15 +120,6 @@ def test_demo_applies_the_advice_and_service_records_changes(replayed_story: tup
     ]
     raised = next(after for setting, before, after in changes if setting == "qps" and before == 5.0)
     assert raised in {advice.qps.value for advice in advised}
-
-
-def test_stuck_clusters_lead_with_their_reason_while_earlier_faults_are_over(replayed_story):
-    store = replayed_story[1]
-    report = decode_report(store.document(store.latest(MAIN).id))
-    assert (report.reasons[0].kind, report.state.is_ongoing) == ("quota-exceeded", True)
-    assert [finding.code for finding in report.findings if finding.until is None] == [FindingCode.ERROR_RETRIES]
-    assert FindingCode.API_SERVER_SLOW in {episode.findings[0].code for episode in report.episodes}
-    assert report.source.window.seconds > 300.0
 
 
 def test_story_has_five_faults_between_healthy_chapters() -> None:
