@@ -49,9 +49,7 @@ SBOM := .venv-sbom/bin
 BUILDER := .venv-dashboards/bin
 COMPILE := .venv-compile/bin
 BROWSER := tests/browser
-# See tests/shards.py. More than a small machine has cores, because tests often wait for servers.
-SHARDS := 1 2 3 4
-SKIP_SUMMARY := .venv-test/skipped.txt
+SUMMARY := .venv-test/summary.txt
 VERSION := $(shell sed -n 's/^__version__ = "\(.*\)"/\1/p' advisor/__init__.py)
 
 .PHONY: help
@@ -80,14 +78,14 @@ quick: ## check style, types and layers, and test the core
 test: ## run all checks and tests that a change must pass
 	$(MAKE) --jobs=4 system-deps unit types lint layers smoke
 	@echo "test: passed"
-	@cat $(SKIP_SUMMARY)
+	@cat $(SUMMARY)
 
 .PHONY: test-all
 test-all: system-deps lab-build .venv-sbom/.stamp ## as `test`, plus what a release needs: image, compiled wheel, lab, Ray and exhaustive tests
 	PATH="$$PATH:$(CURDIR)/.venv-tools/bin" $(MAKE) --jobs=2 SELECTION='--hypothesis-profile thorough' unit types lint layers smoke $(if $(filter Linux,$(shell uname)),compiled-test) lab-proxy
 	$(MAKE) ray-test lab-smoke
 	@echo "test-all: passed"
-	@cat $(SKIP_SUMMARY)
+	@cat $(SUMMARY)
 
 .PHONY: lint
 lint: .venv-test/.stamp ## check style and formatting with ruff
@@ -119,10 +117,10 @@ unit: $(filter system-deps,$(MAKECMDGOALS))
 unit: wheel .venv-dashboards/.stamp $(BROWSER)/node_modules/.stamp tools chart-tools
 unit: ## test the installed wheel, with branch coverage
 	$(TEST)/coverage erase
-	: >$(SKIP_SUMMARY)
-	printf '%s\n' $(SHARDS) | PYTHONSAFEPATH=1 ADVISOR_EXPECT_WHEEL=1 ADVISOR_SKIP_SUMMARY=$(SKIP_SUMMARY) xargs -P $(words $(SHARDS)) -I % \
-	  env ADVISOR_TEST_SHARD=% $(TEST)/coverage run -m pytest --randomly-seed=$$RANDOM -o verbosity_test_cases=-1 \
-	  -o console_output_style=classic $(SELECTION) $(PYTEST_ARGS)
+	: >$(SUMMARY)
+	$(TEST)/python -m tests.shards | PYTHONSAFEPATH=1 ADVISOR_EXPECT_WHEEL=1 ADVISOR_TEST_SUMMARY=$(SUMMARY) xargs -P 16 -I {} \
+	  env ADVISOR_TEST_SHARD={} $(TEST)/coverage run -m pytest --randomly-seed=$$RANDOM -o verbosity_test_cases=-1 \
+	  -o console_output_style=classic $(SELECTION) $(PYTEST_ARGS) || { cat $(SUMMARY); exit 1; }
 	$(TEST)/coverage combine --quiet
 	$(TEST)/coverage report
 

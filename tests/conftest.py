@@ -105,14 +105,15 @@ def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
-    """Count tests skipped for missing programs; `make test` repeats the line of each shard."""
-    count = sum(MISSING_PROGRAM in str(report.longrepr) for report in terminalreporter.stats.get("skipped", ()))
-    if count:
-        line = f"{count} tests were skipped because programs are missing. Run: sudo make system-deps\n"
-        terminalreporter.write(line, yellow=True)
-        if path := os.environ.get("ADVISOR_SKIP_SUMMARY"):
-            with Path(path).open("a", encoding="utf-8") as file:
-                file.write(line)
+    """Count tests skipped for missing programs. `make test` repeats that, and the failures, after the last shard."""
+    stats = terminalreporter.stats
+    count = sum(MISSING_PROGRAM in str(report.longrepr) for report in stats.get("skipped", ()))
+    line = f"{count} tests were skipped because programs are missing. Run: sudo make system-deps\n" if count else ""
+    terminalreporter.write(line, yellow=True)
+    if path := os.environ.get("ADVISOR_TEST_SUMMARY"):
+        failures = [f"FAILED {report.nodeid}\n" for outcome in ("failed", "error") for report in stats.get(outcome, ())]
+        with Path(path).open("a", encoding="utf-8") as file:
+            file.writelines([*failures, line])
 
 
 @pytest.fixture(autouse=True)

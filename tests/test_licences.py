@@ -39,7 +39,7 @@ def test_each_locked_distribution_has_a_known_licence() -> None:
     assert restricted == {line.split("`")[1] for line in page.splitlines() if "**MPL-2.0**" in line and "`" in line}
 
 
-@pytest.mark.parametrize("name", ["build", "sbom"])
+@pytest.mark.parametrize("name", ["build", pytest.param("sbom", marks=pytest.mark.release)])
 def test_licence_table_agrees_with_installed_metadata(name: str) -> None:
     folders = [str(folder) for folder in (ROOT / f".venv-{name}").glob("lib/python*/site-packages")]
     environment = licences.installed(folders)
