@@ -1,3 +1,5 @@
+"""The generator of synthetic histories, which only tests and benchmarks use."""
+
 import gzip
 import re
 from collections import defaultdict

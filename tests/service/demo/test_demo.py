@@ -64,7 +64,7 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
         metrics = get(port, "/metrics")[1]
         assert 'kuberay_advisor_current{operator="kuberay",setting="concurrency"}' in metrics
         kept = json.loads(get(port, "/api/v1/operators/kuberay/reports?limit=100")[1])["reports"]
-        first_reports = {report["verdict"]["finding"]: report["id"] for report in kept}
+        first_reports = {report["verdict"]["finding"]: report["id"] for report in kept}  # the newest comes first
         assert "healthy" in first_reports
         faults = ["workers-saturated", "client-throttled", "hot-key", "api-server-slow", "error-retries"]
         assert sorted(faults, key=lambda fault: first_reports[fault]) == faults

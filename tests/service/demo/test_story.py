@@ -82,7 +82,7 @@ class PhaseObserver:
 
 @pytest.fixture(scope="module")
 def replayed_story() -> tuple[PhaseObserver, Store]:
-    """Replay the whole story once. For each change, test_demo.py checks the replay of the demo itself."""
+    """Replay the whole story once. In `make test`, the replay of the running demo stands for it (test_demo.py)."""
     store = Store.open(None, now=BEGIN)
     watching = PhaseObserver(store)
     actor = watching.actor = make_main_operator(STORY, BEGIN, store, INTERVALS)
