@@ -55,6 +55,7 @@ class ShadowView:
         time_quality: quality of reconcile times, active workers and results.
         unattributed_seconds: reconcile time in the operator's metrics that is missing in its log, which any key may
             have had; None if unknown.
+        unlogged_results: reconciles in the operator's metrics that are missing in its log, by result.
     """
 
     controller: str
@@ -62,6 +63,7 @@ class ShadowView:
     queue_quality: Quality
     time_quality: Quality
     unattributed_seconds: float | None = None
+    unlogged_results: dict[str, int] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

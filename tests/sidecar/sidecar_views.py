@@ -113,6 +113,7 @@ def full() -> SidecarView:
                 queue_quality=Quality.ESTIMATED,
                 time_quality=Quality.EXACT,
                 unattributed_seconds=0.125,
+                unlogged_results={"success": 9, "error": 0, "requeue": 0, "requeue_after": 0},
             ),
             ShadowView(
                 controller="rayjob",

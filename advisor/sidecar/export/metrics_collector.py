@@ -14,11 +14,13 @@ from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
 
 from advisor.model.reason import ReasonKind
+from advisor.model.signal import Quality
 from advisor.sidecar.export import metric_families as sidecar
 from advisor.sidecar.export.metric_families import ALL, EXPOSED, Section
 from advisor.sidecar.keys.key_state import KeyStateView
 from advisor.sidecar.process import SelfView
 from advisor.sidecar.runtime.metrics import ControllerSnapshot, Families, HistogramSnapshot, add_controller
+from advisor.sidecar.shadow.unlogged_reconciles import UNKNOWN_PRIORITY
 from advisor.sidecar.views import HotKey, KeysView, KeyTotal, PeaksView, PriorityView, ShadowView
 from advisor.simulator.queueing.types import to_ns
 
@@ -123,6 +125,8 @@ def _collect_families(view: SidecarView) -> Families:
 def _add_shadow(families: Families, shadow: ShadowView) -> None:
     for priority, level in shadow.by_priority.items():
         _add_priority(families, shadow, priority, level)
+    for result, count in shadow.unlogged_results.items():
+        families.add(sidecar.RECONCILES, (shadow.controller, UNKNOWN_PRIORITY, result, Quality.ESTIMATED.value), count)
     if shadow.unattributed_seconds is not None:
         families.add(sidecar.UNATTRIBUTED, (shadow.controller,), shadow.unattributed_seconds)
 

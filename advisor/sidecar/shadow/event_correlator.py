@@ -98,6 +98,8 @@ class EventCorrelator:
             # controller-runtime exposes these gauges from the start of the workers on.
             if gauge.max_workers is not None:
                 self.controller(name).add_scrape(time, gauge.depths, is_known=self.knows_queue(name))
+                if gauge.results:
+                    self.controller(name).compare_results(gauge.results)
 
     def content(self, content: QueueContent) -> None:
         """Process a queue dump of the verbose log."""

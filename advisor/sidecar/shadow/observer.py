@@ -301,6 +301,7 @@ class Observer:
             queue_quality=Quality.EXACT if is_verbose else Quality.ESTIMATED,
             time_quality=Quality.EXACT if self._correlator.tracker.is_exact(name) else Quality.LOWER_BOUND,
             unattributed_seconds=None if accounting is None else accounting.unattributed_seconds,
+            unlogged_results=controller.count_unlogged(),
         )
 
     def _hot(self, now: float) -> tuple[HotKey, ...]:

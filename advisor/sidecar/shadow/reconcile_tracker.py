@@ -25,6 +25,8 @@ class Gauges:
     active_workers: float | None = None
     max_workers: float | None = None
     reconcile_seconds: float | None = None
+    results: Mapping[str, float] = field(default_factory=dict)
+    """Reconciles since the operator's start, by result."""
 
 
 _FIELDS = MappingProxyType(
@@ -35,7 +37,8 @@ _FIELDS = MappingProxyType(
     }
 )
 _DEPTH = "workqueue_depth"
-GAUGE_NAMES = frozenset({*_FIELDS, _DEPTH})
+_RECONCILES = "controller_runtime_reconcile_total"
+GAUGE_NAMES = frozenset({*_FIELDS, _DEPTH, _RECONCILES})
 """Names of the metrics in `Gauges`."""
 
 
@@ -43,6 +46,7 @@ def parse_gauges(samples: Iterable[Sample]) -> Mapping[str, Gauges]:
     """Return the gauges by controller; ignores other samples and non-finite values."""
     values: dict[str, dict[str, float]] = {}
     depths: dict[str, dict[str, float]] = {}
+    results: dict[str, dict[str, float]] = {}
     for sample in samples:
         if sample.name not in GAUGE_NAMES or not isfinite(sample.value):
             continue
@@ -52,9 +56,14 @@ def parse_gauges(samples: Iterable[Sample]) -> Mapping[str, Gauges]:
             continue
         if sample.name == _DEPTH:
             depths.setdefault(name, {})[labels.get("priority", "")] = sample.value
+        elif sample.name == _RECONCILES:
+            results.setdefault(name, {})[labels.get("result", "")] = sample.value
         else:
             values.setdefault(name, {})[_FIELDS[sample.name]] = sample.value
-    return {name: Gauges(depths=depths.get(name, {}), **values.get(name, {})) for name in values.keys() | depths.keys()}
+    return {
+        name: Gauges(depths=depths.get(name, {}), results=results.get(name, {}), **values.get(name, {}))
+        for name in values.keys() | depths.keys() | results.keys()
+    }
 
 
 _LAST_LINE_SECONDS = 1.0

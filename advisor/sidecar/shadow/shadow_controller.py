@@ -10,13 +10,14 @@ when they are handed out. If the two disagree, an event was missed:
   without a log line. It is dropped and counted as unseen.
 """
 
-from collections import defaultdict, deque
+from collections import Counter, defaultdict, deque
 from collections.abc import Collection, Iterable, Mapping
 from typing import NamedTuple
 
 from advisor.sidecar.log.log_reader import QueueItem
 from advisor.sidecar.runtime.metrics import HistogramSnapshot
 from advisor.sidecar.shadow.reconcile_tracker import ReconcileEnded, ReconcileStarted
+from advisor.sidecar.shadow.unlogged_reconciles import UnloggedReconciles
 from advisor.sidecar.views import DURATION_BOUNDS_NS, PriorityView
 from advisor.simulator.queueing.handlers import LOW_PRIORITY
 from advisor.simulator.queueing.metrics import DurationHistogram
@@ -81,6 +82,7 @@ class ShadowController:
         self._overtaken_ns: dict[int, int] = {}
         self._started_ns: int | None = None
         self._had: set[str] = set()
+        self._unlogged = UnloggedReconciles()
 
     def _limiter(self) -> RetryLimiter:
         return default_priority_limiter() if self.has_priorities else default_classic_limiter()
@@ -223,6 +225,17 @@ class ShadowController:
         if self._started_ns is not None and self._started_ns < settled_ns and not depths.get(self._label(LOW_PRIORITY)):
             self._started_ns = None
             self._had.clear()
+
+    def compare_results(self, own: Mapping[str, float]) -> None:
+        """Compare with the operator's own count of reconciles by result."""
+        logged: Counter[str] = Counter()
+        for level in self._by_priority.values():
+            logged.update(level.results)
+        self._unlogged.add_scrape({result: own.get(result, 0.0) for result in _RESULTS}, logged, len(self._in_progress))
+
+    def count_unlogged(self) -> dict[str, int]:
+        """Return the reconciles that only the operator's counter shows, by result."""
+        return {result: self._unlogged.results[result] for result in _RESULTS}
 
     def content(self, time: float, items: Iterable[QueueItem]) -> None:
         """Replace the queue's content by an exact queue dump."""
