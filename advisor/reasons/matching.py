@@ -16,7 +16,8 @@ from collections.abc import Iterator
 from functools import lru_cache
 from typing import Final, NamedTuple
 
-from advisor.model.reason import ReasonKind, Statement, StatementSource
+from advisor.model.inputs.source_data import ObjectChange
+from advisor.model.reason import Owner, ReasonKind, Statement, StatementSource
 from advisor.reasons.component import Component, Pattern, Stage
 from advisor.reasons.components import COMPONENTS
 from advisor.reasons.kinds import PAGES
@@ -115,6 +116,15 @@ def match_statement(statement: Statement) -> Match | None:
     """Return the pattern of a statement; None if it is harmless, or a Normal Event that no component knows."""
     match = _match(_get_key(statement), statement.reporter, statement.text[:_MAX_SEARCHED_CHARACTERS])
     return None if match is not None and statement.is_normal and not match.is_known else match
+
+
+def is_refused(change: ObjectChange) -> bool:
+    """Whether a Ray object states that its quota, an admission check or its spec keeps the operator from going on."""
+    matches = filter(None, map(match_statement, change.statements))
+    return any(
+        match.stage is Stage.REQUEST and (match.pattern.owner or PAGES[match.kind].owner) is Owner.WORKLOAD
+        for match in matches
+    )
 
 
 def explain_harmless(statement: Statement) -> str | None:

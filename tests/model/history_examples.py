@@ -1,6 +1,6 @@
 """Example histories of keys and priorities, with known and unknown values."""
 
-from advisor.model.load_history import (
+from advisor.model.results.load_history import (
     ControllerPriorities,
     KeyHistory,
     KeyPast,

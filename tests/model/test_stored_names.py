@@ -14,10 +14,10 @@ from advisor.analysis.whatif.scenario import WhatIfSnapshot
 from advisor.model.finding import FindingCode
 from advisor.model.inputs.facts import Facts
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, Setup
-from advisor.model.load_history import KeyHistory, PriorityHistory
 from advisor.model.report import Report
 from advisor.model.results.comparison import BacktestRow, ChangeBasis, ChangeMeasurement
 from advisor.model.results.fleet import Fleet, FleetFailure, FleetVerdict
+from advisor.model.results.load_history import KeyHistory, PriorityHistory
 from advisor.model.results.whatif import WhatIf
 from advisor.service.configuration.operators import _Defaults
 from advisor.service.state.notices import Notice, SentNotice

@@ -1,7 +1,7 @@
 import pytest
 
 from advisor.model.inputs.source_data import Series, SeriesStore
-from advisor.model.load_history import KeyHistory, KeyPast
+from advisor.model.results.load_history import KeyHistory, KeyPast
 from advisor.model.signal import Window
 from advisor.signals.metrics.key_history import make_key_history
 from advisor.signals.samples import series_names as names

@@ -1,7 +1,7 @@
 import pytest
 
 from advisor.model.inputs.source_data import Series, SeriesStore
-from advisor.model.load_history import ControllerPriorities, PriorityHistory
+from advisor.model.results.load_history import ControllerPriorities, PriorityHistory
 from advisor.model.signal import Quality
 from advisor.signals.metrics.priority_history import make_priority_history
 from advisor.signals.samples import series_names as names

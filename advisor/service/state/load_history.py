@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final, Generic, TypeVar
 
 from advisor.model.inputs.source_data import SeriesStore
-from advisor.model.load_history import KeyHistory, PriorityHistory
+from advisor.model.results.load_history import KeyHistory, PriorityHistory
 from advisor.model.signal import Window
 from advisor.service.store.store import Store
 from advisor.signals.metrics.key_history import make_key_history

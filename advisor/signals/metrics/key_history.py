@@ -12,7 +12,7 @@ from itertools import pairwise
 from typing import Any
 
 from advisor.model.inputs.source_data import Series, SeriesStore
-from advisor.model.load_history import KeyHistory, KeyPast, NamespacePast, OtherPast
+from advisor.model.results.load_history import KeyHistory, KeyPast, NamespacePast, OtherPast
 from advisor.model.signal import Window, divide
 from advisor.signals.objects.log_signals import Key
 from advisor.signals.samples import series_names as names

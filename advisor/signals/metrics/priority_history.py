@@ -9,7 +9,7 @@ from collections.abc import Iterable, Sequence
 import msgspec
 
 from advisor.model.inputs.source_data import Series, SeriesStore
-from advisor.model.load_history import ControllerPriorities, PriorityHistory, PriorityPast
+from advisor.model.results.load_history import ControllerPriorities, PriorityHistory, PriorityPast
 from advisor.model.signal import Quality, Window, divide
 from advisor.signals.metrics.controllers import ControllerSeries, controller_series
 from advisor.signals.samples import series_names as names

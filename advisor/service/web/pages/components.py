@@ -8,7 +8,7 @@ from flask import request, url_for
 
 from advisor.model.finding import FindingCode
 from advisor.model.formatting import UNKNOWN, format_age, format_value
-from advisor.model.load_history import KeyHistory, PriorityHistory
+from advisor.model.results.load_history import KeyHistory, PriorityHistory
 from advisor.model.signal import Unit
 from advisor.report import document_model as model
 from advisor.report.charts import Chart, Line

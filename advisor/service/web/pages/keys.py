@@ -7,8 +7,8 @@ from flask import request, url_for
 
 from advisor.model.finding import FindingCode
 from advisor.model.formatting import UNKNOWN
-from advisor.model.load_history import KeyHistory, KeyPast, NamespacePast, OtherPast
 from advisor.model.report import Report
+from advisor.model.results.load_history import KeyHistory, KeyPast, NamespacePast, OtherPast
 from advisor.model.signal import Unit
 from advisor.model.start import START_PHASES, ClusterStart
 from advisor.report.charts import Chart

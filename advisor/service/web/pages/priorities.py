@@ -7,8 +7,8 @@ from typing import Final
 from advisor.knowledge.defaults import PRIORITY_EVENT, PRIORITY_INITIAL_LIST
 from advisor.model.finding import FindingCode
 from advisor.model.formatting import UNKNOWN
-from advisor.model.load_history import ControllerPriorities, PriorityHistory, PriorityPast
 from advisor.model.report import Report
+from advisor.model.results.load_history import ControllerPriorities, PriorityHistory, PriorityPast
 from advisor.model.signal import Quality, Unit
 from advisor.report.charts import Chart, Line
 from advisor.report.document_model import (

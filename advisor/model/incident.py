@@ -1,0 +1,109 @@
+"""Requests to the operator, the objective for their delay, and incidents in which it is missed."""
+
+import enum
+from typing import Annotated
+
+import msgspec
+
+from advisor.model.finding import FindingCode
+from advisor.model.inputs.policy import Positive
+
+
+class RequestKind(enum.StrEnum):
+    """What a user asks of the operator."""
+
+    RAYJOB = "rayjob"
+    RAYSERVICE = "rayservice"
+    RAYCLUSTER = "raycluster"
+    SCALE_UP = "scale-up"
+    DELETION = "deletion"
+
+
+class Request(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """One request, with the times at which its next step was the operator's, in Unix seconds.
+
+    The operator's first turn lasts until all Pods exist. A new object has a second turn from the time that its Pods are
+    ready until the status says so, and for a RayJob until it is Running. ``turns`` has start and end of those that are
+    over, and ``waiting_since`` the start of the present one.
+    """
+
+    kind: RequestKind
+    subject: str  # "Kind namespace/name"
+    pod_count: int = 0
+    turns: tuple[tuple[float, float], ...] = ()
+    waiting_since: float | None = None
+
+    def list_turns(self, now: float) -> tuple[tuple[float, float], ...]:
+        """Return start and end of the operator's turns; one that lasts ends at ``now``."""
+        if self.waiting_since is None:
+            return self.turns
+        return (*self.turns, (self.waiting_since, max(now, self.waiting_since)))
+
+    def get_delay_seconds(self, now: float) -> float:
+        """Return its operator delay up to ``now``."""
+        return sum(end - start for start, end in self.list_turns(now))
+
+
+class Objective(msgspec.Struct, frozen=True, kw_only=True):
+    """How long requests may wait for the operator."""
+
+    delay_seconds: Positive = 10.0
+    """Operator delay that a request may have: less than the start of Ray itself, so that users do not notice it."""
+    seconds_per_pod: Annotated[float, msgspec.Meta(ge=0.0)] = 0.1
+    """Allowance for each Pod of a request: the operator creates them one after the other, whatever its settings, and
+    a creation with admission webhooks takes up to this long."""
+    ratio: Annotated[float, msgspec.Meta(gt=0.0, le=1.0)] = 0.95
+    """Share of the requests that have to be served within that time."""
+
+    def get_allowed_seconds(self, pod_count: float) -> float:
+        """Return the operator delay that a request for that many Pods may have."""
+        return self.delay_seconds + self.seconds_per_pod * pod_count
+
+    def is_late(self, request: Request, now: float) -> bool:
+        """Whether a request has waited longer than it may, up to ``now``."""
+        return request.get_delay_seconds(now) > self.get_allowed_seconds(request.pod_count)
+
+
+class DelayOrigin(enum.StrEnum):
+    """What the operator delay is taken from."""
+
+    REQUESTS = "requests"  # each one, from the changes of Ray objects and Pods
+    METRICS = "metrics"  # what a request would wait, from queues, failed creations and failed scrapes
+
+
+class Delay(msgspec.Struct, frozen=True, kw_only=True):
+    """The operator delay of a whole observation.
+
+    ``met_ratio`` is the share of the requests that were in time; from metrics, the share of the time in which one
+    would have been. The counts and the median need requests.
+    """
+
+    objective: Objective
+    origin: DelayOrigin
+    met_ratio: float | None  # null without a request
+    request_count: int | None = None
+    late_count: int | None = None
+    median_seconds: float | None = None
+
+
+class Incident(msgspec.Struct, frozen=True, kw_only=True):
+    """A time in which requests missed the objective; times are Unix seconds, and ``since`` identifies it.
+
+    ``delay_seconds`` is the median operator delay of its late requests. From metrics it is the lower end of a range up
+    to ``high_seconds``, and nothing is counted or named.
+    """
+
+    since: float
+    until: float | None  # null while it lasts
+    delay_seconds: float
+    longest_seconds: float
+    high_seconds: float | None = None
+    request_count: int | None = None
+    total_seconds: float | None = None  # the operator delay of all its late requests: what it cost
+    waiting_count: int = 0  # late requests that still wait
+    kinds: dict[RequestKind, int] = {}  # late requests by kind, the commonest first
+    objects: tuple[str, ...] = ()  # the few that waited longest, as "Kind namespace/name"
+    cause: FindingCode | None = None  # null if the data leaves it open
+    explanation: str = ""  # the cause in words, as a part of a sentence
+    findings: tuple[FindingCode, ...] = ()  # the other findings of its time, which follow from the cause
+    holders: tuple[str, ...] = ()  # the few objects that occupy the workers, if there are such
