@@ -38,11 +38,12 @@ _HINTS = {
 
 
 class ScrapeFailedError(Exception):
-    """A scrape failed; ``hint`` says what to do, or is "" if that is unknown."""
+    """A scrape failed; ``hint`` says what to do, or is "" if that is unknown; ``status`` is that of a refusal."""
 
-    def __init__(self, message: str, hint: str = "") -> None:
+    def __init__(self, message: str, hint: str = "", status: int | None = None) -> None:
         super().__init__(message)
         self.hint = hint
+        self.status = status
 
 
 @dataclass(frozen=True, slots=True)
@@ -158,7 +159,8 @@ def _get(
             return endpoint.redirect(response.headers.get("Location", ""))
         if response.status != _OK:
             reason = make_plain(response.reason, _LONGEST_REASON)
-            raise ScrapeFailedError(f"status {response.status} {reason}".rstrip(), _HINTS.get(response.status, ""))
+            message = f"status {response.status} {reason}".rstrip()
+            raise ScrapeFailedError(message, _HINTS.get(response.status, ""), response.status)
         kind = response.headers.get("Content-Type", "").partition(";")[0].strip().lower()
         if kind not in types:
             raise _wrong_type(kind, "metrics as text" if types is _TYPES else " or ".join(types))
