@@ -1,10 +1,11 @@
 """Settings of the command ``sidecar``."""
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final, Self
 
+from advisor.model.incident import Objective
 from advisor.sidecar.scraper import PacingRules
 from advisor.sources.net.endpoint import Endpoint
 
@@ -97,6 +98,8 @@ class Settings:
     """Limit of the series in ``/metrics``."""
     ray_logs: bool = False
     """Whether to read the logs of Ray's failing containers and autoscalers."""
+    objective: Objective = field(default_factory=Objective)
+    """Operator delay beyond which a request counts as late."""
 
     def __post_init__(self) -> None:
         """Reject invalid and contradicting settings."""

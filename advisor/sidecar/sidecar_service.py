@@ -49,6 +49,7 @@ class Sidecar:
             ObserverSettings(has_log=has_log, has_watches=settings.watch, keys=settings.keys),
             self._synced_kinds,
             since=life.clock.wall(),
+            objective=settings.objective,
         )
         self._pod_log = None
         if settings.log_pod is not None:
@@ -68,7 +69,7 @@ class Sidecar:
         )
         life.on_share.append(self._data.resize)
         life.on_tick.append(self._data.observer.advance)
-        life.on_jump.append(self._data.observer.reset_clock)
+        life.on_jump.append(lambda _jump: self._data.reset_clock(life.clock.wall()))
         server = Server(settings.host, settings.port, self._make_served_data())
         parts = (self._log, self._object_watcher, self._reason_watcher, self._scraper, server)
         self.components: list[Component] = [part for part in parts if part is not None]
@@ -82,6 +83,7 @@ class Sidecar:
             is_ready=lambda: self._log_missing_seconds() == 0.0,
             problem=self._explain_missing_log,
             list_unreadable=lambda: list(self._explain_unreadable_inputs()),
+            list_requests=lambda since: self._data.requests.list_recent(self._life.clock.wall(), since),
         )
 
     def _get_outage_time(self) -> float | None:

@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from advisor.model.incident import Objective
 from advisor.sidecar.settings import LogPod, Settings
 from tests.messages import Mentions
 from tests.sources.servers import serving
@@ -36,7 +37,8 @@ class TestOptions:
         text = (
             "--operator-metrics https://op:8443/m --scrape-interval 2s --operator-cpu-limit 0.5 --log-file /l/op.log "
             "--from-start --no-watch --namespace a --namespace b --kubeconfig /k --qps 3 --burst 4 "
-            "--reconcile-concurrency 2 --keys 5 --cpu-budget 0.2 --memory-limit 64 --listen [::1]:9 --max-series 99"
+            "--reconcile-concurrency 2 --keys 5 --cpu-budget 0.2 --memory-limit 64 --listen [::1]:9 --max-series 99 "
+            "--objective-delay 1m --objective-per-pod 0"
         )
         assert run("sidecar", *text.split()) == 0
         assert started_settings == [
@@ -58,6 +60,7 @@ class TestOptions:
                 host="::1",
                 port=9,
                 most_series=99,
+                objective=Objective(delay_seconds=60.0, seconds_per_pod=0.0),
             )
         ]
 

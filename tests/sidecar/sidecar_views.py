@@ -1,10 +1,12 @@
 """Example sidecar views for tests and benchmarks."""
 
+from advisor.model.incident import RequestKind
 from advisor.model.reason import ReasonKind
 from advisor.model.signal import Quality
 from advisor.model.start import StartPhase
 from advisor.sidecar.export.metrics_collector import SidecarView
-from advisor.sidecar.keys.key_state import BlockReason, KeyStateView
+from advisor.sidecar.keys.key_state import START_BOUNDS_NS, BlockReason, KeyStateView
+from advisor.sidecar.keys.request_meter import DELAY_BOUNDS_NS, DelayView
 from advisor.sidecar.process import SelfView
 from advisor.sidecar.runtime.metrics import ControllerSnapshot, HistogramSnapshot
 from advisor.sidecar.views import (
@@ -28,9 +30,9 @@ PRIORITIES = ("0", "-100")
 _MILLISECOND = 1_000_000
 
 
-def durations(*milliseconds: int) -> HistogramSnapshot:
+def durations(*milliseconds: int, bounds_ns: tuple[int, ...] = DURATION_BOUNDS_NS) -> HistogramSnapshot:
     """Build a histogram of the given durations."""
-    histogram = DurationHistogram(DURATION_BOUNDS_NS)
+    histogram = DurationHistogram(bounds_ns)
     for duration in milliseconds:
         histogram.observe(duration * _MILLISECOND)
     return HistogramSnapshot.from_histogram(histogram)
@@ -49,6 +51,12 @@ def priority(number: int = 1, *, is_watched: bool = True, depth_error: float | N
         results={"success": number, "error": 2 * number, "requeue": 0, "requeue_after": 4 * number},
         depth_error=depth_error,
     )
+
+
+def delay() -> DelayView:
+    """Build the figures of one kind of request."""
+    finished = durations(200, 10_000, 39_000, bounds_ns=DELAY_BOUNDS_NS)
+    return DelayView(finished=finished, late=2, waiting=3, late_waiting=1, oldest_seconds=12.5)
 
 
 def key_total(controller: str, key: str, number: int) -> KeyTotal:
@@ -106,6 +114,7 @@ def key_state() -> KeyStateView:
 def full() -> SidecarView:
     """Build a view with log, scrapes, watches and a priority queue."""
     return SidecarView(
+        delays={RequestKind.SCALE_UP: delay()},
         shadows=(
             ShadowView(
                 controller="raycluster",
@@ -165,6 +174,7 @@ def worst_case(controllers: tuple[str, ...] = KUBERAY, keys: int = 20) -> Sideca
     request_labels = [(kind, verb) for kind in kinds for verb in ("list", "watch")]
     example_state = key_state()
     return SidecarView(
+        delays=dict.fromkeys(RequestKind, delay()),
         shadows=tuple(
             ShadowView(
                 controller=controller,
@@ -172,6 +182,7 @@ def worst_case(controllers: tuple[str, ...] = KUBERAY, keys: int = 20) -> Sideca
                 queue_quality=Quality.ESTIMATED,
                 time_quality=Quality.LOWER_BOUND,
                 unattributed_seconds=1.0,
+                unlogged_results=priority().results,
             )
             for controller in controllers
         ),
@@ -198,6 +209,8 @@ def worst_case(controllers: tuple[str, ...] = KUBERAY, keys: int = 20) -> Sideca
             blocked_keys=example_state.blocked_keys,
             lag_seconds=dict.fromkeys(controllers, 9.0),
             ready_seconds_per_pod=dict.fromkeys(controllers, 1.0),
+            start_seconds=dict.fromkeys(StartPhase, durations(1, bounds_ns=START_BOUNDS_NS)),
+            starting=dict.fromkeys(StartPhase, 1),
         ),
         requests=RequestCounts(
             dict.fromkeys(request_labels, 7),

@@ -135,19 +135,31 @@ def test_no_ready_key_is_age_zero() -> None:
     assert ages == [0]
 
 
-def test_worst_case_fits_in_500_series() -> None:
-    found = collect_series(worst_case())
+def list_histograms_with_buckets(found: dict[str, float]) -> set[str]:
+    return {key.partition("_bucket{")[0] for key in found if "_bucket{" in key and 'le="+Inf"' not in key}
+
+
+def test_worst_case_keeps_every_family_and_key_in_500_series() -> None:
+    found, whole = collect_series(worst_case()), collect_series(worst_case(), 10_000)
     assert len(found) <= 500
-    assert found["kuberay_advisor_sidecar_series_dropped"] == 0
-    busy = [key for key in found if key.startswith("kuberay_advisor_key_busy_seconds_total")]
-    assert len(busy) == 20 + len(KUBERAY)
+    assert all("_bucket{" in key for key in whole.keys() - found.keys())
+    assert list_histograms_with_buckets(found) == {"kuberay_advisor_operator_delay_seconds"}
+
+
+def test_buckets_that_no_dashboard_queries_are_dropped_first() -> None:
+    found = collect_series(worst_case(), 570)
+    assert list_histograms_with_buckets(found) == {
+        "kuberay_advisor_operator_delay_seconds",
+        "kuberay_advisor_workqueue_queue_duration_seconds",
+    }
+    assert len([key for key in found if key.startswith("kuberay_advisor_key_busy_seconds_total")]) == 20 + len(KUBERAY)
 
 
 def test_lightest_keys_are_dropped_first() -> None:
     view = worst_case()
-    found = collect_series(view, 450)
-    whole = collect_series(view)
-    assert len(found) <= 450
+    whole = collect_series(view, 10_000)
+    found = collect_series(view, len(whole) - 40)
+    assert len(found) <= len(whole) - 40
     missing = whole.keys() - found.keys()
     assert {key.partition("{")[0] for key in missing} == {
         "kuberay_advisor_key_busy_seconds_total",
@@ -165,11 +177,9 @@ def test_lightest_keys_are_dropped_first() -> None:
 
 def test_buckets_are_dropped_after_keys() -> None:
     view = worst_case((*KUBERAY, "raycronjob", "networkpolicy", "raycluster-mtls"))
-    found = collect_series(view)
-    assert len(found) <= 500
-    buckets = [key for key in found if "_bucket{" in key]
-    assert buckets
-    assert all('le="+Inf"' in key for key in buckets)
+    found = collect_series(view, 700)
+    assert len(found) <= 700
+    assert list_histograms_with_buckets(found) == {"kuberay_advisor_operator_delay_seconds"}
     assert [key for key in found if key.startswith("kuberay_advisor_reconcile_time_seconds_sum")]
     assert [key for key in found if key.startswith("kuberay_advisor_key_busy") and "key-19" in key]
     wanted = len(collect_series(view, 10_000))
@@ -184,6 +194,12 @@ def test_series_limit_always_holds(limit: int) -> None:
     wanted = len(collect_series(view, 10_000))
     assert found["kuberay_advisor_sidecar_series_dropped"] == wanted - len(found)
     assert "kuberay_advisor_sidecar_log_lag_seconds" in found
+
+
+def test_operator_delay_is_dropped_last() -> None:
+    found, whole = collect_series(worst_case(), 120), collect_series(worst_case(), 10_000)
+    delays = collect_series(SidecarView(delays=worst_case().delays))
+    assert delays.keys() <= found.keys() < whole.keys()
 
 
 def test_own_controllers_have_fewer_buckets_with_same_sums() -> None:

@@ -51,7 +51,13 @@ class DemoSidecar:
         self._stop = threading.Event()
         self._held = self._data.held(lambda: intervals.scrape_seconds)
         self._registry = SidecarCollector(lambda: self._data.view(self._time))
-        data = ServedData(registry=self._registry, held=self._held, is_alive=lambda: True, is_ready=lambda: True)
+        data = ServedData(
+            registry=self._registry,
+            held=self._held,
+            is_alive=lambda: True,
+            is_ready=lambda: True,
+            list_requests=lambda since: self._data.requests.list_recent(self._time, since),
+        )
         self._server = Server(_HOST, 0, data)
         threading.Thread(target=self._server.run, args=(self._stop,), name="sidecar", daemon=True).start()
 

@@ -59,6 +59,20 @@ _option = functools.partial(click.option, show_default=True)
 @_option("--from-start", is_flag=True, help="Also read the existing lines of the log.")
 @_option("--watch/--no-watch", default=True, help="Watch Ray objects, their Pods and Events, for queues and reasons.")
 @_option("--ray-logs", is_flag=True, help="Quote errors from the logs of Ray's failing containers and autoscalers.")
+@_option(
+    "--objective-delay",
+    type=Duration(),
+    default="10s",
+    metavar="DURATION",
+    help="How long a request may wait for the operator before it counts as late.",
+)
+@_option(
+    "--objective-per-pod",
+    type=NumberRange(0.0, 3600.0),
+    default=0.1,
+    metavar="SECONDS",
+    help="How much longer it may wait for each of its Pods.",
+)
 @_option("--namespace", multiple=True, metavar="NAME", help="Watch this namespace only; may be repeated.")
 @_option("--kubeconfig", type=PATH, metavar="FILE", help="How to reach the API server from outside a Pod.")
 @_option(
@@ -135,10 +149,13 @@ def _listen_for_stop() -> Iterator["SimpleQueue[None]"]:
 
 
 def _settings(requested: dict[str, Any]) -> "Settings":
+    from advisor.model.incident import Objective
     from advisor.sidecar.settings import LogPod, Settings
 
     values = {_FIELDS.get(name, name): value for name, value in requested.items()}
     values["host"], values["port"] = values.pop("listen")
     values["memory_limit_bytes"] = values.pop("memory_limit") << 20
+    delay_seconds, seconds_per_pod = values.pop("objective_delay"), values.pop("objective_per_pod")
+    values["objective"] = Objective(delay_seconds=delay_seconds, seconds_per_pod=seconds_per_pod)
     values |= {name: LogPod.parse(values[name]) for name in ("log_pod", "operator_pod") if values[name] is not None}
     return Settings(**values)

@@ -3,6 +3,7 @@
 import threading
 from collections.abc import Callable, Collection, Iterable
 
+from advisor.model.incident import Objective
 from advisor.model.inputs.source_data import LogRecord, Series, Setup
 from advisor.model.reason import OPERATOR_KIND, Statement
 from advisor.sidecar.export.metrics_collector import SidecarView
@@ -11,6 +12,7 @@ from advisor.sidecar.export.server import HeldData
 from advisor.sidecar.history_rings import FAILURE_SUBJECTS, Peaks, RecordRing, Ring, RingBounds
 from advisor.sidecar.keys.blocked_objects import BlockedObjects
 from advisor.sidecar.keys.key_state import KeyState
+from advisor.sidecar.keys.request_meter import RequestMeter
 from advisor.sidecar.log.log_reader import LogBatch
 from advisor.sidecar.shadow.observer import Observer, ObserverSettings
 from advisor.simulator.queueing.informer import Change, ChangeType
@@ -26,10 +28,12 @@ class CollectedData:
     Args:
         synced_kinds: returns the kinds whose first list has been processed.
         since: Unix time; starts of RayClusters that were created earlier are not counted.
+        objective: decides which requests are late; None for the default.
 
     Attributes:
         events: receives the Warning Events.
         ray_logs: reads the logs of Ray's containers, if it is run.
+        requests: measures the operator delay.
     """
 
     def __init__(
@@ -37,11 +41,13 @@ class CollectedData:
         settings: ObserverSettings,
         synced_kinds: Callable[[], Collection[str]] = tuple,
         since: float = 0.0,
+        objective: Objective | None = None,
     ) -> None:
         self._since = since
         self._bounds = bounds = RingBounds()
         self._operator_pod: ObservedObject | None = None
         self._blocked = BlockedObjects()
+        self.requests = RequestMeter(objective or Objective(), synced_kinds)
         # An Event and a change of one object come in two threads, and the later version has to be counted last.
         self._change_lock = threading.Lock()
         self.events = WarningEvents(self._add_event)
@@ -79,25 +85,37 @@ class CollectedData:
             self._operator_pod = change.new
         with self._change_lock:
             self._objects.add(time, change)
-            self._count_blocked(time, change)
+            self._judge(time, change)
 
     def _add_event(self, time: float, kind: str, key: str) -> None:
         with self._change_lock:
             if (observed := self._objects.get(kind, key)) is not None:
-                self._count_blocked(time, Change(ChangeType.UPDATE, observed, observed))
+                self._judge(time, Change(ChangeType.UPDATE, observed, observed))
 
     def _get_statements(self, observed: ObservedObject) -> tuple[Statement, ...]:
         return self.events.get_statements(observed) + self.ray_logs.get_statements(observed)
 
-    def _count_blocked(self, time: float, change: Change[ObservedObject]) -> None:
+    def _judge(self, time: float, change: Change[ObservedObject]) -> None:
         object_change = as_object_change(time, change, get_events=self._get_statements)
         if object_change is not None and object_change.kind in RECORDED_KINDS:
             self._blocked.add_change(object_change)
+            self.requests.add_change(object_change)
+
+    def reset_clock(self, now: float) -> None:
+        """Reset everything that depends on ages, after the wall clock was set to a Unix time."""
+        self.observer.reset_clock(now)
+        with self._change_lock:
+            listed = (
+                Change(ChangeType.CREATE, None, observed, is_initial_list=True)
+                for observed in self._objects.list_objects()
+            )
+            existing = (as_object_change(now, change, get_events=self._get_statements) for change in listed)
+            self.requests.restart(now, filter(None, existing))
 
     def resize(self, share: float) -> None:
         """Limit the histories to a share of their usual size."""
-        for ring in (self._ring, self._records, self._objects):
-            ring.resize(share)
+        for history in (self._ring, self._records, self._objects, self.requests):
+            history.resize(share)
 
     def held(
         self,
@@ -122,6 +140,7 @@ class CollectedData:
         """Return the operator's state for ``/metrics``."""
         observed = self.observer.look(now)
         return SidecarView(
+            delays=self.requests.view(now),
             shadows=observed.shadows,
             peaks=self._peaks.view(now),
             keys=observed.keys,

@@ -3,7 +3,9 @@
 import enum
 from dataclasses import dataclass
 
+from advisor.model.incident import RequestKind
 from advisor.model.start import StartPhase
+from advisor.sidecar.keys.request_meter import DELAY_BOUNDS_NS
 from advisor.sidecar.runtime import metrics as runtime
 from advisor.sidecar.runtime.metrics import Family
 
@@ -11,6 +13,7 @@ from advisor.sidecar.runtime.metrics import Family
 class Section(enum.StrEnum):
     """Groups of series, in the order in which they are exposed."""
 
+    DELAY = "How long requests wait for the operator"
     QUEUE = "The KubeRay operator's queues and workers"
     PEAKS = "Peaks between two Prometheus scrapes"
     KEYS = "Load by key"
@@ -24,7 +27,32 @@ _PRIORITY = ("controller", "priority")
 _BY_PRIORITY = (*_PRIORITY, "quality")
 _CONTROLLER = ("controller",)
 _OBJECT = ("controller", "object_namespace", "object_name")
+_KIND = ("kind",)
 
+OPERATOR_DELAY = Family(
+    "kuberay_advisor_operator_delay_seconds",
+    "histogram",
+    "Time during which the next step of a request was the operator's, for requests that have finished.",
+    _KIND,
+)
+LATE_REQUESTS = Family(
+    "kuberay_advisor_late_requests_total",
+    "counter",
+    "Requests whose operator delay has exceeded the objective, with the allowance for their Pods.",
+    _KIND,
+)
+WAITING_REQUESTS = Family(
+    "kuberay_advisor_waiting_requests", "gauge", "Requests whose next step is the operator's.", _KIND
+)
+LATE_WAITING_REQUESTS = Family(
+    "kuberay_advisor_late_waiting_requests", "gauge", "Waiting requests that have exceeded the objective.", _KIND
+)
+OLDEST_WAITING_REQUEST = Family(
+    "kuberay_advisor_oldest_waiting_request_age_seconds",
+    "gauge",
+    "Largest operator delay so far of a waiting request; 0 if none waits.",
+    _KIND,
+)
 ACTIVE_BY_PRIORITY = Family(
     "kuberay_advisor_active_workers", "gauge", "Workers in a reconcile, by priority of its key.", _BY_PRIORITY
 )
@@ -239,8 +267,37 @@ _QUEUE, _PEAKS, _KEYS, _STATE = Section.QUEUE, Section.PEAKS, Section.KEYS, Sect
 _CLIENT, _SELF, _OWN = Section.CLIENT, Section.SELF, Section.OWN
 _SAMPLED = "lower bound from a sampled log"
 _SHADOW_NOTE = "Reliable only while `kuberay_advisor_shadow_depth_error` is small."
+_REQUEST_KINDS = str(len(RequestKind))
+_BESIDE_BOUNDS = 3
+"""Series of a histogram in addition to one for each bound: the last bucket, the sum and the count."""
 
 EXPOSED = (
+    Exposed(
+        Section.DELAY,
+        OPERATOR_DELAY,
+        _EXACT,
+        _WATCHES,
+        f"{_REQUEST_KINDS} x {len(DELAY_BOUNDS_NS) + _BESIDE_BOUNDS}",
+        f"`kind` is one of {', '.join(f'`{kind}`' for kind in RequestKind)}.",
+    ),
+    Exposed(
+        Section.DELAY,
+        LATE_REQUESTS,
+        _EXACT,
+        _WATCHES,
+        _REQUEST_KINDS,
+        "Each counts once, as soon as it is late, also while it still waits.",
+    ),
+    Exposed(Section.DELAY, WAITING_REQUESTS, _EXACT, _WATCHES, _REQUEST_KINDS),
+    Exposed(Section.DELAY, LATE_WAITING_REQUESTS, _EXACT, _WATCHES, _REQUEST_KINDS),
+    Exposed(
+        Section.DELAY,
+        OLDEST_WAITING_REQUEST,
+        _EXACT,
+        _WATCHES,
+        _REQUEST_KINDS,
+        "The time in which its Pods started does not count.",
+    ),
     Exposed(_QUEUE, ACTIVE_BY_PRIORITY, _LABEL, _LOG, "c p"),
     Exposed(_QUEUE, DEPTH, _LABEL, _BOTH, "c p", _SHADOW_NOTE),
     Exposed(_QUEUE, ADDS_BY_PRIORITY, _LABEL, _BOTH, "c p"),

@@ -1,7 +1,7 @@
 """Prometheus collector of the sidecar, with one consistent view per scrape.
 
 Unknown values have no series. The number of series is limited: beyond the limit first the series of the lightest keys
-are dropped, then histogram buckets, then whole families.
+are dropped, then histogram buckets, then whole families. The operator delay goes last, since alerts page on it.
 """
 
 import math
@@ -13,11 +13,13 @@ from typing import TYPE_CHECKING
 from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
 
+from advisor.model.incident import RequestKind
 from advisor.model.reason import ReasonKind
 from advisor.model.signal import Quality
 from advisor.sidecar.export import metric_families as sidecar
 from advisor.sidecar.export.metric_families import ALL, EXPOSED, Section
 from advisor.sidecar.keys.key_state import KeyStateView
+from advisor.sidecar.keys.request_meter import DelayView
 from advisor.sidecar.process import SelfView
 from advisor.sidecar.runtime.metrics import ControllerSnapshot, Families, HistogramSnapshot, add_controller
 from advisor.sidecar.shadow.unlogged_reconciles import UNKNOWN_PRIORITY
@@ -32,6 +34,14 @@ MAX_SERIES = 500
 OTHER = "other"
 """Value of the label `object_name` for all objects without series of their own."""
 _MAX_HOT_KEYS = 10
+_MIN_KEYS = 5
+"""Keys that are worth more than histogram buckets: the few objects that hold up the others."""
+_SPARED_BUCKETS = (
+    ALL,
+    (sidecar.OPERATOR_DELAY, sidecar.QUEUE_DURATION_BY_PRIORITY),  # the only ones whose buckets are queried
+    (sidecar.OPERATOR_DELAY,),
+)
+"""The families that keep their buckets, in each further attempt to keep the limit."""
 _KEY_FAMILIES = (sidecar.KEY_BUSY, sidecar.KEY_RECONCILES, sidecar.KEY_ERRORS, sidecar.KEY_CONFLICTS)
 # A subset of controller-runtime's bounds: its 12 and 40 buckets for each controller would be most of the series.
 _QUEUE_BOUNDS_NS = (to_ns(1.0),)
@@ -44,6 +54,7 @@ _DROPPABLE = tuple(exposed.family for exposed in reversed(EXPOSED) if exposed.se
 class SidecarView:
     """All data of one scrape."""
 
+    delays: Mapping[RequestKind, DelayView] = field(default_factory=dict)
     shadows: Sequence[ShadowView] = ()
     peaks: PeaksView = field(default_factory=PeaksView)
     keys: KeysView | None = None
@@ -76,10 +87,11 @@ def make_families(view: SidecarView, max_series: int = MAX_SERIES) -> Families:
     # The series with the number of dropped ones counts too.
     wanted, room = families.series, max_series - 1
     if wanted > room:
-        _fit_keys(families, view.keys, room)
-    if families.series > room:
-        families.drop_buckets()
-        _fit_keys(families, view.keys, room)
+        for spared in _SPARED_BUCKETS:
+            families.drop_buckets(spared)
+            has_heaviest = _fit_keys(families, view.keys, room)
+            if has_heaviest and families.series <= room:
+                break
     for family in _DROPPABLE:
         if families.series <= room:
             break
@@ -88,18 +100,22 @@ def make_families(view: SidecarView, max_series: int = MAX_SERIES) -> Families:
     return families
 
 
-def _fit_keys(families: Families, keys: KeysView | None, room: int) -> None:
-    """Keep only the series of the heaviest keys that fit."""
+def _fit_keys(families: Families, keys: KeysView | None, room: int) -> bool:
+    """Keep only the series of the heaviest keys that fit; return whether those are enough."""
     if keys is None:
-        return
+        return True
     for family in _KEY_FAMILIES:
         families.drop(family)
     _add_rest(families, keys)
-    _add_keys(families, _heaviest(keys)[: max(0, (room - families.series) // len(_KEY_FAMILIES))])
+    fitting = max(0, (room - families.series) // len(_KEY_FAMILIES))
+    _add_keys(families, _heaviest(keys)[:fitting])
+    return fitting >= min(_MIN_KEYS, len(keys.totals))
 
 
 def _collect_families(view: SidecarView) -> Families:
     families = Families(ALL)
+    for request_kind, delay in view.delays.items():
+        _add_delay(families, request_kind, delay)
     for shadow in view.shadows:
         _add_shadow(families, shadow)
     _add_peaks(families, view.peaks)
@@ -120,6 +136,15 @@ def _collect_families(view: SidecarView) -> Families:
     for controller in view.controllers:
         add_controller(families, _coarse(controller))
     return families
+
+
+def _add_delay(families: Families, kind: RequestKind, delay: DelayView) -> None:
+    labels = (kind.value,)
+    families.observe(sidecar.OPERATOR_DELAY, labels, delay.finished)
+    families.add(sidecar.LATE_REQUESTS, labels, delay.late)
+    families.add(sidecar.WAITING_REQUESTS, labels, delay.waiting)
+    families.add(sidecar.LATE_WAITING_REQUESTS, labels, delay.late_waiting)
+    families.add(sidecar.OLDEST_WAITING_REQUEST, labels, delay.oldest_seconds)
 
 
 def _add_shadow(families: Families, shadow: ShadowView) -> None:

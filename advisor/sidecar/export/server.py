@@ -5,6 +5,7 @@
 ``/healthz``                      200 unless the process hangs or its log file has long been missing
 ``/readyz``                       200 unless its log file is missing
 ``/v1/check``                     200 if it can read the operator's metrics, log and objects
+``/requests?since=UNIX``          requests to the operator that are open or have finished since, as JSON
 ``/v1/recording/metrics.om``      history of scrapes as OpenMetrics with timestamps
 ``/v1/recording/log.jsonl``       records of the operator's log as JSON lines
 ``/v1/recording/objects.jsonl``   changes of objects as JSON lines
@@ -12,11 +13,13 @@
 ================================  ======================================================================
 """
 
+import math
 import threading
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from http import HTTPStatus
 from typing import Final
+from urllib.parse import parse_qs
 
 import msgspec
 from prometheus_client.exposition import choose_encoder
@@ -26,7 +29,17 @@ from advisor.errors import OutputError
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, Series, Setup
 from advisor.sources.metrics.openmetrics_writer import OPENMETRICS_TYPE, series_lines
 from advisor.sources.net.http_server import PLAIN_TYPE, Answer, BoundedServer, Request
-from advisor.sources.recordings.sidecar import JSON_LINES, JSON_OBJECT, LOG, METRICS, OBJECTS, RECORDING, SETUP
+from advisor.sources.recordings.sidecar import (
+    JSON_LINES,
+    JSON_OBJECT,
+    LOG,
+    METRICS,
+    OBJECTS,
+    RECORDING,
+    REQUESTS,
+    SETUP,
+    RecentRequests,
+)
 
 _MAX_RECORDINGS: Final = 2
 """Limit of simultaneous recordings, as each copies the history."""
@@ -56,6 +69,8 @@ class ServedData:
     """Why it is not alive or not ready; "" where that is not known."""
     list_unreadable: Callable[[], Sequence[str]] = tuple
     """A sentence for each input that cannot be read."""
+    list_requests: Callable[[float], RecentRequests | None] = lambda _since: None
+    """The requests to the operator since a Unix time; None while they are not measured."""
 
 
 class Server:
@@ -80,6 +95,7 @@ class Server:
             "/v1/check": _make_health_answer(
                 lambda: not data.list_unreadable(), lambda: "\n".join(data.list_unreadable())
             ),
+            REQUESTS: self._requests,
             RECORDING + METRICS: self._make_recording_answer(
                 lambda: _text(series_lines(held.series())), OPENMETRICS_TYPE
             ),
@@ -113,6 +129,16 @@ class Server:
             body = encode(self._data.registry)
         request.send(body, kind)
 
+    def _requests(self, request: Request) -> None:
+        since = _parse_since(request.path)
+        if since is None:
+            request.send(b"since must be a Unix time in seconds\n", PLAIN_TYPE, HTTPStatus.BAD_REQUEST)
+        elif (recent := self._data.list_requests(since)) is None:
+            text = b"requests are not measured: the sidecar has no watches, or has not listed the objects yet\n"
+            request.send(text, PLAIN_TYPE, HTTPStatus.NOT_FOUND)
+        else:
+            request.send(msgspec.json.encode(recent) + b"\n", JSON_OBJECT)
+
     def _make_recording_answer(self, pieces: Callable[[], Iterator[bytes]], kind: str) -> Answer:
         def answer(request: Request) -> None:
             if not self._recordings.acquire(timeout=_PATIENCE_SECONDS):
@@ -124,6 +150,16 @@ class Server:
                 self._recordings.release()
 
         return answer
+
+
+def _parse_since(path: str) -> float | None:
+    """Return the parameter ``since`` of a path, 0 without one, None if it is invalid."""
+    texts = parse_qs(path.partition("?")[2]).get("since", ["0"])
+    try:
+        since = float(texts[-1])
+    except ValueError:
+        return None
+    return since if math.isfinite(since) else None
 
 
 def _make_health_answer(is_ok: Callable[[], bool], problem: Callable[[], str]) -> Answer:

@@ -28,7 +28,7 @@ from advisor.sources.kubernetes.kinds import ObservedObject
 NOTED_SUBJECTS: Final = frozenset({Subject.POD_CREATED, Subject.EXPECTATION, Subject.ERROR})
 """Log records that `KeyState.add_record` takes."""
 _CLUSTER: Final = "raycluster"
-_START_BOUNDS_NS: Final = tuple(to_ns(seconds) for seconds in (5, 30, 120, 600))
+START_BOUNDS_NS: Final = tuple(to_ns(seconds) for seconds in (5, 30, 120, 600))
 _START_REQUEUE_SECONDS: Final = 10.0
 """An image pull or a quota's refusal changes the phase without a change of an object."""
 _LONGEST_START_REQUEUE_SECONDS: Final = 120.0
@@ -109,7 +109,7 @@ class KeyState:
         self._watched_since: dict[str, float] = {}
         self._has_log = False
         self._ready_times: deque[tuple[float, str, float]] = deque(maxlen=_MAX_READY_TIMES)
-        self._starts = defaultdict[StartPhase, DurationHistogram](lambda: DurationHistogram(_START_BOUNDS_NS))
+        self._starts = defaultdict[StartPhase, DurationHistogram](lambda: DurationHistogram(START_BOUNDS_NS))
         self._untracked = 0
 
     def reconcile(self, now: float, controller: str, key: str, cache: ObjectCache) -> float | None:

@@ -253,10 +253,11 @@ class Families:
         """Remove all samples of a family."""
         self._metrics[family.name].samples.clear()
 
-    def drop_buckets(self) -> None:
-        """Remove all histogram buckets but the ``+Inf`` ones."""
-        for metric in self._metrics.values():
-            if isinstance(metric, HistogramMetricFamily):
+    def drop_buckets(self, spared: Iterable[Family] = ()) -> None:
+        """Remove all histogram buckets but the ``+Inf`` ones, and those of the spared families."""
+        spared_names = {family.name for family in spared}
+        for name, metric in self._metrics.items():
+            if isinstance(metric, HistogramMetricFamily) and name not in spared_names:
                 metric.samples[:] = [sample for sample in metric.samples if sample.labels.get("le", "+Inf") == "+Inf"]
 
     def __iter__(self) -> Iterator[Metric]:

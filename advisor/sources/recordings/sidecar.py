@@ -1,20 +1,27 @@
 """Source that reads the last minutes from a sidecar over HTTP.
 
-The sidecar serves the files of a recording, which are downloaded to a temporary folder and read like one.
+The sidecar serves the files of a recording, which are downloaded to a temporary folder and read like one. Its
+requests are a route of their own, which is cheap enough to poll.
 """
 
 from collections.abc import Iterable, Iterator
 from contextlib import ExitStack
 from dataclasses import replace
+from http import HTTPStatus
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final, Self
+from urllib.parse import urlencode
 
-from advisor.errors import InputNotFoundError
+import msgspec
+
+from advisor.errors import InputFormatError, InputNotFoundError
+from advisor.model.incident import Request
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, ReadNote, Selection, SeriesStore, Setup
 from advisor.sources.net.endpoint import OPENMETRICS, Endpoint, ScrapeAccess, ScrapeFailedError, fetch
 from advisor.sources.net.http_url import HttpUrl
 from advisor.sources.recordings.recording import RecordingSource
+from advisor.sources.text.json_text import decode_json
 
 RECORDING: Final = "/v1/recording/"
 """Path of the folder with the next four files."""
@@ -22,11 +29,28 @@ METRICS: Final = "metrics.om"
 LOG: Final = "log.jsonl"
 OBJECTS: Final = "objects.jsonl"
 SETUP: Final = "setup.json"
+REQUESTS: Final = "/requests"
+"""Path of `RecentRequests`."""
 JSON_LINES: Final = "application/x-ndjson"
 JSON_OBJECT: Final = "application/json"
 _OPTIONAL_FILES: Final = {LOG: JSON_LINES, OBJECTS: JSON_LINES, SETUP: JSON_OBJECT}
 _TIMEOUT_SECONDS: Final = 35.0
 """For each file: slightly more than a sidecar needs at most."""
+_REQUESTS_TIMEOUT_SECONDS: Final = 5.0
+"""A sidecar answers from memory, and a poll must not hold up the next."""
+
+
+class RecentRequests(msgspec.Struct, frozen=True, kw_only=True):
+    """Requests to the operator that a sidecar knows, with times in Unix seconds by its clock.
+
+    ``requests`` has those that have finished since the time that was asked for, then all open ones. An open one comes
+    again in each answer, with the same kind, subject and start of its first turn. No request that has finished after
+    ``observed_since`` is missing from the sidecar's history.
+    """
+
+    time: float
+    observed_since: float
+    requests: tuple[Request, ...]
 
 
 def parse_sidecar_url(url: str) -> Endpoint:
@@ -41,6 +65,36 @@ def parse_sidecar_url(url: str) -> Endpoint:
 def get_metrics_url(sidecar: Endpoint) -> Endpoint:
     """Return the endpoint of a sidecar's own metrics."""
     return replace(sidecar, path=f"{sidecar.path}/metrics")
+
+
+def read_requests(sidecar: Endpoint, access: ScrapeAccess, since: float = 0.0) -> RecentRequests | None:
+    """Return a sidecar's open requests, and those that have finished since a Unix time.
+
+    To miss none, pass the ``time`` of the previous answer. None means that the sidecar does not measure requests: it is
+    of an older release, has no watches, or has not listed the objects yet.
+
+    Raises:
+        InputNotFoundError: the sidecar cannot be read.
+        InputFormatError: the answer has another form.
+    """
+    endpoint = replace(sidecar, path=f"{sidecar.path}{REQUESTS}?{urlencode({'since': since})}")
+    body = bytearray()
+    try:
+        fetch(endpoint, access, _REQUESTS_TIMEOUT_SECONDS, body.extend, (JSON_OBJECT,))
+    except ScrapeFailedError as error:
+        if error.status == HTTPStatus.NOT_FOUND:
+            return None
+        raise _make_read_error(endpoint, error) from error
+    recent = decode_json(bytes(body), RecentRequests)
+    if recent is None:
+        hint = "check that this is the address of a sidecar, and that it is not of a newer release"
+        raise InputFormatError("the answer is no list of requests", where=endpoint.url, hint=hint)
+    return recent
+
+
+def _make_read_error(endpoint: Endpoint, error: ScrapeFailedError) -> InputNotFoundError:
+    hint = error.hint or f"check the address; curl -v {endpoint.url} shows what it answers"
+    return InputNotFoundError(str(error), where=endpoint.url, hint=hint)
 
 
 class SidecarSource:
@@ -82,12 +136,7 @@ class SidecarSource:
         try:
             self._fetch(METRICS, OPENMETRICS)
         except ScrapeFailedError as error:
-            raise InputNotFoundError(
-                str(error),
-                where=self._get_endpoint(METRICS).url,
-                hint=error.hint
-                or f"check the address; curl -v {self._get_endpoint(METRICS).url} shows what it answers",
-            ) from error
+            raise _make_read_error(self._get_endpoint(METRICS), error) from error
         for name, kind in _OPTIONAL_FILES.items():
             try:
                 self._fetch(name, kind)
