@@ -48,6 +48,7 @@ operators:
       bearer_token_file: token
       ca_file: ca.pem
       insecure: false
+      use_proxy: false
   - name: last week's recording
     recording: recordings/monday
   - name: from a ticket

@@ -4,6 +4,8 @@ The URL is a secret: it is read from its file for each notice, and no error or l
 """
 
 import logging
+import os
+import ssl
 import threading
 import time
 from collections import deque
@@ -21,8 +23,11 @@ from advisor.report.rendering.markup import printable
 from advisor.service.configuration.settings import NotificationSettings
 from advisor.service.state.notices import Notice, NoticeKind
 from advisor.sources.net.backoff import Backoff, retry_after_seconds
-from advisor.sources.net.http_client import Deadline, send_request
+from advisor.sources.net.failures import Hints, explain_failure
+from advisor.sources.net.http_client import send_request
 from advisor.sources.net.http_url import HttpUrl
+from advisor.sources.net.proxies import ProxyError, find_proxy
+from advisor.sources.net.transport.deadline import Deadline
 
 SCHEMA: Final = "kuberay-advisor/notices/v1"
 _LOG: Final = logging.getLogger("advisor.web.webhook")
@@ -30,7 +35,7 @@ _MAX_WAITING: Final = 200
 _MAX_SLACK_NOTICES: Final = 20
 _MAX_SLACK_TEXT_LENGTH: Final = 600
 _MAX_URL_BYTES: Final = 8192
-_HEADERS: Final = {"Content-Type": "application/json", "User-Agent": "kuberay-advisor", "Connection": "close"}
+_HEADERS: Final = {"Content-Type": "application/json", "User-Agent": "kuberay-advisor"}
 _SUCCESS: Final = range(200, 300)
 _RETRY_STATUSES: Final = frozenset({408, 425, 429, *range(500, 600)})
 _JITTER: Final = (0.5, 1.5)
@@ -98,6 +103,7 @@ class WebhookSettings:
     name: str
     url_file: Path
     body: Body = make_json_body
+    use_proxy: bool = False
     timeout_seconds: float = 10.0
     attempts: int = 5
     first_pause_seconds: float = 1.0
@@ -117,7 +123,11 @@ class WebhookFigures:
 def make_webhooks(notify: NotificationSettings) -> tuple[WebhookSettings, ...]:
     """Return the configured webhooks."""
     named = (("webhook", notify.webhook_url_file, make_json_body), ("slack", notify.slack_url_file, make_slack_body))
-    return tuple(WebhookSettings(name=name, url_file=file, body=body) for name, file, body in named if file is not None)
+    return tuple(
+        WebhookSettings(name=name, url_file=file, body=body, use_proxy=notify.use_proxy)
+        for name, file, body in named
+        if file is not None
+    )
 
 
 class _RequestFailedError(Exception):
@@ -227,13 +237,14 @@ class Webhook:
         url = _read_url(settings.url_file)
         deadline = Deadline(time.monotonic, settings.timeout_seconds, settings.timeout_seconds)
         try:
-            with send_request("POST", url, _HEADERS, deadline, body=settings.body(batch)) as response:
+            body = settings.body(batch)
+            with send_request("POST", url, _HEADERS, deadline, body=body, use_proxy=settings.use_proxy) as response:
                 status, retry_seconds = response.status, retry_after_seconds(response.headers.get("Retry-After")) or 0.0
-        except TimeoutError:
-            raise _RequestFailedError(f"no answer within {settings.timeout_seconds:g} s") from None
+        except ProxyError as error:
+            failure = explain_failure(error, deadline, Hints(authority=""))
+            raise _RequestFailedError(f"{failure.message}; {failure.hint}") from None
         except OSError as error:
-            # Only the text of the error number: the message of a certificate error contains the host.
-            raise _RequestFailedError(f"no connection: {error.strerror or type(error).__name__}") from None
+            raise _RequestFailedError(_describe_network_error(error, url, settings)) from None
         except HTTPException as error:
             raise _RequestFailedError(f"no HTTP answer that can be read: {type(error).__name__}") from None
         except Exception as error:  # noqa: BLE001 - no error may end the sending thread
@@ -243,6 +254,19 @@ class Webhook:
             raise _RequestFailedError(
                 f"status {status}{note}", is_final=status not in _RETRY_STATUSES, pause_seconds=retry_seconds
             )
+
+
+def _describe_network_error(error: OSError, url: HttpUrl, settings: WebhookSettings) -> str:
+    if isinstance(error, TimeoutError):
+        text = f"no answer within {settings.timeout_seconds:g} s"
+    else:
+        # The message of a certificate error contains the host.
+        reason = getattr(error, "reason", None) if isinstance(error, ssl.SSLError) else error.strerror
+        text = f"no connection: {reason or type(error).__name__}"
+    with suppress(ValueError):
+        if not settings.use_proxy and find_proxy(url, os.environ) is not None:
+            return f"{text}; to send through the proxy of the environment, set notify.use_proxy"
+    return text
 
 
 def _read_url(url_file: Path) -> HttpUrl:

@@ -207,7 +207,7 @@ def make_access(spec: PrometheusSpec) -> Access:
 def make_scrape_access(spec: ScrapeSpec | SidecarSpec) -> ScrapeAccess:
     """Build the authentication for an operator or a sidecar; an InputNotFoundError if the CA file is unusable."""
     token_file, ca_file = (None if path is None else Path(path) for path in (spec.bearer_token_file, spec.ca_file))
-    return ScrapeAccess(spec.headers, token_file, tls_context(ca_file, insecure=spec.insecure))
+    return ScrapeAccess(spec.headers, token_file, tls_context(ca_file, insecure=spec.insecure), spec.use_proxy)
 
 
 def scrape_plan(spec: ScrapeSpec) -> tuple[tuple[Endpoint, ...], ScrapePlan]:

@@ -64,6 +64,7 @@ class ScrapeSpec(LiveSpec, frozen=True, kw_only=True):
     bearer_token_file: Text | None = None
     ca_file: Text | None = None
     insecure: bool = False
+    use_proxy: bool = False
 
 
 class SidecarSpec(LiveSpec, frozen=True, kw_only=True):
@@ -77,6 +78,7 @@ class SidecarSpec(LiveSpec, frozen=True, kw_only=True):
     bearer_token_file: Text | None = None
     ca_file: Text | None = None
     insecure: bool = False
+    use_proxy: bool = False
 
 
 class KubernetesSpec(LiveSpec, frozen=True, kw_only=True):

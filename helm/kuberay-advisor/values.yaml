@@ -148,6 +148,8 @@ serve:
       existingSecret: ""
       # Key in the Secret.
       key: url
+    # Whether notifications go through the proxy that HTTPS_PROXY or HTTP_PROXY names; set the variable in extraEnv or extraEnvFrom.
+    useProxy: false
     # Severities of findings that cause a notification: critical, warning, info.
     severities: [critical]
     # Minimum time between two notifications about the same finding.

@@ -18,7 +18,7 @@ NOT_IN_VALUES: Final = ("enabled",)
 """Top-level keys that the chart does not use itself: parent charts disable it with ``enabled``."""
 _PARTIAL: Final = frozenset({"config", "resources", "strategy"})
 """Mappings in which keys are optional."""
-_OPTIONAL: Final = frozenset({"rayLogs"})
+_OPTIONAL: Final = frozenset({"rayLogs", "useProxy"})
 """Keys that the templates do without, since `helm upgrade --reuse-values` of an earlier release lacks them."""
 
 
@@ -331,7 +331,7 @@ def _serve() -> Shape:
             proxyHeader=text(r"^[!#$%&'*+.^_`|~0-9A-Za-z-]*$"),
             proxyTrusted=array(text(r"^[0-9A-Fa-f.:]+(/[0-9]{1,3})?$")),
         ),
-        notify=section(slack=_SECRET, webhook=_SECRET, severities=_SEVERITIES, cooldown=DURATION),
+        notify=section(slack=_SECRET, webhook=_SECRET, useProxy=BOOLEAN, severities=_SEVERITIES, cooldown=DURATION),
         persistence=section(**_PERSISTENCE),
         service=_SERVICE,
         ingress=section(**_INGRESS),
@@ -428,6 +428,8 @@ def _setting(key: SettingKey) -> Shape:
         return {**DURATION, **about}
     if isinstance(key.default, tuple):
         return {**TEXTS, **about}
+    if isinstance(key.default, bool):
+        return {**BOOLEAN, **about}
     if isinstance(key.default, int):
         return {"type": "integer", **about}
     if isinstance(key.default, float):

@@ -69,6 +69,15 @@ class TestAnalyzeScrape:
             assert "not trusted" in capsys.readouterr().err
             assert run(*url, "--insecure") == 0
 
+    def test_scrapes_use_the_proxy_only_if_asked(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        with serving(answer(UP)) as proxy:
+            monkeypatch.setenv("HTTP_PROXY", proxy.url)
+            # The name is invalid, so that no resolver is asked for it.
+            assert run("analyze", "--scrape", "http://no..host:8080", *SHORT) == 3
+            assert proxy.requests == []
+            assert run("analyze", "--scrape", "http://operator.example:8080", "--use-proxy", *SHORT) == 0
+        assert proxy.requests[0].path == "http://operator.example:8080/metrics"
+
     def test_standby_replicas_give_not_leader(self, capsys: pytest.CaptureFixture[str]) -> None:
         with serving(answer(UP)) as one, serving(answer(UP)) as other:
             assert run("analyze", "--scrape", one.url, "--scrape", other.url, "--output", "json", *SHORT) == 0

@@ -31,7 +31,7 @@ def test_bare_program_imports_no_analysis(option: str) -> None:
     modules = list_imports(option)
     assert "advisor.cli.commands" in modules
     if option == "--version":
-        assert not modules & {"rich", "yaml", "ssl", "advisor.analysis", "advisor.cli.analyzing.record"}
+        assert not modules & {"rich", "yaml", "ssl", "urllib3", "advisor.analysis", "advisor.cli.analyzing.record"}
 
 
 def test_garbage_collection_is_on_after_the_imports() -> None:
@@ -47,6 +47,7 @@ def test_facts_analysis_imports_no_other_sources_or_formats(tmp_path: Path) -> N
     unneeded = {
         "ssl",
         "http.client",
+        "urllib3",
         "rich.markdown",
         "advisor.sources.recordings.recording",
         "advisor.sources.metrics.scraping",

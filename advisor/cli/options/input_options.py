@@ -26,7 +26,7 @@ from advisor.sources.forms import FileSpec
 from advisor.sources.specs import KubernetesSpec, LiveSpec, PrometheusSpec, ScrapeSpec, SidecarSpec, SourceSpec
 from advisor.sources.text.log_time import SECONDS_BELOW
 
-_SHARED: Final = ("headers", "bearer_token_file", "ca_file", "insecure")
+_SHARED: Final = ("headers", "bearer_token_file", "ca_file", "insecure", "use_proxy")
 """Options of --scrape that --prometheus and --sidecar use as well."""
 
 
@@ -72,6 +72,7 @@ scrape_options = option_group(
         click.option("--bearer-token-file", type=EXISTING_FILE, metavar="FILE", help="File with a bearer token."),
         click.option("--ca-file", type=EXISTING_FILE, metavar="FILE", help="CA certificates to trust, as PEM."),
         click.option("--insecure", is_flag=True, help="Do not check the certificate."),
+        click.option("--use-proxy", is_flag=True, help="Obey HTTP_PROXY, HTTPS_PROXY and NO_PROXY; stores always do."),
     ),
     _take_scrape,
 )
@@ -112,7 +113,9 @@ def _take_prometheus(values: dict[str, Any]) -> PrometheusSpec | None:
         return None
     from advisor.cli.options.prometheus_request import make_request
 
-    return make_request(given | take_shared(values))
+    shared = take_shared(values)
+    del shared["use_proxy"]  # a store always does
+    return make_request(given | shared)
 
 
 prometheus_options = option_group(

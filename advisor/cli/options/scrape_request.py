@@ -28,7 +28,12 @@ def make_request(*, urls: tuple[str, ...], seconds: float | None, interval: floa
 
 
 def check_access(
-    *, headers: tuple[str, ...], bearer_token_file: Path | None, ca_file: Path | None, insecure: bool
+    *,
+    headers: tuple[str, ...],
+    bearer_token_file: Path | None,
+    ca_file: Path | None,
+    insecure: bool,
+    use_proxy: bool = False,
 ) -> dict[str, Any]:
     """Check the options for credentials, and return them as fields of a specification."""
     try:
@@ -39,7 +44,8 @@ def check_access(
     except ScrapeFailedError as error:
         raise click.UsageError(f"--bearer-token-file: {error}.") from None
     files = {"bearer_token_file": bearer_token_file, "ca_file": ca_file}
-    return {"headers": parsed, "insecure": insecure} | {name: str(path) for name, path in files.items() if path}
+    switches = {"insecure": insecure, "use_proxy": use_proxy}
+    return {"headers": parsed} | switches | {name: str(path) for name, path in files.items() if path}
 
 
 def _endpoint(url: str) -> Endpoint:

@@ -58,6 +58,15 @@ def parse_path(given: object) -> Path:
     return given if isinstance(given, Path) else Path(_parse_text(given))
 
 
+def parse_switch(given: object) -> bool:
+    """Parse true or false."""
+    if isinstance(given, str) and given.strip().lower() in ("true", "false"):
+        return given.strip().lower() == "true"
+    if not isinstance(given, bool):
+        raise ValueError("true or false")
+    return given
+
+
 def count_parser(least: int, most: int) -> Parser:
     """Return a parser of whole numbers within bounds."""
     allowed = f"a whole number from {least} to {most}"
@@ -270,6 +279,9 @@ KEYS: Final = (
     ),
     _file("notify.webhook_url_file", "file with the URL that receives notices as JSON"),
     _file("notify.slack_url_file", "file with the URL of a Slack-compatible webhook"),
+    SettingKey(
+        "notify.use_proxy", False, parse_switch, "whether notices go through the proxy in HTTPS_PROXY or HTTP_PROXY"
+    ),
     SettingKey(
         "notify.service_url",
         None,

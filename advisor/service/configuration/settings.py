@@ -103,6 +103,7 @@ class NotificationSettings(NotifyRules):
     webhook_url_file: Path | None
     slack_url_file: Path | None
     service_url: str | None = None
+    use_proxy: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -365,6 +366,8 @@ def print_config(config: Config) -> str:
 def _format_value(key: SettingKey, value: object) -> str:
     if value is None:
         return "none"
+    if isinstance(value, bool):
+        return str(value).lower()
     if isinstance(value, float) and key.field.endswith("_seconds"):
         return format_duration(value)
     if isinstance(value, tuple):

@@ -1,6 +1,6 @@
 """One GET of one ``/metrics`` endpoint, bounded in time and size, over HTTP or HTTPS.
 
-Like a scraper in the cluster, it uses no proxy. Redirects are followed on the same host only, so that
+Like a scraper in the cluster, it uses a proxy only if asked to. Redirects are followed on the same host only, so that
 credentials go nowhere else.
 """
 
@@ -12,8 +12,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from advisor.sources.net.failures import FAILURES, Hints, explain_failure
-from advisor.sources.net.http_client import REDIRECTS, Deadline, limit_size, make_plain, read_body, send_request
+from advisor.sources.net.http_client import REDIRECTS, limit_size, make_plain, read_body, send_request
 from advisor.sources.net.http_url import ForeignRedirectError, HttpUrl, resolve_redirect
+from advisor.sources.net.transport.deadline import Deadline
 from advisor.sources.text.user_text import decode_text
 
 LARGEST_BODY_BYTES = 64 << 20
@@ -88,11 +89,12 @@ class Endpoint:
 
 @dataclass(frozen=True)
 class ScrapeAccess:
-    """Headers, token and TLS settings; the token is read for each scrape, as mounted tokens are rotated."""
+    """Headers, token, TLS and proxy; the token is read for each scrape, as mounted tokens are rotated."""
 
     headers: dict[str, str] = field(default_factory=dict)
     token_file: Path | None = None
     tls: ssl.SSLContext | None = None
+    use_proxy: bool = False
 
     @staticmethod
     def header(text: str) -> tuple[str, str]:
@@ -104,7 +106,7 @@ class ScrapeAccess:
 
     def all_headers(self) -> dict[str, str]:
         """Return every header of one request; a ScrapeFailedError without a readable token."""
-        headers = {"Accept": _ACCEPT, "Accept-Encoding": "gzip", "User-Agent": "kuberay-advisor", "Connection": "close"}
+        headers = {"Accept": _ACCEPT, "Accept-Encoding": "gzip", "User-Agent": "kuberay-advisor"}
         if self.token_file is not None:
             headers["Authorization"] = f"Bearer {_token(self.token_file)}"
         return headers | self.headers
@@ -153,8 +155,8 @@ def _get(
     types: Collection[str],
 ) -> "str | Endpoint":
     """Send one request; return the content type, or the target of a redirect."""
-    headers = access.all_headers()
-    with send_request("GET", HttpUrl.parse(endpoint.request_url), headers, deadline, tls=access.tls) as response:
+    url, headers = HttpUrl.parse(endpoint.request_url), access.all_headers()
+    with send_request("GET", url, headers, deadline, tls=access.tls, use_proxy=access.use_proxy) as response:
         if response.status in REDIRECTS:
             return endpoint.redirect(response.headers.get("Location", ""))
         if response.status != _OK:

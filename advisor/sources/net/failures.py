@@ -7,10 +7,12 @@ from dataclasses import dataclass, replace
 from http.client import HTTPException
 from typing import Final
 
-from advisor.sources.net.http_client import BodyError, Deadline, make_plain
+from advisor.sources.net.http_client import make_plain
 from advisor.sources.net.http_url import ForeignRedirectError
-from advisor.sources.net.sockets import ConnectTimeoutError, ProxyError
+from advisor.sources.net.proxies import ProxyError
 from advisor.sources.net.tls import explain_tls_error
+from advisor.sources.net.transport.deadline import ConnectTimeoutError, Deadline
+from advisor.sources.net.transport.response import BodyError
 
 FAILURES: Final = (OSError, HTTPException, zlib.error, ForeignRedirectError)
 """All exceptions of sending a request and reading its response."""

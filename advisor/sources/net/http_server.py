@@ -20,7 +20,7 @@ from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import ClassVar, Final, cast
 
-from advisor.sources.net.http_client import Deadline, TimedReader
+from advisor.sources.net.transport.deadline import Deadline, TimedReader
 
 PLAIN_TYPE: Final = "text/plain; charset=utf-8"
 _HEAD_SECONDS: Final = 5.0

@@ -51,6 +51,17 @@ def get_default_context() -> ssl.SSLContext:
     return make_context(None)
 
 
+@functools.lru_cache(maxsize=8)
+def get_proxy_context(server_context: ssl.SSLContext | None) -> ssl.SSLContext:
+    """Return the context for an HTTPS proxy: it trusts the system's CAs and the server's, or checks nothing with it."""
+    if server_context is None:
+        return get_default_context()
+    context = make_context(None, insecure=server_context.verify_mode == ssl.CERT_NONE)
+    if authorities := server_context.get_ca_certs(binary_form=True):
+        context.load_verify_locations(cadata=b"".join(authorities))
+    return context
+
+
 def tls_context(ca_file: Path | None, *, insecure: bool) -> ssl.SSLContext:
     """Return a new context that trusts the system's CAs or those in a file, or checks nothing."""
     try:

@@ -39,6 +39,7 @@ serve:
     webhook: {existingSecret: advisor-webhook, key: address}
     severities: [critical, warning, info]
     cooldown: 1d
+    useProxy: true
   persistence:
     enabled: true
     existingClaim: advisor-history

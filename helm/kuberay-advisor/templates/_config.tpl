@@ -85,6 +85,9 @@ files:
 {{- $_ := set $notify "cooldown" $serve.notify.cooldown }}
 {{- end }}
 {{- end }}
+{{- if $serve.notify.useProxy }}
+{{- $_ := set $notify "use_proxy" true }}
+{{- end }}
 {{- $hosts := concat (ternary $serve.ingress.hosts list $serve.ingress.enabled) (ternary $serve.httpRoute.hostnames list $serve.httpRoute.enabled) }}
 {{- if and $notify $hosts (not (dig "notify" "service_url" "" $serve.config)) }}
 {{- if not (hasPrefix "*" (first $hosts)) }}

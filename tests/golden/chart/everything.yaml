@@ -353,6 +353,7 @@ data:
     service_url = "https://advisor.example.com"
     severities = ["critical", "warning", "info"]
     slack_url_file = "/var/run/secrets/kuberay-advisor/slack/url"
+    use_proxy = true
     webhook_url_file = "/var/run/secrets/kuberay-advisor/webhook/url"
 
     [store]
@@ -590,7 +591,7 @@ spec:
         team: ray
         tier: tools
       annotations:
-        checksum/config: 8b11e633a7a9b95d2eb897fe476b918740f4b271e7b34558e03a9fc12c898314
+        checksum/config: 2cc831dc7ae258f9b8ec36dffb36ed928b05aebb8071f77c3b5e457e7383d9a3
         example.com/owner: tools
     spec:
       serviceAccountName: advisor

@@ -76,6 +76,13 @@ def get_settings_error(text: str, tmp_path: Path) -> SettingsError:
     return error.value
 
 
+@pytest.mark.parametrize("given", ["yes", "", 1])
+def test_switch_is_true_or_false(given: object) -> None:
+    assert load_config(None, {}, {"notify.use_proxy": "False"}).notify.use_proxy is False
+    with pytest.raises(SettingsError, match="true or false"):
+        load_config(None, {}, {"notify.use_proxy": given})
+
+
 def test_defaults_are_loopback_with_a_no_operator_warning() -> None:
     config = load_config(None, {}, {})
     assert (config.listen.host, config.listen.is_loopback, config.login.is_needed) == ("127.0.0.1", True, False)

@@ -160,6 +160,36 @@ def test_notices_are_posted_as_json(url_file: Path) -> None:
     assert webhook.name == "webhook"
 
 
+class TestProxy:
+    def test_setting_sends_notices_through_the_proxy(self, url_file: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+        url = f"http://hooks.example/{SECRET}"
+        url_file.write_text(url)
+        environ = {"KUBERAY_ADVISOR_NOTIFY_SLACK_URL_FILE": str(url_file), "KUBERAY_ADVISOR_NOTIFY_USE_PROXY": "true"}
+        (settings,) = make_webhooks(load_config(None, environ, {}).notify)
+        with serve_webhook(statuses(200)) as proxy, run_sender(url_file, use_proxy=settings.use_proxy) as webhook:
+            monkeypatch.setenv("HTTP_PROXY", f"127.0.0.1:{proxy.server_address[1]}")
+            webhook.send([notice()])
+            until(lambda: webhook.figures.sent == 1)
+        assert proxy.received[0][0] == url
+
+    def test_failure_without_the_setting_names_it(self, url_file: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+        url_file.write_text(f"http://no..host/{SECRET}")
+        with serve_webhook(statuses(200)) as proxy:
+            monkeypatch.setenv("HTTP_PROXY", f"127.0.0.1:{proxy.server_address[1]}")
+            assert "notify.use_proxy" in send_until_dropped(url_file, attempts=1)
+        assert proxy.received == []
+
+    @pytest.mark.parametrize("scheme", ["http", "ftp"])
+    def test_failure_of_the_proxy_shows_no_secret(
+        self, url_file: Path, monkeypatch: pytest.MonkeyPatch, scheme: str
+    ) -> None:
+        url_file.write_text(f"https://{SECRET}.example/{SECRET}")
+        monkeypatch.setenv("HTTPS_PROXY", f"{scheme}://user:{SECRET}@127.0.0.1:{free_port()}")
+        error = send_until_dropped(url_file, attempts=1, use_proxy=True)
+        assert "HTTPS_PROXY" in error
+        assert SECRET.lower() not in error.lower()
+
+
 def test_slack_message_escapes_names(url_file: Path) -> None:
     hostile = "<!channel> & <http://evil|ok>\n\u202eCRITICAL"
     with serve_webhook(statuses(200)) as hook, run_sender(url_file, body=make_slack_body) as webhook:

@@ -15,9 +15,9 @@ from wsproto.events import BytesMessage
 
 from advisor.sources.kubernetes.api.client import ClientSettings, connect
 from advisor.sources.kubernetes.api.reader import KubeError
-from advisor.sources.net.http_client import Deadline
 from advisor.sources.net.http_url import HttpUrl
-from advisor.sources.net.sockets import Proxy, find_proxy
+from advisor.sources.net.proxies import Proxy, find_proxy
+from advisor.sources.net.transport.deadline import Deadline
 from tests.sources.kubernetes.port_forward_server import DATA, accept_port_forward
 from tests.sources.kubernetes.proxies import proxying
 from tests.sources.kubernetes.test_kubeconfig import write_context, write_plugin
@@ -159,6 +159,9 @@ class TestProxy:
             ("api.example", "pi.example", True),
             ("api.example", "api.example:443", False),
             ("api.example:6443", "api.example:443", True),
+            ("api.example:6443", ".example:6443", False),
+            ("192.0.2.7:9090", "192.0.2.7:9090", False),
+            ("192.0.2.7:9091", "192.0.2.7:9090", True),
             ("192.0.2.7", "192.0.2.0/24", False),
             ("192.0.2.7", "192.0.2.8,2001:db8::/32", True),
             ("[2001:db8::1]:6443", "[2001:db8::1]:6443", False),

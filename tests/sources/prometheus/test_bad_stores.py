@@ -22,7 +22,7 @@ from advisor.errors import (
     StoreUnreachableError,
 )
 from advisor.sources.metrics.scraping import Clock
-from advisor.sources.net.http_client import Deadline
+from advisor.sources.net.transport.deadline import Deadline
 from advisor.sources.prometheus.client import PrometheusClient, Query
 from advisor.sources.prometheus.http.failures import Failure, classify_exception
 from advisor.sources.prometheus.http.limits import Limits

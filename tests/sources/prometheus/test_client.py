@@ -14,6 +14,7 @@ from advisor.sources.prometheus.http.authentication import Access, Address
 from advisor.sources.prometheus.http.limits import Limits
 from advisor.sources.prometheus.http.secret import Secret
 from tests.messages import Mentions
+from tests.sources.kubernetes.proxies import proxying
 from tests.sources.prometheus.certificates import server_context
 from tests.sources.prometheus.conftest import Certificates
 from tests.sources.prometheus.stores import (
@@ -229,12 +230,24 @@ class TestIndex:
 
 
 class TestProxies:
-    def test_proxy_from_environment_is_used(self, monkeypatch: pytest.MonkeyPatch) -> None:
+    @pytest.mark.parametrize("variable", ["HTTP_PROXY", "http_proxy", "ALL_PROXY"])
+    def test_proxy_from_environment_is_used(self, monkeypatch: pytest.MonkeyPatch, variable: str) -> None:
         with serving(OK) as proxy:
-            monkeypatch.setenv("HTTP_PROXY", proxy.url)
+            monkeypatch.setenv(variable, proxy.url)
+            monkeypatch.setenv("NO_PROXY", "store.example:9091")
             with PrometheusClient("http://store.example:9090", Access(bearer_token=Secret("t"))) as client:
                 client.instant(UP, AT)
         assert proxy.requests[0].url == "http://store.example:9090/api/v1/query"
+
+    def test_insecure_also_skips_the_check_of_an_https_proxy(
+        self, monkeypatch: pytest.MonkeyPatch, certificates: Certificates
+    ) -> None:
+        context = server_context(certificates.server)
+        with serving(OK, tls=context) as store, proxying("https", store.server_address[1], context) as (url, tunnels):
+            monkeypatch.setenv("HTTPS_PROXY", url.replace("//", "//user:päss@"))
+            with PrometheusClient("https://store.example", Access(insecure=True)) as client:
+                assert client.instant(UP, AT).samples == 1
+        assert tunnels[0].startswith(b"CONNECT store.example:443 ")
 
     def test_unreachable_proxy_is_named_without_its_password(self, monkeypatch: pytest.MonkeyPatch) -> None:
         with serving(OK) as proxy:

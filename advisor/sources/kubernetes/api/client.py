@@ -35,7 +35,9 @@ from advisor.sources.kubernetes.api.server_clock import ServerClock
 from advisor.sources.kubernetes.api.transport import Transport
 from advisor.sources.kubernetes.kinds import PODS, Selection
 from advisor.sources.net.failures import FAILURES
-from advisor.sources.net.http_client import Deadline, Response, read_body
+from advisor.sources.net.http_client import read_body
+from advisor.sources.net.transport.deadline import Deadline
+from advisor.sources.net.transport.response import Response
 
 _LOG: Final = logging.getLogger(__name__)
 _T = TypeVar("_T")

@@ -14,7 +14,7 @@ from urllib.parse import quote
 
 from advisor.sources.kubernetes.api.exec_plugin import API_VERSIONS, run_plugin
 from advisor.sources.kubernetes.api.kubeconfig import AuthProvider, Cluster, ExecPlugin, User, read_pem
-from advisor.sources.net.sockets import format_basic_authorization
+from advisor.sources.net.proxies import format_basic_authorization
 
 _TOKEN_FILE_SECONDS: Final = 60.0
 """The kubelet replaces a Pod's token well before it expires; client-go also reads it again each minute."""

@@ -18,7 +18,7 @@ from wsproto.frame_protocol import CloseReason
 from wsproto.utilities import ProtocolError
 
 from advisor.sources.kubernetes.api.reader import KubeError, SilenceError, read_bounded
-from advisor.sources.net.http_client import Response
+from advisor.sources.net.transport.response import Response
 
 _DATA_CHANNEL: Final = 0
 _PORT_BYTES: Final = 2

@@ -11,7 +11,9 @@ import msgspec
 from advisor.errors import InputError
 from advisor.sources.net.backoff import retry_after_seconds
 from advisor.sources.net.failures import FAILURES, Hints, explain_failure
-from advisor.sources.net.http_client import BodyError, Deadline, Response, limit_size, read_body
+from advisor.sources.net.http_client import limit_size, read_body
+from advisor.sources.net.transport.deadline import Deadline
+from advisor.sources.net.transport.response import BodyError, Response
 from advisor.sources.text.json_text import JSON_ERRORS, decode_json
 
 LONGEST_LINE_BYTES = 16 * 1024 * 1024

@@ -18,10 +18,12 @@ from advisor.sources.kubernetes.api.credentials import Credential, Credentials, 
 from advisor.sources.kubernetes.api.kubeconfig import Cluster, ClusterAccess, User, read_pem
 from advisor.sources.kubernetes.api.reader import KubeError, make_failure
 from advisor.sources.net.failures import FAILURES
-from advisor.sources.net.http_client import Deadline, Headers, HttpClient, Response
+from advisor.sources.net.http_client import Headers, HttpClient
 from advisor.sources.net.http_url import HttpUrl
-from advisor.sources.net.sockets import Proxy, Route, find_proxy, format_basic_authorization
+from advisor.sources.net.proxies import Proxy, Route, find_proxy, format_basic_authorization
 from advisor.sources.net.tls import load_client_certificate, make_context
+from advisor.sources.net.transport.deadline import Deadline
+from advisor.sources.net.transport.response import Response
 
 _MAX_IDLE_CONNECTIONS: Final = 20
 

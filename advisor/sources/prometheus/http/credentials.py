@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from advisor.errors import SettingsError, StoreAccessError, make_install_hint
 from advisor.sources.metrics.scraping import Clock
-from advisor.sources.net.sockets import format_basic_authorization
+from advisor.sources.net.proxies import format_basic_authorization
 from advisor.sources.prometheus.http.authentication import TENANT_HEADER, Access
 from advisor.sources.prometheus.http.secret import (
     HEADER_VALUE,

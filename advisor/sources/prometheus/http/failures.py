@@ -10,7 +10,8 @@ from typing import Final
 
 from advisor.errors import StoreAccessError, StoreAnswerError, StoreError, StoreQueryError, StoreUnreachableError
 from advisor.sources.net.failures import Hints, explain_failure
-from advisor.sources.net.http_client import LONGEST, Deadline, make_plain
+from advisor.sources.net.http_client import LONGEST, make_plain
+from advisor.sources.net.transport.deadline import Deadline
 from advisor.sources.prometheus.http.credentials import SentHeaders
 from advisor.sources.prometheus.http.response_envelope import Envelope, decode_envelope
 from advisor.sources.text.json_text import JSON_ERRORS

@@ -7,7 +7,7 @@ from random import Random
 
 from advisor.sources.metrics.scraping import Clock
 from advisor.sources.net.backoff import Backoff
-from advisor.sources.net.http_client import Deadline
+from advisor.sources.net.transport.deadline import Deadline
 from advisor.sources.prometheus.http.failures import Failure
 
 _JITTER = (0.5, 1.0)

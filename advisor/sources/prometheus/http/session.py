@@ -17,8 +17,10 @@ from advisor.errors import StoreUnreachableError
 from advisor.sources.metrics.scraping import Clock
 from advisor.sources.net.backoff import retry_after_seconds
 from advisor.sources.net.failures import FAILURES
-from advisor.sources.net.http_client import REDIRECTS, BodyError, Deadline
+from advisor.sources.net.http_client import REDIRECTS
 from advisor.sources.net.http_url import resolve_redirect
+from advisor.sources.net.transport.deadline import Deadline
+from advisor.sources.net.transport.response import BodyError
 from advisor.sources.prometheus.http.credentials import Credentials
 from advisor.sources.prometheus.http.failures import (
     OK,

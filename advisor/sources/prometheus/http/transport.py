@@ -1,22 +1,24 @@
 """Sends the requests of prometheus-api-client's library with `HttpClient`, and measures their bodies."""
 
+import os
 import time
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from typing import cast
 
 from requests import PreparedRequest, Response
-from requests.utils import get_environ_proxies, select_proxy
 
-from advisor.sources.net.http_client import Deadline, HttpClient, decompress, limit_size, read_body_pieces
+from advisor.sources.net.http_client import HttpClient, decompress, limit_size, read_body_pieces
 from advisor.sources.net.http_url import HttpUrl
-from advisor.sources.net.sockets import Proxy, ProxyError, Route
+from advisor.sources.net.proxies import find_route
+from advisor.sources.net.transport.deadline import Deadline
 from advisor.sources.prometheus.http.limits import Limits
 from advisor.sources.prometheus.http.request_cost import Cost
 from advisor.sources.prometheus.http.tls import Trust
 
 
 class Transport:
-    """Sends prepared requests with a store's TLS settings, through the proxy that curl would use."""
+    """Sends prepared requests with a store's TLS settings, through the proxy of the environment."""
 
     def __init__(self, trust: Trust, limits: Limits) -> None:
         self._trust = trust
@@ -25,14 +27,12 @@ class Transport:
 
     def send(self, request: PreparedRequest, deadline: Deadline | None = None) -> Response:
         """Return the response, whose body is still to be read from ``raw``; errors as for `HttpClient.send`."""
-        address, limits = str(request.url), self._limits
-        url, proxy = HttpUrl.parse(address), select_proxy(address, get_environ_proxies(address, no_proxy=None))
-        tls = self._trust.context() if url.scheme == "https" else None
-        try:
-            route = Route(tls, proxy=Proxy.parse(proxy) if proxy else None)
-        except ValueError as error:
-            raise ProxyError from OSError(0, str(error))
-        deadline = deadline or limits.make_deadline(time.monotonic)
+        url = HttpUrl.parse(str(request.url))
+        route = find_route(url, None, _read_proxy_variables())
+        has_tls = url.scheme == "https" or (route.proxy is not None and route.proxy.url.scheme == "https")
+        if has_tls:
+            route = replace(route, tls=self._trust.context())
+        deadline = deadline or self._limits.make_deadline(time.monotonic)
         body = request.body.encode() if isinstance(request.body, str) else cast("bytes | None", request.body)
         response = Response()
         response.raw = raw = self._client.send(
@@ -45,6 +45,14 @@ class Transport:
     def close(self) -> None:
         """Abort running requests, and close all connections."""
         self._client.close()
+
+
+def _read_proxy_variables() -> dict[str, str]:
+    """Return the environment, with ALL_PROXY for each scheme that has no proxy of its own."""
+    environ = dict(os.environ)
+    fallback = environ.get("ALL_PROXY") or environ.get("all_proxy") or ""
+    # The names in lower case count last.
+    return {"http_proxy": fallback, "https_proxy": fallback} | environ
 
 
 def read_body(response: Response, most: int, cost: Cost, now: Callable[[], float], *, cut: bool = False) -> bytearray:
