@@ -37,6 +37,7 @@ from advisor.report.atomic_write import write_whole
 from advisor.report.rendering.json_report import render_fleet_json, render_json
 from advisor.sources.files.profiles import get_profile_file
 from advisor.sources.fleet_file import FleetEntry, file_stem
+from advisor.sources.text.masking import mask_result
 from advisor.sources.text.text_stream import make_read_error
 
 REPORT_FORMS: Final = {"markdown": ".md", "html": ".html", "text": ".txt"}
@@ -177,7 +178,7 @@ def load_state(folder: Path) -> Fleet | None:
     except OSError as error:
         raise make_read_error(path, error) from error
     try:
-        return msgspec.json.decode(data, type=Fleet)
+        return msgspec.json.decode(mask_result(data), type=Fleet)
     except (msgspec.DecodeError, UnicodeDecodeError) as error:
         raise InputFormatError(f"is no result of a fleet: {error}", where=str(path), hint=_HINT) from error
 

@@ -32,6 +32,7 @@ from advisor.service.state.notices import Notice, Notifier, SentNotice, is_notic
 from advisor.service.store.errors import StoreReadError, StoreWriteError
 from advisor.service.store.store import Store
 from advisor.sources.metrics.exposition_parser import Exposition
+from advisor.sources.text.masking import mask_result
 
 _LOG: Final = logging.getLogger(__name__)
 
@@ -235,7 +236,7 @@ def load_sent_notices(store: Store) -> dict[str, dict[str, SentNotice]]:
     known = {}
     for operator, data in store.get_sent_notices().items():
         try:
-            known[operator] = {key: sent for key, sent in _SENT.decode(data).items() if is_notice_key(key)}
+            known[operator] = {key: sent for key, sent in _SENT.decode(mask_result(data)).items() if is_notice_key(key)}
         except msgspec.MsgspecError as error:
             _LOG.warning("%s: its sent notices cannot be read, so some may be sent again: %s", operator, error)
     return known

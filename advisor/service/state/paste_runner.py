@@ -16,6 +16,7 @@ from advisor.model.report import Report
 from advisor.service.background import run_in_worker
 from advisor.sources.forms import FileSpec
 from advisor.sources.specs import SourceSpec
+from advisor.sources.text.unnamed_file import create_unnamed_file
 
 MAX_PASTE_BYTES: Final = 500_000
 """Below the size from which the HTTP server buffers a request in a file."""
@@ -27,12 +28,23 @@ _MAX_ACCEPTED: Final = 3
 _RETRY_SECONDS: Final = 5.0
 
 
-def _analyse_file(path: Path) -> Report:
-    """Analyse a file; runs in the worker process."""
+def _analyse_text(task: tuple[Path, str]) -> Report:
+    """Analyse a text as the file of that path; runs in the worker process."""
+    path, text = task
     os.nice(_NICE)
-    # The parent removes this folder, so nothing stays even if this process is killed.
+    # The parent removes this folder, also if this process is killed.
     tempfile.tempdir = str(path.parent)
-    return make_report(open_source(SourceSpec(None, (FileSpec(path),), Setup())), Options())
+    with create_unnamed_file(path):
+        try:
+            path.write_text(text, encoding="utf-8", errors="replace")
+        except OSError as error:
+            raise _make_write_error(error) from error
+        return make_report(open_source(SourceSpec(None, (FileSpec(path),), Setup())), Options())
+
+
+def _make_write_error(error: OSError) -> OutputError:
+    message = f"the paste cannot be analysed: {error.strerror or error}"
+    return OutputError(message, hint="give the service a writable temporary folder")
 
 
 class PasteRunner:
@@ -64,15 +76,13 @@ class PasteRunner:
             with self._running, tempfile.TemporaryDirectory(prefix="kuberay-advisor-") as folder:
                 return self._run(Path(folder, _NAME), text)
         except OSError as error:
-            message = f"the paste cannot be analysed: {error.strerror or error}"
-            raise OutputError(message, hint="give the service a writable temporary folder") from error
+            raise _make_write_error(error) from error
         finally:
             self._accepted.release()
 
     def _run(self, path: Path, text: str) -> Report:
-        path.write_text(text, encoding="utf-8", errors="replace")
         try:
-            return run_in_worker(_analyse_file, path, self._seconds)
+            return run_in_worker(_analyse_text, (path, text), self._seconds)
         except AdvisorError as error:
             error.where = error.where.replace(f"{path.parent}{os.sep}", "")
             raise

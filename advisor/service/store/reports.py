@@ -17,6 +17,7 @@ from advisor.service.store import compression
 from advisor.service.store.errors import StoreReadError, UnreadableRows
 from advisor.service.store.records import ChangeRow, FailureRow, OperatorStatus, RecentVerdict, ReportRow
 from advisor.service.store.retention import HOUR, REPORTS_AN_HOUR, Retention
+from advisor.sources.text.masking import mask_result
 
 _BASE_SECONDS: Final = 86_400.0
 """Deltas use one base for at most a day, so that it is not kept much longer than its own report."""
@@ -95,7 +96,7 @@ def add_report(
 
 
 def document(connection: sqlite3.Connection, report_id: int) -> bytes | None:
-    """Return the document of a report, None without such a report."""
+    """Return the masked document of a report, None without such a report."""
     stored = connection.execute(
         "SELECT base, data FROM documents WHERE report_id = ? AND EXISTS (SELECT 1 FROM reports WHERE id = report_id)",
         (report_id,),
@@ -105,9 +106,9 @@ def document(connection: sqlite3.Connection, report_id: int) -> bytes | None:
     base, data = stored
     try:
         if base is None:
-            return compression.unpack(data)
+            return mask_result(compression.unpack(data))
         (base_data,) = connection.execute("SELECT data FROM documents WHERE report_id = ?", (base,)).fetchone()
-        return compression.unpack_against(compression.unpack(base_data), data)
+        return mask_result(compression.unpack_against(compression.unpack(base_data), data))
     except (TypeError, ValueError, zlib.error) as error:
         raise StoreReadError(f"the document of report {report_id} is damaged") from error
 
@@ -243,7 +244,7 @@ def get_last_measured(connection: sqlite3.Connection) -> list[tuple[str, bytes]]
     readable = []
     for name, measured in rows:
         with suppress(zlib.error):
-            readable.append((name, compression.unpack(measured)))
+            readable.append((name, mask_result(compression.unpack(measured))))
     return readable
 
 
@@ -262,7 +263,7 @@ def changes(
 
     def unpacked(change_id: int, name: str, data: bytes | None) -> bytes | None:
         try:
-            return None if data is None else compression.unpack(data)
+            return None if data is None else mask_result(compression.unpack(data))
         except zlib.error as error:
             unreadable.add("changes", change_id, error, operator=name)
             return None
@@ -302,16 +303,21 @@ def _pack(connection: sqlite3.Connection, last: int | None, time: float, text: b
 
 
 def _verdict(data: bytes) -> FleetVerdict:
-    return _decode(_VERDICT, data)
+    return _decode(_VERDICT, _mask(data))
 
 
 def _failure(failure_id: int, operator: str, data: bytes, unreadable: UnreadableRows) -> FleetFailure:
     """Decode a failure; an unreadable one still counts as a failure."""
     try:
-        return _decode(_FAILURE, data)
+        return _decode(_FAILURE, _mask(data))
     except StoreReadError as error:
         unreadable.add("failures", failure_id, error, operator=operator)
         return FleetFailure(error="the stored reason cannot be read", where="", hint="", exit_code=3)
+
+
+def _mask(column: bytes | str) -> bytes:
+    """Mask a stored result; SQLite returns text for one that was edited by hand."""
+    return mask_result(column.encode() if isinstance(column, str) else column)
 
 
 def _decode(decoder: "msgspec.json.Decoder[_Decoded]", data: bytes) -> _Decoded:

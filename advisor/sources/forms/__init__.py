@@ -13,6 +13,7 @@ from typing import Final, NamedTuple, cast
 from advisor.errors import AdvisorError, InputError
 from advisor.sources.forms.contents import Contents, FileForm, InputFile
 from advisor.sources.text.text_stream import copy_stream, make_read_error
+from advisor.sources.text.unnamed_file import create_unnamed_file
 
 FORMS: Final = (
     "facts",
@@ -46,7 +47,7 @@ def open_files(files: Sequence[FileSpec]) -> Iterator[Contents]:
         contents = Contents()
         for spec in files:
             try:
-                contents += read_file(_make_input_file(spec, Path(scratch)), spec.form)
+                contents += read_file(_make_input_file(spec, Path(scratch), stack), spec.form)
             except InputError as error:
                 contents = replace(contents, errors=(*contents.errors, error))
         try:
@@ -83,13 +84,14 @@ def _get_form(name: str) -> FileForm:
     return cast("FileForm", import_module(f"{__name__}.{name}"))
 
 
-def _make_input_file(spec: FileSpec, scratch: Path) -> InputFile:
-    """Return the file, or a copy of it if it is a pipe."""
+def _make_input_file(spec: FileSpec, scratch: Path, stack: ExitStack) -> InputFile:
+    """Return the file, or a copy of it if it is a pipe; ``stack`` removes the copy."""
     is_stdin = str(spec.path) in ("-", "/dev/stdin")
     try:
         if spec.is_stored or not (is_stdin or spec.path.exists()):
             return InputFile(spec.path)
         copy = Path(mkdtemp(dir=scratch)) / ("standard input" if is_stdin else spec.path.name)
+        stack.enter_context(create_unnamed_file(copy))
         with nullcontext(sys.stdin.buffer) if is_stdin else spec.path.open("rb") as pipe:
             copy_stream(pipe, copy)
     except OSError as error:

@@ -40,6 +40,7 @@ from advisor.knowledge.logs import (
 from advisor.model.inputs.source_data import LogRecord, Subject
 from advisor.sources.logs.log_envelope import EnvelopeRemover
 from advisor.sources.text.log_time import LogClock, parse_delay
+from advisor.sources.text.masking import mask_secrets
 
 BACKOFF = "requeue"
 """Detail of an end after which the key is requeued with backoff."""
@@ -62,7 +63,7 @@ _POD_DELETED_MESSAGES = ("Randomly deleting Pod", "Deleted worker Pod for RayClu
 _THROTTLES = tuple((throttle, re.compile(throttle.pattern)) for throttle in THROTTLE_MESSAGES)
 _THROTTLE_PREFIXES = tuple(throttle.prefix for throttle in THROTTLE_MESSAGES)
 _SURROGATES = re.compile("[\ud800-\udfff]")
-_SHOWN_BYTES = 80
+_SHOWN_CHARACTERS = 80
 _CACHE_SIZE, _HEAD_CACHE_SIZE = 4096, 16
 """Cache sizes for owners and messages, and for the text before the time; a log has few at a time."""
 
@@ -246,7 +247,7 @@ class LogParser:
     @property
     def reason(self) -> str:
         """Why lines were skipped, with the first one."""
-        first = self._first_unreadable[:_SHOWN_BYTES].decode("utf-8", "replace")
+        first = mask_secrets(self._first_unreadable.decode("utf-8", "replace"))[:_SHOWN_CHARACTERS]
         return f"no lines of an operator's log, the first is {first!a}"
 
     def records(self, lines: Iterable[bytes]) -> Iterator[LogRecord]:
@@ -377,6 +378,6 @@ def _make_record(time: float, owner: _Owner, meaning: _Meaning) -> LogRecord:
         name=owner.name,
         reconcile_id=owner.reconcile_id,
         delay_seconds=meaning.delay_seconds,
-        detail=meaning.detail,
+        detail=meaning.detail and mask_secrets(meaning.detail),
         exact=meaning.exact,
     )

@@ -107,7 +107,7 @@ class LogErrors:
         level = _get_text(fields, "level").lower()
         match = match_statement(statement)
         if match is None:
-            self._count_harmless(explain_harmless(statement) or "", text)
+            self._count_harmless(explain_harmless(statement) or "", statement.message)
         elif (level in ERROR_LEVELS and " " in text) or _is_failure(match, level, has_error=bool(error)):
             self._add_error(self._make_record(Subject.ERROR, key, reconcile_id, statement.message), match)
 

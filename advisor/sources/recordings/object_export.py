@@ -14,11 +14,14 @@ from typing import Any, Final, cast
 import msgspec
 
 from advisor.model.inputs.source_data import ObjectChange
+from advisor.model.reason import Statement
 from advisor.sources.kubernetes.objects.statuses import PodStatus, RayStatus
 from advisor.sources.text.json_text import JsonLineParser, decode_json, list_json_documents
 from advisor.sources.text.log_time import SECONDS_BELOW, to_seconds, to_unix_seconds
+from advisor.sources.text.masking import mask_secrets
 from advisor.sources.text.text_stream import LineReader
 
+SNAPSHOT_NOTE: Final = "lists objects at one time, so deleted ones and earlier states are missing"
 _FRONT: Final = re.compile(rb'\{"t":\s*\d')
 _MAX_DOCUMENT_BYTES: Final = 64 << 20
 _YAML: Final = re.compile(rb"(?:---|apiVersion:|kind:|items:|- apiVersion:)")
@@ -48,10 +51,27 @@ class ChangeParser(JsonLineParser[ObjectChange]):
         self.unit = "seconds"
 
     def _check(self, record: ObjectChange) -> ObjectChange:
+        record = _mask_change(record)
         if record.t < SECONDS_BELOW:
             return record
         time, self.unit = to_seconds(record.t)
         return msgspec.structs.replace(record, t=time)
+
+
+def _mask_change(change: ObjectChange) -> ObjectChange:
+    """Mask the messages, which earlier releases recorded as they were."""
+    if change.statements:
+        change = msgspec.structs.replace(change, statements=tuple(map(_mask_statement, change.statements)))
+    if change.details and change.details.work_message:
+        details = msgspec.structs.replace(change.details, work_message=mask_secrets(change.details.work_message))
+        change = msgspec.structs.replace(change, details=details)
+    return change
+
+
+def _mask_statement(statement: Statement) -> Statement:
+    # Before KubeRay 1.2, a RayCluster's reason is a whole error.
+    reason, message = mask_secrets(statement.reason), mask_secrets(statement.message)
+    return msgspec.structs.replace(statement, reason=reason, message=message)
 
 
 class ChangeLines:

@@ -1,5 +1,6 @@
 """Writer of recordings: metrics, then log and objects (docs/formats.md)."""
 
+import json
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, fields, replace
@@ -15,8 +16,9 @@ from advisor.sources.logs.operator_log import LogParser
 from advisor.sources.metrics.exposition_parser import Exposition
 from advisor.sources.metrics.openmetrics_writer import GzipLines, SampleSpool, write_series
 from advisor.sources.metrics.scraping import ScrapePlan, ScrapeSummary
-from advisor.sources.recordings.object_export import ChangeLines, ChangeParser
+from advisor.sources.recordings.object_export import SNAPSHOT_NOTE, ChangeLines, ChangeParser
 from advisor.sources.recordings.pseudonyms import Pseudonyms, anonymise_args, anonymise_version
+from advisor.sources.text.masking import mask_file, mask_json
 from advisor.sources.text.text_stream import LineReader
 
 _METRICS, _LOG, _OBJECTS, _SETUP = "metrics.om.gz", "operator.log.gz", "objects.jsonl.gz", "setup.json"
@@ -143,7 +145,7 @@ class Recorder:
         version = details.version or version
         setup = {
             "version": anonymise_version(version) if hidden else version,
-            "args": list(anonymise_args(details.args) if hidden else details.args),
+            "args": list(anonymise_args(details.args)) if hidden else json.loads(mask_json(json.dumps(details.args))),
             "start": start,
             "end": end,
             "scrape_interval_seconds": interval,
@@ -162,10 +164,10 @@ class Recorder:
         # Objects first: their names may occur in texts of the log.
         if details.objects is not None:
             objects = details.objects
-            self._write(_OBJECTS, objects, self._changes(objects, names) if names else self._text(objects))
+            self._write(_OBJECTS, objects, self._changes(objects, names) if names else self._masked_changes(objects))
         if details.log is not None:
             log = details.log
-            self._write(_LOG, log, self._records(log, names) if names else self._text(log))
+            self._write(_LOG, log, self._records(log, names) if names else self._masked_log(log))
 
     def _write(self, name: str, source: Path, lines: Iterator[str]) -> None:
         target = GzipLines(self._folder / name)
@@ -176,13 +178,22 @@ class Recorder:
         finally:
             target.close()
 
-    def _text(self, path: Path) -> Iterator[str]:
-        """Read the lines of a plain or compressed file."""
+    def _masked_log(self, path: Path) -> Iterator[str]:
         reader = LineReader(path)
-        for line in reader:
-            yield line.decode("utf-8", "replace")
+        return self._mask(reader, reader)
+
+    def _masked_changes(self, path: Path) -> Iterator[str]:
+        """Yield object changes; of kubectl's output only these are kept, since a spec has the values of variables."""
+        reader = LineReader(path)
+        lines = ChangeLines(reader)
+        yield from self._mask(reader, reader.with_rest(lines))
+        if lines.is_snapshot:
+            self.problems.append(f"{path}: {SNAPSHOT_NOTE}")
+
+    def _mask(self, reader: LineReader, lines: Iterable[bytes]) -> Iterator[str]:
+        yield from mask_file(line.decode("utf-8", "replace") for line in lines)
         if reader.problem is not None:
-            self.problems.append(f"{path}: {reader.problem}")
+            self.problems.append(f"{reader.path}: {reader.problem}")
 
     def _changes(self, path: Path, names: Pseudonyms) -> Iterator[str]:
         reader, parser = LineReader(path), ChangeParser()

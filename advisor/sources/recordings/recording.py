@@ -25,9 +25,10 @@ from advisor.sources.logs.log_envelope import LOG_LIMIT, oldest_first
 from advisor.sources.logs.operator_log import LogParser
 from advisor.sources.metrics.metrics_export import sample_lines
 from advisor.sources.metrics.openmetrics_reader import read_openmetrics
-from advisor.sources.recordings.object_export import ChangeLines, ChangeParser
+from advisor.sources.recordings.object_export import SNAPSHOT_NOTE, ChangeLines, ChangeParser
 from advisor.sources.text.json_text import JSON_ERRORS, JsonLineParser
 from advisor.sources.text.log_time import SECONDS_BELOW
+from advisor.sources.text.masking import mask_secrets
 from advisor.sources.text.text_stream import LineLimit, LineReader, make_read_error, plain_text
 
 _TAIL_LINES: Final = 2000
@@ -67,7 +68,10 @@ class _RecordParser(JsonLineParser[LogRecord]):
         super().__init__(LogRecord)
 
     def _check(self, record: LogRecord) -> LogRecord | None:
-        return record if 0.0 <= record.time < SECONDS_BELOW else None
+        if not 0.0 <= record.time < SECONDS_BELOW:
+            return None
+        # Sidecars of earlier releases serve errors unmasked.
+        return msgspec.structs.replace(record, detail=mask_secrets(record.detail)) if record.detail else record
 
 
 def _can_parse(path: Path, parser: _Parser[LogRecord]) -> bool:
@@ -177,7 +181,7 @@ class RecordingSource:
             lines = ChangeLines(reader)
             yield from self._records(path, reader, lines, parser)
             if lines.is_snapshot:
-                self._note(path, "lists objects at one time, so deleted ones and earlier states are missing")
+                self._note(path, SNAPSHOT_NOTE)
             if parser.unit != "seconds":
                 self._note(path, f"times are in {parser.unit}, and were read as such")
         self.object_changes = parser.lines - parser.unreadable

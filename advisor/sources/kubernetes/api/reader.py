@@ -15,6 +15,7 @@ from advisor.sources.net.http_client import limit_size, read_body
 from advisor.sources.net.transport.deadline import Deadline
 from advisor.sources.net.transport.response import BodyError, Response
 from advisor.sources.text.json_text import JSON_ERRORS, decode_json
+from advisor.sources.text.masking import mask_secrets
 
 LONGEST_LINE_BYTES = 16 * 1024 * 1024
 """A line of a watch is one object, which etcd limits to about 1.5 MB."""
@@ -193,4 +194,6 @@ class Status(msgspec.Struct):
 
 def _message(text: bytes) -> str:
     status = decode_json(text, Status)
-    return " ".join(text[:200].decode("utf-8", "replace").split()) if status is None else status.message
+    if status is not None:
+        return mask_secrets(status.message)
+    return " ".join(mask_secrets(text.decode("utf-8", "replace"))[:200].split())

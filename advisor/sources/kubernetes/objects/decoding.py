@@ -33,6 +33,7 @@ from advisor.sources.kubernetes.objects.statuses import (
 )
 from advisor.sources.kubernetes.objects.unknown_fields import find_unknown_fields
 from advisor.sources.text.json_text import JSON_ERRORS, decode_json
+from advisor.sources.text.masking import mask_secrets
 
 _DIGEST_BYTES = 8
 _MAX_UNKNOWN = 5
@@ -406,4 +407,4 @@ def _writers(managed: list[_ManagedFields] | None) -> tuple[Writer, ...]:
 
 def _error(body: msgspec.Raw) -> KubeError:
     status = decode_json(body, Status) or Status(message="an invalid error")
-    return KubeError(f"the watch has ended: {status.message or status.reason}", status=status.code)
+    return KubeError(f"the watch has ended: {mask_secrets(status.message) or status.reason}", status=status.code)

@@ -12,6 +12,7 @@ from advisor.model.reason import Statement, StatementSource
 from advisor.model.start import PodStart
 from advisor.reasons.components import kueue, raycluster, rayjob, rayservice
 from advisor.sources.logs.ray.error_lines import shorten_message
+from advisor.sources.text.masking import mask_secrets
 
 MAX_MESSAGE_CHARACTERS: Final = 4096
 """Longer messages are cut: a Serve application's can hold a whole log."""
@@ -32,7 +33,8 @@ def to_timestamp(time: datetime | None) -> float | None:
 
 
 def cut_message(message: str) -> str:
-    """Return the message, or its beginning and end if it is too long to keep."""
+    """Return a message as it may be kept: masked, and without its middle if it is too long."""
+    message = mask_secrets(message)
     half = MAX_MESSAGE_CHARACTERS // 2
     return message if len(message) <= MAX_MESSAGE_CHARACTERS else f"{message[:half]} [...] {message[-half:]}"
 

@@ -11,7 +11,8 @@ from itertools import takewhile
 from typing import Final
 
 from advisor.knowledge.ray_errors import ANY_KNOWN
-from advisor.sources.logs.ray.log_lines import MAX_QUOTED_CHARACTERS, LogLine, mask_secrets, parse_lines, quote_line
+from advisor.sources.logs.ray.log_lines import MAX_QUOTED_CHARACTERS, LogLine, parse_lines, quote_line
+from advisor.sources.text.masking import mask_secrets
 
 MAX_QUOTED_LINES: Final = 3
 _MAX_CHARACTERS_OF_THREE: Final = 230
@@ -123,9 +124,10 @@ def _find_last_error(lines: Sequence[LogLine], *, has_failed: bool) -> list[LogL
 @lru_cache(maxsize=64)
 def shorten_message(message: str) -> str:
     """Return a status message of Ray without its logs and tracebacks: its first line, and those of the error."""
+    message = mask_secrets(message)
     texts = message.rstrip().splitlines()
     if len(texts) <= MAX_QUOTED_LINES:
-        return mask_secrets(message)
+        return message
     lines = parse_lines(texts[:1] + texts[1:][-_MAX_MESSAGE_LINES:])
     first = quote_line(lines[0].text)
     errors = find_error(lines[1:], has_failed=True)

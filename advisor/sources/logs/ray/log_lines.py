@@ -12,10 +12,10 @@ import msgspec
 
 from advisor.sources.text.json_text import decode_json
 from advisor.sources.text.log_time import parse_iso_time
+from advisor.sources.text.masking import mask_lines, mask_secrets
 
 MAX_QUOTED_CHARACTERS: Final = 360
 _MAX_LINE_CHARACTERS: Final = 4000
-_MASK: Final = "***"
 _CONTROL: Final = re.compile(
     r"(?:\x1b|\\x1b|\\u001b|\\033|\ufffd|\^\[)\[[\d;?]{0,20}[A-Za-z]|\[\d{1,2}m(?![\]a-z])|[\x00-\x08\x0b-\x1f\x7f-\x9f]"
 )
@@ -51,25 +51,6 @@ _LEVELS: Final = {
     "SUCC": "I",
     "VINFO": "I",
 }
-_SENSITIVE_NAME: Final = (
-    r"(?:token|secret|credentials?|signature|\bsig|(?:api|access|secret|private|account)[_-]?key(?:_id)?)"
-)
-_VALUE: Final = r"""(?:\\?"[^"]*"|'[^']*'|[^\s,;&'"]+)"""
-_SECRETS: Final = re.compile(
-    "|".join(
-        (
-            r"(://)[^/\s]+(?=@)",
-            rf"""((?:password|passwd|passphrase|requirepass|_pwd|_pass)\\?["']?\s?[=:]\s?){_VALUE}""",
-            rf"""(--[\w-]{{0,30}}(?:password|token|secret|key)(?:["'],)? ){_VALUE}""",
-            rf"""({_SENSITIVE_NAME}(?:\s?=\s?|\\?["']\s?:\s?|: (?=["']|[^\s]{{0,40}}\d|\S{{16}}))){_VALUE}""",
-            r"(\b(?:bearer|basic|token) )(?=[\w.~+/=-]{0,40}[\d=])[\w.~+/=-]{8,}",
-            r"(authorization\W{1,4}(?:bearer|basic|token) )[\w.~+/=-]+",
-            r"()\b(?-i:eyJ[\w-]{8,}\.[\w.-]+|(?:hf_|gh[pousr]_|github_pat_|glpat-|sk-|xox[abp]-|A[KS]IA|AIza)[\w-]{16,})",
-        )
-    ),
-    re.IGNORECASE,
-)
-"""Each alternative has one group: what stays before the secret."""
 
 
 class LogLine(NamedTuple):
@@ -84,11 +65,12 @@ class LogLine(NamedTuple):
 
 
 def parse_lines(lines: Iterable[str]) -> list[LogLine]:
-    """Parse lines; one without a time has that of the line before."""
+    """Parse and mask lines; one without a time has that of the line before."""
     parsed: list[LogLine] = []
     time, has_kubelet_times = None, False
     for line in lines:
-        text = _CONTROL.sub("", line[:_MAX_LINE_CHARACTERS]).rstrip()
+        whole = mask_secrets(line) if len(line) > _MAX_LINE_CHARACTERS else line  # a cut may part a value from its name
+        text = _CONTROL.sub("", whole[:_MAX_LINE_CHARACTERS]).rstrip()
         if container := _CONTAINER.match(text):
             text = text[container.end() :]
         if kubelet := _KUBELET.match(text):
@@ -99,7 +81,8 @@ def parse_lines(lines: Iterable[str]) -> list[LogLine]:
         time = time if has_kubelet_times or not stamp else _parse_time(stamp) or time
         is_untimed = relay is not None and not stamp and not has_kubelet_times  # it may be much later
         parsed.append(LogLine(text, _LEVELS.get(level, level[:1]), None if is_untimed else time))
-    return parsed
+    masked = mask_lines([line.text for line in parsed])
+    return [LogLine(text, line.level, line.time) for line, text in zip(parsed, masked, strict=True)]
 
 
 class _Entry(msgspec.Struct):
@@ -123,11 +106,6 @@ def _split_prefix(text: str) -> tuple[str, str, str]:
 
 def _parse_time(stamp: str) -> float | None:
     return parse_iso_time(stamp) if "2001" <= stamp[:4] < "2200" else None
-
-
-def mask_secrets(text: str) -> str:
-    """Replace tokens, passwords, and the credentials and signatures of URLs."""
-    return _SECRETS.sub(lambda secret: secret[secret.lastindex or 0] + _MASK, text)
 
 
 def quote_line(text: str, limit: int = MAX_QUOTED_CHARACTERS) -> str:

@@ -12,6 +12,7 @@ from advisor.sources.pastes.kubectl.documents import find_documents
 from advisor.sources.pastes.kubectl.manifests import read_tree
 from advisor.sources.pastes.kubectl.parts import PastedEvent, PastedObject
 from advisor.sources.pastes.text import Command, join_wrapped
+from advisor.sources.text.masking import mask_lines
 
 _UNKNOWN: Final = ObjectId("", "", "")
 _MANIFEST_START: Final = re.compile(r"(?:apiVersion|kind|status|metadata):|Name:\s")
@@ -38,7 +39,10 @@ def is_output_start(line: str) -> bool:
 
 
 class KubectlOutput:
-    """Collects the objects and Events of all blocks; ``other_lines`` has the rest, with "" between paragraphs."""
+    """Collects the objects and Events of all blocks; ``other_lines`` has the rest.
+
+    Those lines are masked, and have "" between paragraphs.
+    """
 
     def __init__(self) -> None:
         self.objects: list[PastedObject] = []
@@ -64,7 +68,7 @@ class KubectlOutput:
         self._subject = ObjectId(command.kind if is_about_one else "", command.namespace, command.name)
         if command.verb == "logs":
             self.containers[self._subject] = command.container
-        header, index, first_event = "", 0, len(self.events)
+        header, index, first_event, first_other = "", 0, len(self.events), len(self.other_lines)
         table: list[PastedObject] = []  # the rows since the last line of another form
         pending: list[str] = []
         while index < len(lines):
@@ -97,8 +101,15 @@ class KubectlOutput:
                 first_event = len(self.events)
         self.objects += pod_rows.list_extra_heads(table)
         yield from self._read_structure(pending)
+        self._mask_other_lines(first_other, lines)
         self.other_lines.append((BLOCK_END, self._subject))
         self.events[first_event:] = events.name_subject(self.events[first_event:])
+
+    def _mask_other_lines(self, first: int, block: Sequence[str]) -> None:
+        """Mask the lines as part of their block, since a value's name may be in a line that another reader took."""
+        if any(line for line, _ in self.other_lines[first:]):
+            masked = {line: hidden for line, hidden in zip(block, mask_lines(block), strict=True) if hidden != line}
+            self.other_lines[first:] = [(masked.get(line, line), subject) for line, subject in self.other_lines[first:]]
 
     def _add_event(self, event: PastedEvent, lines: Sequence[str], index: int) -> int:
         """Add an Event with the rest of its message; return the index of the next line."""

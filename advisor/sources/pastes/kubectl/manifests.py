@@ -16,6 +16,7 @@ from advisor.sources.kubernetes.objects.decoding import ObjectDecoder
 from advisor.sources.pastes import names
 from advisor.sources.pastes.kubectl.parts import PastedEvent, PastedObject
 from advisor.sources.text.log_time import STAMP, parse_iso_time
+from advisor.sources.text.masking import mask_secrets
 
 _MARKS: Final = {
     "RayJob": {"jobDeploymentStatus", "jobStatus", "jobId"},
@@ -201,7 +202,7 @@ def _get_memory_limit(container: dict[str, Any]) -> float | None:
 def _list_group_statements(status: dict[str, Any]) -> Iterator[Statement]:
     if status.get("phase") in _WAITING_PHASES and status:
         conditions = [item for item in _as_list(status.get("conditions")) if item.get("type") == "Unschedulable"]
-        message = _as_text(conditions[-1].get("message")) if conditions else ""
+        message = mask_secrets(_as_text(conditions[-1].get("message"))) if conditions else ""
         if message or "phase" in status:
             yield Statement(source=StatementSource.STATUS, reason="PodGroup", message=message or status["phase"])
 

@@ -15,6 +15,7 @@ from advisor.sources.net.transport.deadline import Deadline
 from advisor.sources.prometheus.http.credentials import SentHeaders
 from advisor.sources.prometheus.http.response_envelope import Envelope, decode_envelope
 from advisor.sources.text.json_text import JSON_ERRORS
+from advisor.sources.text.masking import mask_secrets
 
 OK: Final = 200
 OVERLOADED: Final = frozenset({429, 502, 503, 504})
@@ -91,7 +92,7 @@ class ReceivedResponse:
 
     def format_text(self, text: str, longest: int = LONGEST) -> str:
         """Return a text of the response for display; secrets are removed first, as truncation could split one."""
-        return make_plain(self.clean(text), longest)
+        return make_plain(mask_secrets(self.clean(text)), longest)
 
     @property
     def quote(self) -> str:

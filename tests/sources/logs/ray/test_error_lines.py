@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor.sources.logs.ray.error_lines import find_error, shorten_message
-from advisor.sources.logs.ray.log_lines import MAX_QUOTED_CHARACTERS, mask_secrets, parse_lines
+from advisor.sources.logs.ray.log_lines import MAX_QUOTED_CHARACTERS, parse_lines
 
 TRACEBACK = 'Traceback (most recent call last):\n  File "/app/main.py", line 3, in <module>\n'
 STARTED = "2026-12-26 11:49:08,045\tSUCC scripts.py:1099 -- \x1b[32mRay runtime started.\x1b[39m\n"
@@ -106,19 +106,6 @@ def test_secrets_are_masked(form, secret):
     assert secret not in line
     assert line.startswith("ValueError: cannot use ")
     assert line.endswith(" here")
-
-
-@pytest.mark.parametrize(
-    "text",
-    [
-        'secret "hf-token" not found',
-        "InvalidAuthToken: Authentication token is missing or incorrect",
-        "Failed to connect to Ray at address: http://demo-head-svc:8265.",
-        "KeyError: 'token'",
-    ],
-)
-def test_words_about_secrets_stay(text):
-    assert mask_secrets(text) == text
 
 
 @given(

@@ -1,0 +1,73 @@
+"""Masks logs and JSON so that they can still be parsed; everything but the secrets stays as it was written."""
+
+import json
+import re
+from collections.abc import Iterable, Iterator
+from itertools import groupby, islice
+from typing import Final
+
+from advisor.sources.text.masking.plain_text import find_secrets, mask_lines, mask_secrets, may_have_secret
+from advisor.sources.text.masking.values import MASK
+
+_MAX_LINES: Final = 10_000
+"""Lines of plain text that are masked as one text."""
+_STRING: Final = r'"(?:[^"\\]++|\\.)*+"?'
+_SCALAR: Final = re.compile(rf"{_STRING}|[\w.+-]++")
+_NAME: Final = re.compile(r'"?[\w.-]*+=?"?')
+_QUOTING_FIELD: Final = re.compile(
+    rf'("(?:message|error|verdict|title|summary|text|answer|detail|reason|fix|next_step)": ?)({_STRING})'.encode()
+)
+"""The fields of a result that may quote other programs. Its patches are not among them: they must work as they are."""
+
+
+def mask_file(lines: Iterable[str]) -> Iterator[str]:
+    """Mask the lines of a log: plain text, JSON, or JSON after a time or a message."""
+    for has_json, group in groupby(lines, key=lambda line: line.endswith("}") and '{"' in line):
+        if has_json:
+            for line in group:
+                text, brace, fields = line.partition('{"')
+                yield mask_secrets(text) + mask_json(brace + fields)
+        else:
+            while block := list(islice(group, _MAX_LINES)):
+                yield from mask_lines(block)
+
+
+def mask_json(text: str) -> str:
+    """Mask another program's JSON: the secrets within each string, and the values that their keys give away."""
+    if not may_have_secret(text):
+        return text
+    # What a string says must not be taken for the structure around it.
+    structure = _SCALAR.sub(lambda scalar: _blank_out(scalar[0]), text)
+    starts = {start for start, _ in find_secrets(structure)}
+
+    def mask_scalar(scalar: re.Match[str]) -> str:
+        is_string = scalar[0].startswith('"')
+        if scalar.start() + is_string in starts and not text.startswith(":", scalar.end()):
+            return f'"{MASK}"'
+        return _mask_string(scalar[0]) if is_string else scalar[0]
+
+    return _SCALAR.sub(mask_scalar, text)
+
+
+def mask_result(document: bytes) -> bytes:
+    """Mask the quotes in a report or another stored result, which an earlier release may have left unmasked."""
+
+    def mask_field(field: re.Match[bytes]) -> bytes:
+        return field[1] + _mask_string(field[2].decode(errors="surrogateescape")).encode(errors="surrogateescape")
+
+    return _QUOTING_FIELD.sub(mask_field, document)
+
+
+def _blank_out(scalar: str) -> str:
+    return scalar if _NAME.fullmatch(scalar) else f'"{"x" * (len(scalar) - 2)}"'
+
+
+def _mask_string(literal: str) -> str:
+    if not may_have_secret(literal):
+        return literal
+    try:
+        text = json.loads(literal, strict=False)
+    except ValueError:  # cut off
+        return mask_secrets(literal)
+    masked = mask_secrets(text)
+    return literal if masked == text else json.dumps(masked)
