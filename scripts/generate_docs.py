@@ -45,7 +45,8 @@ _REASONS_HEAD = """\
 
 A [reason](report.md#reasons) is what Kubernetes, KubeRay or the operator states about a failure. Healthy starts show
 some of these for a while, so they count only after the time below, which depends on the message. Many messages have a
-more exact meaning, owner and fix than their kind, and a fault in three or more namespaces is the platform's."""
+more exact meaning, owner and fix than their kind, and a fault in three or more namespaces is the platform's.
+[Waiting for quota or for room in a pool](report.md#ordinary-waits) is the exception."""
 _PROFILES_HEAD = """\
 # Built-in profiles
 

@@ -33,6 +33,7 @@ _CLUSTER_FIGURES = frozenset(
         "clusters_created",
         "largest_fanout_pods",
         "missing_pod_cluster_seconds",
+        "missing_pod_seconds_max",
         "pending_pod_seconds",
         "ready_seconds_mean",
         "ready_seconds_p95",

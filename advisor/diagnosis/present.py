@@ -64,7 +64,7 @@ def judge_present(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis, reasons:
     if verdict.case.scrapes is None:
         return _judge_without_times(verdict, reasons)
     lasting = _find_lasting(verdict, last, tail)
-    ongoing = [reason for reason in reasons if reason.is_ongoing]
+    ongoing = [reason for reason in reasons if reason.is_ongoing and not reason.is_usual]
     if any(is_cause(finding) for finding in lasting):
         ongoing = [reason for reason in ongoing if not (reason.is_vague or reason.kind.may_follow_from_load)]
     findings = _join(verdict, lasting)
@@ -73,7 +73,8 @@ def judge_present(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis, reasons:
     first = findings[0]
     basis = last if any(first is finding for finding in lasting) else verdict
     window = (last if first.until is None and is_cause(first) else basis).case.episode.window
-    starts = [format_instant(window.start if is_cause(first) else verdict.case.whole.window.start)]
+    began = first.since or window.start
+    starts = [format_instant(began if is_cause(first) else verdict.case.whole.window.start)]
     rule = rule_for(first.code)
     if first.until is None:
         starts += [reason.first_seen for reason in reasons if reason.is_ongoing and reason.kind is rule.dated_by]
@@ -169,7 +170,7 @@ def _add_reasons(verdict: Diagnosis, last: Diagnosis, found: Sequence[Finding], 
     rest = [finding for finding in found if finding.code not in stated]
     is_lasting = bool(rest) and rest[0].until is None and (is_cause(rest[0]) or verdict.is_undecided)
     if is_lasting and not reason.is_operator and _count_waiting(last.case) > reason.object_count:
-        since = format_instant(last.case.episode.window.start)
+        since = format_instant(rest[0].since or last.case.episode.window.start)
         basis = last if rest[0] in last.findings else verdict
         return Present((rest[0], *stated.values(), *rest[1:]), State(is_ongoing=True, since=since, until=None), basis)
     rest = [finding for finding in _demote(rest) if not (reason.is_operator and get_role(finding) is Role.ABOUT_DATA)]

@@ -179,6 +179,7 @@ def finding(
     subject: str = "",
     refuses: bool = False,
     lost_seconds: float = 0.0,
+    since: float | None = None,
 ) -> Finding:
     """Return a finding with its share of the lost time; estimated evidence lowers a high confidence."""
     if confidence is Confidence.HIGH and shown and all(figure.quality is Quality.ESTIMATED for figure in shown):
@@ -197,4 +198,5 @@ def finding(
         refuses=refuses,
         lost_seconds=lost_seconds,
         lost_ratio=lost_ratio,
+        since=since,
     )

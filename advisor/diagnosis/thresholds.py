@@ -67,9 +67,9 @@ class Thresholds(msgspec.Struct, frozen=True, kw_only=True):
     initial_list_keys: float = 10.0
     """Keys at priority -100 at which a start-up is reported."""
     elsewhere_seconds: float = 60.0
-    """Cluster seconds of waiting outside the operator at which it is reported."""
+    """Shortest wait of one cluster outside the operator that is reported; most phases of a start may take longer."""
     elsewhere_share: float = 0.5
-    """Share of the unready time for which the operator neither queued nor worked."""
+    """Share of a finished start that one phase outside the operator must have taken to be named as its cause."""
     blocked_group_seconds: float = 30.0
     """An unmet expectation older than this is a delete: a create counts as met after 30 s (ray-project/kuberay,
     ray-operator/controllers/ray/expectations/scale_expectations.go)."""

@@ -100,6 +100,9 @@ GROUP_EXPECTATION_TEXT: Final = "NotSatisfiedGroupExpectations"
 LEASE_ACQUIRED_MESSAGE: Final = "Successfully acquired lease"
 LEASE_RENEW_FAILED_TEXT: Final = "Failed to renew lease"
 LEADER_LOST_TEXT: Final = "leader election lost"
+ORDERLY_STOP_PATTERN: Final = r"after stop sequence was engaged|context canceled"
+"""Marks both texts where the operator was told to stop, and gives up the lease (kubernetes-sigs/controller-runtime,
+pkg/manager/internal.go). A renewal that really fails ends with a deadline instead."""
 SAME_LEASE_LOSS_SECONDS: Final = 10.0
 """One loss of the lease is logged with both texts. The next one takes at least the default renew deadline."""
 CONFLICT_TEXT: Final = "the object has been modified; please apply your changes to the latest version and try again"

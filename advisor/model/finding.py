@@ -92,7 +92,8 @@ class Finding(msgspec.Struct, frozen=True, kw_only=True):
     ``refuses`` means that this episode allows no advice on any setting. ``lost_seconds`` is the waiting time (key,
     worker or cluster seconds) that the finding explains, and ``lost_ratio`` its share of all lost time in the episode,
     up to what earlier findings leave. ``is_stated`` means that it follows from the report's reasons, not from figures.
-    ``until`` is the Unix time by which it was over, None if it lasts to the end of the data.
+    ``until`` is the Unix time by which it was over, None if it lasts to the end of the data. ``since`` is the Unix
+    time at which the data shows its begin, None if only its episode is known.
     """
 
     code: FindingCode
@@ -109,6 +110,7 @@ class Finding(msgspec.Struct, frozen=True, kw_only=True):
     lost_ratio: float = 0.0
     is_stated: bool = False
     until: float | None = None
+    since: float | None = None
 
 
 class PossibleCause(msgspec.Struct, frozen=True, kw_only=True):

@@ -159,6 +159,7 @@ class Reason(msgspec.Struct, frozen=True, kw_only=True):
     when: str = ""  # its time in words, if it was pasted: then the two times may be estimates
     is_recognised: bool = False  # whether its message has a meaning of its own, although its kind is vague
     has_failed: bool = False  # whether the objects have failed for good; it is then not ongoing, but not over either
+    is_usual: bool = False  # whether the objects wait for a node no longer than one takes to come; it is no finding
     owner: Owner | None = None  # None in reports of older versions
     namespaces: dict[str, int] = {}  # objects by namespace, for those with most
 

@@ -8,7 +8,7 @@ import msgspec
 from advisor.model.inputs.facts import ConcurrencyChange, ScalingPoint
 from advisor.model.inputs.settings import Settings
 from advisor.model.signal import Signal, Unit, Window, missing
-from advisor.model.start import UnreadyClusters
+from advisor.model.start import ClusterStart, UnreadyClusters
 
 UNSTATED: Final = "nobody stated it"
 """Reason for figures that only a facts file can contain; reports do not list them as missing."""
@@ -174,7 +174,9 @@ class DemandSignals(msgspec.Struct, frozen=True, kw_only=True):
     drain_seconds: Signal
     api_calls_per_item: Signal
     start_seconds: dict[str, Signal] = {}  # mean seconds of each `StartPhase`, of the starts that finished
-    # RayClusters that have been unready for longer than a usual start at the window's end, without suspended ones.
+    slow_starts: tuple[ClusterStart, ...] = ()  # those of them with a `slow_phase`
+    missing_pod_seconds_max: Signal = _unstated(Unit.SECONDS)  # of one RayCluster, without a pause or a stated failure
+    # RayClusters that have been in one phase for longer than usual at the window's end, without those that queue.
     stuck_clusters: Signal = _unstated(Unit.COUNT)
     unready: UnreadyClusters = UnreadyClusters()  # at the window's end
     # Clusters that exist and wait for something other than the operator's queue.
@@ -221,6 +223,7 @@ class LogSignals(msgspec.Struct, frozen=True, kw_only=True):
     conflicts: Signal
     commonest_error: str
     lease_losses: Signal
+    has_later_leader: bool = False  # whether a process has acquired the lease since its last loss
 
 
 class TimeBudget(msgspec.Struct, frozen=True, kw_only=True):

@@ -1,6 +1,7 @@
 """Phases of a RayCluster's start, and the times of a Pod that they follow from."""
 
 import enum
+import math
 from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Final
@@ -52,6 +53,27 @@ OPERATOR_PHASES: Final = frozenset({StartPhase.OPERATOR_QUEUE, StartPhase.POD_CR
 """The operator's own part of a start."""
 MIN_USUAL_START_SECONDS: Final = 60.0
 """No shorter wait counts as stuck: with the image on the node, Ray needs over half of this to pass its probes."""
+USUAL_NODE_SECONDS: Final = 600.0
+"""How long a node may be on its way. New nodes for 200 workers took 11 minutes, with their image pulls
+(ray-project/ray#21683)."""
+_USUAL_PULL_SECONDS: Final = 600.0
+"""Pulling one of Ray's large images can take over five minutes (ray-project/kuberay#1231)."""
+USUAL_PHASE_SECONDS: Final[Mapping[StartPhase, float]] = MappingProxyType(
+    {
+        **dict.fromkeys(StartPhase, MIN_USUAL_START_SECONDS),
+        # Waiting for quota or for a node is how a busy platform queues its work.
+        StartPhase.ADMISSION: math.inf,
+        StartPhase.SCHEDULING: math.inf,
+        # A Pod's status does not show a pull, so any of these can contain one.
+        StartPhase.POD_PENDING: _USUAL_PULL_SECONDS,
+        StartPhase.SANDBOX: _USUAL_PULL_SECONDS,
+        StartPhase.IMAGE_PULL: _USUAL_PULL_SECONDS,
+        StartPhase.CONTAINER_CREATION: _USUAL_PULL_SECONDS,
+        StartPhase.INIT_CONTAINERS: _USUAL_PULL_SECONDS,
+        StartPhase.CONTAINER_START: 2 * MIN_USUAL_START_SECONDS,
+    }
+)
+"""How long each phase can take in a start in which nothing is wrong."""
 _WAITS: Final = {
     StartPhase.ADMISSION: "not admitted (suspended, gated, or refused by a quota)",
     StartPhase.OPERATOR_QUEUE: "the operator's next reconcile is due",
@@ -111,6 +133,13 @@ class ClusterStart(msgspec.Struct, frozen=True, kw_only=True):
     is_ready: bool
     phases: dict[StartPhase, float]
 
+    @property
+    def slow_phase(self) -> StartPhase | None:
+        """The longest phase outside of the operator that took longer than usual; None if none did."""
+        outside = (phase for phase in self.phases if phase not in OPERATOR_PHASES)
+        slow = (phase for phase in outside if self.phases[phase] > USUAL_PHASE_SECONDS[phase])
+        return max(slow, key=self.phases.__getitem__, default=None)
+
 
 class UnreadyGroup(msgspec.Struct, frozen=True, kw_only=True):
     """RayClusters that are not ready and are seen to wait for the same thing."""
@@ -119,6 +148,8 @@ class UnreadyGroup(msgspec.Struct, frozen=True, kw_only=True):
     is_head: bool = False  # whether the Pod that they wait for is the head
     has_pods: bool = True
     is_suspended: bool = False
+    is_stuck: bool = False  # whether each has been in this phase for longer than a usual start is
+    is_refused: bool = False  # whether their status says that the operator failed to create a Pod
     count: int
     names: tuple[str, ...]  # ``namespace/name`` of the few that have waited longest
     seconds: float  # the longest time for which one is known not to be ready
@@ -143,7 +174,7 @@ class UnreadyGroup(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class UnreadyClusters(msgspec.Struct, frozen=True, kw_only=True):
-    """The RayClusters that are not ready at a time and are not seen to get ready later, the largest group first."""
+    """The RayClusters that are not ready at a time and are not seen to get ready later, the stuck ones first."""
 
     total: int = 0  # all RayClusters at that time
     groups: tuple[UnreadyGroup, ...] = ()

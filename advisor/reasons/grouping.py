@@ -36,6 +36,7 @@ class Blocked:
     last: float
     count: int
     is_ongoing: bool
+    is_usual: bool = False
 
     @classmethod
     def from_holds(cls, top: ObjectId, holds: Sequence[Hold], now: float, *, is_ongoing: bool) -> Self:
@@ -109,6 +110,7 @@ def _make_reason(group: Sequence[Blocked]) -> Reason:
         is_operator=is_operator,
         is_recognised=match.kind.is_vague and not match.is_vague,
         has_failed=match.has_failed,
+        is_usual=all(blocked.is_usual for blocked in group),
         owner=explanation.owner,
         namespaces=dict(namespaces.most_common(_MAX_NAMESPACES)),
     )
@@ -122,6 +124,8 @@ def _get_predicate(blocked: Blocked, *, is_several: bool) -> str:
         return ""
     if blocked.hold.match.has_failed:
         return " have failed" if is_several else " has failed"
+    if blocked.is_ongoing and blocked.hold.is_queueing and stage is Stage.SCHEDULING:
+        return " queue for a node" if is_several else " queues for a node"
     verb = ("are" if is_several else "is") if blocked.is_ongoing else ("were" if is_several else "was")
     return f" {verb} held up"
 

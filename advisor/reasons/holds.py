@@ -9,8 +9,10 @@ from msgspec import structs
 
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import OPERATOR_KIND, ObjectId, ReasonKind, Statement, StatementSource
+from advisor.model.start import USUAL_NODE_SECONDS
 from advisor.reasons.component import Stage
-from advisor.reasons.components import kueue
+from advisor.reasons.components import kueue, node_autoscalers
+from advisor.reasons.kinds import is_queueing
 from advisor.reasons.matching import Match, match_statement
 
 FINISHED_STATES: Final = frozenset({"Complete", "Failed"})
@@ -67,6 +69,21 @@ class Hold:
         """For how long healthy starts show it."""
         return 0.0 if self.lost_pods else self.match.usual_seconds
 
+    @property
+    def is_queueing(self) -> bool:
+        """Whether a Ray object waits for quota or for room in a pool."""
+        return self.subject.kind != OPERATOR_KIND and is_queueing(self.match.kind, self.match.pattern.owner)
+
+    @property
+    def lasting_seconds(self) -> float:
+        """After how long it is a finding.
+
+        Unless a node autoscaler has refused, a node may be on its way: the Event that says so can be late or missing.
+        """
+        is_refused = self.match.component == node_autoscalers.COMPONENT.name
+        may_get_node = self.is_queueing and self.match.kind is ReasonKind.UNSCHEDULABLE and not is_refused
+        return max(self.usual_seconds, USUAL_NODE_SECONDS) if may_get_node else self.usual_seconds
+
     def get_last(self, now: float) -> float:
         """Return when it was last stated: a state is stated for as long as it lasts."""
         is_state = self.expires == math.inf and self.statement.source not in (
@@ -120,6 +137,12 @@ def _is_deleting(change: ObjectChange) -> bool:
     return any(statement.source is StatementSource.FINALIZER for statement in change.statements)
 
 
+def is_settled(change: ObjectChange) -> bool:
+    """Whether a Ray object is ready with all its workers, and is not being deleted."""
+    is_complete = change.state == "ready" and (change.ready_workers or 0) >= (change.desired or 0)
+    return bool(change.ready or is_complete) and not _is_deleting(change)
+
+
 def _list_pod_statements(pod: ObjectChange) -> Iterator[_Pair]:
     """Yield a Pod's statements; of one that is evicted or being deleted only why, since its containers are killed."""
     if pod.phase != "Succeeded" and pod.statements:
@@ -138,14 +161,12 @@ def _list_ray_statements(change: ObjectChange) -> Iterator[_Pair]:
         ends = (pair for pair in pairs if pair[0].source is StatementSource.STATUS)
         yield from (pair if logged is None else _add_logged_error(pair, logged) for pair in ends)
         return
-    is_complete = change.state == "ready" and (change.ready_workers or 0) >= (change.desired or 0)
-    is_settled = (change.ready or is_complete) and not is_deleting
     is_upgrading = bool(change.details and change.details.is_upgrading)
     for statement, match in _list_standing(change):
         # A RayService serves on while its new configuration or RayCluster fails.
         is_serving_on = change.kind == "RayService" and (is_upgrading or match.kind is ReasonKind.DASHBOARD_REJECTS)
         is_retried = is_serving_on and match.is_known and change.t - (statement.at or 0.0) <= RETRY_SECONDS
-        if statement.source is not StatementSource.EVENT or not is_settled or is_retried:
+        if statement.source is not StatementSource.EVENT or not is_settled(change) or is_retried:
             yield statement, match
     has_status = any(statement.source is StatementSource.STATUS for statement in change.statements)
     if change.state in ("Suspended", "Initializing") and not has_status:

@@ -1,7 +1,8 @@
 """The judge: follows what holds objects up, from object changes and the operator's log."""
 
+import math
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Final
 
@@ -30,6 +31,7 @@ from advisor.reasons.holds import (
     Hold,
     get_id,
     get_owner_id,
+    is_settled,
     list_holds,
 )
 from advisor.reasons.matching import match_statement
@@ -43,6 +45,8 @@ _REPEAT_SECONDS: Final = 120.0
 """A list, a watch or a request for the lease that keeps failing is logged again within that time."""
 _RECONCILE_SECONDS: Final = 30.0
 """A reconcile that has been silent for that long has ended."""
+_NEW_LEADER: Final = "new leader"
+"""Stands for the ID of the reconcile with which a new leader begins, which may log nothing."""
 _SKEW_SECONDS: Final = 2.0
 """Kubernetes truncates its times to whole seconds, and a watch lags slightly."""
 _PAST_FACTOR: Final = 5.0
@@ -68,6 +72,8 @@ class _RayObject:
     progress: float = 0.0  # when its state or spec last changed, or something was created for it
     is_head_ready: bool | None = None  # None if no head Pod is known
     is_serving: bool = False  # a RayService whose applications all run, or a RayJob whose job runs
+    is_settled: bool = False  # ready, with all its workers
+    released: float = 0.0  # when it last ceased to wait for quota, a node, or a request that was refused
 
 
 @dataclass(slots=True)
@@ -92,6 +98,7 @@ class Judge:
         self._objects: dict[ObjectId, _RayObject] = {}
         self._holds: dict[ObjectId, tuple[ObjectId, tuple[Hold, ...]]] = {}  # with the object that they hold up
         self._failures: dict[tuple[str, str, str], _Failure] = {}
+        self._deleted: dict[ObjectId, float] = {}  # Ray objects that are gone, and since when
         self._logged: dict[ReasonKind, Hold] = {}
         self._replacements = Replacements()
         self._past: dict[tuple[ObjectId, ReasonKind], Blocked] = {}
@@ -119,6 +126,7 @@ class Judge:
             if key in self._failures and self._failures[key].hold.get_last(change.t + 60) <= change.t + _SKEW_SECONDS:
                 self._end_failure(key, change.t)
             del self._objects[subject]
+            self._deleted[subject] = change.t
 
     def _follow(self, subject: ObjectId, change: ObjectChange) -> ObjectId | None:
         """Note the progress that a change shows; return the object that its statements hold up, if there is one."""
@@ -129,6 +137,7 @@ class Judge:
                 # An error is written to the status a moment after its Event.
                 is_failure = change.state in ("failed", "ValidationFailed") or change.state is None
                 known.progress = known.progress if is_failure and known.generation == change.generation else change.t
+            self._note_readiness(subject, known, change)
             known.is_serving = bool(change.ready and change.details and change.details.work_state == "RUNNING")
             known.owner, known.state, known.generation = owner, change.state, change.generation
             self._note_creation(owner, change)
@@ -141,6 +150,16 @@ class Judge:
             return cluster if change.statements or subject in self._holds else None
         return {OPERATOR_KIND: subject, WORKLOAD_KIND: owner, "Pod": owner}.get(change.kind)
 
+    def _note_readiness(self, subject: ObjectId, known: _RayObject, change: ObjectChange) -> None:
+        """End an object's failed reconciles when it becomes ready after them: only a success writes that status."""
+        was_settled, known.is_settled = known.is_settled, is_settled(change)
+        self._deleted.pop(subject, None)
+        key = (change.kind.lower(), change.namespace, change.name)
+        failure = self._failures.get(key)
+        has_become_ready = known.is_settled and not was_settled and change.event == "MODIFIED"
+        if failure is not None and has_become_ready and (failure.hold.statement.at or 0.0) < change.t - _SKEW_SECONDS:
+            self._end_failure(key, change.t)
+
     def _note_creation(self, owner: ObjectId | None, change: ObjectChange) -> None:
         if owner is not None and change.event in ("ADDED", "EXISTING"):
             known = self._objects.setdefault(owner, _RayObject())
@@ -152,6 +171,8 @@ class Judge:
             self._add_operator_failure(record)
         elif record.subject is Subject.ERROR and record.name:
             self.add_error(record)
+        elif record.subject is Subject.LEADER_ACQUIRED or record.subject is Subject.WORKERS_STARTED:
+            self._add_operator_start(record)
         elif self._failures:
             key = (record.controller, record.namespace, record.name)
             failure = self._failures.get(key)
@@ -168,6 +189,8 @@ class Judge:
         """Add an error of a reconcile, whose object may be unknown."""
         key = (record.controller, record.namespace, record.name)
         subject = ObjectId(_KIND_BY_CONTROLLER.get(record.controller, record.controller), record.namespace, record.name)
+        if record.time >= self._deleted.get(subject, math.inf) - _RECONCILE_SECONDS:
+            return  # its last reconcile lost the race with its deletion, and the next one logs nothing
         before = self._failures.get(key)
         hold = _make_log_hold(subject, record, None if before is None else before.hold)
         if before is not None and (hold is None or hold.match.kind is not before.hold.match.kind):
@@ -175,6 +198,14 @@ class Judge:
         if hold is not None:
             self._replacements.add_logged(hold)
             self._failures[key] = _Failure(hold, record.reconcile_id)
+
+    def _add_operator_start(self, record: LogRecord) -> None:
+        """Note a new leader: it has no back-off and reconciles every object, so what still fails is logged again."""
+        for failure in self._failures.values():
+            failure.next_id, failure.next_seen = _NEW_LEADER, record.time
+        lost = self._logged.get(ReasonKind.LEASE_LOST)
+        if lost is not None and lost.statement.count == 1:
+            self._logged[ReasonKind.LEASE_LOST] = replace(lost, expires=min(lost.expires, record.time))
 
     def _add_operator_failure(self, record: LogRecord) -> None:
         hold = _make_log_hold(_OPERATOR, record, None)
@@ -193,6 +224,8 @@ class Judge:
 
     def _close(self, held: ObjectId, holds: Iterable[Hold], time: float) -> None:
         for hold in holds:
+            if _precedes_start(hold) and (top := self._objects.get(self._get_top(held))) is not None:
+                top.released = max(top.released, time)
             if (blocked := self._make_past(held, hold, time)) is not None:
                 known = self._past.get((held, hold.match.kind))
                 self._past[held, hold.match.kind] = blocked if known is None else known.join(blocked)
@@ -201,7 +234,7 @@ class Judge:
         """Return the entry of a hold that has ended; None for a symptom or a short hold."""
         last = hold.get_last(time)
         is_indirect = hold.match.is_symptom or hold.statement.about == HEAD_CONDITION
-        if is_indirect or max(0.0, last - hold.first) < _PAST_FACTOR * hold.usual_seconds:
+        if is_indirect or max(0.0, last - hold.first) < _PAST_FACTOR * hold.lasting_seconds:
             return None
         return Blocked.from_holds(self._get_top(held), [hold], time, is_ongoing=False)
 
@@ -229,10 +262,19 @@ class Judge:
             owner = self._objects.get(self._get_top(hold.subject), _RayObject())
             yield hold.subject, hold, now < hold.expires and owner.state not in FINISHED_STATES
         for failure in self._failures.values():
-            has_succeeded = bool(failure.next_id) and now - failure.next_seen > _RECONCILE_SECONDS
-            is_retried = now - failure.hold.get_last(now) <= RETRY_SECONDS
-            yield failure.hold.subject, failure.hold, is_retried and not has_succeeded
+            yield failure.hold.subject, failure.hold, self._still_fails(failure, now)
         yield from ((_OPERATOR, hold, now < hold.expires) for hold in self._logged.values() if hold not in explained)
+
+    def _still_fails(self, failure: _Failure, now: float) -> bool:
+        """Whether nothing shows that a failed reconcile was followed by a success, which need not log a line."""
+        hold = failure.hold
+        silent_seconds = now - hold.get_last(now)
+        has_succeeded = bool(failure.next_id) and now - failure.next_seen > _RECONCILE_SECONDS
+        if has_succeeded or silent_seconds > RETRY_SECONDS or hold.subject in self._deleted:
+            return False
+        # A first failure is retried within milliseconds, so one that lasts is logged again.
+        is_single = hold.statement.count == 1 and silent_seconds > _RECONCILE_SECONDS
+        return not (is_single and self._objects.get(hold.subject, _RayObject()).is_settled)
 
     def _find_crash_cause(self, crash: Hold) -> Hold | None:
         """Return the most specific failure that the operator logged shortly before it exited."""
@@ -244,16 +286,29 @@ class Judge:
         """Yield each object that is held up, once for each kind of reason; then those for which that has expired."""
         current: dict[ObjectId, dict[ReasonKind, list[Hold]]] = {}
         expired = []
-        for held, hold, applies in self._list_holds(now, get_usual):
+        holds_now = list(self._list_holds(now, get_usual))
+        waiting = {self._get_top(held) for held, hold, applies in holds_now if applies and _precedes_start(hold)}
+        for held, hold, applies in holds_now:
             if not applies:
                 expired.append(self._make_past(held, hold, now))
-            elif hold.has_lasted(get_usual(hold), now):
+            elif hold.has_lasted(get_usual(hold), now) and not self._is_usual_start(held, hold, waiting, now):
                 current.setdefault(self._get_top(held), {}).setdefault(hold.match.kind, []).append(hold)
         for top, by_kind in current.items():
-            candidates = [Blocked.from_holds(top, holds, now, is_ongoing=True) for holds in by_kind.values()]
+            candidates = [_make_ongoing(top, holds, now, get_usual) for holds in by_kind.values()]
             causes = [blocked for blocked in candidates if not blocked.hold.match.is_symptom]
             yield from causes or [min(candidates, key=lambda blocked: rank_hold(blocked.hold, now))]
         yield from filter(None, expired)
+
+    def _is_usual_start(self, held: ObjectId, hold: Hold, waiting: Container[ObjectId], now: float) -> bool:
+        """Whether a hold only says that a start takes long, and the start's own time has not run out.
+
+        That time begins when the object no longer waits for quota, for a node, or for a request to be accepted.
+        """
+        top = self._get_top(held)
+        if hold.match.kind is not ReasonKind.CLUSTER_NOT_READY or not hold.match.is_symptom or top not in self._objects:
+            return False
+        released = self._objects[top].released
+        return top in waiting or (released > hold.first and now - released < hold.usual_seconds)
 
     def list_current_holds(self, now: float) -> Iterator[Hold]:
         """Yield what is stated now, also if it is still usual, or if the RayJob that it held up has ended."""
@@ -262,9 +317,16 @@ class Judge:
                 yield hold
 
     def count_blocked(self, now: float) -> Counter[tuple[str, ReasonKind]]:
-        """Return the number of objects that are held up, by their kind and the kind of reason."""
-        blocked = self._list_blocked(now)
-        return Counter((entry.top.kind, entry.hold.match.kind) for entry in blocked if entry.is_ongoing)
+        """Return the number of objects that are held up, by their kind and the kind of reason.
+
+        Those that wait for room in a pool count as queued, which alerts leave out.
+        """
+        kinds = {
+            (blocked.top, ReasonKind.QUEUED if blocked.hold.is_queueing else blocked.hold.match.kind)
+            for blocked in self._list_blocked(now)
+            if blocked.is_ongoing
+        }
+        return Counter((top.kind, kind) for top, kind in kinds)
 
     def list_reasons(
         self,
@@ -291,8 +353,11 @@ class Judge:
         self._replacements.forget_before(time)
         oldest = time - RETRY_SECONDS
         self._failures = {
-            key: failure for key, failure in self._failures.items() if failure.hold.get_last(time) >= oldest
+            key: failure
+            for key, failure in self._failures.items()
+            if failure.hold.get_last(time) >= oldest and failure.hold.subject not in self._deleted
         }
+        self._deleted = {subject: deleted for subject, deleted in self._deleted.items() if deleted >= time}
         # An entry without a generation was made for a Pod whose RayCluster is gone, or is not watched.
         self._objects = {
             key: known for key, known in self._objects.items() if known.generation or known.progress >= time
@@ -311,6 +376,18 @@ def _make_log_hold(subject: ObjectId, record: LogRecord, before: Hold | None) ->
         count += 1
     statement = Statement(source=StatementSource.LOG, message=message, at=record.time, count=count)
     return Hold(subject, statement, match, min(first or record.time, record.time))
+
+
+def _make_ongoing(top: ObjectId, holds: Sequence[Hold], now: float, get_usual: _UsualSeconds) -> Blocked:
+    """Join an object's holds of one kind; one that counts immediately, as in a paste, is never usual."""
+    may_get_node = all(hold.lasting_seconds > hold.usual_seconds and get_usual(hold) for hold in holds)
+    is_usual = may_get_node and not any(hold.has_lasted(hold.lasting_seconds, now) for hold in holds)
+    return replace(Blocked.from_holds(top, holds, now, is_ongoing=True), is_usual=is_usual)
+
+
+def _precedes_start(hold: Hold) -> bool:
+    """Whether a hold keeps Pods from being created or placed, so that they cannot even begin to start."""
+    return hold.match.stage in (Stage.REQUEST, Stage.QUEUE, Stage.SCHEDULING, Stage.GANG)
 
 
 def _choose_for_pod(holds: tuple[Hold, ...], now: float, get_usual: _UsualSeconds) -> tuple[Hold, ...]:

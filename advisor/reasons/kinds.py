@@ -14,11 +14,20 @@ MANY_NAMESPACES: Final = 3
 """Teams do not make the same mistake at the same time: a fault in that many namespaces is the platform's."""
 
 
+def is_queueing(kind: ReasonKind, owner: Owner | None) -> bool:
+    """Whether objects wait for quota or for room in a pool, which is how a busy platform queues its work.
+
+    A pool that is full and a node selector that matches nothing have the same message; neither is an outage.
+    """
+    return kind in (ReasonKind.QUEUED, ReasonKind.UNSCHEDULABLE) and owner is not Owner.PLATFORM
+
+
 def get_owner(reason: Reason) -> Owner:
     """Return who can fix a reason, also one of a report that was stored without that."""
     namespaces = reason.namespaces or {
         name.partition(" ")[2].partition("/")[0] for name in reason.objects if "/" in name
     }
-    if reason.is_operator or len(namespaces) >= MANY_NAMESPACES:
+    is_widespread = len(namespaces) >= MANY_NAMESPACES and not is_queueing(reason.kind, reason.owner)
+    if reason.is_operator or is_widespread:
         return Owner.PLATFORM
     return reason.owner or PAGES[reason.kind].owner

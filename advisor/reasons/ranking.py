@@ -7,7 +7,7 @@ from typing import Final
 from advisor.model.finding import Severity
 from advisor.model.reason import Owner, Reason, ReasonKind
 from advisor.reasons.holds import Hold
-from advisor.reasons.kinds import PAGES, get_owner
+from advisor.reasons.kinds import PAGES, get_owner, is_queueing
 
 _OUTAGES: Final = frozenset(
     {ReasonKind.WEBHOOK_UNREACHABLE, ReasonKind.API_UNREACHABLE, ReasonKind.RBAC_DENIED, ReasonKind.CRD_MISSING}
@@ -47,7 +47,9 @@ def rate_reason(reason: Reason) -> Severity:
     """Return the severity of a reason. An outage blocks whatever comes next, and waiting in a queue is intended."""
     if reason.is_operator or (reason.kind in _OUTAGES and get_owner(reason) is Owner.PLATFORM):
         return Severity.CRITICAL
-    if reason.kind is ReasonKind.QUEUED:
+    if reason.is_usual:
+        return Severity.INFO
+    if reason.kind is ReasonKind.QUEUED or is_queueing(reason.kind, reason.owner):
         return Severity.WARNING
     seconds = (datetime.fromisoformat(reason.last_seen) - datetime.fromisoformat(reason.first_seen)).total_seconds()
     return rate_blocked(reason.object_count, seconds)
@@ -60,5 +62,5 @@ def rank_reason(reason: Reason, *, are_objects_linked: bool = True) -> tuple[obj
     """
     page = PAGES[reason.kind]
     follows = page.is_consequence and not are_objects_linked
-    order = (not reason.is_ongoing, not reason.is_operator, reason.is_vague, rate_reason(reason).rank)
+    order = (not reason.is_ongoing, not reason.is_operator, reason.is_usual, reason.is_vague, rate_reason(reason).rank)
     return *order, follows, page.stage if follows else 0, -reason.object_count, page.is_consequence, page.stage

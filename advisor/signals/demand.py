@@ -29,6 +29,7 @@ _FROM_TIMELINE = (
     "largest_fanout_pods",
     "pending_pod_seconds",
     "missing_pod_cluster_seconds",
+    "missing_pod_seconds_max",
     "drain_seconds",
     "stuck_clusters",
 )
@@ -85,6 +86,7 @@ class DemandSeries:
         return DemandSignals(
             objects=self._objects(counts),
             start_seconds=_average_phases(finished, make),
+            slow_starts=tuple(start for start in finished if start.slow_phase is not None),
             unready=self._timeline.find_unready(window.end, self._log),
             **signals,
         )
@@ -147,9 +149,13 @@ class DemandSeries:
             unready_clusters_peak=(float(timeline.unready_peak(window)), "most RayClusters not ready at the same time"),
             pending_pod_seconds=(timeline.pending_pod_seconds(window), "time of Pods that existed and were not ready"),
             missing_pod_cluster_seconds=(timeline.missing_pod_seconds(window), f"{text} without a pending Pod"),
+            missing_pod_seconds_max=(
+                timeline.find_longest_missing_pod_seconds(window),
+                "longest time that one RayCluster lacked a Pod without a stated failure",
+            ),
             stuck_clusters=(
-                float(timeline.count_stuck(window.end)),
-                f"RayClusters at the end that have not been ready for over {timeline.usual_start_seconds:.0f} s",
+                float(timeline.count_stuck(window.end, self._log)),
+                "RayClusters at the end that have been in one phase of their start for longer than usual",
             ),
         )
 

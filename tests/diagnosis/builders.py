@@ -25,6 +25,7 @@ from advisor.model.signals import (
     ProcessSignals,
     TimeBudget,
 )
+from advisor.model.start import StartPhase, UnreadyClusters, UnreadyGroup
 from advisor.signals.metrics.time_budget import inferred_write_seconds, time_budget
 from advisor.signals.operator_signals import OperatorSignals
 
@@ -197,6 +198,19 @@ def process(**given: Value) -> ProcessSignals:
 
 def demand(**given: Given) -> DemandSignals:
     return _fill(DemandSignals, {"objects": {}} | given)
+
+
+def unready_demand(seconds: float = 700.0, count: int = 1, **state: bool) -> DemandSignals:
+    """Demand with RayClusters that have waited that long for an image."""
+    group = UnreadyGroup(
+        phase=StartPhase.IMAGE_PULL,
+        count=count,
+        names=("team/a",),
+        seconds=seconds,
+        pod_seconds=seconds,
+        **{"is_stuck": True, **state},
+    )
+    return demand(unready=UnreadyClusters(total=count, groups=(group,)))
 
 
 def external(**given: Value) -> ExternalSignals:

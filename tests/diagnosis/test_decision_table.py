@@ -32,6 +32,7 @@ from tests.diagnosis.builders import (
     process,
     saturated,
     settings,
+    unready_demand,
 )
 
 RAISE, KEEP, LOWER, NO_NUMBER = Direction.RAISE, Direction.KEEP, Direction.LOWER, Direction.NO_NUMBER
@@ -173,7 +174,7 @@ ROWS: Final = (
     ),
     Row(
         "workers idle, clusters wait for their Pods",
-        case(controller(), demand(unready_cluster_seconds=3000.0, missing_pod_cluster_seconds=10.0), kind=QUIET),
+        case(controller(), unready_demand(), kind=QUIET),
         FindingCode.BOTTLENECK_ELSEWHERE,
         (KEEP, KEEP, KEEP),
     ),

@@ -24,6 +24,7 @@ from tests.diagnosis.builders import (
     priorities,
     saturated,
     settings,
+    unready_demand,
 )
 
 DAY: Final = Window(0.0, 86_400.0)
@@ -45,7 +46,7 @@ def test_a_day_of_ordinary_starts_is_healthy() -> None:
 
 
 def test_one_cluster_that_never_starts_shows_among_many() -> None:
-    starts = demand(unready_cluster_seconds=40_000.0, missing_pod_cluster_seconds=200.0, clusters_created=101.0)
+    starts = demand(unready=unready_demand(36_000.0).unready, unready_cluster_seconds=40_000.0, clusters_created=101.0)
     assert diagnose_day(day_controller(), client(), starts).primary.code is FindingCode.BOTTLENECK_ELSEWHERE
 
 

@@ -147,7 +147,7 @@ class TestChoice:
         cluster = broken(event("RayCluster/demo", "FailedToCreateHeadPod", QUOTA, times=7)).reconcile(5, error=QUOTA)
         assert [(reason.object_count, reason.count) for reason in cluster.reasons] == [(1, 7)]
 
-    def test_equal_patterns_are_grouped_and_the_largest_group_is_first(self):
+    def test_equal_patterns_are_grouped_and_usual_waits_are_last_by_size(self):
         def stuck(name, make_pod):
             return make("RayCluster", name), make_pod(name=f"{name}-head-1", cluster=name)
 
@@ -162,12 +162,12 @@ class TestChoice:
         )
         cluster = Cluster(*objects)
         assert [(reason.kind, reason.object_count, len(reason.objects)) for reason in cluster.reasons] == [
-            ("unschedulable", 25, 20),
             ("image-pull-failed", 1, 1),
+            ("unschedulable", 25, 20),
             ("unschedulable", 1, 1),
         ]
         assert cluster.track().count_blocked(NOW) == {
-            ("RayCluster", "unschedulable"): 26,
+            ("RayCluster", "queued"): 26,
             ("RayCluster", "image-pull-failed"): 1,
         }
 

@@ -24,12 +24,14 @@ from tests.diagnosis.builders import case, codes, controller
 from tests.signals.builders import cluster, store, timeline
 
 WINDOW = Window(1000.0, 1200.0)
+LONG = Window(1000.0, 1700.0)
 SCHEDULED = {"scheduled": 1002.0}
 SANDBOX = {**SCHEDULED, "sandbox": 1003.0}
 STARTED = {**SANDBOX, "started": 1005.0}
 READY = {**STARTED, "ready": 1020.0}
 NEW = cluster(1000.0, "ADDED", generation=1)
 GATED = Statement(source=StatementSource.GATE, reason="SchedulingGated", message="kueue.x-k8s.io/admission")
+NO_NODE = Statement(source=StatementSource.CONDITION, about="PodScheduled", reason="Unschedulable")
 TERMINATING = Statement(source=StatementSource.FINALIZER, reason="Terminating")
 
 
@@ -105,20 +107,72 @@ def get_finished_phases(changes, reconciles=()):
         ([STARTED, {**STARTED, "started": 1011.0}], StartPhase.CONTAINER_RESTARTS),
         ([{**SANDBOX, "says": waiting("ErrImagePull")}, {**STARTED, "started": 1011.0}], StartPhase.CONTAINER_START),
         ([{"says": (GATED,)}], StartPhase.ADMISSION),
-        ([{"says": (GATED,)}, {}], StartPhase.SCHEDULING),
+        ([{"says": (GATED,)}, {"says": (NO_NODE,)}], StartPhase.SCHEDULING),
     ],
 )
 def test_stuck_cluster_is_in_the_phase_that_its_pod_shows(states, phase):
     changes = [NEW, pod(1001.0, "ADDED"), *(pod(1010.0 + index, **state) for index, state in enumerate(states))]
-    demand = make_demand(changes)
+    demand = make_demand(changes, window=LONG)
     assert [group.phase for group in demand.unready.groups] == [phase]
-    assert (demand.start_seconds, demand.stuck_clusters.value) == ({}, 1.0)
     assert +Counter(run_sidecar(changes).starting) == {phase: 1}
-    finding = diagnose_changes(changes).primary
+    finding = diagnose_changes(changes, LONG).primary
+    if phase in (StartPhase.ADMISSION, StartPhase.SCHEDULING):
+        assert (demand.stuck_clusters.value, finding.code) == (0.0, "healthy")
+        return
+    assert (demand.start_seconds, demand.stuck_clusters.value) == ({}, 1.0)
     assert (finding.code, finding.subject) == ("bottleneck-elsewhere", "team/a")
     steps = " ".join(finding.next_steps)
     assert ("smaller image" in steps) == (phase is StartPhase.IMAGE_PULL)
-    assert ("more nodes" in steps) == (phase is StartPhase.SCHEDULING)
+
+
+def list_start(name, *, node_seconds, start_seconds):
+    """A RayCluster whose head waits for a node, and then starts."""
+    scheduled, ready = 1001.0 + node_seconds, 1001.0 + node_seconds + start_seconds
+    return [
+        cluster(1000.0, "ADDED", name),
+        pod(1001.0, "ADDED", of=name, says=(NO_NODE,)),
+        pod(scheduled, of=name, scheduled=scheduled),
+        pod(ready, of=name, scheduled=scheduled, sandbox=scheduled, started=ready - 1.0, ready=ready),
+        cluster(ready, "MODIFIED", name, state="ready"),
+    ]
+
+
+@given(
+    st.lists(st.tuples(st.integers(1, 3000), st.integers(10, 300)), min_size=1, max_size=30), st.integers(1060, 4500)
+)
+def test_any_number_of_usual_starts_and_waits_for_nodes_is_no_finding(starts, end):
+    changes = [
+        change
+        for number, (node, start) in enumerate(starts)
+        for change in list_start(f"c{number}", node_seconds=node, start_seconds=start)
+        if change.t <= end
+    ]
+    assert codes(diagnose_changes(changes, Window(1000.0, float(end)))) == ["healthy"]
+
+
+def test_pod_without_an_answer_of_a_scheduler_is_stuck_since_its_creation():
+    finding = diagnose_changes([NEW, pod(1001.0, "ADDED")], Window(900.0, 1200.0)).primary
+    assert (finding.code, finding.since) == ("bottleneck-elsewhere", 1000.0)
+
+
+def test_cluster_whose_pods_are_refused_is_neither_cache_lag_nor_elsewhere():
+    refusal = Statement(source=StatementSource.CONDITION, about="ReplicaFailure", reason="FailedCreateWorkerPod")
+    short = replace(cluster(1010.0, "MODIFIED", state="ready", desired=3, ready_workers=2), statements=(refusal,))
+    assert codes(diagnose_changes([*running(ready_workers=2), short])) == ["healthy"]
+    assert codes(diagnose_changes([*running(ready_workers=2), replace(short, statements=())])) == ["cache-lag"]
+
+
+def test_short_lags_of_many_scale_ups_are_no_cache_lag():
+    changes = running(ready_workers=2)
+    for number, time in enumerate(range(1010, 1190, 20)):
+        size, ready = {"state": "ready", "desired": 3 + number}, time + 15.0
+        changes += [
+            cluster(float(time), "MODIFIED", **size, ready_workers=2 + number),
+            pod(ready, "ADDED", f"new{number}", created=ready, ready=ready),
+            cluster(ready, "MODIFIED", **size, ready_workers=3 + number),
+        ]
+    assert make_demand(changes).missing_pod_cluster_seconds.value == 135.0
+    assert codes(diagnose_changes(changes)) == ["healthy"]
 
 
 def test_stuck_clusters_are_counted_apart_from_finished_starts():
@@ -265,7 +319,7 @@ def test_time_behind_a_scheduling_gate_is_admission():
     ]
     phases = get_finished_phases(changes)
     assert (phases["admission"], phases["scheduling"]) == (100.0, 2.0)
-    assert "quota" in " ".join(diagnose_changes(changes).primary.next_steps)
+    assert codes(diagnose_changes(changes)) == ["healthy"]
 
 
 FINISHED = [NEW, pod(1001.0, "ADDED"), pod(1020.0, **READY), cluster(1032.0, "MODIFIED", state="ready")]
@@ -312,7 +366,7 @@ def test_pods_that_a_recording_from_mid_watch_lacks_are_not_missing():
     of_others = pod(1000.0, of="b", **READY)
     assert codes(diagnose_changes([of_others, cluster(1000.0, "MODIFIED", state="ready", desired=2)])) == ["healthy"]
     starting = [of_others, cluster(1000.0, "MODIFIED", desired=2)]
-    assert codes(diagnose_changes(starting)) == ["bottleneck-elsewhere"]
+    assert codes(diagnose_changes(starting, LONG)) == ["bottleneck-elsewhere"]
     assert [group.phase for group in make_demand(starting).unready.groups] == [StartPhase.POD_PENDING]
     assert [group.phase for group in make_demand([*starting, pod(1001.0)]).unready.groups] == [StartPhase.SCHEDULING]
 
@@ -328,11 +382,11 @@ def test_slow_finished_starts_are_explained_by_their_phase_not_by_a_new_cluster(
     changes = [
         NEW,
         pod(1001.0, "ADDED"),
-        pod(1150.0, **SANDBOX, has_pull=True, started=1140.0, ready=1150.0),
-        cluster(1150.0, "MODIFIED", state="ready"),
-        cluster(1195.0, "ADDED", "young"),
+        pod(1650.0, **SANDBOX, has_pull=True, started=1640.0, ready=1650.0),
+        cluster(1650.0, "MODIFIED", state="ready"),
+        cluster(1695.0, "ADDED", "young"),
     ]
-    finding = diagnose_changes(changes).primary
+    finding = diagnose_changes(changes, LONG).primary
     assert "image pull" in finding.summary
     assert "young" not in finding.summary
 

@@ -10,7 +10,7 @@ from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, findin
 from advisor.model.finding import Check, Confidence, Evidence, Finding, FindingCode
 from advisor.model.formatting import format_value
 from advisor.model.signal import Unit
-from advisor.model.start import OPERATOR_PHASES, START_PHASES, StartPhase, UnreadyClusters, UnreadyGroup
+from advisor.model.start import START_PHASES, ClusterStart, StartPhase, UnreadyClusters, UnreadyGroup
 from advisor.reasons.ranking import rate_blocked
 
 _PAGE = Page(
@@ -20,13 +20,15 @@ _PAGE = Page(
     meaning=(
         "Clusters are not ready, and the operator has little to do: their Pods wait for a queue, the scheduler, a node "
         "or an image, or their containers do not start or stay up. The finding names the RayClusters that do not get "
-        "ready and what each is seen to wait for; if all got ready, it names the longest phase of their starts."
+        "ready and what each is seen to wait for; if all got ready, it names the phase that made a start slow."
     ),
     condition=(
-        "Workers were mostly idle, and for most of the time that clusters were not ready they had Pods that were not "
-        "ready. Or a RayCluster is not ready for longer than a usual start, also since before the observation, and "
-        "waits for a Pod or has none. Without an object timeline: clusters stay unprovisioned while the operator is "
-        "idle and error free. Or a stated reason says that a Pod or an object still waits."
+        "Each RayCluster is judged by how long it has been in its present phase, so any number of usual starts is no "
+        "finding. Workers were mostly idle, and one RayCluster has been in a phase for longer than usual: one minute "
+        "for a failure, for no Pod at all or for no answer of a scheduler, two minutes for containers that run but are "
+        "not ready, and ten minutes for a phase that can contain an image pull. The last two grow where whole starts "
+        "are seen to take longer. A wait for quota or for a node is never such a phase, and the number of unready "
+        "clusters in the operator's metrics shows no age. Or a stated reason says that a Pod or an object still waits."
     ),
     refuted_by="A backlog or busy workers in the same time, or failed reconciles.",
     what_to_do=(
@@ -48,9 +50,8 @@ _STEPS = (
     "read the events of a pending Pod, and check node capacity and the node autoscaler",
 )
 _STEPS_BY_PHASE = {
-    StartPhase.ADMISSION: ("raise the ResourceQuota or the quota in Kueue, or submit less at the same time",),
     StartPhase.SCHEDULING: (
-        "read the scheduler's reason in a Pod's events: requests, node selectors, taints or a gang's quota",
+        "read the scheduler's reason in a Pod's events; if it has none, check that its scheduler runs",
         "only if no node has room: provide more nodes, or let the node autoscaler begin earlier",
     ),
     StartPhase.SANDBOX: ("look at the events of a Pod: volumes that attach slowly, or no free address",),
@@ -67,8 +68,6 @@ _STEPS_BY_PHASE = {
     StartPhase.CONTAINER_RESTARTS: ("read why the container ended: its last state, and kubectl logs --previous",),
 }
 """What shortens each phase of a start."""
-_LONG_SHARE = 0.3
-"""Share of a start from which a phase is named as its cause."""
 _MAX_GROUPS = 4
 
 
@@ -114,60 +113,45 @@ def _examine_timeline(case: Case) -> Finding | None:
     limits, demand = case.thresholds, case.signals.demand
     if case.busy_workers >= limits.idle_workers or causes.errors_dominate(case) or not case.signals.controllers:
         return None
-    unready, lacking = demand.unready_cluster_seconds, demand.missing_pod_cluster_seconds
-    elsewhere = max(0.0, unready.or_else(0.0) - lacking.or_else(0.0) - case.operator_seconds)
     stuck = [group for group in demand.unready.groups if _is_stuck_elsewhere(case, group)]
-    if not stuck and not _is_long(case, elsewhere):
+    slow = [start for start in demand.slow_starts if _was_slow_elsewhere(case, start)]
+    if not stuck and not slow:
         return None
-    groups = [group for group in demand.unready.groups if not group.is_suspended]
-    if demand.start_seconds and not stuck:
-        groups = []  # starts that are under way say less than those that finished
-    summary, shown, steps = _explain_unready(case, groups) if groups else _explain_starts(case)
-    stuck_seconds = sum(group.sum_seconds_within(case.signals.window.seconds) for group in stuck)
+    groups = [group for group in demand.unready.groups if stuck and not group.is_suspended]
+    summary, shown, steps = _explain_unready(case, groups) if stuck else _explain_starts(slow)
+    window_seconds = case.signals.window.seconds
+    lost_seconds = sum(group.sum_seconds_within(window_seconds) for group in stuck)
+    lost_seconds += sum(min(start.seconds, window_seconds) for start in slow)
+    oldest_seconds = max((group.seconds for group in stuck), default=0.0)
     return finding(
         case,
         _PAGE,
-        severity=rate_blocked(
-            sum(group.count for group in stuck), max((group.seconds for group in stuck), default=0.0)
-        ),
-        confidence=Confidence.HIGH if lacking.known else Confidence.MEDIUM,
+        severity=rate_blocked(sum(group.count for group in stuck), oldest_seconds),
         summary=f"{summary} The operator was idle." if case.idle else summary,
-        shown=(
-            *shown,
-            evidence("time of clusters not ready, summed", unready),
-            evidence("clusters not ready at the same time, peak", demand.unready_clusters_peak),
-            evidence("time of Pods not ready, summed", demand.pending_pod_seconds),
-            evidence("time of clusters not ready without a pending Pod, summed", lacking),
-        ),
+        shown=(*shown, evidence("clusters not ready at the same time, peak", demand.unready_clusters_peak)),
         checks=_checks(case),
         next_steps=steps,
         subject=" ".join(name for group in groups[:_MAX_GROUPS] for name in group.names),
-        lost_seconds=max(elsewhere, stuck_seconds - case.operator_seconds),
+        lost_seconds=max(0.0, lost_seconds - case.operator_seconds),
+        since=case.signals.window.end - oldest_seconds if stuck else None,
     )
 
 
 def _is_stuck_elsewhere(case: Case, group: UnreadyGroup) -> bool:
-    """Whether RayClusters have long waited for a Pod, or have none although the operator has nothing to do."""
-    if group.is_suspended or not case.signals.demand.stuck_clusters.at_least(1.0):
+    """Whether RayClusters are stuck at a Pod, or have none although the operator has nothing to do."""
+    if not group.is_stuck or group.is_refused or group.seconds < case.thresholds.elsewhere_seconds:
         return False
-    is_held = case.idle and (not group.has_pods or group.phase is StartPhase.ADMISSION)
-    return (group.seconds if is_held else group.pod_seconds) >= case.thresholds.elsewhere_seconds
+    return bool(group.pod_seconds) or (case.idle and not group.has_pods)
 
 
-def _is_long(case: Case, elsewhere_seconds: float) -> bool:
-    """Whether the time outside of the operator is long for each cluster, and most of the time that they lost."""
-    limits, demand = case.thresholds, case.signals.demand
-    clusters = max(1.0, demand.clusters_created.or_else(1.0))
-    # An episode may hold only a part of each start.
-    start_seconds = sum(
-        signal.or_else(0.0) for name, signal in demand.start_seconds.items() if name not in OPERATOR_PHASES
-    )
-    if demand.start_seconds and start_seconds >= limits.elsewhere_seconds:
-        clusters = 1.0
-    elif demand.missing_pod_cluster_seconds.known:
-        clusters = max(clusters, demand.unready_clusters_peak.or_else(1.0))
-    share_seconds = limits.elsewhere_share * demand.unready_cluster_seconds.or_else(0.0)
-    return elsewhere_seconds >= max(limits.elsewhere_seconds * clusters, share_seconds)
+def _was_slow_elsewhere(case: Case, start: ClusterStart) -> bool:
+    """Whether the slow phase of a finished start was long, and most of that start."""
+    limits = case.thresholds
+    return _get_slow_seconds(start) >= max(limits.elsewhere_seconds, limits.elsewhere_share * start.seconds)
+
+
+def _get_slow_seconds(start: ClusterStart) -> float:
+    return 0.0 if start.slow_phase is None else start.phases[start.slow_phase]
 
 
 def _explain_unready(case: Case, groups: list[UnreadyGroup]) -> _Explanation:
@@ -192,19 +176,23 @@ def _explain_unready(case: Case, groups: list[UnreadyGroup]) -> _Explanation:
     )
 
 
-def _explain_starts(case: Case) -> _Explanation:
-    """Name the phase outside of the operator that took most of the finished starts, if one did."""
-    found = {StartPhase(name): signal for name, signal in case.signals.demand.start_seconds.items()}
-    seconds = {phase: signal.or_else(0.0) for phase, signal in found.items()}
-    whole = sum(seconds.values())
-    phase = max((phase for phase in seconds if phase in _STEPS_BY_PHASE), key=seconds.__getitem__, default=None)
-    if phase is None or seconds[phase] < _LONG_SHARE * whole:
-        return _Explanation("Clusters were not ready for long, and the data does not show what held them.", (), _STEPS)
+def _explain_starts(starts: list[ClusterStart]) -> _Explanation:
+    """Name the slowest of the finished starts that took unusually long, and the phase that held it."""
+    worst = max(starts, key=_get_slow_seconds)
+    phase, seconds = worst.slow_phase or StartPhase.POD_PENDING, _get_slow_seconds(worst)
+    others = f" Further RayClusters with an unusually slow start: {len(starts) - 1:,}." if starts[1:] else ""
     return _Explanation(
-        f"New RayClusters took {format_value(whole, Unit.SECONDS)} on average to get ready; "
-        f"the longest phase outside of the operator: {START_PHASES[phase]}.",
-        (evidence(f"until a cluster was ready: {START_PHASES[phase]}", found[phase]),),
-        _STEPS_BY_PHASE[phase],
+        f"RayCluster {worst.namespace}/{worst.name} took {format_value(worst.seconds, Unit.SECONDS)} to get ready; "
+        f"the longest phase outside of the operator: {START_PHASES[phase]}.{others}",
+        (
+            Evidence(
+                text=f"until it was ready: {START_PHASES[phase]}: {format_value(seconds, Unit.SECONDS)}",
+                value=seconds,
+                unit=Unit.SECONDS.value,
+                origin="object timeline",
+            ),
+        ),
+        _STEPS_BY_PHASE.get(phase, _STEPS),
     )
 
 

@@ -18,8 +18,8 @@ _PAGE = Page(
     ),
     condition=(
         "The log shows a group skipped for longer than a create's 30 s time-out while clusters differ from their spec "
-        "and none of their Pods is pending. Without a log: clusters lack Pods for long while the operator is idle and "
-        "free of errors."
+        "and none of their Pods is pending. Without a log: one cluster lacks Pods for long while the operator is idle "
+        "and free of errors. Short lags of many clusters do not add up."
     ),
     refuted_by="Pods that exist and are not ready, clusters without any Pod, failed reconciles, or busy workers.",
     what_to_do=(
@@ -101,7 +101,10 @@ def _skipped_groups(case: Case) -> Finding | None:
     )
     lost = max(0.0, lacking.or_else(0.0) - case.operator_seconds - settling - unrelated)
     failing = causes.errors_dominate(case)
-    from_objects = lost >= limits.elsewhere_seconds and not failing and bool(case.signals.controllers)
+    # Each start and each scale-up lacks Pods for a moment, which adds up on a busy platform.
+    is_each_short = demand.missing_pod_seconds_max.below(limits.blocked_group_seconds)
+    is_long = lost >= limits.elsewhere_seconds and not is_each_short
+    from_objects = is_long and not failing and bool(case.signals.controllers)
     if not from_objects and not (from_log and not lacking.known):
         return None
     return finding(
@@ -116,6 +119,7 @@ def _skipped_groups(case: Case) -> Finding | None:
             evidence("groups skipped for longer than a create can take to be seen", log.blocked_groups),
             evidence("longest time a group was skipped", log.blocked_seconds_peak),
             evidence("time of clusters that differ from their spec without a pending Pod, summed", lacking),
+            evidence("longest time that one cluster lacked a Pod", demand.missing_pod_seconds_max),
             evidence("clusters that differ from their spec at the same time, peak", demand.unready_clusters_peak),
         ),
         checks=(

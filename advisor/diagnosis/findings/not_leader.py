@@ -4,7 +4,7 @@ from advisor.diagnosis.candidates import EVEN, LIKELY, Candidate
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.findings.operator_fails import READ_PREVIOUS_LOG
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
-from advisor.model.finding import Finding, FindingCode
+from advisor.model.finding import Finding, FindingCode, Severity
 
 _PAGE = Page(
     code=FindingCode.NOT_LEADER,
@@ -19,7 +19,8 @@ _PAGE = Page(
     ),
     condition=(
         "`leader_election_master_status` is 0 on every scraped instance and no controller has done any work; or the "
-        "lease is lost again and again."
+        "lease is lost again and again, or was lost and no process has acquired it since. An orderly stop, as in a "
+        "rollout, is no loss."
     ),
     refuted_by="Reconciles counted by the scraped instance.",
     what_to_do="Analyse the leader: `kubectl get lease ray-operator-leader -o yaml` names it.",
@@ -32,6 +33,8 @@ _PAGE = Page(
 )
 
 _HOUR_SECONDS = 3600.0
+_HANDOVER_SECONDS = 60.0
+"""A lease lasts 15 s (controller-runtime, pkg/manager/internal.go), and a scrape on each side may show no leader."""
 
 
 def _examine(case: Case) -> Finding | None:
@@ -41,15 +44,19 @@ def _examine(case: Case) -> Finding | None:
     fewest = case.thresholds.lease_errors_per_hour
     lost_in_log = case.signals.log.lease_losses
     often = max(1.0, fewest * case.signals.window.seconds / _HOUR_SECONDS)
-    if losses.at_least(fewest) or lost_in_log.at_least(often):
+    is_superseded = case.whole.log.has_later_leader and not case.whole.log.lease_losses.at_least(2.0)
+    if losses.at_least(fewest) or (lost_in_log.at_least(often) and not is_superseded):
         return _losing_the_lease(case)
     return None
 
 
 def _standby(case: Case) -> Finding:
+    # In a rollout, the new process waits until the lease of the old one has expired.
+    is_handover = case.signals.window.seconds <= _HANDOVER_SECONDS and case.whole.process.leader.at_least(0.5)
     return finding(
         case,
         _PAGE,
+        severity=Severity.INFO if is_handover else Severity.WARNING,
         summary="The scraped replica is not the leader and does no work, so its figures allow no advice.",
         shown=(
             evidence("share of the time as leader", case.signals.process.leader),

@@ -5,6 +5,7 @@ from typing import Final
 
 from advisor.model.reason import Owner
 from advisor.model.reason import ReasonKind as Kind
+from advisor.model.start import USUAL_NODE_SECONDS
 from advisor.reasons.component import Component, Pattern
 from advisor.reasons.components.scheduler import SCHEDULED
 
@@ -19,10 +20,11 @@ _PATTERNS: Final = {
             Kind.UNSCHEDULABLE,
             r"[Pp]od triggered scale-up|Pod should schedule on: ",
             detail=4,
-            usual_seconds=600.0,
+            usual_seconds=USUAL_NODE_SECONDS,
             is_last_word=True,
             meaning="a node autoscaler is adding a node for a Pod",
             fix="See in the autoscaler's Events whether the cloud's quota or capacity keeps the node from coming.",
+            owner=Owner.PLATFORM,
         ),
     ),
     "kubernetes/autoscaler cluster-autoscaler/{processors/status,core/scaleup,core/scaledown/actuation}": (
@@ -30,13 +32,14 @@ _PATTERNS: Final = {
             r"didn't trigger scale-up.*max (?:node group size|cluster [\w, ./]+ limit|total nodes in cluster) reached",
             detail=3,
             meaning="no node fits a Pod, and the node autoscaler is at a limit",
-            fix="Raise the maximum that the message names, or free nodes.",
+            fix="Wait until other work frees a node, or raise the maximum that the message names.",
         ),
         _make_refusal(
             r"didn't trigger scale-up.*in backoff after failed scale-up|^FailedScaleUp: ",
             detail=3,
             meaning="no node fits a Pod, and the node autoscaler failed to add one",
             fix="Check the cloud's quota and capacity for that node group.",
+            owner=Owner.PLATFORM,
         ),
         _make_refusal(
             r"didn't trigger scale-up",
@@ -56,7 +59,7 @@ _PATTERNS: Final = {
             r"(?:Failed to schedule pod, .*)?(?:exceed limits|limits have been exhausted) for (?:nodepool|provisioner)",
             detail=3,
             meaning="no node fits a Pod, and Karpenter's NodePool is at its limits",
-            fix="Raise the NodePool's limits, or free some of its nodes.",
+            fix="Wait until other work frees a node, or raise the NodePool's limits.",
             commands=("kubectl describe nodepools.karpenter.sh",),
         ),
         _make_refusal(

@@ -154,7 +154,11 @@ _PATTERNS: Final = {
         Pattern(Kind.INVALID_SPEC, r"failed to list .*(?:cannot unmarshal|quantities must match)"),
     ),
     "kubernetes-sigs/controller-runtime pkg/internal/controller, pkg/manager/internal.go": (
-        Pattern(None, r"after stop sequence was engaged|context canceled$", meaning="the operator is shutting down"),
+        Pattern(
+            None,
+            r"after stop sequence was engaged|context canceled(?:$|, falling back to slow path)",
+            meaning="the operator is shutting down",
+        ),
         Pattern(
             None,
             r"^Warning: Reconciler returned both|^unknown field ",

@@ -14,9 +14,10 @@ SCHEDULED: Final = CONTAINER_EVENTS | {"Scheduled", "PodBindSuccessful"}
 _KINDS: Final = {
     Kind.UNSCHEDULABLE: KindPage(
         "no node fits a Pod",
-        "Add nodes that fit, or change the requests, node selector or tolerations in the Pod template.",
+        "Add nodes that fit, or wait if their pool is only full; otherwise change the requests, node selector or "
+        "tolerations in the Pod template.",
         Stage.SCHEDULING,
-        Owner.PLATFORM,
+        Owner.WORKLOAD,
         ended_by=SCHEDULED,
     ),
 }
@@ -125,6 +126,7 @@ _PATTERNS: Final = {
             is_symptom=True,
             meaning="a Pod has no node",
             fix="The Pod's Events say why; without any, check that its scheduler runs.",
+            owner=Owner.PLATFORM,
         ),
     ),
     "kubernetes/kubernetes pkg/scheduler/framework/preemption": (

@@ -167,7 +167,8 @@ EXPECTATION_BLOCKED = Family(
 BLOCKED_OBJECTS = Family(
     "kuberay_advisor_blocked_objects",
     "gauge",
-    "Objects that are held up, by their kind and the reason that Kubernetes or the operator states.",
+    "Objects that are held up, by their kind and the reason that Kubernetes or the operator states. Those that wait "
+    "for room in a pool count as `queued`.",
     ("kind", "reason"),
 )
 START = Family(

@@ -21,6 +21,8 @@ from typing import NamedTuple
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.signals.objects.pod_history import PodHistory, is_deleting
 
+_FAILURE_CONDITION = "ReplicaFailure"
+
 
 class WorkerCount(enum.Enum):
     """What shows how many workers of a RayCluster are ready."""
@@ -61,6 +63,7 @@ class ClusterHistory:
     deleted: float | None = None
     statuses: list[_Status] = field(default_factory=list)
     wanted_workers: list[tuple[float, int]] = field(default_factory=list)  # each change of the spec's number
+    refused: list[tuple[float, float]] = field(default_factory=list)  # while its status says that a Pod is refused
     # These follow from `replay`; a span that has not ended has an infinite end.
     pods: Sequence[PodHistory] = ()
     first_ready: float | None = None
@@ -77,6 +80,10 @@ class ClusterHistory:
             self.deleted = change.t
         if self.ended is None and is_deleting(change):
             self.ended = change.t
+        if any(statement.about == _FAILURE_CONDITION for statement in change.statements):
+            _open(self.refused, change.t)
+        else:
+            _close(self.refused, change.t)
         generation = change.generation or 0
         is_behind = change.observed is not None and change.observed < generation
         if change.details and (wanted := change.details.workers) is not None:
@@ -138,6 +145,10 @@ class ClusterHistory:
     def is_suspended_at(self, time: float) -> bool:
         """Whether it was suspended and had no Pods at a time."""
         return any(start <= time < end for start, end in self.suspended)
+
+    def is_refused_between(self, start: float, end: float) -> bool:
+        """Whether its status said, at any time between the two, that the operator failed to create a Pod."""
+        return any(since <= end and start < until for since, until in self.refused)
 
     def get_running_start_seconds(self) -> float | None:
         """Return the time from its creation or admission until it was ready; None unless both were observed."""

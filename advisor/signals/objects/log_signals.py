@@ -103,6 +103,7 @@ class LogDigest:
         self._begins: list[array[float]] = []
         self._begin = float("inf")
         self.leader_losses: list[float] = []
+        self.last_elected = -math.inf  # when a process last became the leader
         self.exact = False
         self.records = 0
         self._indexed: tuple[int, _Index] | None = None
@@ -129,6 +130,8 @@ class LogDigest:
         elif subject is Subject.LEADER_LOST:
             is_new = not self.leader_losses or abs(time - self.leader_losses[-1]) >= SAME_LEASE_LOSS_SECONDS
             self.leader_losses += [time] if is_new else []
+        elif subject is Subject.LEADER_ACQUIRED:
+            self.last_elected = time
 
     def _row(self, record: LogRecord) -> int:
         """Return the row of the record's reconcile, which may be a new one."""
@@ -377,4 +380,5 @@ def log_signals(digest: LogDigest, window: Window) -> LogSignals:
         lease_losses=count(
             float(sum(1 for time in digest.leader_losses if time in window)), "lease lost or not renewed"
         ),
+        has_later_leader=max(digest.leader_losses, default=math.inf) < digest.last_elected,
     )

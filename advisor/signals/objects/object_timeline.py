@@ -177,17 +177,18 @@ class ObjectTimeline:
         """The time within which nearly all observed starts finished, and at least a minute."""
         return self._indexed().usual_start_seconds
 
-    def count_stuck(self, time: float) -> int:
-        """Return the number of RayClusters that have been unready for longer than a usual start at ``time``."""
-        since = (cluster.find_unready_since(time) for cluster in self._clusters_near(Window(time, time)))
-        return sum(start is not None and time - start > self.usual_start_seconds for start in since)
+    def count_stuck(self, time: float, log: LogDigest | None = None) -> int:
+        """Return the number of RayClusters that have been in one phase for longer than usual at ``time``."""
+        groups = group_unready(self._clusters_near(Window(time, time)), time, log, self.usual_start_seconds)
+        return sum(group.count for group in groups if group.is_stuck)
 
     def find_unready(self, time: float, log: LogDigest | None = None) -> UnreadyClusters:
         """Return the RayClusters that are not ready at a time and are not seen to get ready later."""
         index = self._indexed()
+        clusters = (cluster for cluster in self._clusters_near(Window(time, time)) if not cluster.is_ready_after(time))
         return UnreadyClusters(
             total=bisect_right(index.appeared, time) - bisect_right(index.deleted, time),
-            groups=group_unready(self._clusters_near(Window(time, time)), time, log),
+            groups=group_unready(clusters, time, log, self.usual_start_seconds),
         )
 
     def _find_whole_unready_spans(self, window: Window) -> Iterator[tuple[tuple[str, str], float, float]]:
@@ -211,6 +212,18 @@ class ObjectTimeline:
     def missing_pod_seconds(self, window: Window) -> float:
         """Return the part of `unready_seconds` in which a RayCluster did not wait for one of its Pods."""
         return max(0.0, self.unready_seconds(window) - sum(self.waiting_for_pods(window).values()))
+
+    def find_longest_missing_pod_seconds(self, window: Window) -> float:
+        """Return the longest time that one RayCluster lacked a Pod, with none starting and no refusal stated."""
+        longest = 0.0
+        for cluster in self._clusters_near(window):
+            spans = [(start, min(end, window.end)) for start, end in cluster.unready if window.overlap(start, end)]
+            of_pods = [span for pod in cluster.pods for span in pod.list_waits()] if spans else []
+            for start, end in spans:
+                for gap in _list_gaps(Window(start, end), of_pods):
+                    if gap.end > window.start and not cluster.is_refused_between(gap.start, gap.end):
+                        longest = max(longest, gap.seconds)
+        return longest
 
     def drain_seconds(self, window: Window) -> float | None:
         """Return the time until all RayClusters that changed were ready.
@@ -256,10 +269,13 @@ class ObjectTimeline:
 
 def _sum_covered_seconds(window: Window, spans: list[tuple[float, float]]) -> float:
     """Return the seconds of the window that at least one span covers."""
-    total, reached = 0.0, window.start
-    for start, end in sorted(spans):
-        low, high = max(start, reached), min(end, window.end)
-        if high > low:
-            total += high - low
-            reached = high
-    return total
+    return window.seconds - sum(gap.seconds for gap in _list_gaps(window, spans))
+
+
+def _list_gaps(window: Window, spans: list[tuple[float, float]]) -> Iterator[Window]:
+    """Yield the parts of the window that no span covers."""
+    reached = window.start
+    for start, end in (*sorted(spans), (window.end, window.end)):
+        if reached < min(start, window.end):
+            yield Window(reached, min(start, window.end))
+        reached = max(reached, start, end)

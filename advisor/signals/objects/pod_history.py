@@ -43,6 +43,14 @@ def is_deleting(change: ObjectChange) -> bool:
     return change.event == "DELETED" or any(stated.source is StatementSource.FINALIZER for stated in change.statements)
 
 
+def _shows_answer(pod: ObjectChange) -> bool:
+    """Whether a scheduler has placed a Pod, or has said why it does not."""
+    if pod.pod_start is None:
+        return pod.event != "ADDED"  # without a status, any change can be its binding
+    is_stated = any(statement.reason != "SchedulingGated" for statement in pod.statements)
+    return is_stated or pod.pod_start.scheduled is not None
+
+
 def follow_start(known: PodStart | None, stated: PodStart, pod: PodState, now: float) -> PodStart:
     """Return a Pod's first start, from what was known and what its status states now.
 
@@ -108,6 +116,7 @@ class PodHistory:
     """One Pod; ``left`` is when it ceased to count for its RayCluster: it ended, or its deletion began.
 
     Where the data begins in mid-watch, it exists from ``there_since`` on, and its state is known from ``known_since``.
+    ``is_answered`` is false while nothing shows that a scheduler has looked at it.
     """
 
     __slots__ = (
@@ -118,6 +127,7 @@ class PodHistory:
         "cluster",
         "created",
         "deleted",
+        "is_answered",
         "is_head",
         "is_ray_node",
         "known_since",
@@ -138,6 +148,7 @@ class PodHistory:
         # The first lists of Pods and of RayClusters arrive in any order.
         self.known_since = -math.inf if first.event == "EXISTING" else first.t
         self.created = first.t if first.event == "ADDED" else None
+        self.is_answered = False
         self.ready_at: float | None = None
         self.deleted: float | None = None
         self.left = math.inf
@@ -154,6 +165,7 @@ class PodHistory:
             self.left = min(self.left, change.t)
         if change.t >= self.left:
             return
+        self.is_answered = self.is_answered or _shows_answer(change)
         if change.phase == "Running" and self._running_at is None:
             self._running_at = change.t
         if change.pod_start is not None:

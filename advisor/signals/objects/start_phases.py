@@ -61,8 +61,18 @@ def attribute_start(cluster: ClusterTimes, pods: Sequence[PodStart]) -> dict[Sta
 
 def find_present_wait(cluster: ClusterTimes, pods: Sequence[PodStart]) -> tuple[StartPhase, PodStart | None]:
     """Return the phase that a start is in at its ``end``, and the Pod that it waits for, if any."""
+    phase, pod, _ = find_present_step(cluster, pods)
+    return phase, pod
+
+
+def find_present_step(cluster: ClusterTimes, pods: Sequence[PodStart]) -> tuple[StartPhase, PodStart | None, float]:
+    """Return the present phase, its Pod, and for how many seconds the start has been in that phase."""
     spans = list(_clip_path(cluster, pods))
-    return (spans[-1].phase, spans[-1].pod) if spans else (StartPhase.OPERATOR_QUEUE, None)
+    if not spans:
+        return StartPhase.OPERATOR_QUEUE, None, 0.0
+    last = spans[-1]
+    began = max((span.end for span in spans if span.phase is not last.phase), default=cluster.created)
+    return last.phase, last.pod, cluster.end - began
 
 
 def _clip_path(cluster: ClusterTimes, pods: Sequence[PodStart]) -> Iterator[_Span]:

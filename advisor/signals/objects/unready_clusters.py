@@ -4,12 +4,22 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import NamedTuple
 
-from advisor.model.start import ClusterStart, PodStart, StartPhase, UnreadyGroup
+from advisor.model.start import (
+    MIN_USUAL_START_SECONDS,
+    OPERATOR_PHASES,
+    USUAL_PHASE_SECONDS,
+    ClusterStart,
+    PodStart,
+    StartPhase,
+    UnreadyGroup,
+)
 from advisor.signals.objects.cluster_history import ClusterHistory
 from advisor.signals.objects.log_signals import LogDigest
-from advisor.signals.objects.start_phases import ClusterTimes, attribute_start, find_present_wait
+from advisor.signals.objects.start_phases import ClusterTimes, attribute_start, find_present_step
 
 _MAX_NAMES = 3
+_SPREAD_FACTOR = 2.0
+"""One healthy start in twenty takes longer than the usual one, but not twice as long."""
 
 
 class _Wait(NamedTuple):
@@ -17,6 +27,8 @@ class _Wait(NamedTuple):
     is_head: bool = False
     has_pods: bool = False
     is_suspended: bool = False
+    is_stuck: bool = False
+    is_refused: bool = False
 
 
 class _Member(NamedTuple):
@@ -37,33 +49,60 @@ def make_start(cluster: ClusterHistory, began: float, now: float, log: LogDigest
     )
 
 
-def group_unready(clusters: Iterable[ClusterHistory], now: float, log: LogDigest | None) -> tuple[UnreadyGroup, ...]:
-    """Group the RayClusters that are not ready, and are not seen to get ready later, by what they wait for."""
+def group_unready(
+    clusters: Iterable[ClusterHistory], now: float, log: LogDigest | None, usual_start_seconds: float
+) -> tuple[UnreadyGroup, ...]:
+    """Group the RayClusters that are not ready by what they wait for, and by whether that takes unusually long."""
     members: dict[_Wait, list[_Member]] = {}
     for cluster in clusters:
-        if not cluster.is_ready_after(now) and (found := _find_wait(cluster, now, log)):
+        if found := _find_wait(cluster, now, log, usual_start_seconds):
             members.setdefault(found[0], []).append(found[1])
-    groups = (_make_group(wait, group) for wait, group in members.items())
-    return tuple(sorted(groups, key=lambda group: (group.is_suspended, -group.count, -group.seconds, group.names)))
+    return tuple(sorted((_make_group(wait, group) for wait, group in members.items()), key=_rank_group))
 
 
-def _find_wait(cluster: ClusterHistory, now: float, log: LogDigest | None) -> tuple[_Wait, _Member] | None:
+def _rank_group(group: UnreadyGroup) -> tuple[object, ...]:
+    return not group.is_stuck, group.is_suspended, -group.count, -group.seconds, group.names
+
+
+def _find_wait(
+    cluster: ClusterHistory, now: float, log: LogDigest | None, usual_start_seconds: float
+) -> tuple[_Wait, _Member] | None:
     name = "/".join(cluster.name)
     since = cluster.find_unready_since(now)
     if since is None:
         if cluster.first_ready is not None or not cluster.is_suspended_at(now):
             return None
         return _Wait(StartPhase.ADMISSION, is_suspended=True), _Member(name, now - cluster.suspended[0][0])
-    pods = [pod.get_start_at(now) for pod in cluster.pods if pod.there_since <= now < pod.left]
-    phase, pod = find_present_wait(
-        _make_times(cluster, ClusterTimes(created=since, end=now, is_ready=False), pods, log), pods
-    )
+    present = [pod for pod in cluster.pods if pod.there_since <= now < pod.left]
+    pods = [pod.get_start_at(now) for pod in present]
+    times = _make_times(cluster, ClusterTimes(created=since, end=now, is_ready=False), pods, log)
+    phase, pod, phase_seconds = find_present_step(times, pods)
+    has_pods = bool(pods)
     if pod is None and phase is not StartPhase.ADMISSION and not cluster.has_all_pods:
-        return _Wait(StartPhase.POD_PENDING), _Member(name, now - since)
-    if pod is None:
-        return _Wait(phase, has_pods=bool(pods)), _Member(name, now - since)
-    is_head = pod.is_head and phase is not StartPhase.ADMISSION
-    return _Wait(phase, is_head, has_pods=True), _Member(name, now - since, now - max(since, pod.created))
+        phase, has_pods = StartPhase.POD_PENDING, False
+    is_unanswered = any(start is pod and not history.is_answered for start, history in zip(pods, present, strict=True))
+    usual_seconds = _get_usual_seconds(phase, pod, usual_start_seconds, is_unanswered=is_unanswered)
+    wait = _Wait(
+        phase,
+        is_head=pod is not None and pod.is_head and phase is not StartPhase.ADMISSION,
+        has_pods=has_pods,
+        is_stuck=phase_seconds > usual_seconds,
+        is_refused=pod is None and cluster.is_refused_between(now, now),
+    )
+    return wait, _Member(name, now - since, 0.0 if pod is None else now - max(since, pod.created))
+
+
+def _get_usual_seconds(
+    phase: StartPhase, pod: PodStart | None, usual_start_seconds: float, *, is_unanswered: bool
+) -> float:
+    """Return for how long a healthy start can be in a phase; longer where whole starts are seen to take longer."""
+    if phase is StartPhase.ADMISSION:
+        return USUAL_PHASE_SECONDS[phase]
+    # A scheduler that runs answers within seconds, also if no node fits.
+    is_failing = is_unanswered or (pod is not None and pod.obstacle is phase)
+    if is_failing or phase in OPERATOR_PHASES:
+        return MIN_USUAL_START_SECONDS
+    return max(USUAL_PHASE_SECONDS[phase], _SPREAD_FACTOR * usual_start_seconds)
 
 
 def _make_times(

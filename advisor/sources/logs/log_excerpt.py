@@ -9,7 +9,7 @@ from typing import Any, Final, NamedTuple
 
 import msgspec
 
-from advisor.knowledge.logs import DISCOVERY_QUERY, LEADER_LOST_TEXT, LEASE_RENEW_FAILED_TEXT
+from advisor.knowledge.logs import DISCOVERY_QUERY, LEADER_LOST_TEXT, LEASE_RENEW_FAILED_TEXT, ORDERLY_STOP_PATTERN
 from advisor.model.inputs.facts import ClientFacts, ControllerFacts, Facts, ProcessFacts
 from advisor.model.inputs.source_data import LogRecord, ReadNote, Subject
 from advisor.model.signal import Window
@@ -32,7 +32,7 @@ _GROUP: Final = re.compile(r"/apis/([\w-]+(?:\.[\w-]+)+)/")
 _STAMP: Final = re.compile(STAMP)
 _KLOG_TIME: Final = re.compile(r"\b[IWEF](\d{4}) (\d\d:\d\d:\d\d\.\d+)")
 _LEAP_YEAR: Final = 2000
-_ORDERLY: Final = re.compile(r"after stop sequence was engaged|context canceled")
+_ORDERLY: Final = re.compile(ORDERLY_STOP_PATTERN)
 """Messages of an orderly shutdown, which also releases the lease."""
 
 

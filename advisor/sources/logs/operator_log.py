@@ -22,6 +22,7 @@ from advisor.knowledge.logs import (
     LEASE_ACQUIRED_MESSAGE,
     LEASE_RENEW_FAILED_TEXT,
     LOGGER_TO_CONTROLLER,
+    ORDERLY_STOP_PATTERN,
     POD_CREATED_MESSAGES,
     RECONCILE_ID_FIELD,
     REQUEUE_MESSAGE,
@@ -94,10 +95,8 @@ _MEANINGS = {
     SOURCE_STARTED_MESSAGE: _Meaning(Subject.SOURCE_STARTED),
 }
 # Old releases write these in lower case, followed by the lease's name.
-_LEASE_MEANINGS = (
-    (LEASE_ACQUIRED_MESSAGE.lower(), _Meaning(Subject.LEADER_ACQUIRED)),
-    (LEASE_RENEW_FAILED_TEXT.lower(), _Meaning(Subject.LEADER_LOST)),
-)
+_LEASE_ACQUIRED, _RENEW_FAILED = LEASE_ACQUIRED_MESSAGE.lower(), LEASE_RENEW_FAILED_TEXT.lower()
+_ORDERLY_STOP = re.compile(ORDERLY_STOP_PATTERN)
 
 
 def _first_wins(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
@@ -151,8 +150,9 @@ def _meaning_by_message(level: bytes, message: bytes) -> _Meaning | None:
     if text in (ERROR_MESSAGE, REQUEUE_MESSAGE, WORKERS_STARTED_MESSAGE) or text.startswith(_THROTTLE_PREFIXES):
         return None
     lowered = text.lower()
-    lease = (meaning for start, meaning in _LEASE_MEANINGS if lowered.startswith(start))
-    return _MEANINGS.get(text) or next(lease, _PLAIN)
+    if lowered.startswith(_RENEW_FAILED):
+        return None
+    return _Meaning(Subject.LEADER_ACQUIRED) if lowered.startswith(_LEASE_ACQUIRED) else _MEANINGS.get(text, _PLAIN)
 
 
 def _verbose_meaning(message: str) -> _Meaning:
@@ -176,8 +176,9 @@ def _meaning_by_fields(message: str, fields: dict[str, Any]) -> _Meaning:
         return _throttle(message, fields)
     if message == WORKERS_STARTED_MESSAGE:
         return _Meaning(Subject.WORKERS_STARTED, detail=str(fields.get(WORKERS_STARTED_COUNT_FIELD, "")))
-    if error == LEADER_LOST_TEXT:
-        return _Meaning(Subject.LEADER_LOST)
+    if error == LEADER_LOST_TEXT or message.lower().startswith(_RENEW_FAILED):
+        is_orderly = _ORDERLY_STOP.search(f"{message} {error} {as_text(fields.get('err'))}")
+        return _PLAIN if is_orderly else _Meaning(Subject.LEADER_LOST)
     return _expectation(as_text(fields.get(EXPECTATION_FIELD)), fields)
 
 
@@ -347,7 +348,7 @@ class LogParser:
             meaning = _meaning_by_fields(message, fields)
         owner = _owner(fields.get("logger"), fields)
         if meaning is _PLAIN and not owner.name and level in ERROR_LEVELS:
-            parts = (as_text(message), as_text(fields.get("error") or fields.get("panic")))
+            parts = (as_text(message), as_text(fields.get("error") or fields.get("err") or fields.get("panic")))
             meaning = _Meaning(Subject.FAILURE, detail=": ".join(filter(None, parts)))
         time = self._clock.seconds(fields.get("ts"))
         return _make_record(time, owner, meaning) if owner.name or meaning is not _PLAIN else None

@@ -1,4 +1,5 @@
 import pytest
+from msgspec.structs import replace
 
 from advisor.model.finding import Confidence, FindingCode, Severity
 from advisor.model.signal import Window
@@ -63,6 +64,12 @@ def test_logged_lease_losses_count_by_rate(losses: float, hours: float, holds: b
     window = Window(0.0, 3600.0 * hours)
     episode = case(controller(window=window), log(lease_losses=losses), window=window)
     assert (examine(CODE, episode) is not None) == holds
+
+
+@pytest.mark.parametrize(("losses", "holds"), [(1.0, False), (2.0, True)])
+def test_later_leader_supersedes_a_single_loss(losses: float, holds: bool) -> None:
+    logged = replace(log(lease_losses=losses), has_later_leader=True)
+    assert (examine(CODE, case(controller(), logged)) is not None) == holds
 
 
 @pytest.mark.parametrize(("kills", "refuted"), [(None, None), (0.0, False), (2.0, True)])

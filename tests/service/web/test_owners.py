@@ -44,6 +44,11 @@ def blocked(case: str, count: int = 1, seconds: float = 600.0) -> Reason:
     return replace(loaded.reasons[0], object_count=count, namespaces={"team-a": count}, **times)
 
 
+def missing_nodes(count: int) -> Reason:
+    """Objects whose nodes the node autoscaler fails to add, which only the platform can fix."""
+    return replace(blocked("unschedulable", count), owner=Owner.PLATFORM, is_usual=False)
+
+
 def analyse(case: str, *reasons: Reason) -> Report:
     """The report on a case, with other reasons if any are given."""
     loaded = load(case)
@@ -99,7 +104,8 @@ def test_broken_image_leaves_the_platform_ok() -> None:
 
 
 def test_history_names_the_reason() -> None:
-    text = page(Service(analyse("unschedulable"), analyse("unschedulable")).world, "/operators/one").text
+    report = analyse("unschedulable", missing_nodes(1))
+    text = page(Service(report, report).world, "/operators/one").text
     assert text.count("No node fits a Pod") == 3  # in the timeline, and for each report
 
 
@@ -150,7 +156,7 @@ def test_retries_that_outlast_their_reason_keep_its_owner(case: str, platform_st
 
 
 def test_teams_problem_does_not_hide_the_platforms_of_the_same_finding() -> None:
-    images, nodes = blocked("wrong-image", 30), blocked("unschedulable", 8)
+    images, nodes = blocked("wrong-image", 30), missing_nodes(8)
     service = Service(analyse("wrong-image", images), analyse("wrong-image", images, nodes))
     team, platform = service.notices
     assert (team.owner, team.namespaces, platform.owner) == (Owner.WORKLOAD, ("team-a",), Owner.PLATFORM)
@@ -162,7 +168,7 @@ def test_teams_problem_does_not_hide_the_platforms_of_the_same_finding() -> None
 
 @pytest.mark.parametrize("owner", Owner)
 def test_setting_chooses_whose_notices_are_sent(owner: Owner) -> None:
-    report = analyse("wrong-image", blocked("wrong-image", 30), blocked("unschedulable", 8))
+    report = analyse("wrong-image", blocked("wrong-image", 30), missing_nodes(8))
     assert [notice.owner for notice in Service(report, rules=NotifyRules(owners=(owner.value,))).notices] == [owner]
 
 

@@ -1,0 +1,98 @@
+"""What an ordinary day states, and is no problem of the platform: queues, single failures and rollouts."""
+
+import json
+
+import pytest
+
+from advisor.model.finding import Severity
+from advisor.model.inputs.source_data import LogRecord, Subject
+from advisor.model.reason import Owner
+from advisor.reasons.judge import Judge
+from advisor.reasons.ranking import rate_reason
+from advisor.sources.logs.operator_log import LogParser
+from tests.reasons.cluster import NOW, Cluster, ago, container, event, make, pod, unscheduled_pod, waiting
+from tests.reasons.examples import HEAD, NO_NODE, RBAC, broken
+
+READY = make("RayCluster", "demo", status={"state": "ready"})
+
+
+class TestQueue:
+    @pytest.mark.parametrize(("age", "severity"), [(400, Severity.INFO), (7200, Severity.WARNING)])
+    def test_full_pool_is_never_the_platforms_outage(self, age, severity):
+        cluster = Cluster(
+            *(
+                body
+                for team in (f"team-{number}" for number in range(30))
+                for body in (
+                    make("RayCluster", "demo", age=age, namespace=team),
+                    unscheduled_pod("Unschedulable", NO_NODE, age, namespace=team),
+                )
+            )
+        )
+        (reason,) = cluster.reasons
+        assert (reason.object_count, reason.owner, rate_reason(reason)) == (30, Owner.WORKLOAD, severity)
+        assert cluster.track().count_blocked(NOW) == {("RayCluster", "queued"): 30}
+
+    def test_node_that_the_autoscaler_fails_to_add_is_the_platforms(self):
+        refusal = event(HEAD, "NotTriggerScaleUp", "pod didn't trigger scale-up: 1 in backoff after failed scale-up")
+        (reason,) = broken(unscheduled_pod("Unschedulable", NO_NODE), refusal).reasons
+        assert (reason.owner, rate_reason(reason)) == (Owner.PLATFORM, Severity.WARNING)
+
+    def test_start_after_a_long_queue_has_its_own_time(self):
+        cluster = Cluster(
+            make("RayJob", "demo", age=1200, status={"jobDeploymentStatus": "Initializing"}),
+            make("RayCluster", "demo-a1", age=1200, owner="RayJob/demo"),
+            unscheduled_pod("Unschedulable", NO_NODE, 1200, cluster="demo-a1"),
+        ).put(pod(container(waiting("ContainerCreating")), cluster="demo-a1", age=5))
+        assert cluster.reasons == ()
+        assert [reason.kind for reason in cluster.track().list_reasons(NOW, NOW + 700)] == ["cluster-not-ready"]
+
+
+class TestSupersededFailure:
+    def test_single_failure_of_a_ready_object_holds_nothing(self):
+        assert Cluster(READY).reconcile(400, error=RBAC).ongoing == []
+
+    def test_repeated_failure_of_a_ready_object_holds_it(self):
+        assert Cluster(READY).reconcile(400, error=RBAC).reconcile(200, error=RBAC).ongoing == ["rbac-denied"]
+
+    def test_becoming_ready_ends_repeated_failures(self):
+        cluster = broken().reconcile(400, error=RBAC).reconcile(200, error=RBAC)
+        assert cluster.put(READY).ongoing == []
+
+    @pytest.mark.parametrize("is_log_first", [True, False])
+    def test_failure_after_the_deletion_holds_nothing(self, is_log_first):
+        cluster = Cluster(make("RayCluster", "demo"), age=500).delete("RayCluster", "demo", age=405)
+        judge, failed = Judge(), cluster.reconcile(400, error=RBAC).records
+        for record in failed if is_log_first else ():
+            judge.add_record(record)
+        for change in cluster.changes:
+            judge.add_change(change)
+        for record in () if is_log_first else failed:
+            judge.add_record(record)
+        assert not judge.count_blocked(NOW)
+        judge.forget_before(NOW - 60)
+        assert not judge.count_blocked(NOW)
+
+    def test_failure_that_a_new_leader_does_not_repeat_is_over(self):
+        cluster = broken().reconcile(400, error=RBAC).reconcile(300, error=RBAC)
+        cluster.records.append(LogRecord(time=NOW - 200, subject=Subject.LEADER_ACQUIRED))
+        assert cluster.ongoing == []
+        assert cluster.reconcile(100, error=RBAC).ongoing == ["rbac-denied"]
+
+
+@pytest.mark.parametrize(
+    ("fields", "is_loss"),
+    [
+        ({"msg": "error received after stop sequence was engaged", "error": "leader election lost"}, False),
+        ({"msg": "Failed to renew lease", "err": "context canceled"}, False),
+        ({"msg": "failed to renew lease ray/ray-operator-leader: context canceled"}, False),
+        ({"msg": "problem running manager", "error": "leader election lost"}, True),
+        ({"msg": "Failed to renew lease", "err": "context deadline exceeded"}, True),
+    ],
+)
+def test_orderly_stop_is_no_loss_of_the_lease(fields, is_loss):
+    line = json.dumps({"level": "error", "ts": ago(20), **fields}, separators=(",", ":"))
+    cluster = Cluster()
+    cluster.records += LogParser().records([line.encode()])
+    assert [record.subject is Subject.LEADER_LOST for record in cluster.records] == [is_loss]
+    assert cluster.reasons == ()
