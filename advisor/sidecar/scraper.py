@@ -1,6 +1,8 @@
 """Scrapes the operator's ``/metrics`` every few seconds, with limited cost.
 
-For each scrape the operator lists its objects, which uses its CPU time.
+For each scrape the operator lists its objects, which uses its CPU time. Behind a Service, replicas answer in turn, and
+their counters look like those of one process that restarts. So the Pods can be scraped instead. Only the leader's
+samples are passed on: a standby does no work, and its CPU time does not count against the leader's limit.
 """
 
 import logging
@@ -8,46 +10,15 @@ import math
 import threading
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from advisor.model.inputs.source_data import Selection
+from advisor.sidecar.embedded.operator_pods import OperatorPods, Replica
+from advisor.sidecar.settings import PacingRules
+from advisor.signals.samples.instances import LEASE
 from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser, UnusableExpositionError
 from advisor.sources.metrics.scraping import Clock
 from advisor.sources.net.endpoint import OPENMETRICS, Endpoint, ScrapeAccess, ScrapeFailedError, fetch
-
-_QUOTA_PERIOD_SECONDS = 0.1
-"""Period in which Linux enforces a CPU limit."""
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class PacingRules:
-    """Limits of the scrape interval and of its cost.
-
-    Raises:
-        ValueError: the longest interval is shorter than the default.
-    """
-
-    default_seconds: float = 5.0
-    """Interval of cheap scrapes; short enough to show bursts."""
-    longest_seconds: float = 60.0
-    """Limit of the interval for expensive scrapes."""
-    cpu_limit_cores: float = 0.1
-    """The operator's CPU limit; KubeRay's chart sets 100m."""
-    cpu_share: float = 0.1
-    """Share of that limit that all scrapes may use; at the defaults, 50 ms for each scrape."""
-
-    def __post_init__(self) -> None:
-        """Reject an interval above the longest."""
-        if self.longest_seconds < self.default_seconds:
-            raise ValueError(f"the interval must be at most {self.longest_seconds:g} s")
-
-    def cpu_seconds(self, took_seconds: float) -> float:
-        """Return an upper bound of the operator's CPU time for a scrape.
-
-        It is at most the response time, and at most the CPU quota of all periods that the response time overlaps: a
-        throttled operator responds late, even if the scrape is cheap.
-        """
-        return min(took_seconds, self.cpu_limit_cores * (took_seconds + 2.0 * _QUOTA_PERIOD_SECONDS))
 
 
 class ScrapePacing:
@@ -60,11 +31,18 @@ class ScrapePacing:
 
     def __init__(self, rules: PacingRules) -> None:
         self._rules = rules
-        self._cores = rules.cpu_share * rules.cpu_limit_cores
         self._saved = 0.0
         self._cpu_seconds_per_byte = math.inf
         self._size_bytes = 0
         self.interval_seconds = rules.default_seconds  # from the start of the last scrape to that of the next
+
+    @property
+    def _cores(self) -> float:
+        return self._rules.cpu_share * self._rules.cpu_limit_cores
+
+    def set_cpu_limit(self, cores: float) -> None:
+        """Replace the operator's CPU limit."""
+        self._rules = replace(self._rules, cpu_limit_cores=cores)
 
     def measure(self, seconds: float, size_bytes: int) -> None:
         """Learn the cost of scrapes from the duration and size of a successful one."""
@@ -91,14 +69,17 @@ class ScrapePacing:
 OnScrape = Callable[[float, Exposition], None]
 """Called with the Unix time at the start of each scrape, and its samples."""
 OnRestart = Callable[[float], None]
-"""Called with the Unix time of the operator's start after a restart, before the next `OnScrape`."""
+"""Called before the first `OnScrape` of another process, with a Unix time before which its controllers did not run."""
 
 _LOG = logging.getLogger(__name__)
 _TIMEOUT_SECONDS = 10.0
 _SMALL_ANSWER_BYTES = 1 << 18
 _START = "process_start_time_seconds"
 _CPU = "process_cpu_seconds_total"
+_WORKERS = "controller_runtime_max_concurrent_reconciles"
 _START_TOLERANCE_SECONDS = 1.0
+_FIRST_LIST_SECONDS, _LIST_CHECK_SECONDS = 5.0, 0.1
+"""How long the first scrape waits for the list of Pods, and how often it checks."""
 _FIRST_NARROW_SCRAPES = 2
 _WIDE_CORES = 0.01
 """CPU share for reading series that exist for each object; ten thousand of them take a third of a CPU second."""
@@ -109,14 +90,24 @@ class _ScrapeResult:
     """Result of one scrape: an exposition or an error.
 
     Attributes:
+        time: Unix time of its start.
         cpu_seconds: CPU time of this process for the scrape.
     """
 
+    time: float
+    url: str
     exposition: Exposition | None
     error: str
-    seconds: float
-    size_bytes: int
-    cpu_seconds: float
+    seconds: float = 0.0
+    size_bytes: int = 0
+    cpu_seconds: float = 0.0
+
+    @property
+    def is_leader(self) -> bool:
+        """Whether the process holds the lease or, without leader election, runs controllers."""
+        samples = () if self.exposition is None else self.exposition.samples
+        leases = [sample.value for sample in samples if sample.name == LEASE]
+        return any(leases) if leases else any(sample.name == _WORKERS for sample in samples)
 
 
 class _BufferedAnswer:
@@ -160,10 +151,12 @@ class RestartWatch:
 
 
 class Scraper:
-    """A component that scrapes one endpoint periodically.
+    """A component that scrapes the operator periodically.
 
     Args:
         selection: samples to read. Series that exist for each object are read as often as the CPU share allows.
+        pods: the operator's Pods, whose CPU limit replaces that of the rules.
+        scrapes_pods: whether to scrape those Pods, with the endpoint's scheme and path, once any is found.
     """
 
     name = "scraper"
@@ -177,8 +170,13 @@ class Scraper:
         on_scrape: OnScrape = lambda _time, _exposition: None,
         on_restart: OnRestart = lambda _time: None,
         clock: Clock | None = None,
+        pods: OperatorPods | None = None,
+        scrapes_pods: bool = False,
     ) -> None:
         self._endpoint = endpoint
+        self._pods = pods or OperatorPods()
+        self._scrapes_pods = scrapes_pods
+        self._last_time: float | None = None
         self.url = endpoint.url
         self._wide = selection
         self._narrow = Selection(selection.names, {})
@@ -200,16 +198,27 @@ class Scraper:
 
     def run(self, stop: threading.Event) -> None:
         """Scrape periodically until ``stop`` is set."""
+        ends = self._clock.monotonic() + _FIRST_LIST_SECONDS
+        while self._scrapes_pods and not self._pods.has_seen_pod and self._clock.monotonic() < ends:
+            if self._clock.pause(stop, _LIST_CHECK_SECONDS):
+                return
         # The next time survives a restart of this component, so that errors do not cause more scrapes.
         while not self._clock.pause(stop, max(0.0, self._due - self._clock.monotonic())):
             self.once()
 
     def once(self) -> None:
         """Scrape once and call the listeners, whose errors are raised."""
-        began, stamp = self._clock.monotonic(), round(self._clock.wall(), 3)
+        began = self._clock.monotonic()
         # The first scrapes skip per-object series: they measure the operator's cost with the least work here.
         is_wide = self.ok >= _FIRST_NARROW_SCRAPES and began >= self._wide_due
-        result = self._scrape(self._wide if is_wide else self._narrow)
+        selection = self._wide if is_wide else self._narrow
+        if self._scrapes_pods and self._pods.has_seen_pod:
+            result = self._scrape_pods(selection)
+        else:
+            result = self._scrape(self._endpoint, self._endpoint.instance, selection)
+        self.url = result.url
+        if (process := self._pods.get_process()) is not None and (cores := process.limits.get("cpu")):
+            self._pacing.set_cpu_limit(cores)
         if result.exposition is not None:
             self._pacing.measure(result.seconds, result.size_bytes)
         # The first scrape is slow because this process is starting, so its cost does not count.
@@ -226,21 +235,51 @@ class Scraper:
         if is_wide:
             self._wide_due = began + result.cpu_seconds / _WIDE_CORES
         self.ok += 1
-        self._notify(stamp, result.exposition)
+        self._last_time = result.time
+        self._notify(result.time, result.exposition)
 
-    def _scrape(self, selection: Selection) -> _ScrapeResult:
-        parser = ExpositionParser(selection, self._endpoint.instance)
+    def _scrape_pods(self, selection: Selection) -> _ScrapeResult:
+        """Scrape one Pod after the other until one leads, and follow that; without a leader, any other."""
+        tried: list[tuple[Replica, _ScrapeResult]] = []
+        for replica in self._pods.list_replicas():
+            if endpoint := _make_pod_endpoint(self._endpoint, replica):
+                tried.append((replica, self._scrape(endpoint, replica.pod.name, selection)))
+                if tried[-1][1].is_leader:
+                    break
+        if not tried:
+            return _ScrapeResult(round(self._clock.wall(), 3), self.url, None, "no Pod of the operator has an address")
+        replica, result = max(tried, key=lambda attempt: self._rank(*attempt))
+        if result.exposition is not None and replica.pod.key != self._pods.followed:
+            self._follow(replica)
+        return result
+
+    def _rank(self, replica: Replica, result: _ScrapeResult) -> tuple[bool, ...]:
+        # A leader that is too busy to answer keeps its place: a standby's answer would say that nobody leads.
+        stays = replica.pod.deleting_since is None
+        return result.is_leader, stays, replica.pod.key == self._pods.followed, result.exposition is not None
+
+    def _follow(self, replica: Replica) -> None:
+        _LOG.info("following the Pod %s", replica.pod.key)
+        # Another process is no restart of the one before, but its queues begin empty all the same.
+        self._restarts = RestartWatch()
+        if self._last_time is not None:
+            self._on_restart(self._last_time)
+        self._pods.follow(replica.pod.key, self._last_time)
+
+    def _scrape(self, endpoint: Endpoint, instance: str, selection: Selection) -> _ScrapeResult:
+        stamp, parser = round(self._clock.wall(), 3), ExpositionParser(selection, instance)
         response = _BufferedAnswer(parser)
         began, cpu_began = self._clock.monotonic(), time.thread_time()
         exposition, error = None, ""
         try:
-            kind = fetch(self._endpoint, ScrapeAccess(), _TIMEOUT_SECONDS, response.receive)
+            kind = fetch(endpoint, ScrapeAccess(), _TIMEOUT_SECONDS, response.receive)
             seconds = self._clock.monotonic() - began
             response.pass_on()
             exposition = parser.finish(is_openmetrics=kind == OPENMETRICS)
         except (ScrapeFailedError, UnusableExpositionError) as failure:
             error, seconds = str(failure), self._clock.monotonic() - began
-        return _ScrapeResult(exposition, error, seconds, response.size_bytes, time.thread_time() - cpu_began)
+        cpu_seconds = time.thread_time() - cpu_began
+        return _ScrapeResult(stamp, endpoint.url, exposition, error, seconds, response.size_bytes, cpu_seconds)
 
     def _notify(self, stamp: float, exposition: Exposition) -> None:
         values = {sample.name: sample.value for sample in exposition.samples if sample.name in (_START, _CPU)}
@@ -248,3 +287,13 @@ class Scraper:
         if start is not None and self._restarts.look(stamp, start, values.get(_CPU, 0.0)):
             self._on_restart(start)
         self._on_scrape(stamp, exposition)
+
+
+def _make_pod_endpoint(pattern: Endpoint, replica: Replica) -> Endpoint | None:
+    """Return an endpoint at a Pod's address, and at its own port if it names one; None without an address."""
+    address, port = replica.process.address, replica.process.metrics_port or pattern.port
+    host = f"[{address}]" if ":" in address else address
+    try:
+        return Endpoint.parse(f"{pattern.scheme}://{host}:{port}{pattern.path}") if address else None
+    except ValueError:
+        return None

@@ -6,12 +6,44 @@ from pathlib import Path
 from typing import Final, Self
 
 from advisor.model.incident import Objective
-from advisor.sidecar.scraper import PacingRules
 from advisor.sources.net.endpoint import Endpoint
 
 _NAMESPACE: Final = re.compile(r"[a-z0-9](?:[-a-z0-9]*[a-z0-9])?")
 _NAME: Final = re.compile(r"[a-z0-9](?:[-a-z0-9.]*[a-z0-9])?")
 _SELECTOR: Final = re.compile(r"[A-Za-z0-9][-A-Za-z0-9_./]*(?:=|==|!=)[-A-Za-z0-9_.]*")
+_QUOTA_PERIOD_SECONDS = 0.1
+"""Period in which Linux enforces a CPU limit."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PacingRules:
+    """Limits of the scrape interval and of its cost.
+
+    Raises:
+        ValueError: the longest interval is shorter than the default.
+    """
+
+    default_seconds: float = 5.0
+    """Interval of cheap scrapes; short enough to show bursts."""
+    longest_seconds: float = 60.0
+    """Limit of the interval for expensive scrapes."""
+    cpu_limit_cores: float = 0.1
+    """The operator's CPU limit; KubeRay's chart sets 100m."""
+    cpu_share: float = 0.1
+    """Share of that limit that all scrapes may use; at the defaults, 50 ms for each scrape."""
+
+    def __post_init__(self) -> None:
+        """Reject an interval above the longest."""
+        if self.longest_seconds < self.default_seconds:
+            raise ValueError(f"the interval must be at most {self.longest_seconds:g} s")
+
+    def cpu_seconds(self, took_seconds: float) -> float:
+        """Return an upper bound of the operator's CPU time for a scrape.
+
+        It is at most the response time, and at most the CPU quota of all periods that the response time overlaps: a
+        throttled operator responds late, even if the scrape is cheap.
+        """
+        return min(took_seconds, self.cpu_limit_cores * (took_seconds + 2.0 * _QUOTA_PERIOD_SECONDS))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -58,10 +90,12 @@ class Settings:
 
     operator_metrics: str = "http://127.0.0.1:8080/metrics"
     """URL of the operator's metrics; the default is for a sidecar in its Pod."""
+    scrape_pods: bool = False
+    """Whether to scrape the operator's Pods at their own addresses, and to follow the leader."""
     scrape_interval_seconds: float = 5.0
     """Interval of cheap scrapes."""
     operator_cpu_limit_cores: float = 0.1
-    """The operator's CPU limit, of which scrapes use at most 10 %; KubeRay's chart sets 100m."""
+    """The operator's CPU limit unless its Pod shows one; scrapes use at most 10 % of it. KubeRay's chart sets 100m."""
     log_file: Path | None = None
     """The operator's log file, on a shared volume."""
     log_stdin: bool = False
@@ -116,6 +150,8 @@ class Settings:
             raise ValueError("several logs are set: use only one of --log-file, --log-stdin and --log-pod")
         if self.from_start and not any(logs):
             raise ValueError("--from-start needs a log: add --log-file, --log-stdin or --log-pod")
+        if self.scrape_pods and self.log_pod is None and self.operator_pod is None:
+            raise ValueError("--scrape-pods needs the operator's Pods: add --log-pod or --operator-pod")
         if self.ray_logs and not self.watch:
             raise ValueError("--ray-logs needs the objects: remove --no-watch")
 

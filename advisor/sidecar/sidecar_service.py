@@ -53,7 +53,7 @@ class Sidecar:
         )
         self._pod_log = None
         if settings.log_pod is not None:
-            self._pod_log = OperatorLog(settings, settings.log_pod, self._data.add_previous_log)
+            self._pod_log = OperatorLog(settings, settings.log_pod, self._data.pods, self._data.add_previous_log)
         self._reason_watcher = _make_reason_watcher(settings, self._data, self._pod_log)
         self._object_watcher = _make_object_watcher(settings, self._data)
         self._budget = CpuBudget(settings.cpu_budget_cores)
@@ -66,6 +66,8 @@ class Sidecar:
             rules=settings.pacing(),
             on_scrape=self._data.add_scrape,
             on_restart=self._data.observer.add_restart,
+            pods=self._data.pods,
+            scrapes_pods=settings.scrape_pods,
         )
         life.on_share.append(self._data.resize)
         life.on_tick.append(self._data.observer.advance)

@@ -22,6 +22,7 @@ from advisor.signals.facts.stated_figures import fill_gaps
 from advisor.signals.metrics.activity import ActivitySeries
 from advisor.signals.metrics.client import ApiServerSeries, ClientSeries
 from advisor.signals.metrics.controllers import ControllerSeries, LogShare, controller_series
+from advisor.signals.metrics.pod_settings import PodSettings
 from advisor.signals.metrics.process import ProcessSeries
 from advisor.signals.metrics.time_budget import inferred_write_seconds, time_budget
 from advisor.signals.objects.log_signals import (
@@ -41,7 +42,7 @@ from advisor.signals.samples.curves import increase, merge_times
 from advisor.signals.samples.instances import LEASE, Instances, is_foreign
 from advisor.signals.samples.series_names import CORE_SERIES
 from advisor.signals.samples.signal_factory import SignalFactory
-from advisor.signals.settings import get_flag_concurrency, get_known_values, resolve_settings
+from advisor.signals.settings import apply_pod_values, get_flag_concurrency, get_known_values, resolve_settings
 
 _OPERATOR_LABELS = frozenset({"container", "job", "namespace", "pod", "service"})
 _MAX_STARTS = 20
@@ -76,6 +77,7 @@ class Observations:
         self._profile = self.choice.profile
         self._client = ClientSeries(store, self._instances, is_kuberay=self._profile.is_kuberay)
         self._process = ProcessSeries(store, self._instances)
+        self.pod_settings = PodSettings(store if self._profile.is_kuberay else SeriesStore())
         self._demand = DemandSeries(store, timeline, self._instances, digest)
         self._api_server = ApiServerSeries(store)
         self.activity = ActivitySeries(store, self._instances, self.controllers, self._client)
@@ -158,8 +160,9 @@ class Observations:
             if controller.name not in self._profile.fixed_workers
             and (value := controller.concurrency(window)) is not None
         ]
-        return resolve_settings(
-            self._setup,
+        pod = self.pod_settings.get(window)
+        settings = resolve_settings(
+            msgspec.structs.replace(self._setup, version=pod.version or self._setup.version),
             profile=self._profile,
             exposed=self._exposed,
             limiter_silent=self._client.exposes_durations and not self._client.exposes_limiter,
@@ -167,6 +170,7 @@ class Observations:
             cpu_limit=self._process.limit("cpu", window),
             memory_limit=self._process.limit("memory", window),
         )
+        return apply_pod_values(settings, pod.values)
 
     def signals(self, window: Window) -> OperatorSignals:
         """Return all signals of one window."""
@@ -232,6 +236,8 @@ class Observations:
         whole = self.whole()
         if controller.name in self._profile.fixed_workers or whole is None:
             return None
+        if (configured := self.pod_settings.get(window).values.get("concurrency")) is not None:
+            return configured
         then, now = controller.concurrency(window), controller.concurrency(whole)
         return get_flag_concurrency(self._setup, self._profile, controller.name) if then in (None, now) else None
 

@@ -1,22 +1,42 @@
-"""Effective settings: from metrics, else arguments, else the version's defaults.
+"""Effective settings: from metrics, else the operator's Pod, else arguments, else the version's defaults.
 
-No metric shows QPS and Burst. A concurrency argument may not have taken effect, so the metric has precedence.
+None of the operator's metrics shows QPS and Burst. A concurrency argument may not have taken effect, so the
+metric has precedence.
 """
 
 import math
+from collections.abc import Mapping
 
 import msgspec
 
 from advisor.knowledge.command_line import find_flag, flag_values, is_started_indirectly, without_program
-from advisor.knowledge.defaults import CONFIGURATION_FIELDS, ZERO_BURST_MEANS, ZERO_QPS_MEANS
+from advisor.knowledge.defaults import (
+    CONFIGURATION_FIELDS,
+    DEFAULT_CONCURRENCY,
+    FLAGS,
+    ZERO_BURST_MEANS,
+    ZERO_QPS_MEANS,
+)
 from advisor.knowledge.profile import Knob, Profile
 from advisor.knowledge.profiles import KUBERAY
-from advisor.knowledge.versions import KubeRayVersion, common_version, lookup, treated_as
+from advisor.knowledge.versions import (
+    KubeRayVersion,
+    common_version,
+    is_other_release,
+    lookup,
+    parse_release,
+    treated_as,
+)
+from advisor.model.formatting import format_setting, get_setting_name
 from advisor.model.inputs.settings import Setting, Settings, SettingSource
-from advisor.model.inputs.source_data import Setup
+from advisor.model.inputs.source_data import ReadNote, Setup
+from advisor.signals.metrics.pod_settings import PodValues
 
 _CLIENT_GO_DEFAULTS = {"qps": ZERO_QPS_MEANS, "burst": float(ZERO_BURST_MEANS)}
 """Values that client-go uses for zero."""
+_POD = "the operator's Pod"
+_VARIABLE = "$"
+"""Begins a value that the kubelet or a shell replaces."""
 
 
 def get_argument(args: tuple[str, ...], name: str) -> str | None:
@@ -40,6 +60,14 @@ def _get_effective_argument(args: tuple[str, ...], name: str) -> str | None:
     return get_argument(args, name) if is_started_indirectly(args) else flag_values(without_program(args)).get(name)
 
 
+def _may_hide_flag(args: tuple[str, ...], name: str) -> bool:
+    """Whether a flag may be set where it cannot be read: by a variable, or inside a shell's script."""
+    values = flag_values(without_program(args)).values()
+    has_variable_flag = any(word.startswith(_VARIABLE) and word not in values for word in args)
+    has_script = any(" " in word and (f"-{name}" in word or _VARIABLE in word) for word in args)
+    return has_variable_flag or has_script or _VARIABLE in (get_argument(args, name) or "")
+
+
 def _flag_setting(name: str, flag: str, value: float) -> Setting:
     if value == 0:
         return Setting(_CLIENT_GO_DEFAULTS[name], SettingSource.ARGUMENT, f"{flag}=0, which is client-go's default")
@@ -60,6 +88,8 @@ def _client_setting(name: str, setup: Setup, version: KubeRayVersion | None) -> 
             return Setting(given, SettingSource.ARGUMENT, f"{CONFIGURATION_FIELDS[name]} in the configuration file")
     if has_flags and given is not None:
         return _flag_setting(name, f"--{name}", given)
+    if has_flags and _may_hide_flag(setup.args, name):
+        return Setting(None, SettingSource.UNKNOWN, f"--{name} may be set by a variable or a script")
     if version is not None and (setup.args or not has_flags):
         default = version.default_qps if name == "qps" else float(version.default_burst)
         is_ignored = get_argument(setup.args, name) != _get_effective_argument(setup.args, name)
@@ -161,6 +191,60 @@ def apply_arguments(stated: Settings, setup: Setup, profile: Profile) -> Setting
         burst=choose(resolved.burst, stated.burst),
         concurrency=stated.concurrency if stated.concurrency.known else resolved.concurrency,
     )
+
+
+def get_pod_values(setup: Setup, limits: Mapping[str, float]) -> dict[str, float]:
+    """Return the settings that a Pod of KubeRay shows, by the names that advice has for them."""
+    settings = resolve_settings(setup, workers=None, cpu_limit=limits.get("cpu"), memory_limit=limits.get("memory"))
+    values, flag = get_known_values(settings), FLAGS["concurrency"].removeprefix("--")
+    is_set_elsewhere = get_argument(setup.args, "config") is not None or _may_hide_flag(setup.args, flag)
+    if setup.args and not is_set_elsewhere:
+        values.setdefault("concurrency", float(DEFAULT_CONCURRENCY))
+    return values
+
+
+def apply_pod_values(settings: Settings, values: Mapping[str, float]) -> Settings:
+    """Return settings with those of the operator's Pod, which win over all but its own count of workers."""
+
+    def choose(name: str, other: Setting) -> Setting:
+        value = values.get(name, other.value)
+        return other if value == other.value else Setting(value, SettingSource.METRIC, _POD)
+
+    has_counted_workers = settings.concurrency.source is SettingSource.METRIC
+    return msgspec.structs.replace(
+        settings,
+        concurrency=settings.concurrency if has_counted_workers else choose("concurrency", settings.concurrency),
+        qps=choose("qps", settings.qps),
+        burst=choose("burst", settings.burst),
+        cpu_limit_cores=choose("cpu_cores", settings.cpu_limit_cores),
+        memory_limit_bytes=choose("memory_bytes", settings.memory_limit_bytes),
+    )
+
+
+def select_gap_fillers(seen: Setup, stated: Setup) -> Setup:
+    """Return those of the stated version and arguments that fill a gap in the setup of the operator's Pod."""
+    version = stated.version if parse_release(seen.version or "") is None else None
+    shown = resolve_arguments(msgspec.structs.replace(seen, version=version or seen.version), None, KUBERAY)
+    is_complete = bool(seen.args) and shown.qps.known and shown.burst.known
+    return msgspec.structs.replace(stated, version=version, args=() if is_complete else stated.args)
+
+
+def list_conflicts(stated: Setup, pod: PodValues) -> list[ReadNote]:
+    """Return a note on what the user has stated otherwise than the operator's Pod shows it."""
+    conflicts = []
+    if stated.version and pod.version and is_other_release(stated.version, pod.version):
+        conflicts.append(f"release {pod.version}, not {stated.version}")
+    for name, flag in FLAGS.items():
+        given, seen = _number(get_argument(stated.args, flag.removeprefix("--"))), pod.values.get(name)
+        # Zero stands for client-go's default.
+        if given is not None and seen is not None and (given or _CLIENT_GO_DEFAULTS.get(name)) != seen:
+            conflicts.append(
+                f"{get_setting_name(name)} {format_setting(name, seen)}, not {format_setting(name, given)}"
+            )
+    if not conflicts:
+        return []
+    message = f"{_POD} has {'; '.join(conflicts)}. The Pod's values are used: remove the stated version and arguments"
+    return [ReadNote(where="stated settings", message=message)]
 
 
 def get_known_values(settings: Settings) -> dict[str, float]:

@@ -45,15 +45,16 @@ operator:
   selectorLabels: {}
   # The operator's service account; used only by sidecar.rbac.create.
   serviceAccountName: kuberay-operator
-  # URL of the operator's metrics; defaults to http://NAME.NAMESPACE.svc:8080/metrics.
+  # URL of the operator's metrics, for an operator with one replica. If empty, the watcher scrapes the operator's Pods and follows the
+  # leader; while it knows no Pod, it scrapes http://NAME.NAMESPACE.svc:8080/metrics.
   metricsUrl: ""
   # Namespaces that the operator watches (watchNamespace in KubeRay's chart); empty for all.
   watchNamespaces: []
-  # The operator's CPU limit in cores; the watcher's scrapes use at most 10 % of it.
+  # The operator's CPU limit in cores, unless its Pod shows one; the watcher's scrapes use at most 10 % of it.
   cpuLimit: 0.1
-  # The operator's version, such as 1.7.0, if neither its metrics nor its log show it.
+  # The operator's version, such as 1.7.0, if the tag of its Pod's image is no release.
   version: ""
-  # The operator's arguments, such as "--qps=100 --burst=200", if no source shows them.
+  # The operator's arguments, such as "--qps=100 --burst=200", if its Pod does not show them, as with a configuration file.
   args: ""
 
 # The service: web pages, API, metrics and the history of reports.

@@ -116,6 +116,7 @@ class TestOptions:
                 "only one ... --log-file ... --log-stdin ... --log-pod",
             ),
             (("--from-start",), "--from-start ... --log-file ... --log-stdin ... --log-pod"),
+            (("--scrape-pods",), "--scrape-pods ... --log-pod ... --operator-pod"),
             (("--log-pod", "a/b/c"), "'a/b/c' ... NAMESPACE/NAME ... NAMESPACE/LABEL=VALUE"),
             (("--operator-metrics", "op:8080"), "--operator-metrics: expected http://HOST[:PORT][/PATH]"),
             (("--scrape-interval", "2m"), "--scrape-interval ... 60 s"),

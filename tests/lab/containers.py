@@ -105,6 +105,8 @@ class Containers:
         # Without an address argument, the sidecar would listen on its default address.
         environ.setdefault("KUBERAY_ADVISOR_SIDECAR_LISTEN", f"127.0.0.1:{port}")
         words = [self._localize(pod, word, mounts, environ) for word in container["args"]]
+        # Nothing listens at the addresses that kwok gives to Pods, so the watcher scrapes the Service's local port.
+        words = [word for word in words if word != "--scrape-pods"]
         process = f"{pod['metadata']['name']}-{name}"
         log = self._lab.folder / f"{process}.log"
         command = (sys.executable, "-c", _PROGRAM, *words)

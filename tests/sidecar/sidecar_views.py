@@ -4,6 +4,7 @@ from advisor.model.incident import RequestKind
 from advisor.model.reason import ReasonKind
 from advisor.model.signal import Quality
 from advisor.model.start import StartPhase
+from advisor.sidecar.embedded.operator_pods import PodSettingsView
 from advisor.sidecar.export.metrics_collector import SidecarView
 from advisor.sidecar.keys.key_state import START_BOUNDS_NS, BlockReason, KeyStateView
 from advisor.sidecar.keys.request_meter import DELAY_BOUNDS_NS, DelayView
@@ -28,6 +29,7 @@ from advisor.sources.kubernetes.api.client import RequestCounts
 KUBERAY = ("raycluster", "rayjob", "rayservice")
 PRIORITIES = ("0", "-100")
 _MILLISECOND = 1_000_000
+_SETTINGS = {"concurrency": 4.0, "qps": 100.0, "burst": 200.0, "cpu_cores": 0.5, "memory_bytes": 512.0 * 2**20}
 
 
 def durations(*milliseconds: int, bounds_ns: tuple[int, ...] = DURATION_BOUNDS_NS) -> HistogramSnapshot:
@@ -115,6 +117,7 @@ def full() -> SidecarView:
     """Build a view with log, scrapes, watches and a priority queue."""
     return SidecarView(
         delays={RequestKind.SCALE_UP: delay()},
+        operator_pods=(PodSettingsView("kuberay", "operator-0", "1.8.0", _SETTINGS),),
         shadows=(
             ShadowView(
                 controller="raycluster",
@@ -175,6 +178,7 @@ def worst_case(controllers: tuple[str, ...] = KUBERAY, keys: int = 20) -> Sideca
     example_state = key_state()
     return SidecarView(
         delays=dict.fromkeys(RequestKind, delay()),
+        operator_pods=[PodSettingsView("kuberay", f"operator-{number}", "1.8.0", _SETTINGS) for number in range(2)],
         shadows=tuple(
             ShadowView(
                 controller=controller,

@@ -2,7 +2,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.sidecar.scraper import PacingRules, ScrapePacing
+from advisor.sidecar.scraper import ScrapePacing
+from advisor.sidecar.settings import PacingRules
 
 RULES = PacingRules(cpu_share=0.02)
 

@@ -7,7 +7,8 @@ from itertools import pairwise
 import pytest
 
 from advisor.model.inputs.source_data import Selection
-from advisor.sidecar.scraper import PacingRules, RestartWatch, Scraper
+from advisor.sidecar.scraper import RestartWatch, Scraper
+from advisor.sidecar.settings import PacingRules
 from advisor.signals.samples.series_names import SELECTION
 from advisor.sources.metrics.exposition_parser import Exposition
 from advisor.sources.metrics.scraping import Clock

@@ -16,9 +16,9 @@ from tests.sidecar.replay import replay, scrapes
 
 
 def count(*rows: tuple[dict[str, float], dict[str, int], int]) -> dict[str, int]:
-    """Return the unlogged reconciles after scrapes with own, logged and open reconciles."""
+    """Return the unlogged reconciles after scrapes with own, logged and open reconciles; the last state stays."""
     unlogged = UnloggedReconciles()
-    for row in rows:
+    for row in (*rows, rows[-1], rows[-1]):
         unlogged.add_scrape(*row)
     return dict(unlogged.results)
 
@@ -35,8 +35,12 @@ def test_result_that_the_log_shows_differently_is_not_counted_twice() -> None:
     assert count(({}, {}, 0), ({"success": 7}, {"requeue_after": 5}, 0)) == {"success": 2}
 
 
-def test_late_lines_are_made_up_for_by_later_unlogged_reconciles() -> None:
-    rows = ({}, {}, 0), ({"success": 5}, {}, 0), ({"success": 5}, {"success": 5}, 0)
+def test_lines_that_come_two_scrapes_late_are_not_counted_twice() -> None:
+    assert count(({}, {}, 0), *[({"success": 5}, {}, 0)] * 2, ({"success": 5}, {"success": 5}, 0)) == {}
+
+
+def test_even_later_lines_are_made_up_for_by_later_unlogged_reconciles() -> None:
+    rows = ({}, {}, 0), *[({"success": 5}, {}, 0)] * 3, ({"success": 5}, {"success": 5}, 0)
     assert count(*rows) == {"success": 5}
     assert count(*rows, ({"success": 11}, {"success": 5}, 0)) == {"success": 6}
 
@@ -59,13 +63,14 @@ def test_totals_agree_and_no_count_falls(intervals: list[list[tuple[str, str | N
     unlogged = UnloggedReconciles()
     own: Counter[str] = Counter()
     logged: Counter[str] = Counter()
-    for reconciles in ([], *intervals):
+    for reconciles in ([], *intervals, [], []):
         own.update(result for result, _ in reconciles)
         logged.update(logged_as for _, logged_as in reconciles if logged_as is not None)
         before = unlogged.results.copy()
         unlogged.add_scrape(own, logged, 0)
         assert unlogged.results >= before
-        assert logged.total() + unlogged.results.total() == own.total()
+        assert logged.total() + unlogged.results.total() <= own.total()
+    assert logged.total() + unlogged.results.total() == own.total()
 
 
 def test_totals_agree_with_a_real_operator_whose_jobs_come_and_go(shared: Path) -> None:

@@ -25,7 +25,8 @@ from advisor.model.start import ClusterStart
 from advisor.signals.facts.facts_signals import FactsObservation
 from advisor.signals.laws import Contradiction
 from advisor.signals.samples.curves import LONGEST_PAUSE
-from advisor.signals.samples.series_names import SELECTION
+from advisor.signals.samples.series_names import OPERATOR_INFO, SELECTION
+from advisor.signals.settings import list_conflicts, select_gap_fillers
 from advisor.sources.files.profiles import select_profile
 
 if TYPE_CHECKING:
@@ -102,7 +103,7 @@ def ignore_progress(_: str) -> None:
 
 
 def load_source(source: Source, progress: Progress = ignore_progress, overrides: Setup | None = None) -> LoadedInput:
-    """Read a source of samples to its end. Overrides win over what the source says.
+    """Read a source of samples to its end. Overrides win over what the source says, except over the operator's Pod.
 
     Raises:
         InputError: the source or the file of a profile cannot be read.
@@ -131,7 +132,8 @@ def load_source(source: Source, progress: Progress = ignore_progress, overrides:
             timeline.add(change)
             traces.add(change)
     progress("computing signals")
-    setup = setup if overrides is None else _apply_overrides(setup, overrides)
+    stated = overrides or Setup()
+    setup = _apply_overrides(setup, select_gap_fillers(setup, stated) if store.get(OPERATOR_INFO) else stated)
     chosen = chosen or stated_profile("the recording says so", setup.profile)
     observed = Observations(store, digest, timeline, setup, traces if timeline.changes else None, chosen=chosen)
     reject_other_program(observed.seen, store.origin)
@@ -142,13 +144,14 @@ def load_source(source: Source, progress: Progress = ignore_progress, overrides:
             where=store.origin,
             hint="record the operator's own /metrics over some minutes",
         )
+    conflicts = list_conflicts(stated, observed.pod_settings.get(whole))
     info = SourceInfo(
         kind=source.kind,
         samples=store.sample_count(),
         log_lines=source.log_lines,
         object_changes=timeline.changes,
         window=whole,
-        notes=(*source.notes, *other_time, *_list_omissions(observed, store.origin)),
+        notes=(*source.notes, *other_time, *conflicts, *_list_omissions(observed, store.origin)),
     )
     name, starts = observed.choice.program or name_of(observed.choice.profile), observed.slowest_starts()
     # The scrapes end early where the operator has crashed.

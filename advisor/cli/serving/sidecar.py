@@ -32,13 +32,20 @@ _option = functools.partial(click.option, show_default=True)
 @_option(
     "--operator-metrics", default="http://127.0.0.1:8080/metrics", metavar="URL", help="The operator's own metrics."
 )
+@_option(
+    "--scrape-pods",
+    is_flag=True,
+    help="Scrape each of the operator's Pods at its own address, and follow the leader. --operator-metrics then gives "
+    "scheme, path and default port, and is scraped itself only until a Pod is found.",
+)
 @_option("--scrape-interval", type=Duration(), default="5s", metavar="DURATION", help="Time between scrapes.")
 @_option(
     "--operator-cpu-limit",
     type=NumberRange(0.0, 1024.0, min_open=True),
     default=0.1,
     metavar="CORES",
-    help="The operator's CPU limit; scrapes take at most 10 % of it, and are rarer where they would take more.",
+    help="The operator's CPU limit, unless its Pod shows one; scrapes take at most 10 % of it, and are rarer where "
+    "they would take more.",
 )
 @_option("--log-file", type=PATH, metavar="PATH", help="Follow the operator's log file.")
 @_option("--log-stdin", is_flag=True, help="Read the operator's log from standard input.")
@@ -53,8 +60,8 @@ _option = functools.partial(click.option, show_default=True)
 @_option(
     "--operator-pod",
     metavar="POD",
-    help="The operator's Pod, whose restarts are watched; given as for --log-pod.  [default: that of --log-pod, or "
-    "with --log-file this Pod]",
+    help="The operator's Pod, whose settings and restarts are watched; given as for --log-pod.  [default: that of "
+    "--log-pod, or with --log-file this Pod]",
 )
 @_option("--from-start", is_flag=True, help="Also read the existing lines of the log.")
 @_option("--watch/--no-watch", default=True, help="Watch Ray objects, their Pods and Events, for queues and reasons.")

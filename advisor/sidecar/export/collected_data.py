@@ -3,10 +3,13 @@
 import threading
 from collections.abc import Callable, Collection, Iterable
 
+import msgspec
+
 from advisor.model.incident import Objective
 from advisor.model.inputs.source_data import LogRecord, Series, Setup
 from advisor.model.reason import OPERATOR_KIND, Statement
-from advisor.sidecar.export.metrics_collector import SidecarView
+from advisor.sidecar.embedded.operator_pods import OperatorPods
+from advisor.sidecar.export.metrics_collector import SidecarView, list_pod_samples
 from advisor.sidecar.export.object_ring import RECORDED_KINDS, ObjectRing
 from advisor.sidecar.export.server import HeldData
 from advisor.sidecar.history_rings import FAILURE_SUBJECTS, Peaks, RecordRing, Ring, RingBounds
@@ -34,6 +37,7 @@ class CollectedData:
         events: receives the Warning Events.
         ray_logs: reads the logs of Ray's containers, if it is run.
         requests: measures the operator delay.
+        pods: the operator's Pods, if they are watched.
     """
 
     def __init__(
@@ -46,6 +50,7 @@ class CollectedData:
         self._since = since
         self._bounds = bounds = RingBounds()
         self._operator_pod: ObservedObject | None = None
+        self.pods = OperatorPods()
         self._blocked = BlockedObjects()
         self.requests = RequestMeter(objective or Objective(), synced_kinds)
         # An Event and a change of one object come in two threads, and the later version has to be counted last.
@@ -57,8 +62,9 @@ class CollectedData:
         self.ray_logs = RayLogWatch(self._objects.list_objects, self._add_event)
 
     def add_scrape(self, time: float, exposition: Exposition) -> None:
-        """Add a scrape of the operator."""
-        self._ring.take(time, exposition)
+        """Add a scrape of the operator; the recording gets the settings of its Pods with it."""
+        samples = [*list_pod_samples(self.pods.view()), *exposition.samples]
+        self._ring.take(time, exposition._replace(samples=samples))
         self._peaks.take(time, exposition)
         self.observer.add_scrape(time, exposition)
 
@@ -83,6 +89,7 @@ class CollectedData:
         """Add a change to the recording and the reasons, but not to the operator's queues."""
         if change.new is not None and change.new.kind == OPERATOR_KIND:
             self._operator_pod = change.new
+        self.pods.add_change(change)
         with self._change_lock:
             self._objects.add(time, change)
             self._judge(time, change)
@@ -141,6 +148,7 @@ class CollectedData:
         observed = self.observer.look(now)
         return SidecarView(
             delays=self.requests.view(now),
+            operator_pods=self.pods.view(),
             shadows=observed.shadows,
             peaks=self._peaks.view(now),
             keys=observed.keys,
@@ -158,9 +166,10 @@ class CollectedData:
         start, end = self._ring.span() or (None, None)
         if outage_time is not None:
             start, end = max(self._since, outage_time - self._bounds.seconds), outage_time
+        setup = msgspec.structs.replace(self.pods.get_setup(), start=start, end=end, has_live_log=True)
         pod = self._operator_pod
         if pod is None:
-            return Setup(start=start, end=end, has_live_log=True)
+            return setup
         # A ReplicaSet has the name of its Deployment and a hash.
         names = (owner.name.rpartition("-")[0] for owner in pod.owners if owner.kind == "ReplicaSet")
-        return Setup(start=start, end=end, namespace=pod.namespace, deployment=next(names, None), has_live_log=True)
+        return msgspec.structs.replace(setup, namespace=pod.namespace, deployment=next(names, None))

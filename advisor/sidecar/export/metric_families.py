@@ -8,12 +8,14 @@ from advisor.model.start import StartPhase
 from advisor.sidecar.keys.request_meter import DELAY_BOUNDS_NS
 from advisor.sidecar.runtime import metrics as runtime
 from advisor.sidecar.runtime.metrics import Family
+from advisor.signals.samples import series_names as names
 
 
 class Section(enum.StrEnum):
     """Groups of series, in the order in which they are exposed."""
 
     DELAY = "How long requests wait for the operator"
+    SETTINGS = "What the KubeRay operator's Pods run with"
     QUEUE = "The KubeRay operator's queues and workers"
     PEAKS = "Peaks between two Prometheus scrapes"
     KEYS = "Load by key"
@@ -28,6 +30,7 @@ _BY_PRIORITY = (*_PRIORITY, "quality")
 _CONTROLLER = ("controller",)
 _OBJECT = ("controller", "object_namespace", "object_name")
 _KIND = ("kind",)
+_OPERATOR_POD = (names.OPERATOR_NAMESPACE_LABEL, names.OPERATOR_POD_LABEL)
 
 OPERATOR_DELAY = Family(
     "kuberay_advisor_operator_delay_seconds",
@@ -52,6 +55,18 @@ OLDEST_WAITING_REQUEST = Family(
     "gauge",
     "Largest operator delay so far of a waiting request; 0 if none waits.",
     _KIND,
+)
+OPERATOR_INFO = Family(
+    names.OPERATOR_INFO,
+    "gauge",
+    "1 for each Pod of the operator; version is the tag of its image, without a leading v.",
+    (*_OPERATOR_POD, "version"),
+)
+OPERATOR_SETTING = Family(
+    names.OPERATOR_SETTING,
+    "gauge",
+    "A setting of a Pod of the operator, by its arguments, its limits and the defaults of its release.",
+    (*_OPERATOR_POD, "setting"),
 )
 ACTIVE_BY_PRIORITY = Family(
     "kuberay_advisor_active_workers", "gauge", "Workers in a reconcile, by priority of its key.", _BY_PRIORITY
@@ -266,6 +281,7 @@ _EXACT, _LABEL = "exact", "label"
 _LOG, _SCRAPE, _WATCHES, _BOTH = "log", "scrape", "watches", "log and watches"
 _QUEUE, _PEAKS, _KEYS, _STATE = Section.QUEUE, Section.PEAKS, Section.KEYS, Section.STATE
 _CLIENT, _SELF, _OWN = Section.CLIENT, Section.SELF, Section.OWN
+_POD = "the operator's Pod"
 _SAMPLED = "lower bound from a sampled log"
 _SHADOW_NOTE = "Reliable only while `kuberay_advisor_shadow_depth_error` is small."
 _REQUEST_KINDS = str(len(RequestKind))
@@ -298,6 +314,16 @@ EXPOSED = (
         _WATCHES,
         _REQUEST_KINDS,
         "The time in which its Pods started does not count.",
+    ),
+    Exposed(Section.SETTINGS, OPERATOR_INFO, _EXACT, _POD, "one for each Pod"),
+    Exposed(
+        Section.SETTINGS,
+        OPERATOR_SETTING,
+        _EXACT,
+        _POD,
+        "5 for each Pod",
+        "`setting` is `concurrency`, `qps`, `burst`, `cpu_cores` or `memory_bytes`. Absent for a limit that is not "
+        "set, and for a value in a configuration file or a variable.",
     ),
     Exposed(_QUEUE, ACTIVE_BY_PRIORITY, _LABEL, _LOG, "c p"),
     Exposed(_QUEUE, DEPTH, _LABEL, _BOTH, "c p", _SHADOW_NOTE),

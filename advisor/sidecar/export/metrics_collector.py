@@ -16,15 +16,17 @@ from prometheus_client.registry import Collector
 from advisor.model.incident import RequestKind
 from advisor.model.reason import ReasonKind
 from advisor.model.signal import Quality
+from advisor.sidecar.embedded.operator_pods import PodSettingsView
 from advisor.sidecar.export import metric_families as sidecar
 from advisor.sidecar.export.metric_families import ALL, EXPOSED, Section
 from advisor.sidecar.keys.key_state import KeyStateView
 from advisor.sidecar.keys.request_meter import DelayView
 from advisor.sidecar.process import SelfView
-from advisor.sidecar.runtime.metrics import ControllerSnapshot, Families, HistogramSnapshot, add_controller
+from advisor.sidecar.runtime.metrics import ControllerSnapshot, Families, Family, HistogramSnapshot, add_controller
 from advisor.sidecar.shadow.unlogged_reconciles import UNKNOWN_PRIORITY
 from advisor.sidecar.views import HotKey, KeysView, KeyTotal, PeaksView, PriorityView, ShadowView
 from advisor.simulator.queueing.types import to_ns
+from advisor.sources.metrics.exposition_parser import Sample
 
 if TYPE_CHECKING:
     # Only for annotations: without watches there is no client.
@@ -55,6 +57,7 @@ class SidecarView:
     """All data of one scrape."""
 
     delays: Mapping[RequestKind, DelayView] = field(default_factory=dict)
+    operator_pods: Sequence[PodSettingsView] = ()
     shadows: Sequence[ShadowView] = ()
     peaks: PeaksView = field(default_factory=PeaksView)
     keys: KeysView | None = None
@@ -114,8 +117,9 @@ def _fit_keys(families: Families, keys: KeysView | None, room: int) -> bool:
 
 def _collect_families(view: SidecarView) -> Families:
     families = Families(ALL)
-    for request_kind, delay in view.delays.items():
-        _add_delay(families, request_kind, delay)
+    _add_delays(families, view.delays)
+    for family, labels, value in _list_pod_series(view.operator_pods):
+        families.add(family, labels, value)
     for shadow in view.shadows:
         _add_shadow(families, shadow)
     _add_peaks(families, view.peaks)
@@ -138,13 +142,29 @@ def _collect_families(view: SidecarView) -> Families:
     return families
 
 
-def _add_delay(families: Families, kind: RequestKind, delay: DelayView) -> None:
-    labels = (kind.value,)
-    families.observe(sidecar.OPERATOR_DELAY, labels, delay.finished)
-    families.add(sidecar.LATE_REQUESTS, labels, delay.late)
-    families.add(sidecar.WAITING_REQUESTS, labels, delay.waiting)
-    families.add(sidecar.LATE_WAITING_REQUESTS, labels, delay.late_waiting)
-    families.add(sidecar.OLDEST_WAITING_REQUEST, labels, delay.oldest_seconds)
+def list_pod_samples(pods: Sequence[PodSettingsView]) -> list[Sample]:
+    """Return the series about the operator's Pods as samples of a scrape."""
+    return [
+        Sample(family.name, tuple(sorted(zip(family.labels, labels, strict=True))), value)
+        for family, labels, value in _list_pod_series(pods)
+    ]
+
+
+def _list_pod_series(pods: Sequence[PodSettingsView]) -> Iterator[tuple[Family, tuple[str, ...], float]]:
+    for pod in pods:
+        yield sidecar.OPERATOR_INFO, (pod.namespace, pod.name, pod.version), 1.0
+        for setting, value in pod.values.items():
+            yield sidecar.OPERATOR_SETTING, (pod.namespace, pod.name, setting), value
+
+
+def _add_delays(families: Families, delays: Mapping[RequestKind, DelayView]) -> None:
+    for kind, delay in delays.items():
+        labels = (kind.value,)
+        families.observe(sidecar.OPERATOR_DELAY, labels, delay.finished)
+        families.add(sidecar.LATE_REQUESTS, labels, delay.late)
+        families.add(sidecar.WAITING_REQUESTS, labels, delay.waiting)
+        families.add(sidecar.LATE_WAITING_REQUESTS, labels, delay.late_waiting)
+        families.add(sidecar.OLDEST_WAITING_REQUEST, labels, delay.oldest_seconds)
 
 
 def _add_shadow(families: Families, shadow: ShadowView) -> None:

@@ -8,18 +8,20 @@ to half of all reconciles. A sampled or interrupted log loses others.
 How many of those changes the operator's queue merged depends on milliseconds, so watches cannot count them either.
 """
 
-from collections import Counter
+from collections import Counter, deque
 from collections.abc import Mapping
 from typing import Final
 
 UNKNOWN_PRIORITY: Final = "unknown"
 """Priority label of reconciles whose key is unknown."""
+_CONFIRMING_SCRAPES: Final = 3
+"""A difference counts once it has lasted for so many scrapes: lines come late from a new leader or connection."""
 
 
 class UnloggedReconciles:
     """Compares one controller's counter of reconciles with those in its log.
 
-    The count is the largest difference so far, so it never falls, and an error of timing does not add up.
+    The count is the largest lasting difference so far, so it never falls, and an error of timing does not add up.
 
     Attributes:
         results: unlogged reconciles since the first scrape, by result.
@@ -28,6 +30,7 @@ class UnloggedReconciles:
     def __init__(self) -> None:
         self.results: Counter[str] = Counter()
         self._differences: Counter[str] = Counter()
+        self._totals = deque([0], maxlen=_CONFIRMING_SCRAPES)  # of the last differences
         self._before: tuple[Counter[str], Counter[str]] | None = None
 
     def add_scrape(self, own: Mapping[str, float], logged: Mapping[str, int], in_progress: int) -> None:
@@ -50,7 +53,8 @@ class UnloggedReconciles:
             # The log also has the last reconciles of the old process, which no scrape has shown.
             return
         self._differences.update(step)
-        self._count(self._differences.total() - in_progress - self.results.total())
+        self._totals.append(self._differences.total() - in_progress)
+        self._count(min(self._totals) - self.results.total())
 
     def _count(self, missing: int) -> None:
         """Add reconciles to the results that lack the most.

@@ -21,10 +21,11 @@ from advisor.signals.samples.curves import (
     merge_times,
     sum_gauges,
 )
+from advisor.signals.samples.series_names import OPERATOR_INFO, OPERATOR_SETTING
 
 LEASE = "leader_election_master_status"
 _START = "process_start_time_seconds"
-_FOREIGN_PREFIXES = ("apiserver_", "container_", "kube_")
+_FOREIGN_PREFIXES = ("apiserver_", "container_", "kube_", OPERATOR_INFO, OPERATOR_SETTING)
 
 
 def is_foreign(name: str) -> bool:

@@ -17,6 +17,7 @@ class Scope(enum.Enum):
     CONTAINER = enum.auto()
     RAY_OBJECTS = enum.auto()
     API_SERVER = enum.auto()
+    OPERATOR_PODS = enum.auto()
 
 
 class SeriesFamily(NamedTuple):
@@ -43,6 +44,12 @@ _WRITES: Final = (
 SERVICE_ACCOUNT_LEVEL: Final = "workload-low"
 """Default priority level of service accounts outside kube-system (kubernetes/apiserver,
 pkg/apis/flowcontrol/bootstrap/default.go)."""
+
+OPERATOR_INFO: Final = "kuberay_advisor_operator_info"
+OPERATOR_SETTING: Final = "kuberay_advisor_operator_setting"
+OPERATOR_NAMESPACE_LABEL: Final = "operator_namespace"
+OPERATOR_POD_LABEL: Final = "operator_pod"
+"""A sidecar's series about the operator's Pods; ``namespace`` and ``pod`` are those of the sidecar itself."""
 
 FAMILIES: Final = (
     SeriesFamily("controller_runtime_reconcile_total", Scope.CONTROLLER),
@@ -75,6 +82,8 @@ FAMILIES: Final = (
     SeriesFamily("container_cpu_cfs_throttled_seconds_total", Scope.CONTAINER),
     SeriesFamily("container_memory_working_set_bytes", Scope.CONTAINER),
     SeriesFamily("kube_pod_container_resource_limits", Scope.CONTAINER),
+    SeriesFamily(OPERATOR_INFO, Scope.OPERATOR_PODS),
+    SeriesFamily(OPERATOR_SETTING, Scope.OPERATOR_PODS),
     SeriesFamily("kuberay_cluster_info", Scope.RAY_OBJECTS, sum_by=("owner_kind", "instance", "pod")),
     SeriesFamily("kuberay_cluster_condition_provisioned", Scope.RAY_OBJECTS, sum_by=("condition", "instance", "pod")),
     SeriesFamily("kuberay_cluster_provisioned_duration_seconds", Scope.RAY_OBJECTS, sum_by=("instance", "pod")),

@@ -6,6 +6,7 @@ from typing import Final
 
 import msgspec
 
+from advisor.manifests.quantity import parse_kubernetes_quantity
 from advisor.model.inputs.placement import Installer
 from advisor.sources.kubernetes.api.client import KubeClient
 from advisor.sources.kubernetes.api.reader import KubeError
@@ -15,6 +16,8 @@ from advisor.sources.text.json_text import decode_json
 _VARIABLE: Final = re.compile(r"\$\(([^()]+)\)")
 _REQUIREMENTS: Final = {"In": "{} in ({})", "NotIn": "{} notin ({})", "Exists": "{}", "DoesNotExist": "!{}"}
 _CONFIG_TIMEOUT_SECONDS: Final = 5.0
+_PORT: Final = re.compile(r".*:(\d+)")
+_METRICS_PORT_NAMES: Final = ("metrics", "http-metrics", "http-prom", "monitoring")
 
 
 class _Struct(msgspec.Struct, rename="camel", frozen=True):
@@ -77,6 +80,25 @@ class Container(_Struct, frozen=True):
     ports: tuple[_Port, ...] | None = None
     resources: _Resources = _Resources()
     volume_mounts: tuple[_VolumeMount, ...] | None = None
+
+    @property
+    def image_tag(self) -> str:
+        """The tag of its image; "" without one."""
+        return self.image.partition("@")[0].rpartition("/")[2].partition(":")[2]
+
+    def parse_limits(self) -> dict[str, float]:
+        """Return those of its limits that are set: cpu in cores, and memory in bytes."""
+        limits = self.resources.limits or {}
+        parsed = {name: parse_kubernetes_quantity(limits.get(name)) for name in ("cpu", "memory")}
+        return {name: value for name, value in parsed.items() if value is not None}
+
+    def find_metrics_port(self, address: str) -> int | None:
+        """Return the port of ``/metrics``: that of the address, else that of its port for it, else None."""
+        match = _PORT.fullmatch(address)
+        if match is not None:
+            return int(match[1])
+        named = {port.name: port.container_port for port in self.ports or ()}
+        return next((named[name] for name in _METRICS_PORT_NAMES if name in named), None)
 
 
 class _KeyToPath(_Struct, frozen=True):

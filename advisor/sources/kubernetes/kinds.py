@@ -12,7 +12,7 @@ from typing import Final
 
 from msgspec import UNSET
 
-from advisor.model.inputs.source_data import ObjectChange, RayDetails
+from advisor.model.inputs.source_data import ObjectChange, RayDetails, Setup
 from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, Statement
 from advisor.model.start import PodStart
 from advisor.simulator.queueing.informer import Change, ChangeType
@@ -136,6 +136,16 @@ def list_last_managers(writers: tuple[Writer, ...]) -> list[str]:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class OperatorProcess:
+    """Where the operator listens in one of its Pods, and what it runs with."""
+
+    address: str  # the Pod's IP address; "" until it has one
+    metrics_port: int | None  # None unless its arguments or the names of its ports say so
+    setup: Setup
+    limits: Mapping[str, float]  # cpu in cores, memory in bytes
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class ObservedObject:
     """One version of an object; implements `queueing.object_store.ObjectMeta`."""
 
@@ -161,6 +171,7 @@ class ObservedObject:
     pod_start: PodStart | None = None
     statements: tuple[Statement, ...] = ()
     details: RayDetails | None = None  # for Ray kinds and Workloads
+    process: OperatorProcess | None = None  # for the operator's Pods
 
     @property
     def key(self) -> str:

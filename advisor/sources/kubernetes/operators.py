@@ -1,7 +1,6 @@
 """Finds the installed operators of a cluster, with the settings that they run with."""
 
 import posixpath
-import re
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
@@ -18,7 +17,6 @@ from advisor.knowledge.defaults import CONFIGURATION_FIELDS, METRICS_PORT, OPERA
 from advisor.knowledge.profile import Profile, matches_pattern
 from advisor.knowledge.profiles import KUBERAY, PROFILES
 from advisor.manifests.inject.operator import Mount, find_mount
-from advisor.manifests.quantity import parse_kubernetes_quantity
 from advisor.model.inputs.source_data import ReadNote, Setup
 from advisor.sources.kubernetes.api.client import KubeClient
 from advisor.sources.kubernetes.api.permissions import describe_failure, format_rule, is_forbidden
@@ -29,8 +27,6 @@ from advisor.sources.kubernetes.pod_log import OPERATOR_SELECTORS
 from advisor.sources.text.json_text import decode_json
 
 _decode_deployment: Final = partial(decode_json, schema=Deployment)
-_PORT: Final = re.compile(r".*:(\d+)")
-_METRICS_PORT_NAMES: Final = ("metrics", "http-metrics", "http-prom", "monitoring")
 _USED_FLAGS: Final = ("config", "watch-namespace", "metrics-addr", "metrics-bind-address")
 _VERSION_LABEL: Final = "app.kubernetes.io/version"
 _USUAL_NAMESPACES: Final = ("ray-system", "kuberay", "kuberay-system", "kuberay-operator", "default")
@@ -226,14 +222,13 @@ def _read_operator(reader: KubeClient, candidate: _Candidate) -> InstalledOperat
         notes.append(ReadNote(where="--watch-namespace", message=message))
         watched = ""
     address = known.get("metricsAddr") or flags.get("metrics-addr") or flags.get("metrics-bind-address")
-    limits = container.resources.limits or {}
     return InstalledOperator(
         namespace=namespace,
         name=deployment.metadata.name,
         profile=candidate.profile,
         container=container.name,
         pod_selector=deployment.spec.selector.format(),
-        metrics_port=_find_metrics_port(candidate, str(address or "")),
+        metrics_port=container.find_metrics_port(str(address or "")) or METRICS_PORT,
         setup=Setup(
             version=_find_version(candidate),
             args=args,
@@ -246,11 +241,7 @@ def _read_operator(reader: KubeClient, candidate: _Candidate) -> InstalledOperat
             container_index=deployment.spec.template.spec.containers.index(container),
             command_length=len(container.command or ()),
         ),
-        limits={
-            name: value
-            for name in ("cpu", "memory")
-            if (value := parse_kubernetes_quantity(limits.get(name))) is not None
-        },
+        limits=container.parse_limits(),
         watched_namespaces=tuple(dict.fromkeys(filter(None, watched.split(",")))),
         replica_failure=deployment.replica_failure,
         notes=tuple(notes),
@@ -258,9 +249,8 @@ def _read_operator(reader: KubeClient, candidate: _Candidate) -> InstalledOperat
 
 
 def _find_version(candidate: _Candidate) -> str | None:
-    image = candidate.container.image.rpartition("@")[0] or candidate.container.image
     labels = candidate.deployment.metadata.labels or {}
-    return image.rpartition("/")[2].partition(":")[2] or labels.get(_VERSION_LABEL)
+    return candidate.container.image_tag or labels.get(_VERSION_LABEL)
 
 
 def _select_numbers(configuration: dict[str, object]) -> dict[str, float]:
@@ -287,12 +277,3 @@ def _read_configuration(reader: KubeClient, candidate: _Candidate, path: str) ->
     except yaml.YAMLError as error:
         raise KubeError(f"no YAML: {error}", status=HTTPStatus.NOT_FOUND) from error
     return content if isinstance(content, dict) else {}
-
-
-def _find_metrics_port(candidate: _Candidate, address: str) -> int:
-    """Return the port of ``/metrics``: that of the address, else that of the container's port for it."""
-    match = _PORT.fullmatch(address)
-    if match is not None:
-        return int(match[1])
-    named = {port.name: port.container_port for port in candidate.container.ports or ()}
-    return next((named[name] for name in _METRICS_PORT_NAMES if name in named), METRICS_PORT)

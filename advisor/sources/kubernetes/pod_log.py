@@ -67,20 +67,23 @@ def _choose_container(pod: Pod) -> str:
 
 
 def make_pod_finder(
-    client: KubeClient, namespace: str, selectors: Sequence[str] = OPERATOR_SELECTORS
+    client: KubeClient, namespace: str, selectors: Sequence[str] = OPERATOR_SELECTORS, leader: Callable[[], str] = str
 ) -> Callable[[], LogSource | None]:
     """Return a function that finds the operator's Pod by its labels.
 
-    The selectors are tried one after the other until there are running Pods. Of several a ready one is preferred, then
-    the newest, since the leader is unknown.
+    The selectors are tried one after the other until there are running Pods. Of several the one is preferred whose
+    ``namespace/name`` is returned by ``leader``, then a ready one, then the newest.
     """
+
+    def rank(found: LogSource) -> tuple[bool, bool, float]:
+        return found.pod.key == leader(), bool(found.pod.ready), found.pod.created or 0.0
 
     def find() -> LogSource | None:
         for selector in selectors:
             sources = client.list_objects(Selection(PODS.select(selector), namespace), _decode_source)
             running = [found for found in sources if found.pod.phase == "Running" and found.pod.deleting_since is None]
             if running:
-                return max(running, key=lambda found: (bool(found.pod.ready), found.pod.created or 0.0))
+                return max(running, key=rank)
         return None
 
     return find

@@ -14,12 +14,12 @@ from typing import Final
 from advisor.model.inputs.source_data import Selection
 from advisor.model.signal import Window
 from advisor.signals.metrics.process import OPERATOR_CONTAINERS
-from advisor.signals.samples.series_names import FAMILIES, SERIES, Scope
+from advisor.signals.samples.series_names import FAMILIES, OPERATOR_NAMESPACE_LABEL, OPERATOR_POD_LABEL, SERIES, Scope
 from advisor.sources.prometheus.client import Query, make_sample_query
 from advisor.sources.prometheus.copies import COMPARED
 from advisor.sources.prometheus.http.limits import Limits
 from advisor.sources.prometheus.operators import MARK, Operator, make_finders
-from advisor.sources.prometheus.promql import Matcher, format_label, selector
+from advisor.sources.prometheus.promql import Matcher, equal, format_label, selector
 
 CLOCK: Final = "process_start_time_seconds"
 """Series that every scrape of a process has."""
@@ -172,10 +172,24 @@ class _Queries:
         return make_query((*self._names[Scope.CONTAINER], POD_INFO), matchers, purpose, self._labels)
 
     def objects(self) -> Query:
-        """Return the query for the number of Ray objects by kind."""
+        """Return the query for the number of Ray objects by kind, and for a sidecar's series on the operator's Pods."""
         matchers, names = self._operator.objects(), self._names[Scope.RAY_OBJECTS]
         parts = tuple(self._sum(Scope.RAY_OBJECTS, [name], matchers) for name in names)
-        return Query(self._sum(Scope.RAY_OBJECTS, names, matchers), "how many Ray objects there are", parts)
+        settings = self._select_pod_settings()
+        text = " or ".join((self._sum(Scope.RAY_OBJECTS, names, matchers), *settings))
+        return Query(text, "how many Ray objects there are, and the settings of the operator's Pods", parts + settings)
+
+    def _select_pod_settings(self) -> tuple[str, ...]:
+        """Return an expression for each series on the operator's Pods; none if it could be another operator's."""
+        operator = self._operator
+        own = equal([(OPERATOR_NAMESPACE_LABEL, operator.namespace)])
+        if operator.pods:
+            own += (Matcher.one_of(OPERATOR_POD_LABEL, operator.pods),)
+        matchers = (*(matcher for matcher in operator.place() if matcher.label != "namespace"), *own)
+        # Several sidecars, or copies of one, state the same of a Pod.
+        kept = f"__name__, {OPERATOR_POD_LABEL}, setting, version"
+        names = self._names[Scope.OPERATOR_PODS] if own else ()
+        return tuple(f"max by ({kept}) ({selector([name], matchers)})" for name in names)
 
     def api_server(self) -> Query:
         """Return the query for the API server's series, each with its declared matchers."""

@@ -20,6 +20,9 @@ spec:
             - sidecar
             - --listen={{ ternary (printf "[%s]" $watcher.listenAddress) $watcher.listenAddress (contains ":" $watcher.listenAddress) }}:{{ $watcher.port }}
             - --operator-metrics={{ include "kuberay-advisor.operatorMetrics" . }}
+            {{- if and (not .Values.operator.metricsUrl) (or $watcher.log.enabled (include "kuberay-advisor.watches" .)) }}
+            - --scrape-pods
+            {{- end }}
             - --operator-cpu-limit={{ .Values.operator.cpuLimit }}
             - --scrape-interval={{ $watcher.scrapeInterval }}
             {{- if $watcher.log.enabled }}

@@ -845,6 +845,7 @@ spec:
             - sidecar
             - --listen=0.0.0.0:8090
             - --operator-metrics=http://kuberay-operator.ray-system.svc:8080/metrics
+            - --scrape-pods
             - --operator-cpu-limit=0.1
             - --scrape-interval=10s
             - --log-pod=ray-system/app.kubernetes.io/instance=kuberay,app.kubernetes.io/name=kuberay-operator

@@ -493,6 +493,7 @@ spec:
             - sidecar
             - --listen=0.0.0.0:8090
             - --operator-metrics=http://kuberay-operator.ray.svc:8080/metrics
+            - --scrape-pods
             - --operator-cpu-limit=0.1
             - --scrape-interval=5s
             - --log-pod=ray/app.kubernetes.io/name=kuberay-operator

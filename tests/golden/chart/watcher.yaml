@@ -241,6 +241,7 @@ spec:
             - sidecar
             - --listen=0.0.0.0:8090
             - --operator-metrics=http://kuberay-operator.ray-system.svc:8080/metrics
+            - --scrape-pods
             - --operator-cpu-limit=2
             - --scrape-interval=5s
             - --log-pod=ray-system/app.kubernetes.io/name=kuberay-operator

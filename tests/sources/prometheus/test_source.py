@@ -9,10 +9,11 @@ from pathlib import Path
 import pytest
 
 from advisor.analysis import analyse, load_source, make_report
-from advisor.model.inputs.source_data import Series
+from advisor.model.inputs.source_data import Series, Setup
 from advisor.model.report import Report
 from advisor.model.signal import Window
 from advisor.signals.samples.series_names import SELECTION
+from advisor.signals.settings import get_known_values
 from advisor.sources.prometheus.client import PrometheusClient
 from advisor.sources.prometheus.operators import OperatorFilter, find_operator
 from advisor.sources.prometheus.source import PrometheusSource, _version
@@ -82,6 +83,31 @@ def compare_with_files(tool: Tool, recording: Path, folder: Path) -> list[str]:
 @pytest.mark.parametrize("name", ["throttled-one-worker", "standby-replica", "hot-key-big-scale-up"])
 def test_findings_and_figures_are_those_of_the_recording(tool: Tool, data: Path, tmp_path: Path, name: str) -> None:
     assert compare_with_files(tool, data / "recordings" / name, tmp_path) == []
+
+
+def test_settings_are_those_that_a_watcher_exports_of_this_operators_pod(tool: Tool, tmp_path: Path) -> None:
+    own, watcher = 'namespace="ray",job="operator",pod="operator-0"', 'namespace="tools",job="watcher",pod="watcher-0"'
+    pod = f'{watcher},operator_pod="operator-0",operator_namespace='
+    values = {
+        f'controller_runtime_max_concurrent_reconciles{{{own},controller="raycluster"}}': 4,
+        f"process_start_time_seconds{{{own}}}": 1_700_000_000,
+        f'kuberay_advisor_operator_info{{{pod}"ray",version="1.8.0"}}': 1,
+        f'kuberay_advisor_operator_setting{{{pod}"ray",setting="qps"}}': 50,
+        f'kuberay_advisor_operator_setting{{{pod}"ray",setting="cpu_cores"}}': 0.5,
+        f'kuberay_advisor_operator_setting{{{pod}"other",setting="qps"}}': 999,
+    }
+    span = Window(1_790_000_000, 1_790_000_600)
+    times = range(int(span.start), int(span.end) + 1, 30)
+    history = tmp_path / "metrics.om"
+    history.write_text("".join(f"{name} {values[name]} {time}\n" for name in values for time in times) + "# EOF\n")
+    create_tsdb(tool, [history], tmp_path / "tsdb")
+    with running(tool, tmp_path / "tsdb") as address, PrometheusClient(address) as client:
+        source = PrometheusSource(client, find_operator(client, OperatorFilter(), span), span)
+        loaded = load_source(source, overrides=Setup(args=("--qps=20", "--burst=30")))
+    settings = loaded.observed.signals(span).settings
+    assert settings.version == "1.8.0"
+    assert get_known_values(settings) == {"concurrency": 4, "qps": 50, "burst": 30, "cpu_cores": 0.5}
+    assert "stated settings" in [note.where for note in loaded.info.notes]
 
 
 @pytest.mark.release

@@ -2,6 +2,7 @@
 
 import hashlib
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from datetime import datetime
 from functools import lru_cache
 from types import MappingProxyType
@@ -22,6 +23,7 @@ from advisor.sources.kubernetes.kinds import (
     Writer,
     list_last_managers,
 )
+from advisor.sources.kubernetes.objects.operator_pod import read_operator_process
 from advisor.sources.kubernetes.objects.spec_checks import RaySpec, check_spec
 from advisor.sources.kubernetes.objects.statuses import (
     QUEUE_LABEL,
@@ -209,7 +211,10 @@ class ObjectDecoder:
         except JSON_ERRORS:
             self.skipped += 1
             return None
-        return self._make_observed(item, find_unknown_fields(self._kind.name, body))
+        observed = self._make_observed(item, find_unknown_fields(self._kind.name, body))
+        if observed is not None and self._kind.name == OPERATOR_KIND:
+            return replace(observed, process=read_operator_process(body))
+        return observed
 
     def convert(self, document: Mapping[str, Any]) -> ObservedObject | None:
         """Convert a parsed object whose numbers may be texts; a msgspec.ValidationError if it is invalid."""
