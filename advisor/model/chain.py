@@ -76,7 +76,7 @@ class Cause(msgspec.Struct, frozen=True, kw_only=True):
     """What a Ray object waits for, or where it failed.
 
     ``reason`` is None, and ``message`` may be empty, if nothing states one. ``since`` is RFC 3339 in UTC.
-    ``next_step`` is a command that changes nothing.
+    ``next_step`` is a command that changes nothing, except with ``retry_by``, which is as in a report's reason.
     """
 
     link: LinkKind
@@ -87,6 +87,7 @@ class Cause(msgspec.Struct, frozen=True, kw_only=True):
     fix: str = ""
     next_step: str = ""
     owner: Owner | None = None  # who can fix it; None if that is not known
+    retry_by: str | None = None
 
 
 class Chain(msgspec.Struct, frozen=True, kw_only=True):

@@ -142,6 +142,8 @@ class Reason(msgspec.Struct, frozen=True, kw_only=True):
 
     ``objects`` has the first few of ``object_count``, as ``Kind namespace/name``; ``message`` and ``next_step`` are
     about the first. ``next_step`` is a command that changes nothing, and ``fix`` says what to change.
+    ``retry_by`` is set if the cause is gone and the objects only wait for the operator's back-off: it is the latest
+    time of their next retry, and ``next_step`` then sets an annotation that makes the operator try immediately.
     """
 
     kind: ReasonKind
@@ -160,6 +162,7 @@ class Reason(msgspec.Struct, frozen=True, kw_only=True):
     is_recognised: bool = False  # whether its message has a meaning of its own, although its kind is vague
     has_failed: bool = False  # whether the objects have failed for good; it is then not ongoing, but not over either
     is_usual: bool = False  # whether the objects wait for a node no longer than one takes to come; it is no finding
+    retry_by: str | None = None
     owner: Owner | None = None  # None in reports of older versions
     namespaces: dict[str, int] = {}  # objects by namespace, for those with most
 

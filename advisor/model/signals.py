@@ -253,6 +253,9 @@ class KeyLoad(msgspec.Struct, frozen=True, kw_only=True):
     conflicts: int
     pods_created: int
     writer: str = ""  # the field manager that made most of its changes; "" if unknown
+    # Unix times of the first and the last reconcile of its load; only for a key that comes more often than any poll.
+    since: float | None = None
+    last: float | None = None
 
 
 class NamespaceLoad(msgspec.Struct, frozen=True, kw_only=True):

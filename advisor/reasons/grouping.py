@@ -15,6 +15,7 @@ from advisor.reasons.explanation import explain
 from advisor.reasons.holds import Hold
 from advisor.reasons.kinds import get_owner
 from advisor.reasons.ranking import rank_hold, rank_reason
+from advisor.reasons.sequences.retries import join_retries
 
 UNNAMED: Final = "an object"
 """The subject of a pasted message that names neither object nor kind."""
@@ -88,7 +89,8 @@ def group_reasons(found: Iterable[Blocked]) -> tuple[Reason, ...]:
 def _make_reason(group: Sequence[Blocked]) -> Reason:
     first = group[0]
     match, source, is_operator = first.hold.match, first.hold.statement.source, first.top.kind == OPERATOR_KIND
-    explanation = explain(first.hold, first.top)
+    shown = first.hold if first.hold.retry_by is None else join_retries([blocked.hold for blocked in group])
+    explanation = explain(shown, first.top)
     who = "the operator" if is_operator else _format_group(group)
     predicate = _get_predicate(first, is_several=len(group) > 1 and not is_operator)
     # An error that was pasted alone does not show that anything waits.
@@ -110,6 +112,7 @@ def _make_reason(group: Sequence[Blocked]) -> Reason:
         is_operator=is_operator,
         is_recognised=match.kind.is_vague and not match.is_vague,
         has_failed=match.has_failed,
+        retry_by=None if shown.retry_by is None else format_instant(shown.retry_by),
         is_usual=all(blocked.is_usual for blocked in group),
         owner=explanation.owner,
         namespaces=dict(namespaces.most_common(_MAX_NAMESPACES)),
@@ -124,6 +127,8 @@ def _get_predicate(blocked: Blocked, *, is_several: bool) -> str:
         return ""
     if blocked.hold.match.has_failed:
         return " have failed" if is_several else " has failed"
+    if blocked.hold.retry_by is not None:
+        return " only wait for a retry" if is_several else " only waits for a retry"
     if blocked.is_ongoing and blocked.hold.is_queueing and stage is Stage.SCHEDULING:
         return " queue for a node" if is_several else " queues for a node"
     verb = ("are" if is_several else "is") if blocked.is_ongoing else ("were" if is_several else "was")

@@ -58,6 +58,7 @@ class Hold:
     expires: float = math.inf
     role: str = ""  # of a Pod: "head", "worker" or "submitter"
     lost_pods: int = 0  # if it stands for Pods that are replaced again and again
+    retry_by: float | None = None  # the latest time of the operator's next retry, if the cause is gone
 
     @property
     def container(self) -> str:

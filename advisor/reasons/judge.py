@@ -36,7 +36,8 @@ from advisor.reasons.holds import (
 )
 from advisor.reasons.matching import match_statement
 from advisor.reasons.ranking import rank_hold
-from advisor.reasons.replacements import Replacements
+from advisor.reasons.sequences.replacements import Replacements
+from advisor.reasons.sequences.retries import Retries
 
 _OPERATOR: Final = ObjectId(OPERATOR_KIND, "", "")
 """The operator as a whole, which its log is about."""
@@ -101,11 +102,13 @@ class Judge:
         self._deleted: dict[ObjectId, float] = {}  # Ray objects that are gone, and since when
         self._logged: dict[ReasonKind, Hold] = {}
         self._replacements = Replacements()
+        self._retries = Retries()
         self._past: dict[tuple[ObjectId, ReasonKind], Blocked] = {}
 
     def add_change(self, change: ObjectChange, fallback: ObjectId | None = None) -> None:
         """Add one change of an object; its statements hold up ``fallback`` if it belongs to no Ray object."""
         subject = get_id(change)
+        self._retries.add(change)
         held = self._follow(subject, change) or fallback
         if held is None:
             return
@@ -245,8 +248,13 @@ class Judge:
 
     def _list_holds(
         self, now: float, get_usual: _UsualSeconds = _get_usual_seconds
-    ) -> Iterator[tuple[ObjectId, Hold, bool]]:
-        """Yield each hold that was not withdrawn, with the object that it holds up, and whether it still applies."""
+    ) -> list[tuple[ObjectId, Hold, bool]]:
+        """Return each hold that was not withdrawn, with the object that it holds up, and whether it still applies."""
+        stated = list(self._list_stated(now, get_usual))
+        retried = self._retries.mark((hold for _, hold, applies in stated if applies), now)
+        return [(held, retried.get(hold, hold), applies) for held, hold, applies in stated] if retried else stated
+
+    def _list_stated(self, now: float, get_usual: _UsualSeconds) -> Iterator[tuple[ObjectId, Hold, bool]]:
         explained: set[Hold] = set()
         for held, holds in self._holds.values():
             known = self._objects.get(held, _RayObject())
@@ -286,7 +294,7 @@ class Judge:
         """Yield each object that is held up, once for each kind of reason; then those for which that has expired."""
         current: dict[ObjectId, dict[ReasonKind, list[Hold]]] = {}
         expired = []
-        holds_now = list(self._list_holds(now, get_usual))
+        holds_now = self._list_holds(now, get_usual)
         waiting = {self._get_top(held) for held, hold, applies in holds_now if applies and _precedes_start(hold)}
         for held, hold, applies in holds_now:
             if not applies:
@@ -351,6 +359,7 @@ class Judge:
         """Drop what has been over since before a time, so that memory stays bounded."""
         self._past = {key: blocked for key, blocked in self._past.items() if blocked.last >= time}
         self._replacements.forget_before(time)
+        self._retries.forget_before(time)
         oldest = time - RETRY_SECONDS
         self._failures = {
             key: failure

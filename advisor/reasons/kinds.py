@@ -10,6 +10,10 @@ from advisor.reasons.components import COMPONENTS
 
 _BY_KIND: Final = {kind: page for component in COMPONENTS for kind, page in component.kinds.items()}
 PAGES: Final[Mapping[ReasonKind, KindPage]] = MappingProxyType({kind: _BY_KIND[kind] for kind in ReasonKind})
+OUTAGES: Final = frozenset(
+    {ReasonKind.WEBHOOK_UNREACHABLE, ReasonKind.API_UNREACHABLE, ReasonKind.RBAC_DENIED, ReasonKind.CRD_MISSING}
+)
+"""These refuse every request alike. A quota or a policy can accept one object and still refuse another."""
 MANY_NAMESPACES: Final = 3
 """Teams do not make the same mistake at the same time: a fault in that many namespaces is the platform's."""
 

@@ -7,11 +7,8 @@ from typing import Final
 from advisor.model.finding import Severity
 from advisor.model.reason import Owner, Reason, ReasonKind
 from advisor.reasons.holds import Hold
-from advisor.reasons.kinds import PAGES, get_owner, is_queueing
+from advisor.reasons.kinds import OUTAGES, PAGES, get_owner, is_queueing
 
-_OUTAGES: Final = frozenset(
-    {ReasonKind.WEBHOOK_UNREACHABLE, ReasonKind.API_UNREACHABLE, ReasonKind.RBAC_DENIED, ReasonKind.CRD_MISSING}
-)
 _CRITICAL_OBJECT_SECONDS: Final = 1500.0
 _MAX_COUNTED_SECONDS: Final = 300.0
 """Five objects for five minutes are critical, or 25 for one. Fewer than five never are: time alone makes no outage."""
@@ -45,7 +42,7 @@ def rate_blocked(object_count: float, seconds: float) -> Severity:
 
 def rate_reason(reason: Reason) -> Severity:
     """Return the severity of a reason. An outage blocks whatever comes next, and waiting in a queue is intended."""
-    if reason.is_operator or (reason.kind in _OUTAGES and get_owner(reason) is Owner.PLATFORM):
+    if reason.is_operator or (reason.kind in OUTAGES and get_owner(reason) is Owner.PLATFORM):
         return Severity.CRITICAL
     if reason.is_usual:
         return Severity.INFO

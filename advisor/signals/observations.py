@@ -14,7 +14,7 @@ from advisor.model.inputs.settings import Settings
 from advisor.model.inputs.source_data import PROGRAM_SERIES, SeriesStore, Setup
 from advisor.model.report import Timeline, TimelineSeries
 from advisor.model.signal import Quality, Signal, Unit, Window, divide, unit_of
-from advisor.model.signals import UNSTATED, Episode, EpisodeKind
+from advisor.model.signals import UNSTATED, Episode, EpisodeKind, KeyLoad
 from advisor.model.start import ClusterStart
 from advisor.signals.demand import DemandSeries, TraceBuilder
 from advisor.signals.episodes import CutRules, cut_episodes
@@ -47,6 +47,8 @@ from advisor.signals.settings import apply_pod_values, get_flag_concurrency, get
 _OPERATOR_LABELS = frozenset({"container", "job", "namespace", "pod", "service"})
 _MAX_STARTS = 20
 _MAX_KEYS = 20
+_FASTEST_POLL_PER_SECOND = 0.5
+"""KubeRay polls a RayService every 2 s."""
 
 
 class Observations:
@@ -194,10 +196,7 @@ class Observations:
             log=log_signals(self._digest, window),
             external=missing_external_signals(window),
             budget=time_budget(controllers, client, process, window, callers),
-            keys=tuple(
-                msgspec.structs.replace(key, writer=self._objects.find_writer(key.controller, key.namespace, key.name))
-                for key in key_loads(totals, _MAX_KEYS)
-            ),
+            keys=tuple(self._describe_key(key, window) for key in key_loads(totals, _MAX_KEYS)),
             namespaces=namespace_loads(totals),
             queue=self._queue(),
             absent_series=tuple(name for name in CORE_SERIES if name not in self._store.names()),
@@ -205,6 +204,15 @@ class Observations:
             profile=self._profile,
         )
         return measured if self.stated is None else fill_gaps(measured, self.stated, "", [])
+
+    def _describe_key(self, key: KeyLoad, window: Window) -> KeyLoad:
+        """Add who writes to a key's object, and for a busy key when its load began and ended."""
+        name = Key(key.controller, key.namespace, key.name)
+        key = msgspec.structs.replace(key, writer=self._objects.find_writer(*name))
+        if key.reconciles <= _FASTEST_POLL_PER_SECOND * window.seconds:
+            return key
+        busy = self._digest.find_busy_time(name, window)
+        return msgspec.structs.replace(key, since=busy.start, last=busy.end)
 
     def _infer_update_seconds(self, window: Window) -> Signal:
         """Return the time of a status update, with which the reconcile that creates a RayCluster's Pods ends."""

@@ -10,8 +10,8 @@ from advisor.model.reason import Owner
 from advisor.reasons.judge import Judge
 from advisor.reasons.ranking import rate_reason
 from advisor.sources.logs.operator_log import LogParser
-from tests.reasons.cluster import NOW, Cluster, ago, container, event, make, pod, unscheduled_pod, waiting
-from tests.reasons.examples import HEAD, NO_NODE, RBAC, broken
+from tests.reasons.cluster import NOW, Cluster, ago, condition, container, event, make, pod, unscheduled_pod, waiting
+from tests.reasons.examples import HEAD, NO_NODE, QUOTA, RBAC, WEBHOOK, broken
 
 READY = make("RayCluster", "demo", status={"state": "ready"})
 
@@ -78,6 +78,46 @@ class TestSupersededFailure:
         cluster.records.append(LogRecord(time=NOW - 200, subject=Subject.LEADER_ACQUIRED))
         assert cluster.ongoing == []
         assert cluster.reconcile(100, error=RBAC).ongoing == ["rbac-denied"]
+
+
+class TestRetry:
+    REFUSED = make(
+        "RayCluster",
+        "demo",
+        status={"conditions": [condition("ReplicaFailure", "True", 400, "FailedCreateHeadPod", WEBHOOK)]},
+    )
+
+    def fail(self, *objects, first=400.0):
+        """Log the failures of a back-off that began ``first`` seconds ago; the 17th is 328 s after the first."""
+        cluster = Cluster(self.REFUSED, *objects)
+        for number in range(17):
+            cluster.reconcile(first - 0.005 * (2**number - 1), error=WEBHOOK)
+        return cluster
+
+    def test_later_pod_shows_that_only_the_back_off_is_left(self):
+        (reason,) = self.fail(other_pod(30)).reasons
+        assert (reason.kind, reason.is_ongoing, reason.retry_by) == ("webhook-unreachable", True, ago(400 - 655.355))
+        assert reason.next_step.startswith("kubectl annotate raycluster demo --namespace team-a --overwrite ")
+
+    @pytest.mark.parametrize("ages", [(), (500,), (200, 30)], ids=["no Pod", "earlier Pod", "Pods were never refused"])
+    def test_cause_is_not_gone_without_evidence(self, ages):
+        (reason,) = self.fail(*map(other_pod, ages)).reasons
+        assert reason.retry_by is None
+        assert "annotate" not in reason.next_step
+
+    def test_new_failure_brings_the_cause_back(self):
+        assert self.fail(other_pod(30)).reconcile(20, error=WEBHOOK).reasons[0].retry_by is None
+
+    def test_longest_back_off_is_assumed_without_the_log(self):
+        assert Cluster(self.REFUSED, other_pod(30)).reasons[0].retry_by == ago(30 - 1000)
+
+    def test_quota_that_admits_another_pod_may_still_refuse(self):
+        refused = {"conditions": [condition("ReplicaFailure", "True", 400, "FailedCreateHeadPod", QUOTA)]}
+        assert Cluster(make("RayCluster", "demo", status=refused), other_pod(30)).reasons[0].retry_by is None
+
+
+def other_pod(age):
+    return pod(name=f"other-head-{age}", cluster="other", ready=True, age=age)
 
 
 @pytest.mark.parametrize(

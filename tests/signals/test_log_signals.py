@@ -10,6 +10,13 @@ WINDOW = Window(0, 100)
 CONTROL_FLOW = "delete 2 unhealthy worker Pods"
 
 
+@pytest.mark.parametrize("window", [Window(0, 900), Window(200, 1100), Window(500, 1400)])
+def test_busy_time_of_a_key_does_not_move_with_the_window(window: Window) -> None:
+    times = sorted([*range(0, 1400, 37), *(400 + tenth / 10 for tenth in range(4000))])
+    busy = digest(*(record(time, reconcile_id=str(row)) for row, time in enumerate(times))).find_busy_time(A, window)
+    assert (busy.start, busy.end) == pytest.approx((400.0, 799.9))
+
+
 class TestSpans:
     def test_a_span_is_from_the_first_to_the_last_line_of_a_reconcile(self) -> None:
         found = digest(record(10), record(12), record(15), record(20, reconcile_id="2"), record(21, reconcile_id="2"))

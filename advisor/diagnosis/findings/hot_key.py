@@ -3,6 +3,8 @@
 import math
 import shlex
 
+from msgspec.structs import replace
+
 from advisor.diagnosis import causes
 from advisor.diagnosis.candidates import LIKELY, REMOTE, Candidate, get_support, name_figures
 from advisor.diagnosis.case import Case
@@ -23,7 +25,8 @@ _PAGE = Page(
     condition=(
         "One key has most of the busy time that the log shows while no other key waits for a worker; or, without a "
         "log, keys stay in the queue although workers are idle and one reconcile runs long. Or a controller's objects "
-        "are each reconciled every second or faster, for minutes and without creating anything, even if no key waits."
+        "are each reconciled every second or faster, for minutes and without creating anything, even if no key waits. "
+        "It begins and ends with the key's own load, and is critical only if the key's own Pods wait."
     ),
     refuted_by="Other keys waiting for a worker so long that it is noticed, or many keys that each come seldom.",
     what_to_do=(
@@ -59,10 +62,13 @@ _SHOW_WRITERS = ("--output=yaml", "--show-managed-fields")
 
 
 def _severity(case: Case, key: KeyLoad | None) -> Severity | None:
-    """Warning for a key that waits for itself or comes more often than any timer; None if harmless."""
+    """Warning for a key that waits for itself or comes more often than any timer; None if harmless.
+
+    No other key waits for it, so it is critical only if its own Pods do.
+    """
     limits = case.thresholds
     if case.blocked_key_seconds > 0 and case.harm is not Severity.INFO:
-        return case.harm
+        return case.harm if key is not None and key.pods_created > key.reconciles else Severity.WARNING
     if key is None:
         return Severity.WARNING
     rate = key.reconciles / case.signals.window.seconds
@@ -160,7 +166,7 @@ def _examine_one_key(case: Case) -> Finding | None:
         evidence("longest reconcile", worst.longest_running_seconds),
         evidence("queue wait, mean", worst.queue_wait_seconds_mean),
     ]
-    return finding(
+    found = finding(
         case,
         _PAGE,
         severity=severity,
@@ -178,7 +184,11 @@ def _examine_one_key(case: Case) -> Finding | None:
         next_steps=_list_steps(key),
         subject=name,
         lost_seconds=case.blocked_key_seconds + (key.busy_share if key is not None else 1.0) * case.busy_seconds,
+        since=None if key is None else key.since,
     )
+    last = None if key is None else key.last
+    has_ended = last is not None and case.signals.window.end - last > _MIN_LOOP_SECONDS
+    return replace(found, until=last) if has_ended else found
 
 
 def _name(key: KeyLoad) -> str:
@@ -199,11 +209,19 @@ def _list_steps(key: KeyLoad | None) -> tuple[str, ...]:
 def _summary(case: Case, key: KeyLoad | None, name: str) -> str:
     if key is None:
         return "Objects wait although reconcile workers are idle, so they wait for their own running reconcile."
-    rate = key.reconciles / case.signals.window.seconds
+    rate = key.reconciles / _get_busy_seconds(case, key)
     name = name if key.name else name[0].upper() + name[1:]
     if rate >= case.thresholds.hot_key_per_second:
         return f"{name} is reconciled {format_value(rate, 'per_second')}, far more often than any timer causes."
     return f"{name} takes most of the time by itself, and its reconciles cannot run in parallel."
+
+
+def _get_busy_seconds(case: Case, key: KeyLoad) -> float:
+    """Return for how long a key's load lasted within the episode."""
+    window = case.signals.window
+    if key.since is None or key.last is None:
+        return window.seconds
+    return max(window.overlap(key.since, key.last), min(window.seconds, _MIN_LOOP_SECONDS))
 
 
 def _suspect(case: Case) -> Candidate | None:

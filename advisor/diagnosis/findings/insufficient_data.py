@@ -15,7 +15,7 @@ _PAGE = Page(
     meaning=(
         "There are too few samples, or the figures fit several causes that ask for different settings. The report "
         "names those that a figure points to, and the figure that would decide between them. If no figure shows a "
-        "delay or a failure, it says what is known and what is not, and is no warning."
+        "delay or a failure, it says what is known and what is not, and is no warning: the state is unknown."
     ),
     condition=(
         "Fewer scrapes than rates need; no controller and no sign of a standby; or causes that are neither proven nor "
@@ -47,6 +47,7 @@ def _examine(case: Case) -> Finding | None:
     return finding(
         case,
         _PAGE,
+        severity=Severity.INFO,
         refuses=True,
         summary="Too little was observed for a diagnosis, and none is given.",
         shown=(Evidence(text=reason),),
@@ -83,7 +84,7 @@ def undecided(case: Case, supported: Sequence[Candidate], possible: Sequence[Can
         case,
         _PAGE,
         title=title,
-        severity=warning_at_least(case.harm) if is_harmed else Severity.INFO,
+        severity=warning_at_least(case.harm) if is_harmed and _shows_trouble(case, signs) else Severity.INFO,
         refuses=True,
         summary=summary,
         shown=(
@@ -93,6 +94,13 @@ def undecided(case: Case, supported: Sequence[Candidate], possible: Sequence[Can
         ),
         next_steps=tuple(f"find out {question.text} ({question.figure}): {question.how}" for question in questions),
     )
+
+
+def _shows_trouble(case: Case, signs: Sequence[Candidate]) -> bool:
+    """Whether there is more than a doubt. Samples show how long keys wait, and a moment of backlog is no trouble."""
+    if case.scrapes is None or not case.waiting_is_short:
+        return True
+    return case.whole.process.restarts.at_least(2.0) or any(sign.code is FindingCode.ERROR_RETRIES for sign in signs)
 
 
 def _list_known(case: Case) -> tuple[Evidence, ...]:

@@ -20,7 +20,8 @@ _PAGE = Page(
     ),
     condition=(
         "A significant share of PUT and PATCH requests is answered 409. 409 on POST means something else and is left "
-        "out. It is a warning when there is another writer (the operator reconciles far more often than it writes), "
+        "out. It is a warning when there is another writer (the operator reconciles far more often than it writes "
+        "or polls), "
         "or when no load explains it and that share of the reconciles ends in a conflict too."
     ),
     refuted_by="Few conflicts, or 409 on POST only (the object exists already).",
@@ -59,7 +60,7 @@ def _examine(case: Case) -> Finding | None:
     if named:
         shown.append(Evidence(text=f"most conflicts: {named}", origin="operator log"))
     writes = client.write_requests_per_second.or_else(0.0) * case.signals.window.seconds
-    foreign = causes.foreign_writer(case)
+    foreign = _has_other_writer(case, writes)
     mean_work = case.busy_seconds / case.reconciles if case.reconciles else 0.0
     return finding(
         case,
@@ -93,6 +94,20 @@ def _examine(case: Case) -> Finding | None:
         ),
         lost_seconds=case.conflicts * mean_work,
     )
+
+
+def _has_other_writer(case: Case, writes: float) -> bool:
+    """Whether there are far more reconciles than own writes, without the polls of running jobs and services.
+
+    A poll writes nothing, so it would make any busy platform look as if another client wrote.
+    """
+    polls = sum(
+        controller.reconciles.or_else(0.0) * controller.requeue_after_ratio.or_else(0.0)
+        for controller in case.signals.controllers
+        if controller.controller in case.signals.profile.external_callers
+    )
+    passive = case.reconciles - polls
+    return causes.foreign_writer(case) and passive >= case.thresholds.passive_reconciles_per_write * max(writes, 1.0)
 
 
 def _is_explained(case: Case) -> bool:

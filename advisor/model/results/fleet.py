@@ -93,6 +93,11 @@ class FleetVerdict(msgspec.Struct, frozen=True, kw_only=True):
         return self.state is not None and not self.state.is_ongoing
 
     @property
+    def is_unknown(self) -> bool:
+        """Whether the data shows no problem, but is too little to rule one out."""
+        return self.finding is FindingCode.INSUFFICIENT_DATA and self.severity_now is Severity.INFO
+
+    @property
     def severity_now(self) -> Severity:
         """The severity at the end of the data; older versions did not distinguish it."""
         return self.ongoing_severity or self.severity

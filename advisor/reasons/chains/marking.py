@@ -214,8 +214,9 @@ def _make_cause(step: Step, top: ObjectId, now: float) -> Cause:
         message=hold.statement.text,
         since=format_instant(min(hold.first, hold.get_last(now))),
         fix=_add_usual_time(fix, hold.usual_seconds) if is_healthy else fix,
-        next_step=ANALYZE_COMMAND if step.kind is LinkKind.OPERATOR else command,
+        next_step=ANALYZE_COMMAND if step.kind is LinkKind.OPERATOR and hold.retry_by is None else command,
         owner=owner,
+        retry_by=None if hold.retry_by is None else format_instant(hold.retry_by),
     )
 
 

@@ -32,6 +32,8 @@ def make_summary(report: Report) -> Summary:
     severity, state, step = report.findings[0].severity, _get_state(report), make_next_step(report)
     reason = get_leading_reason(report)
     labels = {"ok": "OK"} if reason and reason.has_failed else {"ok": "OK", "over": f"WAS {severity.upper()}"}
+    if severity is Severity.INFO:
+        labels["unknown"] = "UNKNOWN"
     return Summary(
         state=state,
         severity=severity,

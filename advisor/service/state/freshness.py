@@ -70,10 +70,10 @@ def explain_outdated(service: Service, statuses: Iterable[OperatorStatus]) -> Ma
 def get_health(status: OperatorStatus, *, is_outdated: bool) -> Health:
     """Return an operator's present state; findings that are over do not count."""
     row = None if is_outdated else status.report
-    return Health.from_severity(None if row is None else row.verdict.severity_now)
+    return Health.from_severity(None if row is None or row.verdict.is_unknown else row.verdict.severity_now)
 
 
 def get_platform_health(status: OperatorStatus, *, is_outdated: bool) -> Health:
     """Return the present state without the problems that the workloads' teams own."""
     row = None if is_outdated else status.report
-    return Health.from_severity(None if row is None else row.verdict.platform_severity_now)
+    return Health.from_severity(None if row is None or row.verdict.is_unknown else row.verdict.platform_severity_now)

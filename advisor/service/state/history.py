@@ -221,6 +221,8 @@ class StoreSink:
 
 def _get_state(verdict: FleetVerdict) -> str:
     """Return the present state, with the finding of a problem."""
+    if verdict.is_unknown:
+        return Health.UNKNOWN.label
     health = Health.from_severity(verdict.severity_now)
     platform = Health.from_severity(verdict.platform_severity_now)
     return (

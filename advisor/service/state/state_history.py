@@ -4,6 +4,7 @@ import math
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from advisor.model.finding import FindingCode, Severity
 from advisor.service.state.freshness import Health
 from advisor.service.store.records import RecentVerdict
 
@@ -36,7 +37,8 @@ def make_segments(reports: Sequence[RecentVerdict], now: float, stale_seconds: f
                 health = Health.from_severity(period.severity)
                 _append(segments, Segment(start, end, health, period.code, report.report_id, period.reason))
                 _append(segments, Segment(end, time, Health.OK))
-        health = Health.from_severity(report.severity)
+        is_unknown = report.finding == FindingCode.INSUFFICIENT_DATA and report.severity is Severity.INFO
+        health = Health.from_severity(None if is_unknown else report.severity)
         reason = next((period.reason for period in report.periods if period.until is None), "")
         is_problem = health in (Health.CRITICAL, Health.WARNING)
         about = (report.finding, report.report_id, reason) if is_problem else ("", 0, "")

@@ -24,6 +24,8 @@ from advisor.signals.samples.signal_factory import SignalFactory
 
 _WATCH_SKEW_SECONDS = 0.5
 """The operator may see a change earlier than the recorder did."""
+_MAX_HOT_PAUSE_SECONDS = 120.0
+"""A key that is not reconciled for that long is no longer under the same load."""
 _REFUSED_DETAIL = re.compile(r'"[^"]*"|\S*-[a-z0-9]{5}\b')
 
 
@@ -180,6 +182,28 @@ class LogDigest:
             last_reconciled=_find_writing_reconcile(begins, times.end),
             refused=(refusals[0], refusals[-1]) if refusals else None,
         )
+
+    def find_busy_time(self, key: Key, window: Window) -> Window:
+        """Return the time in which a key's reconciles of a window came densely; it may begin before the window.
+
+        That is the run of reconciles which exceeds half of the key's mean rate by most (a maximum subarray).
+        """
+        begins = self._begins[self._index[key]]
+        first, last = bisect_left(begins, window.start), bisect_right(begins, window.end)
+        usual_rate = (last - first) / window.seconds / 2.0
+        best, most = window, 0.0
+        end, surplus = window.end, 0.0
+        for row in range(last - 1, -1, -1):
+            pause = begins[row + 1] - begins[row] if row + 1 < last else math.inf
+            surplus -= usual_rate * pause if surplus else 0.0
+            if surplus <= 0.0 or pause > _MAX_HOT_PAUSE_SECONDS:
+                if row < first:
+                    break
+                end, surplus = begins[row], 0.0
+            surplus += 1.0
+            if surplus > most:
+                best, most = Window(begins[row], end), surplus
+        return best
 
     def reaches(self, window: Window) -> bool:
         """Whether the log begins before the end of the window; an idle operator writes no lines."""

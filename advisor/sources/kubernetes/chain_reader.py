@@ -19,6 +19,7 @@ from advisor.reasons.chains.marking import list_unready_chains, make_chain
 from advisor.reasons.chains.snapshot import Snapshot
 from advisor.reasons.chains.step import ANALYZE_COMMAND
 from advisor.reasons.judge import Judge
+from advisor.reasons.sequences.retries import is_outage
 from advisor.signals.objects.bug_signs import find_known_bugs, list_object_signs
 from advisor.simulator.queueing.informer import Change, ChangeType
 from advisor.sources.kubernetes.api.client import ClientSettings, KubeClient, connect
@@ -157,7 +158,10 @@ class _Reader:
                 requests += [] if top.kind == "RayCluster" else [self._start(KINDS["RayCluster"], name=cluster)]
             if _has_submitter(top):
                 requests.append(self._start(select_submitters(top.name)))
-        return tops, self._collect(requests)
+        others = self._collect(requests)
+        # Only the Pods of other RayClusters can show that what refused its own is gone.
+        is_refused = any(is_outage(statement) for obj in (*tops, *others) for statement in obj.statements)
+        return tops, [*others, *self._collect([self._start(PODS)] if is_refused else [])]
 
     def _read_namespace(self) -> tuple[list[ObservedObject], list[ObservedObject]]:
         """Return all Ray objects that the query needs, and their Pods."""

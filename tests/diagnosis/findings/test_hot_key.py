@@ -1,5 +1,6 @@
 import msgspec
 import pytest
+from msgspec.structs import replace
 
 from advisor.model.finding import Confidence, FindingCode, Severity
 from advisor.model.signals import KeyLoad
@@ -33,9 +34,9 @@ def blocked_controller(**given: Given) -> object:
     return controller(workers=8.0, **(values | given))
 
 
-def test_key_waiting_for_itself_is_critical_and_named() -> None:
+def test_key_that_delays_nobody_else_is_a_warning_and_named() -> None:
     finding = must_find(CODE, case(blocked_controller(), key(share=0.9)))
-    assert (finding.severity, finding.confidence) == (Severity.CRITICAL, Confidence.HIGH)
+    assert (finding.severity, finding.confidence) == (Severity.WARNING, Confidence.HIGH)
     assert finding.subject == "team/big"
     assert finding.evidence[0].value == 0.9
     assert "team/big" in finding.summary
@@ -82,8 +83,14 @@ def test_rate_threshold_is_configurable() -> None:
     ("wait", "severity"), [(5.0, Severity.CRITICAL), (1.0, Severity.WARNING), (0.9, Severity.INFO)]
 )
 def test_severity_follows_its_own_wait(wait: float, severity: Severity) -> None:
-    episode = case(blocked_controller(queue_wait_seconds_mean=wait), key(reconciles=10))
+    episode = case(blocked_controller(queue_wait_seconds_mean=wait), key(reconciles=10, pods_created=500))
     assert must_find(CODE, episode).severity is severity
+
+
+@pytest.mark.parametrize(("last", "until"), [(1099.0, None), (1030.0, 1030.0)])
+def test_finding_has_the_times_of_the_keys_load(last: float, until: float | None) -> None:
+    finding = must_find(CODE, case(blocked_controller(), replace(key(), since=1010.0, last=last)))
+    assert (finding.since, finding.until) == (1010.0, until)
 
 
 def test_other_waiting_keys_rule_out_hot_key() -> None:

@@ -29,9 +29,9 @@ def test_too_few_scrapes_are_insufficient(scrapes: int, holds: bool) -> None:
     assert examine(CODE, case(scrapes=scrapes, thresholds=adjusted(fewest_scrapes=5))) is not None
 
 
-def test_finding_is_a_warning_with_next_steps() -> None:
+def test_finding_is_no_warning_and_has_next_steps() -> None:
     finding = must_find(CODE, case(scrapes=2))
-    assert (finding.severity, finding.confidence) == (Severity.WARNING, Confidence.HIGH)
+    assert (finding.severity, finding.confidence) == (Severity.INFO, Confidence.HIGH)
     assert finding.evidence[0].text == Mentions("2 scrapes ... at least 4")
     assert len(finding.next_steps) == 2
 

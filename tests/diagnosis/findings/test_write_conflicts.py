@@ -89,3 +89,11 @@ def test_second_operator_is_suggested_as_the_other_writer() -> None:
     assert "watchNamespace" in page.what_to_do
     alone = must_find(CODE, case(controller(), conflicting(writes=30.0)))
     assert len(alone.next_steps) == 1
+
+
+def test_polls_of_running_jobs_are_no_other_writer() -> None:
+    conflicts = client(conflict_ratio=0.15, conflicts_per_second=0.15, write_requests_per_second=1.0)
+    polls = controller("rayjob", reconciles_per_second=20.0, requeue_after_ratio=0.98)
+    assert must_find(CODE, case(polls, conflicts)).severity is Severity.INFO
+    events = controller("raycluster", reconciles_per_second=20.0, requeue_after_ratio=0.98)
+    assert must_find(CODE, case(events, conflicts)).severity is Severity.WARNING

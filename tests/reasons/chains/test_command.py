@@ -21,7 +21,8 @@ from advisor.sources.recordings.recording import RecordingSource
 from tests.lab.node.cases import RECORDINGS
 from tests.reasons.chains.objects import QUEUE, QUOTA, cluster, job, provisioned, service, started_pod, warning
 from tests.reasons.chains.test_links import CASES, summarise
-from tests.reasons.cluster import Cluster, make
+from tests.reasons.cluster import Cluster, condition, make, pod
+from tests.reasons.examples import WEBHOOK
 from tests.service.web.running_service import NOW, World
 from tests.service.web.test_pages import page
 from tests.support import run
@@ -74,6 +75,16 @@ def test_namespace_list_is_bounded_with_one_example_of_a_cause(namespace, why):
 def test_name_of_two_kinds_explains_both(namespace):
     chains = namespace.put(make("RayJob", "x"), make("RayService", "x")).read("x").chains
     assert [chain.kind for chain in chains] == ["RayJob", "RayService"]
+
+
+def test_object_whose_cause_is_gone_names_its_retry_and_the_command(namespace):
+    refusal = condition("ReplicaFailure", "True", 400, "FailedCreateHeadPod", WEBHOOK)
+    later = pod(name="other-head-1", cluster="other", ready=True, age=30)
+    (chain,) = (
+        namespace.put(make("RayCluster", "demo", age=400, status={"conditions": [refusal]}), later).read("demo").chains
+    )
+    assert chain.cause.retry_by > chain.cause.since
+    assert chain.cause.next_step.split(" annotate ")[1].startswith("raycluster demo --namespace team-a")
 
 
 def test_named_object_needs_few_selected_requests_in_its_namespace(namespace):
