@@ -240,6 +240,20 @@ lab-older: .venv-test/.stamp ## check verdicts, advice and forecasts on KubeRay 
 lab-one-step: .venv-test/.stamp ## follow the advice on twelve drawn loads and write the results (about 40 minutes)
 	$(LAB) one-step $(LAB_ARGS)
 
+SEEDS ?= 1
+MINUTES ?= 60
+RELEASE ?= 1.8.0
+# SHIFT_ARGS=--healthy injects no fault; see `python -m tests.lab.shift run --help`.
+SHIFT_ARGS ?=
+
+.PHONY: shift
+shift: $(SEEDS:%=lab-recordings/shift-%/truth.json) ## run drawn shifts in real time and score the product (SEEDS="1 2 3" with -j3, MINUTES, RELEASE)
+	$(LAB).shift replay $(^D)
+	$(LAB).shift score $(^D)
+
+lab-recordings/shift-%/truth.json: | .venv-test/.stamp
+	$(LAB).shift run $(@D) --seed $* --minutes $(MINUTES) --release $(RELEASE) $(SHIFT_ARGS)
+
 NODE_TOOLS := containerd:containerd runc:runc /usr/lib/cni/bridge:containernetworking-plugins buildah:buildah debootstrap:debootstrap \
   busybox:busybox-static docker-registry:docker-registry iptables:iptables ip:iproute2 curl:curl
 

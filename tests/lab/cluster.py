@@ -79,9 +79,11 @@ class Cluster:
         parameters = {"fieldManager": "kuberay-lab", "force": "true"} | ({"dryRun": "All"} if is_trial else {})
         return self._call("PATCH", path, params=parameters, json=body, headers=_APPLY_PATCH)
 
-    def patch(self, path: str, body: dict[str, Any], *, may_fail: bool = False) -> None:
-        """Send a merge patch; ``may_fail`` ignores 404 and 409."""
-        self._call("PATCH", path, (_GONE, _CONFLICT) if may_fail else (), json=body, headers=_MERGE_PATCH)
+    def patch(self, path: str, body: dict[str, Any], *, may_fail: bool = False, manager: str = "") -> None:
+        """Send a merge patch, optionally as a named field manager; ``may_fail`` ignores 404 and 409."""
+        accepted = (_GONE, _CONFLICT) if may_fail else ()
+        parameters = {"fieldManager": manager} if manager else {}
+        self._call("PATCH", path, accepted, params=parameters, json=body, headers=_MERGE_PATCH)
 
     def delete(self, path: str, **parameters: str | int) -> None:
         """Delete an object or a collection, ignoring 404."""

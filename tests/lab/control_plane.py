@@ -217,7 +217,7 @@ class ControlPlane:
     def _install(self) -> None:
         self.serve_ray_kinds(KUBERAY_RELEASES[-1])
         for number in range(_NODES):
-            self.cluster.post("/api/v1/nodes", _node(f"node-{number}"))
+            self.cluster.post("/api/v1/nodes", make_node(f"node-{number}"))
         for namespace in (OPERATOR_NAMESPACE, *NAMESPACES):
             self.cluster.post(
                 "/api/v1/namespaces",
@@ -255,7 +255,8 @@ def _kubeconfig(server: str, token: str) -> dict[str, Any]:
     }
 
 
-def _node(name: str) -> dict[str, Any]:
+def make_node(name: str, **labels: str) -> dict[str, Any]:
+    """Return a node of kwok that has room for any load."""
     size = {"cpu": "10000", "memory": "10Ti", "pods": "20000"}
-    metadata = {"name": name, "labels": {"type": "kwok"}, "annotations": {"kwok.x-k8s.io/node": "fake"}}
+    metadata = {"name": name, "labels": {"type": "kwok", **labels}, "annotations": {"kwok.x-k8s.io/node": "fake"}}
     return {"apiVersion": "v1", "kind": "Node", "metadata": metadata, "status": {"allocatable": size, "capacity": size}}

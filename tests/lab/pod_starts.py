@@ -72,6 +72,18 @@ def pod_starts(lab: Laboratory) -> Iterator[None]:
         _restart_kwok(lab, usual)
 
 
+def vary_pod_starts(lab: Laboratory, min_seconds: int, max_seconds: int) -> None:
+    """From now on, let each Pod become ready after a random time in this range."""
+    command = lab.plane.processes.get("kwok").command
+    usual = next(word for word in command if str(word).endswith("pod-ready.yaml"))
+    stage = yaml.safe_load(Path(usual).read_text(encoding="utf-8"))
+    delay = {"durationMilliseconds": 1000 * min_seconds, "jitterDurationMilliseconds": 1000 * max_seconds}
+    stage["spec"]["delay"] = delay
+    path = lab.folder / "varied-stage.yaml"
+    path.write_text(yaml.safe_dump(stage), encoding="utf-8")
+    _restart_kwok(lab, [path if word == usual else word for word in command])
+
+
 def fail_image_pulls(lab: Laboratory) -> None:
     """From now on, keep Pods with `BROKEN_IMAGE` pending, with the status that a kubelet gives them."""
     stage = _make_stage("back-off", "", 1, _BACK_OFF)

@@ -65,6 +65,12 @@ class Dashboard(_Record, frozen=True, kw_only=True):
 
     delay_ms: float = 0.0
     job_status: str = "RUNNING"
+    serve_applications: dict[str, Any] | None = None
+    """The whole answer about Ray Serve's applications; None for one without any."""
+    hanging: Rule | None = None
+    """A further delay for the dashboards that its path matches."""
+    answers_for_pods: bool = False
+    """Whether requests through the proxy for Pods are answered too, as a RayService needs."""
 
 
 class Faults(_Record, frozen=True, kw_only=True):

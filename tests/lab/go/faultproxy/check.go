@@ -65,6 +65,11 @@ func (d *dashboard) complete() error {
 	if !json.Valid(d.ServeApplications) || !bytes.HasPrefix(d.ServeApplications, []byte("{")) {
 		return fmt.Errorf("serve_applications: %s is not a JSON object", d.ServeApplications)
 	}
+	if d.Hanging != nil {
+		if err := d.Hanging.complete(); err != nil {
+			return fmt.Errorf("hanging.%w", err)
+		}
+	}
 	return within("delay_ms", d.DelayMS, float64(longest.Milliseconds()))
 }
 

@@ -6,24 +6,35 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
+	"time"
 )
 
-// dashboard is how the Ray dashboards answer, which the operator asks through the API server's proxy for services.
+// dashboard is how the Ray dashboards answer, which the operator asks through the API server's proxy.
 type dashboard struct {
 	DelayMS           float64         `json:"delay_ms"`
 	JobStatus         string          `json:"job_status"`
-	ServeApplications json.RawMessage `json:"serve_applications"` // the whole answer
+	ServeApplications json.RawMessage `json:"serve_applications"`         // the whole answer
+	Hanging           *rule           `json:"hanging,omitempty"`          // a further delay for the dashboards that its path matches
+	AnswersForPods    bool            `json:"answers_for_pods,omitempty"` // a RayService checks its head Pod's health this way
 }
 
-var throughService = regexp.MustCompile(`/services/[^/]+/proxy(/.*)?$`)
+var throughProxyOf = regexp.MustCompile(`/(services|pods)/[^/]+/proxy(/.*)?$`)
 
-// dashboardPath returns the path on the dashboard, and whether the request is for one.
-func dashboardPath(path string) (string, bool) {
-	found := throughService.FindStringSubmatch(path)
-	if found == nil {
+// delay returns how long the dashboard at a path of the API server takes to answer.
+func (d *dashboard) delay(path string) time.Duration {
+	if d.Hanging != nil && d.Hanging.path.MatchString(path) {
+		return milliseconds(d.DelayMS + d.Hanging.DelayMS)
+	}
+	return milliseconds(d.DelayMS)
+}
+
+// path returns the path on the dashboard, and whether the request is for one.
+func (d *dashboard) path(path string) (string, bool) {
+	found := throughProxyOf.FindStringSubmatch(path)
+	if found == nil || found[1] == "pods" && !d.AnswersForPods {
 		return "", false
 	}
-	return found[1], true
+	return found[2], true
 }
 
 func (d *dashboard) serve(w http.ResponseWriter, r *http.Request, path string) {
@@ -54,7 +65,7 @@ func (d *dashboard) job(method, rest string, body []byte) (int, any) {
 	case method == http.MethodGet && id == "":
 		return http.StatusOK, []string{}
 	case method == http.MethodGet && action == "":
-		return http.StatusOK, newJobDetails(id, d.JobStatus)
+		return http.StatusOK, timedJob(id, d.JobStatus, time.Now())
 	case method == http.MethodPost && id == "":
 		return submit(body)
 	case method == http.MethodPost && action == "stop", method == http.MethodDelete && id != "":

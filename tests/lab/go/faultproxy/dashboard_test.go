@@ -2,6 +2,7 @@ package main
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 )
@@ -83,4 +84,39 @@ func TestOnlyServiceProxiesAreDashboards(t *testing.T) {
 		}
 	}
 	l.expectCounts(t, countsJSON{Forwarded: 5})
+}
+
+// A job whose id names its end runs until then, counted from the first question.
+func TestTimedJobEnds(t *testing.T) {
+	const id = "train-FAILED-after-90"
+	start := time.Unix(1000, 0)
+	for _, c := range []struct {
+		seconds time.Duration
+		want    string
+	}{{0, "RUNNING"}, {89, "RUNNING"}, {91, "FAILED"}} {
+		if job := timedJob(id, "PENDING", start.Add(c.seconds*time.Second)); job.Status != c.want {
+			t.Errorf("after %d s: %+v, want %s", c.seconds, job, c.want)
+		}
+	}
+}
+
+// Only the dashboards that the rule matches hang.
+func TestSomeDashboardsHang(t *testing.T) {
+	f, err := parseFaults(strings.NewReader(`{"dashboard":{"delay_ms":5,"hanging":{"path":"/heavy-","delay_ms":100}}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	heavy, other := f.Dashboard.delay("/services/heavy-1/proxy"), f.Dashboard.delay(throughProxy)
+	if heavy != 105*time.Millisecond || other != 5*time.Millisecond {
+		t.Errorf("%v and %v", heavy, other)
+	}
+}
+
+// On request the proxy also answers for Pods.
+func TestDashboardAnswersForPods(t *testing.T) {
+	l := newLab(t, func(http.ResponseWriter, *http.Request) { t.Error("the API server was asked") })
+	l.put(t, `{"dashboard":{"answers_for_pods":true}}`)
+	if got := l.do(t, "GET", "/pods/a:8000/proxy/-/healthz", ""); got.code != http.StatusOK {
+		t.Errorf("%d %s", got.code, got.body)
+	}
 }

@@ -1,5 +1,17 @@
 package main
 
+import (
+	"regexp"
+	"strconv"
+	"sync"
+	"time"
+)
+
+var (
+	timedID   = regexp.MustCompile(`-(SUCCEEDED|FAILED)-after-(\d+)$`)
+	jobStarts sync.Map // by id: when the job was first asked for
+)
+
 // jobDetails is what a dashboard knows of a job.
 type jobDetails struct {
 	Type         string   `json:"type"`
@@ -27,6 +39,25 @@ func newJobDetails(id, status string) jobDetails {
 	switch status {
 	case "SUCCEEDED", "FAILED", "STOPPED":
 		job.EndTime = 2000
+	}
+	return job
+}
+
+// timedJob lets a job with an id such as train-FAILED-after-90 end so, 90 s after it was first asked for. Other jobs
+// have the usual status.
+func timedJob(id, usual string, now time.Time) jobDetails {
+	found := timedID.FindStringSubmatch(id)
+	if found == nil {
+		return newJobDetails(id, usual)
+	}
+	stored, _ := jobStarts.LoadOrStore(id, now)
+	start := stored.(time.Time)
+	seconds, _ := strconv.Atoi(found[2])
+	end := start.Add(time.Duration(seconds) * time.Second)
+	job := newJobDetails(id, "RUNNING")
+	job.StartTime = int(start.UnixMilli())
+	if now.After(end) {
+		job.Status, job.EndTime = found[1], int(end.UnixMilli())
 	}
 	return job
 }

@@ -30,9 +30,9 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	// Read once: a request is treated by one set of faults even if they are replaced while it is held.
 	f := p.inForce.Load()
-	if path, ok := dashboardPath(r.URL.Path); ok {
+	if path, ok := f.Dashboard.path(r.URL.Path); ok {
 		p.counts.dashboard.Add(1)
-		p.hold(r, milliseconds(f.Dashboard.DelayMS))
+		p.hold(r, f.Dashboard.delay(r.URL.Path))
 		f.Dashboard.serve(w, r, path)
 		return
 	}

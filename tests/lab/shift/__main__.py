@@ -1,0 +1,131 @@
+"""Command line of shifts: ``python -m tests.lab.shift``; docs/validation/shifts.md."""
+
+import itertools
+import shutil
+import signal
+from collections import defaultdict
+from pathlib import Path
+
+import click
+import msgspec
+
+from tests.lab.binaries import KUBERAY_RELEASES, BuildError, KubeRayRelease
+from tests.lab.processes import LabError
+from tests.lab.scenario import ScenarioError
+from tests.lab.shift.baseline import BASELINE, run_baseline
+from tests.lab.shift.channels import SOURCES, Said, read_said
+from tests.lab.shift.driver import read_shift, run_shift
+from tests.lab.shift.exports import write_recording
+from tests.lab.shift.faults import FAULTS, draw_plan
+from tests.lab.shift.monitoring import PROGRAMS
+from tests.lab.shift.replay import replay
+from tests.lab.shift.score import Score, score_source
+from tests.lab.shift.table import format_details, format_table
+from tests.lab.shift.timeline import format_timeline
+from tests.lab.shift.truth import find_truth
+
+_RELEASES = [release for release in KUBERAY_RELEASES if release >= "1.5"]
+"""Older ones have no flags for QPS and burst."""
+_FOLDER = click.Path(exists=True, file_okay=False, path_type=Path)
+_LIVE = click.option("--live", is_flag=True, help="What was said during the shift, instead of in its last replay.")
+
+
+@click.group()
+def main() -> None:
+    """Run, replay and score shifts."""
+
+
+@main.command()
+@click.argument("folder", type=click.Path(path_type=Path, resolve_path=True))
+@click.option("--seed", type=int, required=True, help="Decides everything that happens.")
+@click.option("--minutes", type=click.FloatRange(1.0), default=60.0, show_default=True)
+@click.option("--release", type=click.Choice(_RELEASES), default=_RELEASES[-1], show_default=True)
+@click.option("--healthy", is_flag=True, help="Inject no fault.")
+@click.option("--fault", "faults", type=click.Choice(list(FAULTS)), multiple=True, help="These, instead of drawn ones.")
+@click.option("--inputs-only", is_flag=True, help="Run no monitoring; the shift can still be replayed.")
+def run(
+    folder: Path,
+    *,
+    seed: int,
+    minutes: float,
+    release: KubeRayRelease,
+    healthy: bool,
+    faults: tuple[str, ...],
+    inputs_only: bool,
+) -> None:
+    """Run a shift in real time, into a new FOLDER."""
+    if folder.exists():
+        raise click.UsageError(f"{folder} exists; remove it, or name another folder")
+    if not inputs_only and (missing := [program for program in PROGRAMS if shutil.which(program) is None]):
+        raise click.ClickException(f"{', '.join(missing)} is not installed; run: make system-deps")
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    plan = draw_plan(seed, 60.0 * minutes, release, has_incidents=not healthy, faults=faults)
+    try:
+        run_shift(plan, seed, folder, click.echo, is_monitored=not inputs_only)
+    except (BuildError, LabError, ScenarioError) as error:
+        raise click.ClickException(str(error)) from error
+    _export(folder)
+
+
+@main.command()
+@click.argument("folder", type=_FOLDER)
+def export(folder: Path) -> None:
+    """Write truth.json and the recording of a shift again, from its inputs."""
+    _export(folder)
+
+
+def _export(folder: Path) -> None:
+    shift = read_shift(folder)
+    (folder / "truth.json").write_bytes(msgspec.json.encode(find_truth(shift, folder / "inputs")))
+    write_recording(shift, folder / "inputs", folder / "recording")
+
+
+@main.command("replay")
+@click.argument("folders", type=_FOLDER, nargs=-1, required=True)
+@click.option("--source", "sources", type=click.Choice(SOURCES), multiple=True, default=SOURCES, show_default=True)
+def replay_shifts(folders: tuple[Path, ...], sources: tuple[str, ...]) -> None:
+    """Replay shifts with this version of the product, into replay-SOURCE.jsonl in their FOLDERS."""
+    for folder, source in itertools.product(folders, sources):
+        said = replay(read_shift(folder), folder / "inputs", source)
+        (folder / f"replay-{source}.jsonl").write_bytes(msgspec.json.Encoder().encode_lines(said))
+
+
+@main.command()
+@click.argument("folders", type=_FOLDER, nargs=-1, required=True)
+@_LIVE
+def score(folders: tuple[Path, ...], *, live: bool) -> None:
+    """Score shifts together against the driver's record, beside a baseline."""
+    scores: dict[str, list[Score]] = defaultdict(list)
+    for folder in folders:
+        shift = read_shift(folder)
+        truth = find_truth(shift, folder / "inputs")
+        said = [*_read_statements(folder, is_live=live), *run_baseline(folder / "inputs")]
+        speakers = {statement.source for statement in said}
+        click.echo(f"{folder.name}: seed {shift.seed}, KubeRay {shift.settings[0][1].release}")
+        for source in (source for source in (*SOURCES, BASELINE) if source in speakers):
+            scores[source].append(score_source(shift, truth, source, said))
+            for line in format_details(shift, source, scores[source][-1]):
+                click.echo(f"  {line}")
+    click.echo("\n".join(("", *format_table(scores))))
+
+
+@main.command()
+@click.argument("folder", type=_FOLDER)
+@_LIVE
+def timeline(folder: Path, *, live: bool) -> None:
+    """Show what happened in a shift and what each channel said."""
+    shift = read_shift(folder)
+    said = _read_statements(folder, is_live=live)
+    click.echo("\n".join(format_timeline(shift, find_truth(shift, folder / "inputs"), said)))
+
+
+def _read_statements(folder: Path, *, is_live: bool) -> list[Said]:
+    paths = sorted(folder.glob("live.jsonl" if is_live else "replay-*.jsonl"))
+    if not paths:
+        reason = "ran without monitoring" if is_live else "has not been replayed"
+        raise click.ClickException(f"{folder} {reason}; run: python -m tests.lab.shift replay {folder}")
+    return [said for path in paths for said in read_said(path)]
+
+
+if __name__ == "__main__":
+    main()

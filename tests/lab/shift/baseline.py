@@ -1,0 +1,63 @@
+"""A simple rule to compare the product with: the mean queue wait of the last five minutes is above the objective.
+
+It reads what Prometheus has, blames the workers, and gives the highest mean as the delay.
+"""
+
+import re
+from collections import deque
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any, Final
+
+from tests.lab.shift.channels import Said
+from tests.lab.shift.exports import thin_scrapes
+from tests.lab.shift.monitoring import PROMETHEUS_SECONDS
+from tests.lab.shift.truth import OBJECTIVE_SECONDS
+
+BASELINE: Final = "baseline"
+_WINDOW_SCRAPES: Final = 300 // PROMETHEUS_SECONDS
+_WAITS: Final = re.compile(
+    r'^workqueue_queue_duration_seconds_(sum|count)\{controller="(\w+)".*\} (\S+)$', re.MULTILINE
+)
+_Counters = dict[tuple[str, str], float]
+
+
+def _read_mean_waits(inputs: Path) -> Iterator[tuple[float, float]]:
+    """Yield the time of each scrape, and the mean wait of the controller where it is longest."""
+    increases: deque[_Counters] = deque(maxlen=_WINDOW_SCRAPES)
+    before: _Counters = {}
+    for scrape in thin_scrapes(inputs):
+        if scrape.target != "operator":
+            continue
+        now = {(controller, part): float(value) for part, controller, value in _WAITS.findall(scrape.text or "")}
+        # A counter that has fallen began again at zero.
+        increases.append({key: now[key] - before[key] * (now[key] >= before[key]) for key in now.keys() & before})
+        before |= now
+        means = [
+            _add_up(increases, (controller, "sum")) / max(1.0, _add_up(increases, (controller, "count")))
+            for controller, _ in before
+        ]
+        yield scrape.time, max(means, default=0.0)
+
+
+def _add_up(increases: deque[_Counters], key: tuple[str, str]) -> float:
+    return sum(increase.get(key, 0.0) for increase in increases)
+
+
+def run_baseline(inputs: Path) -> Iterator[Said]:
+    """Yield what the rule says, in the form of the service."""
+    incidents: list[dict[str, Any]] = []
+    was_firing = False
+    for time, mean in _read_mean_waits(inputs):
+        is_firing = mean > OBJECTIVE_SECONDS
+        if is_firing and not was_firing:
+            incidents.append({"since": time, "until": None, "cause": "workers-saturated", "delay_seconds": mean})
+        if is_firing:
+            incidents[-1]["delay_seconds"] = max(mean, incidents[-1]["delay_seconds"])
+        elif was_firing:
+            incidents[-1]["until"] = time
+        if is_firing != was_firing:
+            yield Said(time, BASELINE, "notice", {"kind": "new" if is_firing else "resolved", "owner": "platform"})
+        yield Said(time, BASELINE, "state", {"platform_state": "critical" if is_firing else "ok"})
+        yield Said(time, BASELINE, "incidents", {"incidents": [dict(incident) for incident in incidents]})
+        was_firing = is_firing

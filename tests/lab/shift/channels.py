@@ -1,0 +1,55 @@
+"""What the product said during a shift, live or in a replay, as one JSON line for each statement."""
+
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+from typing import Any, Final
+
+import httpx
+import msgspec
+
+from tests.lab.shift.inputs import read_lines
+
+SOURCES: Final = ("sidecar", "prometheus")
+"""The service watches the operator twice, under these names."""
+STATE_SECONDS: Final = 15.0
+INSTALL_SECONDS: Final = 90.0
+"""In a replay the service starts this long after the shift, when Prometheus has some samples."""
+
+
+class Said(msgspec.Struct, frozen=True):
+    """One statement of a source.
+
+    The channel is ``state``, ``notice``, ``incidents``, ``reconciles`` (by controller) or ``page``.
+    """
+
+    time: float
+    source: str
+    channel: str
+    body: Any
+
+
+def read_channels(client: httpx.Client, source: str) -> Iterator[tuple[str, Any]]:
+    """Yield the channels ``state`` and ``incidents`` from the service's API, as far as it has them."""
+    path = f"/api/v1/operators/{source}"
+    if (answer := client.get(path)).is_success:
+        yield "state", _summarise_status(answer.json())
+    if (answer := client.get(f"{path}/incidents")).is_success:
+        yield "incidents", answer.json()
+
+
+def _summarise_status(status: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the parts of an operator's status in the API that are scored, or explain a score."""
+    report = status.get("report") or {}
+    verdict = report.get("verdict") or {}
+    return {
+        "platform_state": status["platform_state"],
+        "state": status["state"],
+        "report": report.get("id"),
+        "finding": verdict.get("finding"),
+        "headline": verdict.get("verdict"),
+        "failure": (status.get("failure") or {}).get("error"),
+    }
+
+
+def read_said(path: Path) -> Iterator[Said]:
+    return map(msgspec.json.Decoder(Said).decode, read_lines(path))

@@ -1,0 +1,187 @@
+"""The faults that a shift can inject, with the findings that are right for each."""
+
+import itertools
+import random
+from collections.abc import Callable, Sequence
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from tests.lab.binaries import KubeRayRelease
+from tests.lab.scenario import OperatorSettings, Rule
+from tests.lab.shift.infrastructure import WRITES
+from tests.lab.shift.ordinary_life import SHARED_CLUSTER, SHARED_WORKERS, draw_ordinary_life
+from tests.lab.shift.plan import Happening, Plan
+from tests.lab.shift.users import Job
+
+_FIRST_FAULT_SECONDS: Final = 200.0
+_RECOVERY_SECONDS: Final = 270.0
+"""Between two faults: longer than the four minutes in which the end of an incident has to be noticed."""
+_LONGEST_FAULT_SECONDS: Final = 210.0
+_OVERLAP_SHARE: Final = 0.3
+_ROLLOUT_EVERY_SECONDS: Final = 1800.0
+HOT_KEY: Final = "hot-key"
+
+
+class Fault(NamedTuple):
+    """A kind of fault; `inject` plans it from a time on, and returns when it ends."""
+
+    inject: Callable[[Plan, float], float]
+    causes: tuple[str, ...]
+    back_off_seconds: float = 0.0
+    """How long after its end the operator may still wait before a retry."""
+
+
+def _draw_end(plan: Plan, since: float) -> float:
+    return since + plan.dice.uniform(150.0, _LONGEST_FAULT_SECONDS)
+
+
+def _hang_dashboards(plan: Plan, since: float) -> float:
+    until, prefix = _draw_end(plan, since), plan.make_name("heavy")
+    jobs = [Job(plan.draw_team(), f"{prefix}-{number}", 2, 420) for number in range(plan.dice.randint(3, 5))]
+    # Early enough for their Pods to start.
+    plan.submit(since - 100.0, *jobs)
+    rule = Rule(path=f"/services/{prefix}-", delay_ms=30_000.0)
+    plan.at(since, lambda platform: platform.infrastructure.hang_dashboards(rule))
+    plan.at(until, lambda platform: platform.infrastructure.hang_dashboards(None))
+    return until
+
+
+def _kill_webhook(plan: Plan, since: float) -> float:
+    until = _draw_end(plan, since)
+    plan.at(since, lambda platform: platform.infrastructure.add_dead_webhook())
+    plan.at(until, lambda platform: platform.infrastructure.remove_dead_webhook())
+    return until
+
+
+def _submit_large_sweep(plan: Plan, since: float) -> float:
+    plan.sweep(since, plan.dice.randint(60, 80), 6)
+    return since + 60.0
+
+
+def _scale_up_far(plan: Plan, since: float) -> float:
+    """One reconcile creates all Pods of a scale-up, while a small sweep waits behind it (kuberay#3909)."""
+    workers = SHARED_WORKERS + plan.dice.randint(500, 700)
+    plan.at(since, lambda platform: platform.users.scale(*SHARED_CLUSTER, workers))
+    plan.sweep(since + 3.0, 5, 1)
+    # In small steps, since deleting all those Pods in one reconcile would be a second incident.
+    for number, fewer in enumerate((*range(workers - 60, SHARED_WORKERS, -60), SHARED_WORKERS)):
+        _scale_shared_cluster(plan, since + 120.0 + 15.0 * number, fewer)
+    return since + 60.0
+
+
+def _scale_shared_cluster(plan: Plan, seconds: float, workers: int) -> None:
+    plan.at(seconds, lambda platform: platform.users.scale(*SHARED_CLUSTER, workers))
+
+
+def _throttle_client(plan: Plan, since: float) -> float:
+    """A rollout adds workers but lowers the rate limit; a later one takes it back."""
+    qps = plan.dice.choice((2, 3))
+    # A rollout delays a request or two itself. Both are far enough from the sweep not to be part of its incident.
+    plan.roll_out(since, replace(plan.settings, concurrency=8, qps=qps, burst=2 * qps))
+    plan.sweep(since + 150.0, 20 * qps, 4)
+    plan.roll_out(since + 340.0, plan.settings)
+    return since + _LONGEST_FAULT_SECONDS
+
+
+def _limit_cpu(plan: Plan, since: float) -> float:
+    until, cores = since + 150.0, plan.dice.uniform(0.03, 0.05)
+    plan.at(since, lambda platform: platform.infrastructure.limit_cpu(cores))
+    plan.sweep(since + 5.0, plan.dice.randint(25, 35), 3)
+    plan.at(until, lambda platform: platform.infrastructure.limit_cpu(plan.settings.cpu_limit_cores))
+    return until
+
+
+def _apply_rule(plan: Plan, since: float, rule: Rule) -> float:
+    until = _draw_end(plan, since)
+    plan.at(since, lambda platform: platform.infrastructure.add_rule(rule))
+    plan.at(until, lambda platform: platform.infrastructure.remove_rule(rule))
+    return until
+
+
+def _slow_down_writes(plan: Plan, since: float) -> float:
+    delay_ms = plan.dice.uniform(1500.0, 2500.0)
+    return _apply_rule(plan, since, Rule(methods=WRITES, delay_ms=delay_ms, jitter_ms=500.0))
+
+
+def _shed_writes(plan: Plan, since: float) -> float:
+    share = plan.dice.uniform(0.5, 0.65)
+    rule = Rule(methods=WRITES, delay_ms=30.0, status=429, probability=share, retry_after_seconds=2)
+    return _apply_rule(plan, since, rule)
+
+
+def _fail_creations(plan: Plan, since: float) -> float:
+    return _apply_rule(plan, since, Rule(methods=("POST",), path="/pods$", delay_ms=30.0, status=500))
+
+
+def _kill_operator(plan: Plan, since: float) -> float:
+    until = _draw_end(plan, since)
+    plan.at(since, lambda platform: platform.infrastructure.kill_operator())
+    plan.at(until, lambda platform: platform.infrastructure.revive_operator())
+    return until
+
+
+def _write_often(plan: Plan, since: float) -> float:
+    until, per_second = _draw_end(plan, since), 5
+    for number in range(round((until - since) * per_second)):
+        plan.at(since + number / per_second, lambda platform: platform.users.annotate(*SHARED_CLUSTER))
+    return until
+
+
+_BACK_OFF_SECONDS: Final = 120.0
+FAULTS: Final = {
+    "hanging-dashboards": Fault(_hang_dashboards, ("external-call-slow",)),
+    "dead-webhook": Fault(_kill_webhook, ("error-retries",), _BACK_OFF_SECONDS),
+    "large-sweep": Fault(_submit_large_sweep, ("workers-saturated",)),
+    "large-scale-up": Fault(_scale_up_far, ("hot-key", "workers-saturated")),
+    "throttled-client": Fault(_throttle_client, ("client-throttled",)),
+    "cpu-limit": Fault(_limit_cpu, ("cpu-limited",)),
+    "slow-api-server": Fault(_slow_down_writes, ("api-server-slow",)),
+    "shedding-api-server": Fault(_shed_writes, ("api-server-slow",)),
+    "failing-api-server": Fault(_fail_creations, ("error-retries", "api-server-slow"), _BACK_OFF_SECONDS),
+    "operator-down": Fault(_kill_operator, ("operator-fails", "memory-limited")),
+    HOT_KEY: Fault(_write_often, ("hot-key",)),
+}
+_OVERLAPPING: Final = (HOT_KEY, HOT_KEY, "slow-api-server", "hanging-dashboards")
+"""Faults that may begin during another one; the hot key alone usually delays nobody."""
+
+
+def draw_plan(
+    seed: int, seconds: float, release: KubeRayRelease, *, has_incidents: bool, faults: Sequence[str] = ()
+) -> Plan:
+    """Draw a shift; `faults` names the faults in their order, which is drawn otherwise."""
+    dice = random.Random(seed)
+    # One worker is KubeRay's default. The proxy is how the lab's dashboards are reached.
+    concurrency = 1 if has_incidents else dice.choice((1, 2, 4))
+    args = ("--use-kubernetes-proxy=true",)
+    settings = OperatorSettings(release=release, concurrency=concurrency, cpu_limit_cores=0.5, args=args)
+    plan = Plan(dice, seconds, settings)
+    draw_ordinary_life(plan)
+    if has_incidents:
+        names = [name for name in FAULTS if name != HOT_KEY]
+        _draw_faults(plan, faults or dice.sample(names, len(names)))
+    else:
+        for _ in range(max(1, round(seconds / _ROLLOUT_EVERY_SECONDS))):
+            plan.roll_out(dice.uniform(0.2, 0.9) * seconds, settings)
+    plan.steps.sort(key=lambda step: step.seconds)
+    return plan
+
+
+def _draw_faults(plan: Plan, names: Sequence[str]) -> None:
+    since = _FIRST_FAULT_SECONDS
+    for name in itertools.cycle(names):
+        if since + _LONGEST_FAULT_SECONDS + _RECOVERY_SECONDS > plan.seconds:
+            return
+        over = _inject(plan, name, since)
+        second = plan.dice.choice(_OVERLAPPING)
+        if plan.dice.random() < _OVERLAP_SHARE and second != name:
+            over = max(over, _inject(plan, second, since + plan.dice.uniform(20.0, 50.0)))
+        since = over + _RECOVERY_SECONDS + plan.dice.uniform(0.0, 30.0)
+
+
+def _inject(plan: Plan, name: str, since: float) -> float:
+    """Plan a fault, and return when its effects are expected to be over."""
+    fault = FAULTS[name]
+    until = fault.inject(plan, since)
+    plan.happenings.append(Happening(name, since, until, fault.causes))
+    return until + fault.back_off_seconds

@@ -1,0 +1,148 @@
+"""What the platform's team runs: the operator with its Pod, and the way to the API server."""
+
+import itertools
+import socket
+from collections.abc import Callable
+from typing import Any, Final
+
+from tests.lab.control_plane import OPERATOR_NAMESPACE
+from tests.lab.laboratory import Laboratory
+from tests.lab.scenario import Dashboard, Faults, OperatorSettings, Rule
+from tests.lab.shift.users import format_now
+
+OPERATOR_LABEL: Final = ("app.kubernetes.io/name", "kuberay-operator")
+WRITES: Final = ("POST", "PUT", "PATCH", "DELETE")
+_CONTAINER: Final = "kuberay-operator"
+_PODS: Final = f"/api/v1/namespaces/{OPERATOR_NAMESPACE}/pods"
+_WEBHOOKS: Final = "/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations"
+_LEASES: Final = Rule(path="/leases", delay_ms=8.0)
+"""No fault reaches leader election, which has a priority level of its own in the API server."""
+_USUAL_RULES: Final = (
+    Rule(methods=("GET",), delay_ms=4.0, jitter_ms=2.0),
+    Rule(methods=("POST",), path="/pods$", delay_ms=40.0, jitter_ms=20.0),
+    Rule(methods=WRITES, delay_ms=12.0, jitter_ms=6.0),
+)
+_DASHBOARD_MS: Final = 8.0
+_DEPLOYMENTS: Final = {"main": {"name": "main", "status": "HEALTHY"}}
+_SERVE: Final = {"applications": {"app": {"name": "app", "status": "RUNNING", "deployments": _DEPLOYMENTS}}}
+
+
+class Infrastructure:
+    """Starts the operator, and changes or breaks it and what it depends on.
+
+    The operator's Pod is on no node of kwok, so its status is written here, as a kubelet would.
+    """
+
+    def __init__(self, lab: Laboratory, settings: OperatorSettings) -> None:
+        self._lab = lab
+        self._rules: list[Rule] = []
+        self._hanging: Rule | None = None
+        self._revisions = itertools.count()
+        self._pod = ""
+        self._restarts = 0
+        self._last_state: dict[str, Any] = {}
+        # Bound but not listening: calls to the webhook are refused, and reach no other program.
+        self._dead_socket = socket.socket()
+        self._dead_socket.bind(("127.0.0.1", 0))
+        self.on_rollout: list[Callable[[OperatorSettings], None]] = []
+        self._set_faults()
+        self.operator = lab.start_operator(settings)
+        self._create_pod(settings)
+
+    def close(self) -> None:
+        self._dead_socket.close()
+
+    def roll_out(self, settings: OperatorSettings) -> None:
+        """Replace the operator and its Pod; the new one leads when the old lease has expired."""
+        flags = {"--reconcile-concurrency": settings.concurrency, "--qps": settings.qps, "--burst": settings.burst}
+        process, old_pod = self.operator.process, self._pod
+        names = (str(word).partition("=")[0] for word in process.command)
+        process.command = [
+            f"{name}={flags[name]:g}" if name in flags else word
+            for name, word in zip(names, process.command, strict=True)
+        ]
+        self._create_pod(settings)
+        process.stop()
+        process.start()
+        self._lab.cluster.delete(old_pod, gracePeriodSeconds=0)
+        for listener in self.on_rollout:
+            listener(settings)
+
+    def limit_cpu(self, cores: float | None) -> None:
+        self._lab.container.limit_cpu(cores)
+
+    def kill_operator(self) -> None:
+        """Kill the operator, and show its container as out of memory and in back-off."""
+        self._lab.plane.processes.do("operator", "kill")
+        self._restarts += 1
+        self._last_state = {"terminated": {"reason": "OOMKilled", "exitCode": 137, "finishedAt": format_now()}}
+        message = f"back-off 5m0s restarting failed container={_CONTAINER}"
+        self._write_status({"waiting": {"reason": "CrashLoopBackOff", "message": message}})
+
+    def revive_operator(self) -> None:
+        self.operator.process.start()
+        self._write_status({"running": {"startedAt": format_now()}})
+
+    def add_rule(self, rule: Rule) -> None:
+        self._rules.append(rule)
+        self._set_faults()
+
+    def remove_rule(self, rule: Rule) -> None:
+        self._rules.remove(rule)
+        self._set_faults()
+
+    def hang_dashboards(self, rule: Rule | None) -> None:
+        """Delay the dashboards that the rule matches; None ends it."""
+        self._hanging = rule
+        self._set_faults()
+
+    def add_dead_webhook(self) -> None:
+        """Register a webhook for new Ray Pods whose server is down."""
+        webhook = {
+            "name": "mutate.policy.example.com",
+            "admissionReviewVersions": ["v1"],
+            "sideEffects": "None",
+            "clientConfig": {"url": f"https://127.0.0.1:{self._dead_socket.getsockname()[1]}/mutate"},
+            "objectSelector": {"matchExpressions": [{"key": "ray.io/cluster", "operator": "Exists"}]},
+            "rules": [{"operations": ["CREATE"], "apiGroups": [""], "apiVersions": ["v1"], "resources": ["pods"]}],
+        }
+        self._lab.cluster.post(_WEBHOOKS, {"metadata": {"name": "policy"}, "webhooks": [webhook]})
+
+    def remove_dead_webhook(self) -> None:
+        self._lab.cluster.delete(f"{_WEBHOOKS}/policy")
+
+    def _set_faults(self) -> None:
+        dashboard = Dashboard(
+            delay_ms=_DASHBOARD_MS, serve_applications=_SERVE, hanging=self._hanging, answers_for_pods=True
+        )
+        self._lab.plane.set_faults(Faults(rules=(_LEASES, *self._rules, *_USUAL_RULES), dashboard=dashboard))
+
+    def _create_pod(self, settings: OperatorSettings) -> None:
+        name = f"kuberay-operator-{next(self._revisions)}"
+        image = f"quay.io/kuberay/operator:v{settings.release}"
+        container = {"name": _CONTAINER, "image": image, "command": ["/manager"], "args": list_args(settings)}
+        metadata = {"name": name, "labels": dict([OPERATOR_LABEL])}
+        self._lab.cluster.post(_PODS, {"metadata": metadata, "spec": {"containers": [container], "nodeName": "system"}})
+        self._pod, self._restarts, self._last_state = f"{_PODS}/{name}", 0, {}
+        self._write_status({"running": {"startedAt": format_now()}})
+
+    def _write_status(self, state: dict[str, Any]) -> None:
+        is_ready = "running" in state
+        container = {
+            "name": _CONTAINER,
+            "image": "quay.io/kuberay/operator",
+            "imageID": "",
+            "ready": is_ready,
+            "restartCount": self._restarts,
+            "state": state,
+            "lastState": self._last_state,
+        }
+        ready = {"type": "Ready", "status": str(is_ready), "lastTransitionTime": format_now()}
+        status = {"phase": "Running", "conditions": [ready], "containerStatuses": [container]}
+        self._lab.cluster.patch(f"{self._pod}/status", {"status": status})
+
+
+def list_args(settings: OperatorSettings) -> list[str]:
+    """Return the operator's flags that a user states to the service."""
+    limits = (f"--qps={settings.qps:g}", f"--burst={settings.burst}")
+    return [f"--reconcile-concurrency={settings.concurrency}", *limits, *settings.args]

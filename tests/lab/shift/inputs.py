@@ -1,0 +1,176 @@
+"""The raw inputs of a shift, recorded without the product's code, so that any version of it can be replayed.
+
+``watches.jsonl`` has each object as the API server sent it, ``scrapes.jsonl`` each response of the metrics endpoints,
+and ``operator.log`` the operator's log. They are compressed when the shift ends.
+"""
+
+import lzma
+import re
+import shutil
+import threading
+import time
+from collections.abc import Iterator, Mapping
+from datetime import datetime
+from pathlib import Path
+from typing import IO, Any, Final, NamedTuple
+
+import httpx
+import msgspec
+
+from tests.lab.cluster import Cluster
+from tests.lab.processes import LabError
+
+WATCHES: Final = "watches.jsonl"
+SCRAPES: Final = "scrapes.jsonl"
+LOG: Final = "operator.log"
+SCRAPE_SECONDS: Final = 5.0
+EXISTING: Final = "EXISTING"
+_PATHS: Final = {
+    "RayService": "/apis/ray.io/v1/rayservices",
+    "RayJob": "/apis/ray.io/v1/rayjobs",
+    "RayCluster": "/apis/ray.io/v1/rayclusters",
+    "Pod": "/api/v1/pods",
+    "Service": "/api/v1/services",
+    "Job": "/apis/batch/v1/jobs",
+    "Event": "/api/v1/events",
+}
+_SILENCE_SECONDS: Final = 60.0
+_LOG_TIME: Final = re.compile(rb'"ts":"([^"]+)"')
+
+
+class Watched(msgspec.Struct, frozen=True):
+    """One event of a watch, or with the type `EXISTING` one object of the first list."""
+
+    time: float
+    kind: str
+    type: str
+    object: msgspec.Raw
+
+
+class Scrape(msgspec.Struct, frozen=True):
+    """One scrape of the operator or its container; the text is None if it failed."""
+
+    time: float
+    target: str
+    text: str | None
+
+
+class LogLine(NamedTuple):
+    """One line of the operator's log."""
+
+    time: float
+    text: bytes
+
+
+class _Event(msgspec.Struct):
+    type: str
+    object: msgspec.Raw
+
+
+class _Metadata(msgspec.Struct, rename="camel"):
+    resource_version: str
+
+
+class _Versioned(msgspec.Struct):
+    metadata: _Metadata
+
+
+class JsonLines:
+    """A file to which several threads append JSON lines."""
+
+    def __init__(self, path: Path) -> None:
+        self._path = path
+        self._lock = threading.Lock()
+        path.touch()
+
+    def append(self, row: Any) -> None:
+        with self._lock, self._path.open("ab") as file:
+            file.write(msgspec.json.encode(row) + b"\n")
+
+
+class InputRecorder:
+    """Records watches and scrapes until `stop`; `problems` names the gaps."""
+
+    def __init__(self, cluster: Cluster, targets: Mapping[str, str], folder: Path) -> None:
+        folder.mkdir()
+        self._cluster = cluster
+        self._watches, self._scrapes = JsonLines(folder / WATCHES), JsonLines(folder / SCRAPES)
+        self._stop = threading.Event()
+        self.problems: list[str] = []
+        versions = {kind: self._list(kind) for kind in _PATHS}
+        for kind, version in versions.items():
+            threading.Thread(target=self._watch, args=(kind, version), daemon=True).start()
+        threading.Thread(target=self._scrape, args=(targets,), daemon=True).start()
+
+    def stop(self) -> None:
+        self._stop.set()
+
+    def _list(self, kind: str) -> str:
+        listed, now = self._cluster.get(_PATHS[kind]), time.time()
+        for item in listed["items"]:
+            self._watches.append(Watched(now, kind, EXISTING, msgspec.Raw(msgspec.json.encode(item))))
+        return str(listed["metadata"]["resourceVersion"])
+
+    def _watch(self, kind: str, version: str) -> None:
+        while not self._stop.is_set():
+            try:
+                with self._cluster.watch(_PATHS[kind], version, _SILENCE_SECONDS) as lines:
+                    for line in lines:
+                        event = msgspec.json.decode(line, type=_Event)
+                        if self._stop.is_set():
+                            return
+                        if event.type == "ERROR":
+                            self.problems.append(f"the watch of {kind} ended early: {line}")
+                            return
+                        self._watches.append(Watched(time.time(), kind, event.type, event.object))
+                        version = msgspec.json.decode(event.object, type=_Versioned).metadata.resource_version
+            except (LabError, httpx.HTTPError):
+                self._stop.wait(0.1)
+
+    def _scrape(self, targets: Mapping[str, str]) -> None:
+        # Compressing would cost the operator CPU time, of which it may have little.
+        with httpx.Client(trust_env=False, timeout=SCRAPE_SECONDS, headers={"Accept-Encoding": "identity"}) as client:
+            while not self._stop.is_set():
+                began = time.time()
+                for target, url in targets.items():
+                    try:
+                        text = client.get(url).raise_for_status().text
+                    except httpx.HTTPError:
+                        text = None
+                    self._scrapes.append(Scrape(time.time(), target, text))
+                self._stop.wait(began + SCRAPE_SECONDS - time.time())
+
+
+def compress(folder: Path) -> None:
+    """Replace the files by compressed ones; xz also finds what repeats from one scrape to the next."""
+    for name in (WATCHES, SCRAPES, LOG):
+        with (folder / name).open("rb") as source, lzma.open(folder / f"{name}.xz", "wb", preset=2) as target:
+            shutil.copyfileobj(source, target)
+        (folder / name).unlink()
+
+
+def _open(path: Path) -> IO[bytes]:
+    return path.open("rb") if path.exists() else lzma.open(f"{path}.xz")
+
+
+def read_lines(path: Path) -> Iterator[bytes]:
+    """Yield the whole lines of a file that is compressed, or still being written."""
+    with _open(path) as file:
+        yield from (line for line in file if line.endswith(b"\n"))
+
+
+def read_watches(folder: Path) -> Iterator[Watched]:
+    return map(msgspec.json.Decoder(Watched).decode, read_lines(folder / WATCHES))
+
+
+def read_scrapes(folder: Path) -> Iterator[Scrape]:
+    return map(msgspec.json.Decoder(Scrape).decode, read_lines(folder / SCRAPES))
+
+
+def read_log(folder: Path) -> Iterator[LogLine]:
+    """Yield the lines with times that never go back; one without a time gets that of the line before."""
+    latest = 0.0
+    for line in read_lines(folder / LOG):
+        if stamp := _LOG_TIME.search(line):
+            latest = max(latest, datetime.fromisoformat(stamp[1].decode()).timestamp())
+        yield LogLine(latest, line.rstrip(b"\n"))

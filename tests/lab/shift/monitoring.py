@@ -1,0 +1,182 @@
+"""Runs sidecar, service, Prometheus and Alertmanager with the chart's defaults, and notes what they say."""
+
+import json
+import shlex
+import signal
+import threading
+import time
+from collections import Counter
+from contextlib import suppress
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from typing import Any, Final
+from urllib.parse import urlsplit
+
+import httpx
+import yaml
+
+from tests.lab.control_plane import OPERATOR_NAMESPACE
+from tests.lab.laboratory import Laboratory
+from tests.lab.operator import Operator
+from tests.lab.processes import Process
+from tests.lab.runner import PROGRAM
+from tests.lab.scenario import OperatorSettings
+from tests.lab.shift.channels import SOURCES, STATE_SECONDS, Said, read_channels
+from tests.lab.shift.infrastructure import OPERATOR_LABEL, list_args
+from tests.lab.shift.inputs import JsonLines
+from tests.lab.sidecar_run import samples
+from tests.ports import free_ports
+from tests.support import ROOT
+
+PROGRAMS: Final = ("prometheus", "prometheus-alertmanager")
+PROMETHEUS_SECONDS: Final = 30
+OPERATOR_TARGET_LABELS: Final = {
+    "namespace": OPERATOR_NAMESPACE,
+    "pod": "kuberay-operator-0",
+    "container": "kuberay-operator",
+}
+
+
+class _Receiver(ThreadingHTTPServer):
+    """Receives the service's notices and Alertmanager's pages."""
+
+    def __init__(self, said: JsonLines) -> None:
+        super().__init__(("127.0.0.1", 0), _Handler)
+        self.said = said
+        self.url = f"http://127.0.0.1:{self.server_address[1]}"
+
+
+class _Handler(BaseHTTPRequestHandler):
+    server: _Receiver  # type: ignore[mutable-override]
+
+    def do_POST(self) -> None:
+        body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        if self.path == "/pages":
+            self.server.said.append(Said(time.time(), "alertmanager", "page", body))
+        else:
+            for notice in body["notices"]:
+                self.server.said.append(Said(time.time(), notice["operator"], "notice", notice))
+        self.send_response(200)
+        self.send_header("Content-Length", "0")
+        self.end_headers()
+
+    def log_message(self, format: str, *args: object) -> None:
+        pass
+
+
+class Monitoring:
+    """The monitoring of one shift; its processes end with the lab."""
+
+    def __init__(self, lab: Laboratory, operator: Operator, settings: OperatorSettings, said: Path) -> None:
+        self._lab = lab
+        self._said = JsonLines(said)
+        self._stop = threading.Event()
+        self._receiver = _Receiver(self._said)
+        addresses = (f"127.0.0.1:{port}" for port in free_ports(4))
+        self._sidecar, self._service, self._prometheus, self._alertmanager = addresses
+        self._start_sidecar(operator, settings)
+        self._start_alertmanager()
+        self._start_prometheus(operator)
+        self._start_service(settings)
+        for task in (self._receiver.serve_forever, self._poll):
+            threading.Thread(target=task, daemon=True).start()
+
+    def stop(self) -> None:
+        self._stop.set()
+        self._receiver.shutdown()
+        self._receiver.server_close()
+
+    def reconfigure(self, settings: OperatorSettings) -> None:
+        """Give the service the operator's new flags."""
+        self._write_service_config(settings)
+        self._lab.plane.processes.get("service").send(signal.SIGHUP)
+
+    def _start(self, name: str, *command: str | Path) -> None:
+        self._lab.plane.processes.start(Process(name, command, self._lab.folder / f"{name}.log"))
+
+    def _write(self, name: str, text: str) -> Path:
+        path = self._lab.folder / name
+        path.write_text(text, encoding="utf-8")
+        return path
+
+    def _start_sidecar(self, operator: Operator, settings: OperatorSettings) -> None:
+        self._start(
+            "sidecar",
+            *(*PROGRAM, "sidecar", f"--listen={self._sidecar}", f"--kubeconfig={self._lab.plane.kubeconfig}"),
+            *(f"--operator-metrics={operator.metrics}", f"--operator-cpu-limit={settings.cpu_limit_cores}"),
+            *(f"--log-file={operator.log}", f"--operator-pod={OPERATOR_NAMESPACE}/{'='.join(OPERATOR_LABEL)}"),
+        )
+
+    def _start_alertmanager(self) -> None:
+        routes = yaml.safe_load((ROOT / "rules" / "alertmanager-example.yaml").read_text(encoding="utf-8"))
+        for receiver in routes["receivers"]:
+            receiver["webhook_configs"] = [{"url": f"{self._receiver.url}/pages"}]
+        self._start(
+            "alertmanager",
+            "prometheus-alertmanager",
+            f"--config.file={self._write('alertmanager.yaml', yaml.safe_dump(routes))}",
+            f"--storage.path={self._lab.folder / 'alertmanager'}",
+            f"--web.listen-address={self._alertmanager}",
+            "--cluster.listen-address=",
+        )
+
+    def _start_prometheus(self, operator: Operator) -> None:
+        own = {"namespace": OPERATOR_NAMESPACE}
+        jobs: dict[str, tuple[str, dict[str, str]]] = {
+            "kuberay-operator": (urlsplit(operator.metrics).netloc, OPERATOR_TARGET_LABELS),
+            "kubelet": (urlsplit(self._lab.container_address()).netloc, {}),
+            "kuberay-advisor-watcher": (self._sidecar, own),
+            "kuberay-advisor": (self._service, own),
+        }
+        config = {
+            "global": {"scrape_interval": f"{PROMETHEUS_SECONDS}s"},
+            "rule_files": [str(ROOT / "rules" / f"{name}.yaml") for name in ("recording", "alerts")],
+            "alerting": {"alertmanagers": [{"static_configs": [{"targets": [self._alertmanager]}]}]},
+            "scrape_configs": [
+                {"job_name": name, "static_configs": [{"targets": [target], "labels": labels}]}
+                for name, (target, labels) in jobs.items()
+            ],
+        }
+        self._start(
+            "prometheus",
+            "prometheus",
+            f"--config.file={self._write('prometheus.yaml', yaml.safe_dump(config))}",
+            f"--storage.tsdb.path={self._lab.folder / 'prometheus'}",
+            f"--web.listen-address={self._prometheus}",
+        )
+
+    def _start_service(self, settings: OperatorSettings) -> None:
+        self._write("webhook", f"{self._receiver.url}/notices")
+        self._start(
+            "service",
+            *(*PROGRAM, "serve", "--config", self._write_service_config(settings)),
+            *("--listen-port", self._service.partition(":")[2], "--store-path", self._lab.folder / "history.db"),
+        )
+
+    def _write_service_config(self, settings: OperatorSettings) -> Path:
+        addresses = {"sidecar": self._sidecar, "prometheus": self._prometheus}
+        operators = (format_operator(source, f"http://{addresses[source]}", settings) for source in SOURCES)
+        return self._write("advisor.toml", 'notify.webhook_url_file = "webhook"\n' + "".join(operators))
+
+    def _poll(self) -> None:
+        with httpx.Client(base_url=f"http://{self._service}", trust_env=False, timeout=10) as client:
+            while not self._stop.wait(STATE_SECONDS):
+                for source in SOURCES:
+                    with suppress(httpx.HTTPError):
+                        for channel, body in read_channels(client, source):
+                            self._note(source, channel, body)
+                self._note("sidecar", "reconciles", self._count_reconciles())
+
+    def _count_reconciles(self) -> Counter[str]:
+        counts = Counter[str]()
+        for labels, value in samples(f"http://{self._sidecar}/metrics").get("kuberay_advisor_reconcile_total", ()):
+            counts[labels["controller"]] += round(value)
+        return counts
+
+    def _note(self, source: str, channel: str, body: Any) -> None:
+        self._said.append(Said(time.time(), source, channel, body))
+
+
+def format_operator(source: str, url: str, settings: OperatorSettings) -> str:
+    """Return the entry of the service's configuration that watches the operator through one source."""
+    return f'[[operators]]\nname = "{source}"\nargs = "{shlex.join(list_args(settings))}"\n{source}.url = "{url}"\n'

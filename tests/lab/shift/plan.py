@@ -1,0 +1,95 @@
+"""The plan of a shift: what is done when, and which faults that injects."""
+
+import itertools
+import random
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, field
+from typing import Final, NamedTuple
+
+import msgspec
+
+from tests.lab.cluster import NAMESPACES
+from tests.lab.scenario import OperatorSettings
+from tests.lab.shift.infrastructure import Infrastructure
+from tests.lab.shift.users import Job, Users
+
+_WORKERS: Final = {1: 69, 2: 3, 4: 13, 8: 12, 16: 2}
+"""Per cent of jobs by their GPUs in the Philly trace (stanford-futuredata/gavel, scheduler/traces/msr)."""
+_FAILED_SHARE: Final = 0.16
+"""As in the Helios trace (InternLM/AcmeTrace, data/cluster_summary.csv), whose median job runs for 206 s."""
+_RUN_LOG_MEAN: Final = 5.3
+_MAX_RUN_SECONDS: Final = 1800
+
+
+class Platform(NamedTuple):
+    """Everything that a step can act on."""
+
+    users: Users
+    infrastructure: Infrastructure
+
+
+Action = Callable[[Platform], None]
+
+
+class Step(NamedTuple):
+    """An action, in seconds after the begin of the shift."""
+
+    seconds: float
+    action: Action
+
+
+class Happening(msgspec.Struct, frozen=True):
+    """An injected fault, or a notable part of ordinary life."""
+
+    name: str
+    since: float
+    until: float
+    causes: tuple[str, ...] = ()
+    """The finding codes that are right if it delays requests; none for ordinary life."""
+
+
+@dataclass(slots=True)
+class Plan:
+    """Steps and happenings while they are drawn; all times are seconds after the begin."""
+
+    dice: random.Random
+    seconds: float
+    settings: OperatorSettings
+    steps: list[Step] = field(default_factory=list)
+    happenings: list[Happening] = field(default_factory=list)
+    _numbers: Iterator[int] = field(default_factory=itertools.count)
+
+    def at(self, seconds: float, action: Action) -> None:
+        self.steps.append(Step(seconds, action))
+
+    def draw_arrivals(self, per_minute: float) -> Iterator[float]:
+        """Yield the times of a Poisson process."""
+        seconds = 0.0
+        while (seconds := seconds + self.dice.expovariate(per_minute / 60.0)) < self.seconds:
+            yield seconds
+
+    def make_name(self, prefix: str) -> str:
+        return f"{prefix}-{next(self._numbers)}"
+
+    def draw_team(self) -> str:
+        return self.dice.choice(NAMESPACES)
+
+    def draw_job(self, prefix: str) -> Job:
+        """Draw a job of usual size, duration and outcome."""
+        (workers,) = self.dice.choices(list(_WORKERS), list(_WORKERS.values()))
+        run_seconds = min(_MAX_RUN_SECONDS, round(self.dice.lognormvariate(_RUN_LOG_MEAN, 1.0)))
+        does_fail = self.dice.random() < _FAILED_SHARE
+        return Job(self.draw_team(), self.make_name(prefix), workers, run_seconds, does_fail)
+
+    def submit(self, seconds: float, *jobs: Job) -> None:
+        self.at(seconds, lambda platform: platform.users.submit(*jobs))
+
+    def sweep(self, seconds: float, count: int, workers: int) -> None:
+        """Let one team submit short jobs at the same time."""
+        team = self.draw_team()
+        jobs = [Job(team, self.make_name("sweep"), workers, self.dice.randint(40, 120)) for _ in range(count)]
+        self.submit(seconds, *jobs)
+
+    def roll_out(self, seconds: float, settings: OperatorSettings) -> None:
+        self.at(seconds, lambda platform: platform.infrastructure.roll_out(settings))
+        self.happenings.append(Happening("rollout", seconds, seconds))

@@ -1,0 +1,126 @@
+"""Replays a shift in virtual time: the real service, with its defaults, over the recorded inputs.
+
+One source is a sidecar that is fed with the inputs. The other is a real Prometheus that holds only the operator's and
+its container's series; the service's queries end at its own time, so it sees nothing of the future.
+"""
+
+import itertools
+import random
+import tempfile
+import threading
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import Future
+from contextlib import ExitStack, closing
+from pathlib import Path
+from typing import Any, Final
+from unittest import mock
+
+import httpx
+import msgspec
+
+from advisor.service.configuration.settings import Config, load_config
+from advisor.service.scheduling import targets
+from advisor.service.server import Advisor
+from advisor.service.state.notices import Notice
+from tests.lab.scenario import OperatorSettings
+from tests.lab.shift.channels import INSTALL_SECONDS, STATE_SECONDS, Said, read_channels
+from tests.lab.shift.driver import Shift
+from tests.lab.shift.exports import format_prometheus_samples
+from tests.lab.shift.monitoring import format_operator
+from tests.lab.shift.replayed_sidecar import ReplayedSidecar
+from tests.lab.shift.virtual_clock import VirtualClock, VirtualEvent
+from tests.prometheusserver.server import create_tsdb, running
+from tests.prometheusserver.tools import system_tool
+from tests.support import HANG_SECONDS
+
+ANALYSIS_SECONDS: Final = 10.0
+"""The virtual time that an analysis takes, with the start of its process."""
+_UNTIMED_THREADS: Final = ("server", "waitress", "sidecar", "Thread-")
+
+
+class _ReplayedAdvisor(Advisor):
+    """The service; all its pauses take virtual time, and its notices are noted instead of sent."""
+
+    def __init__(self, config: Config, clock: VirtualClock, said: list[Said]) -> None:
+        self._said = said
+        super().__init__(config, clock)
+        self._stop = VirtualEvent(clock)
+
+    def _notify(self, notices: Sequence[Notice]) -> None:
+        now = self._clock.wall()
+        self._said += [Said(now, notice.operator, "notice", msgspec.to_builtins(notice)) for notice in notices]
+
+
+def replay(shift: Shift, inputs: Path, source: str) -> list[Said]:
+    """Return what the service says about a shift from one source."""
+    with ExitStack() as stack:
+        folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="kuberay-shift-")))
+        sidecar = None
+        if source == "sidecar":
+            sidecar = stack.enter_context(closing(ReplayedSidecar(inputs)))
+            url = sidecar.url
+        else:
+            create_tsdb(system_tool(), [format_prometheus_samples(inputs)], folder / "tsdb")
+            url = stack.enter_context(running(system_tool(), folder / "tsdb"))
+
+        def configure(settings: OperatorSettings) -> Config:
+            (folder / "advisor.toml").write_text(format_operator(source, url, settings), encoding="utf-8")
+            flags = {"listen.port": 0, "store.path": str(folder / "history.db"), "whatif.at_a_time": 0}
+            return load_config(folder / "advisor.toml", {}, flags)
+
+        return _run_service(shift, source, configure, sidecar)
+
+
+def _run_service(
+    shift: Shift, source: str, configure: Callable[[OperatorSettings], Config], sidecar: ReplayedSidecar | None
+) -> list[Said]:
+    others, installed = set(threading.enumerate()), shift.start + INSTALL_SECONDS
+    clock = VirtualClock(installed, lambda one: one not in others and not one.name.startswith(_UNTIMED_THREADS))
+    said: list[Said] = []
+    rollouts = list(shift.settings)
+    # The service spreads its analyses at random.
+    random.seed(shift.seed)
+    if sidecar is not None:
+        for now in _count_seconds(shift.start - INSTALL_SECONDS, installed):
+            sidecar.advance(now)
+    with ExitStack() as stack:
+        stack.enter_context(_analyse_in_thread(clock))
+        advisor = _ReplayedAdvisor(configure(rollouts.pop(0)[1]), clock, said)
+        stack.callback(advisor.stop)
+        stack.callback(clock.release)
+        client = stack.enter_context(
+            httpx.Client(base_url=advisor.address, trust_env=False, verify=False, timeout=HANG_SECONDS)
+        )
+        advisor.start()
+        for step, now in enumerate(_count_seconds(installed, shift.end)):
+            clock.advance(now)
+            if sidecar is not None:
+                sidecar.advance(now)
+            if rollouts and rollouts[0][0] <= now:
+                advisor.apply(configure(rollouts.pop(0)[1]))
+            if step % STATE_SECONDS == 0:
+                said += [Said(now, source, channel, body) for channel, body in read_channels(client, source)]
+                if sidecar is not None:
+                    said.append(Said(now, source, "reconciles", sidecar.count_reconciles()))
+    return said
+
+
+def _count_seconds(since: float, until: float) -> Iterator[float]:
+    return itertools.takewhile(lambda now: now < until, itertools.count(since))
+
+
+def _analyse_in_thread(clock: VirtualClock) -> Any:
+    """Run analyses without a process of their own, whose start would cost more than the rest of the replay."""
+
+    def run_in_background(work: Callable[[], Any], _name: str) -> Future[Any]:
+        future: Future[Any] = Future()
+        try:
+            future.set_result(work())
+        except Exception as error:  # noqa: BLE001 - raised where the result is read
+            future.set_exception(error)
+        clock.pause(threading.Event(), ANALYSIS_SECONDS)
+        return future
+
+    return mock.patch.multiple(
+        targets, run_in_background=run_in_background, run_in_worker=lambda function, task, _seconds: function(task)
+    )

@@ -1,0 +1,109 @@
+"""The bars that shifts have to meet, and the scores as Markdown."""
+
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Final, NamedTuple
+
+from tests.lab.shift.driver import Shift
+from tests.lab.shift.score import IncidentScore, Score
+
+_OK_SHARE: Final = 0.99
+_RIGHT_SHARE: Final = 0.9
+_RECONCILE_ERROR: Final = 0.02
+
+
+class Result(NamedTuple):
+    """A score in words; `is_met` is None if there was nothing to judge."""
+
+    text: str
+    is_met: bool | None
+
+
+class Bar(NamedTuple):
+    """One row of the table; `judge` gets a source and its scores in all shifts."""
+
+    measure: str
+    bar: str
+    judge: Callable[[str, Sequence[Score]], Result]
+
+
+_NOTHING: Final = Result("-", None)
+
+
+def _judge_healthy_time(_source: str, scores: Sequence[Score]) -> Result:
+    healthy, ok = sum(score.healthy_seconds for score in scores), sum(score.ok_seconds for score in scores)
+    return Result(f"{ok / healthy:.1%} of {healthy / 60:.0f} min", ok >= _OK_SHARE * healthy) if healthy else _NOTHING
+
+
+def _judge_false_notices(_source: str, scores: Sequence[Score]) -> Result:
+    count = sum(len(score.false_notices) for score in scores)
+    return Result(str(count), count == 0)
+
+
+def _require_of_all(holds: Callable[[IncidentScore], bool]) -> Callable[[str, Sequence[Score]], Result]:
+    def judge(_source: str, scores: Sequence[Score]) -> Result:
+        results = [holds(incident) for score in scores for incident in score.incidents]
+        return Result(f"{sum(results)} of {len(results)}", all(results)) if results else _NOTHING
+
+    return judge
+
+
+def _judge_causes(source: str, scores: Sequence[Score]) -> Result:
+    """Only incidents with an injected fault have a known cause."""
+    causes = Counter(incident.cause for score in scores for incident in score.incidents if incident.truth.causes)
+    if not causes:
+        return _NOTHING
+    text = ", ".join(f"{causes[cause]} {cause}" for cause in ("right", "open", "false", "missed") if causes[cause])
+    if source == "sidecar":
+        return Result(text, causes["right"] >= _RIGHT_SHARE * causes.total())
+    return Result(text, not causes["false"] and not causes["missed"])
+
+
+def _judge_reconciles(_source: str, scores: Sequence[Score]) -> Result:
+    errors = [score.reconcile_error for score in scores if score.reconcile_error is not None]
+    return Result(f"{max(errors):.1%}", max(errors) <= _RECONCILE_ERROR) if errors else _NOTHING
+
+
+BARS: Final = (
+    Bar("platform OK in healthy time", "99 %", _judge_healthy_time),
+    Bar("notices to the platform without an incident", "none", _judge_false_notices),
+    Bar("one notice of the begin", "in 2 min (4 from metrics)", _require_of_all(lambda one: one.is_begin_noticed)),
+    Bar("one notice of the end", "in 2 min (4 from metrics)", _require_of_all(lambda one: one.is_end_noticed)),
+    Bar("cause", "9 of 10 right; from metrics right or open", _judge_causes),
+    Bar("begin", "within 1 min", _require_of_all(lambda one: one.is_begin_right)),
+    Bar("delay", "within 20 % or 1 s", _require_of_all(lambda one: one.is_delay_right)),
+    Bar("count of reconciles, worst controller", "within 2 %", _judge_reconciles),
+)
+
+
+def format_table(scores: Mapping[str, Sequence[Score]]) -> Iterator[str]:
+    """Yield a row for each bar, with a column for each source."""
+    yield f"| | bar | {' | '.join(scores)} |"
+    yield "| --- " * (2 + len(scores)) + "|"
+    for bar in BARS:
+        results = (bar.judge(source, own) for source, own in scores.items())
+        cells = (f"{result.text} (missed)" if result.is_met is False else result.text for result in results)
+        yield f"| {bar.measure} | {bar.bar} | {' | '.join(cells)} |"
+
+
+def format_details(shift: Shift, source: str, score: Score) -> Iterator[str]:
+    """Yield a line for each true incident and each false notice."""
+    for incident in score.incidents:
+        truth, listed = incident.truth, incident.listed
+        begins, ends = _format_offsets(incident.begin_notices), _format_offsets(incident.end_notices)
+        said = "not listed"
+        if listed is not None:
+            high = f" to {listed['high_seconds']:.0f}" if listed.get("high_seconds") else ""
+            said = (
+                f"{listed.get('cause')} ({incident.cause}), begin {listed['since'] - truth.since:+.0f} s, "
+                f"delay {listed['delay_seconds']:.0f}{high} s for {truth.delay_seconds:.0f} s"
+            )
+        faults = " and ".join(truth.faults) or "no fault"
+        yield f"{source}: minute {(truth.since - shift.start) / 60:.1f}, {faults}: begin {begins}; end {ends}; {said}"
+    for notice in score.false_notices:
+        minute = (notice.time - shift.start) / 60
+        yield f"{source}: minute {minute:.1f}, false notice: {notice.body['kind']} {notice.body.get('summary', '')}"
+
+
+def _format_offsets(offsets: Sequence[float]) -> str:
+    return f"noticed at {', '.join(f'{seconds:+.0f}' for seconds in offsets)} s" if offsets else "not noticed"
