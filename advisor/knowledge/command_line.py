@@ -5,7 +5,7 @@ A switch takes no argument after it; any other flag takes the next one, whatever
 
 import posixpath
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 _SWITCHES = frozenset(
     {
@@ -102,6 +102,12 @@ def flag_values(args: tuple[str, ...]) -> dict[str, str]:
         else:
             values[name] = "true" if _is_switch(name, args[index + 1 : index + 2]) else args[index + 1]
     return values
+
+
+def get_verbosity(flags: Mapping[str, str]) -> int:
+    """Return the number that --zap-log-level sets; 0 for a named level, or none."""
+    level = re.fullmatch(r"\+?([0-9]{1,3})", flags.get("zap-log-level", ""))
+    return int(level[1]) if level else 0
 
 
 def _is_switch(name: str, following: tuple[str, ...]) -> bool:

@@ -10,6 +10,7 @@ RELEASES: Final = (
     *("1.5.0", "1.5.1", "1.5.2", "1.6.0", "1.6.1", "1.6.2", "1.7.0", "1.8.0"),
 )
 _REPOSITORY: Final = "https://github.com/ray-project/kuberay"
+_CONTROLLER_RUNTIME: Final = "https://github.com/kubernetes-sigs/controller-runtime"
 
 
 class Bug(NamedTuple):
@@ -21,11 +22,14 @@ class Bug(NamedTuple):
     signs: tuple[str, ...]
     needs_version: bool = False  # its signs are common, and mean nothing unless the release is known to have it
     path: str = ""  # of the fix, if no pull request is known
+    repository: str = _REPOSITORY  # of the fix
+    workaround: str = ""  # a sentence; needed while no release has the fix
+    risk_sign: str = ""  # shows that the bug can strike, although its signs are missing
 
     @property
     def link(self) -> str:
         """Where to read about it."""
-        return f"{_REPOSITORY}/{self.path or f'pull/{self.pull}'}"
+        return f"{self.repository}/{self.path or f'pull/{self.pull}'}"
 
     def list_releases(self) -> list[str]:
         """Return the releases that have it, the oldest first."""
@@ -48,6 +52,23 @@ _STILL_UNKNOWN: Final = f"does not exist on the cluster{_end_without('does not e
 """Every job is unknown until it is submitted; then its status is updated."""
 _SUBMITTED: Final = r"The Ray job was not found\. Submit"
 _SUBMITTED_AGAIN: Final = rf'{_LOGGED_RUNNING}HTTPMode.*\n(?:(?!.*"SubmissionMode").*\n){{0,9}}.*{_SUBMITTED}'
+
+_NIL_TIME: Final = r"time\.Time\.MarshalJSON called using nil \*Time pointer"
+_LOGGING_QUEUE: Final = r"logr\.Logger\.Info\(.*\n.*\n.*priorityqueue.*\.logState\("
+"""Two frames of a stack; logState alone is in every dump of all goroutines."""
+
+# From controller-runtime 0.20.1 to 0.25.0, logState in pkg/controller/priorityqueue/priorityqueue.go encodes the items
+# after it has released the lock, while the queue sets their ReadyAt to nil. That queue is the default from 0.23.0 on.
+# KubeRay never chooses a queue; 1.6 has controller-runtime 0.22, 1.7.0 has 0.24.1, and 1.8.0 has 0.25.0.
+QUEUE_DUMP_RACE: Final = Bug(
+    3588,
+    "1.7.0 to 1.8.0",
+    "the operator sometimes panics at --zap-log-level=5 or above, in a data race while it logs its queue",
+    (f"{_NIL_TIME}|{_LOGGING_QUEUE}",),
+    repository=_CONTROLLER_RUNTIME,
+    workaround="Set the operator's --zap-log-level to 4 or less.",
+    risk_sign="^the operator logs its queue",
+)
 
 BUGS: Final = (
     Bug(
@@ -212,4 +233,5 @@ BUGS: Final = (
         (rf'{_SUBMITTED_AGAIN}|"old JobStatus": ?"RUNNING", ?"new JobStatus": ?"PENDING"', _SUBMITTED),
         path="blob/v1.8.0/ray-operator/controllers/ray/rayjob_controller.go",
     ),
+    QUEUE_DUMP_RACE,
 )

@@ -173,19 +173,24 @@ class Reason(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class KnownBug(msgspec.Struct, frozen=True, kw_only=True):
-    """One bug; ``releases`` have it, as in "1.3.0 to 1.3.2", and ``fixed_in`` is the release to upgrade to."""
+    """One bug; ``releases`` have it, as in "1.3.0 to 1.3.2", and ``fixed_in`` is the release to upgrade to, if any."""
 
     summary: str
     releases: str
     fixed_in: str
     link: str
     is_in_release: bool  # whether the running release is known to have it
+    workaround: str = ""  # what to do while no release has the fix
+    is_only_risk: bool = False  # the operator is exposed to it, but nothing shows that it has struck
 
     @property
     def text(self) -> str:
         """What is known, and where to read more."""
         check = "" if self.is_in_release else " Check whether you run such a release."
-        return f"Fixed in {self.fixed_in}. In KubeRay {self.releases}, {self.summary}.{check} {self.link}"
+        if self.fixed_in:
+            return f"Fixed in {self.fixed_in}. In KubeRay {self.releases}, {self.summary}.{check} {self.link}"
+        risk = "A risk; the input does not show that it has happened. " if self.is_only_risk else ""
+        return f"{risk}In KubeRay {self.releases}, {self.summary}.{check} {self.workaround} {self.link}"
 
 
 class State(msgspec.Struct, frozen=True, kw_only=True):

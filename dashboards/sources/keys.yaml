@@ -171,7 +171,9 @@
                 description: >-
                   Reconcile time since the sidecar started that the operator's metrics show but its log does not; it can
                   belong to any key. Also an upper bound of one key's part of the series other.
-                worry: It is as large as the busy time of the top key; raise the log level for exact times.
+                worry: >-
+                  It is as large as the busy time of the top key. Log level 5 gives exact times, but can crash KubeRay
+                  1.7 and 1.8.
                 finding: insufficient-data
                 unit: s
                 no_data: '{needs_sidecar}'

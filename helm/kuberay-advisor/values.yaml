@@ -336,7 +336,7 @@ watcher:
   # The operator's log.
   log:
     # Whether to follow the log, which needs get on pods/log in the operator's namespace. Without it, load by key and the operator's errors
-    # are unknown.
+    # are unknown. The operator's default log level is enough; at --zap-log-level=5, KubeRay 1.7 and 1.8 can crash (docs/sidecar.md).
     enabled: true
   # Ray objects, their Pods and Events, and Kueue's Workloads.
   watch:

@@ -7,7 +7,10 @@ from dataclasses import dataclass
 from typing import Final
 
 from advisor.errors import InputFormatError, SettingsError
+from advisor.knowledge.command_line import get_verbosity
 from advisor.knowledge.defaults import LOG_FILE_BACKUPS, LOG_FILE_MAX_BYTES
+from advisor.knowledge.known_bugs import QUEUE_DUMP_RACE
+from advisor.knowledge.logs import VERBOSE_LEVEL
 from advisor.manifests.inject.container import Log
 from advisor.manifests.inject.operator import FoundOperator, Manifest, Mount, Workload, find_mount
 from advisor.manifests.inject.options import VOLUME, Options, parse_mebibytes
@@ -262,6 +265,11 @@ def _list_warnings(workload: Workload, log: Log, options: Options) -> Iterator[s
             yield f"{what}, and KubeRay keeps up to 11 files of 500 MB: when the limit is reached the Pod is evicted"
     if workload.flag("config") and workload.flag("log-file-path"):
         yield "--log-file-path has no effect with --config, and was ignored"
+    if get_verbosity(workload.flags) >= VERBOSE_LEVEL:
+        yield (
+            f"in KubeRay {QUEUE_DUMP_RACE.releases}, {QUEUE_DUMP_RACE.summary} ({QUEUE_DUMP_RACE.link}); "
+            "the sidecar does not need that level, since the log file stays at info level"
+        )
     if workload.root:
         yield "the operator runs as root, so the sidecar must too, to read the log"
     if workload.host_network:

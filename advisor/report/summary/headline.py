@@ -36,7 +36,8 @@ def _describe_problem(report: Report) -> str:
     if state is None and report.timeline is not None and report.verdict:
         return report.verdict  # a report of an earlier version, which did not record what is over
     if has_only_bug(report):
-        return f"The input fits a known bug of KubeRay, fixed in {report.known_bugs[0].fixed_in}."
+        fixed_in = report.known_bugs[0].fixed_in
+        return f"The input fits a known bug of KubeRay{f', fixed in {fixed_in}' if fixed_in else ''}."
     reason = get_leading_reason(report)
     if reason is not None and reason.when:
         return capitalise(f"{reason.summary} ({reason.when}).")
@@ -77,7 +78,8 @@ def get_leading_reason(report: Report) -> Reason | None:
 
 def has_only_bug(report: Report) -> bool:
     """Whether a known bug fits, and nothing else was found."""
-    return bool(report.known_bugs) and report.findings[0].refuses and not report.candidates
+    has_struck = any(not bug.is_only_risk for bug in report.known_bugs)
+    return has_struck and report.findings[0].refuses and not report.candidates
 
 
 def get_measured_period(report: Report) -> EpisodeReport | None:

@@ -39,11 +39,14 @@ _NOTHING: Final = NextStep("Nothing.")
 
 def make_next_step(report: Report) -> NextStep:
     """Choose the next step; an upgrade that fixes a known bug comes before any setting."""
-    step, bugs = _make_own_step(report), report.known_bugs
+    step = _make_own_step(report)
+    bugs = [bug for bug in report.known_bugs if not bug.is_only_risk]
     if bugs and not step.changes_settings and _is_bug_the_best_lead(report, step):
+        if not bugs[0].fixed_in:
+            return NextStep(bugs[0].workaround)
         unless = "" if bugs[0].is_in_release else ", unless you run that already"
         return NextStep(f"Upgrade KubeRay to {bugs[0].fixed_in} or newer{unless}.")
-    sure = [bug.fixed_in for bug in bugs if bug.is_in_release]
+    sure = [bug.fixed_in for bug in bugs if bug.is_in_release and bug.fixed_in]
     if not (sure and step.changes_settings) or report.change is not None:
         return step
     upgrade = f"Upgrade KubeRay to {max(sure, key=RELEASES.index)} or newer, which fixes the known bug."

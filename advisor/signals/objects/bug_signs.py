@@ -9,7 +9,9 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from typing import Final, TypeAlias
 
+from advisor.knowledge.command_line import flag_values, get_verbosity, without_program
 from advisor.knowledge.known_bugs import BUGS, RELEASES, Bug
+from advisor.knowledge.logs import VERBOSE_LEVEL, VERBOSE_QUEUE_MESSAGE
 from advisor.knowledge.versions import NEWEST_TAGS, VERSIONS, parse_release
 from advisor.model.inputs.source_data import ObjectChange, RayDetails
 from advisor.model.reason import RAY_KINDS, KnownBug, Reason
@@ -27,6 +29,7 @@ _VERSION: Final = re.compile(
     r"|(?i:kuberay(?:[ -]operator)?(?: version| chart)?(?: is|:)? ))v?([01]\.\d{1,2}(?:\.\d{1,2})?)(?![.\d]*\d)"
 )
 _LOGGED_JOB: Final = re.compile(r'"RayJob": ?\{"name": ?"([^"]+)"')
+_QUEUE_DUMP: Final = re.compile(rf'"msg": ?"{VERBOSE_QUEUE_MESSAGE}"|\t{VERBOSE_QUEUE_MESSAGE}\t')
 _POD_GROUP: Final = re.compile(r"ray-(.+)-pg")
 
 
@@ -104,6 +107,9 @@ def find_report_bugs(report: Report, signs: Signs, arguments: Sequence[str]) -> 
     lines += [f"finding {found.code} {found.subject}" for found in report.findings if found.severity != "info"]
     if (report.find_largest("longest_running_seconds") or 0.0) > _LASTING_SECONDS:
         lines.append("a reconcile does not end")
+    verbosity = get_verbosity(flag_values(without_program(tuple(arguments))))
+    if verbosity >= VERBOSE_LEVEL or _QUEUE_DUMP.search(signs.get("", "")):
+        lines.append("the operator logs its queue")
     joined = {**signs, "": "\n".join((signs.get("", ""), *lines))}
     for name, line in _describe_reasons(report.reasons):
         joined[name] = f"{joined.get(name, '')}\n{line}"
@@ -119,19 +125,23 @@ def _describe_reasons(reasons: Iterable[Reason]) -> Iterator[tuple[str, str]]:
 
 
 def find_known_bugs(signs: Signs, version: str | None = None) -> tuple[KnownBug, ...]:
-    """Return the bugs that have all their signs, and that the release may have."""
+    """Return the bugs that have all their signs or the sign of their risk, and that the release may have."""
     signs = _assign_log_lines(signs)
     common, possible = signs.get("", ""), _list_possible_releases(version)
     found = []
     for bug in BUGS:
         affected = possible.intersection(bug.list_releases())
         is_in_release = affected == possible and not (version or "").startswith(("0.", "v0."))
+        if bug.list_releases()[-1] == RELEASES[-1] and _may_be_newer(version):
+            is_in_release = False  # a release that is not known here may have the fix
         if not affected or (bug.needs_version and not is_in_release):
             continue
         missing = [sign for sign in map(_compile, bug.signs) if not sign.search(common)]
         if not missing or any(all(sign.search(own) for sign in missing) for name, own in signs.items() if name):
             found.append(_make_known_bug(bug, affected, is_in_release=is_in_release))
-    return tuple(sorted(found, key=lambda bug: not bug.is_in_release))
+        elif bug.risk_sign and _compile(bug.risk_sign).search(common):
+            found.append(_make_known_bug(bug, affected, is_in_release=is_in_release, is_only_risk=True))
+    return tuple(sorted(found, key=lambda bug: (bug.is_only_risk, not bug.is_in_release)))
 
 
 def _assign_log_lines(signs: Signs) -> Signs:
@@ -161,9 +171,26 @@ def _list_possible_releases(version: str | None) -> set[str]:
     return same or series or {RELEASES[0 if release < numbers[RELEASES[0]] else -1]}
 
 
-def _make_known_bug(bug: Bug, affected: Collection[str], *, is_in_release: bool) -> KnownBug:
+def _may_be_newer(version: str | None) -> bool:
+    """Whether a version may stand for a release after the known ones."""
+    release = parse_release(version) if version else None
+    if version is None or release is None or version.endswith("+"):
+        return True
+    series, _, _ = RELEASES[-1].rpartition(".")
+    return release != parse_release(series) and release > tuple(map(int, RELEASES[-1].split(".")))
+
+
+def _make_known_bug(
+    bug: Bug, affected: Collection[str], *, is_in_release: bool, is_only_risk: bool = False
+) -> KnownBug:
     later = RELEASES[max(map(RELEASES.index, affected)) :]
-    fixed_in = next(release for release in later if release not in bug.list_releases())
+    fixed_in = next((release for release in later if release not in bug.list_releases()), "")
     return KnownBug(
-        summary=bug.summary, releases=bug.releases, fixed_in=fixed_in, link=bug.link, is_in_release=is_in_release
+        summary=bug.summary,
+        releases=bug.releases,
+        fixed_in=fixed_in,
+        link=bug.link,
+        is_in_release=is_in_release,
+        workaround=bug.workaround,
+        is_only_risk=is_only_risk,
     )

@@ -115,6 +115,7 @@ class TestLog:
             ({"container": {"resources": {"limits": {"ephemeral-storage": "500M"}}}}, "ephemeral-storage 500M"),
             ({"pod": {"hostNetwork": True}}, "node's network"),
             ({"container": {"securityContext": {"runAsUser": 0}}}, "runs as root"),
+            ({"container": {"args": ["--zap-log-level", "5"]}}, "controller-runtime/pull/3588"),
         ],
     )
     def test_risky_setup_is_injected_with_a_warning(self, changes: dict[str, Any], says: str) -> None:

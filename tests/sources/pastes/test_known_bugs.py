@@ -5,7 +5,7 @@ import json
 import msgspec
 import pytest
 
-from advisor.knowledge.known_bugs import BUGS, RELEASES
+from advisor.knowledge.known_bugs import BUGS, QUEUE_DUMP_RACE, RELEASES
 from advisor.knowledge.versions import VERSIONS
 from advisor.model.inputs.source_data import ObjectChange, RayDetails
 from advisor.model.report import Report
@@ -78,6 +78,63 @@ def test_bug_is_named_until_its_fix(analyse, pull):
     (named,) = (found for found in report["known_bugs"] if found["link"] == bug.link)
     assert named["is_in_release"]
     assert bug.link not in list_links(analyse(PASTES[pull], "--version", named["fixed_in"]))
+
+
+QUEUE_PANIC = "panic: value method time.Time.MarshalJSON called using nil *Time pointer [recovered, repanicked]\n"
+QUEUE_STACK = """\
+github.com/go-logr/logr.Logger.Info({{0x12ea130?, 0x25349db347e0?}, 0x5dc?}, {0x122db97, 0xf}, {0x2534a65ec520, 0x2})
+\tgithub.com/go-logr/logr@v1.4.3/logr.go:280 +0xf3
+sigs.k8s.io/controller-runtime/pkg/controller/priorityqueue.(*priorityqueue[...]).logState(0x12fb4a0)
+\tsigs.k8s.io/controller-runtime@v0.24.1/pkg/controller/priorityqueue/priorityqueue.go:527 +0x346
+"""
+"""From a crash of controller-runtime's queue, whose items became due while it logged them."""
+
+
+class TestQueueDumpRace:
+    @pytest.mark.parametrize("text", [QUEUE_PANIC, QUEUE_STACK, QUEUE_PANIC + QUEUE_STACK])
+    def test_crash_is_answered_with_a_lower_level_instead_of_an_upgrade(self, analyse, text):
+        report = msgspec.convert(analyse(text), Report)
+        assert [(bug.link, bug.fixed_in, bug.is_only_risk) for bug in report.known_bugs] == [
+            (QUEUE_DUMP_RACE.link, "", False)
+        ]
+        assert make_summary(report).next_step == QUEUE_DUMP_RACE.workaround
+
+    def test_idle_goroutine_in_a_dump_is_no_sign(self):
+        assert find_known_bugs({"": "goroutine 9 [select]:\n" + QUEUE_STACK.split("\n", 2)[2]}) == ()
+
+    @pytest.mark.parametrize(
+        ("version", "args", "is_in_release"),
+        [
+            ("1.7.0", "--zap-log-level=5", [True]),
+            ("1.8", "-zap-log-level 10", [True]),
+            ("1.9.0", "--zap-log-level=5", [False]),
+            ("nightly", "--zap-log-level=5", [False]),
+            ("1.6.2", "--zap-log-level=5", []),
+            ("1.8.0", "--zap-log-level=debug", []),
+            ("1.8.0", "--zap-log-level=5 --zap-log-level=4", []),
+        ],
+    )
+    def test_level_is_a_risk_in_the_releases_that_have_the_race(self, analyse, version, args, is_in_release):
+        bugs = analyse(f"{SLOW}}}\n", "--version", version, f"--args={args}")["known_bugs"]
+        assert [bug["is_in_release"] for bug in bugs if bug["is_only_risk"]] == is_in_release
+
+    def test_logged_queue_shows_the_level(self, analyse):
+        (bug,) = analyse(make_log("workqueue_items", level="Level(-5)", items=[]), "--version", "1.8.0")["known_bugs"]
+        assert bug["is_only_risk"]
+
+    @pytest.mark.parametrize("text", [f"{SLOW}}}\n", "controllers: {rayjob: {max_concurrent_reconciles: 1}}\n"])
+    def test_risk_changes_neither_headline_nor_next_step(self, analyse, text):
+        usual, exposed = (
+            make_summary(
+                msgspec.convert(analyse(text, "--version", "1.8.0", f"--args=--zap-log-level={level}"), Report)
+            )
+            for level in (4, 5)
+        )
+        assert (exposed.headline, exposed.next_step) == (usual.headline, usual.next_step)
+
+
+def test_bug_without_a_fixed_release_has_a_workaround():
+    assert all(bug.workaround for bug in BUGS if RELEASES[-1] in bug.list_releases())
 
 
 def test_without_a_version_only_bugs_with_signs_of_their_own_are_named(analyse):
