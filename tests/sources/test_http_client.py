@@ -159,16 +159,20 @@ def test_dripping_tls_record_ends_at_the_deadline(client, make_route, kind):
     stop = threading.Event()
 
     def drip(listener):
-        with listener.accept()[0] as connection, contextlib.suppress(OSError):
+        with contextlib.suppress(OSError), listener.accept()[0] as connection:
             connection.sendall(b"\x16\x03\x03\x3f\xff")  # announces a handshake record of 16 KiB
             while not stop.wait(0.02):
                 connection.sendall(b"\0")
 
     with socket.create_server(("127.0.0.1", 0)) as listener:
-        threading.Thread(target=drip, args=(listener,), daemon=True).start()
+        thread = threading.Thread(target=drip, args=(listener,), daemon=True)
+        thread.start()
         with pytest.raises(FAILURES) as failed:
             get(client, *make_route(kind, listener.getsockname()[1]), seconds=0.2)
         stop.set()
+        # On a busy machine the request may never have arrived; this connection ends the wait for it.
+        socket.create_connection(listener.getsockname()).close()
+        thread.join()
     assert is_timeout(failed.value)
 
 
