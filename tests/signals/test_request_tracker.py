@@ -95,6 +95,31 @@ def test_pods_may_be_seen_before_their_cluster():
     assert (request.turns, request.waiting_since) == (((1.1, 2),), None)
 
 
+def test_cluster_may_be_seen_before_its_job():
+    (request,) = follow(
+        cluster(100, "ADDED", owner="RayJob/job"),
+        pod(101, "head"),
+        job(102, "ADDED"),
+        job(102, state="Initializing", cluster="a"),
+        pod(103, "w1"),
+        *get_ready(170, "head", "w1"),
+        cluster(172, state="ready", owner="RayJob/job"),
+        job(175, state="Running", cluster="a"),
+    )
+    assert (request.kind, request.pod_count, request.turns) == (RequestKind.RAYJOB, 2, ((100, 103), (170, 175)))
+
+
+def test_service_that_is_seen_after_the_start_of_its_cluster_does_not_wait():
+    (request,) = follow(
+        cluster(1, "ADDED", workers=0, owner="RayService/model"),
+        pod(2, "head"),
+        cluster(30, workers=0, state="ready"),
+        ray("RayService", "model", 40, "ADDED"),
+        ray("RayService", "model", 40, cluster="a"),
+    )
+    assert (request.kind, request.turns, request.waiting_since) == (RequestKind.RAYCLUSTER, ((1, 2),), None)
+
+
 def test_request_that_still_waits_has_a_growing_delay():
     (request,) = follow(cluster(10, "ADDED"), cluster(11, statements=(WEBHOOK,)))
     assert request.get_delay_seconds(70) == 60

@@ -158,8 +158,27 @@ class RequestTracker:
         has_selected = details.is_cluster_selected and bool(change.state)
         if is_deleting(change) or has_left_start or has_selected:
             self._finish(request, change.t)
+        elif request.cluster is None and (cluster := self._find_cluster(change.namespace, details)) is not None:
+            self._take_over(request, cluster, change.t)
         else:
             self._advance(request, change.t)
+
+    def _find_cluster(self, namespace: str, details: RayDetails) -> _Cluster | None:
+        """Return the RayCluster that a status names, if it exists."""
+        cluster = self._clusters.get((namespace, details.cluster))
+        return cluster if cluster is not None and cluster.exists else None
+
+    def _take_over(self, request: _Open, cluster: _Cluster, now: float) -> None:
+        """Continue the start of a RayCluster that was seen before its owner, whose watch was behind."""
+        start = cluster.start
+        if start is None or start.kind is not RequestKind.RAYCLUSTER:
+            self._drop(request)  # that start is over, and has been counted
+            return
+        self._drop(start)
+        request.step, request.pod_count, request.cluster = start.step, start.pod_count, start.cluster
+        request.turns, request.waiting_since = start.turns, start.waiting_since
+        cluster.start = request
+        self._advance(request, now)
 
     def _follow_deletion(self, subject: str, change: ObjectChange) -> None:
         """Follow a deletion for as long as KubeRay's finalizer holds it."""
