@@ -75,12 +75,13 @@ class ExpectedReason(_Record, frozen=True, kw_only=True):
 
 
 class ExpectedAnswer(_Record, frozen=True, kw_only=True):
-    """The answer of ``why``; each of ``texts`` is a regular expression for its summary, message or fix."""
+    """The answer of ``why``; ``texts`` are regular expressions that its words must match, and ``never`` must not."""
 
     state: str = "blocked"
     link: str
     reason: str | None = None
     texts: tuple[str, ...] = ()
+    never: tuple[str, ...] = ()
 
 
 class Case(_Record, frozen=True, kw_only=True):
@@ -99,6 +100,8 @@ class Case(_Record, frozen=True, kw_only=True):
     """If ``why`` sees more than the report, or less."""
     finding: str = ""
     """A warning, if the fault is the operator's load and not a reason."""
+    is_lean: bool = False
+    """Only the round trip is made: ``why``, and kubectl's output."""
     image: str = "ray"
     runs_on_old_ray: bool = False
     """Adds the case NAME-old-ray."""
@@ -118,8 +121,8 @@ class Case(_Record, frozen=True, kw_only=True):
 
     @property
     def has_report(self) -> bool:
-        """False if only ``why`` reads what shows the fault, such as Ray's dashboard."""
-        return bool(self.expected or self.finding or not self.why)
+        """False for a lean case, and if only ``why`` reads what shows the fault, such as Ray's dashboard."""
+        return not self.is_lean and bool(self.expected or self.finding or not self.why)
 
     @property
     def ray_object(self) -> str:

@@ -3,6 +3,7 @@
 import gzip
 import json
 import re
+import time
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final
@@ -46,7 +47,9 @@ def save_round_trip(node: Node, case: Case, folder: Path) -> None:
         wait_until("an answer of why", has_answer, _WAIT_SECONDS, pause=8.0)
     finally:
         _save_evidence(node, case, folder, audit_offset)
-        folder.with_name("why.txt").write_text(run_command(node.enter(*command, user=RAY_USER)), encoding="utf-8")
+        begin = time.monotonic()
+        answer = run_command(node.enter(*command, user=RAY_USER))
+        folder.with_name("why.txt").write_text(f"{answer}\n({time.monotonic() - begin:.2f} s)\n", encoding="utf-8")
 
 
 def _list_final_states(case: Case) -> tuple[str, ...]:
@@ -87,8 +90,9 @@ def check_why(case: Case, answer: Mapping[str, Any]) -> list[str]:
     found = chain["state"], cause.get("link"), cause.get("reason")
     if found != (wanted := (expected.state, expected.link, expected.reason)):
         return [*faults, f"gives {found}, not {wanted}"]
-    text = "\n".join(cause[key] for key in ("summary", "message", "fix"))
-    return faults + [f"says {text!r}, not {pattern!r}" for pattern in expected.texts if not re.search(pattern, text)]
+    text = "\n".join((cause["summary"], cause["message"], *cause.get("observations", ()), cause["fix"]))
+    faults += [f"says {text!r}, not {pattern!r}" for pattern in expected.texts if not re.search(pattern, text)]
+    return faults + [f"misleads with {pattern!r}" for pattern in expected.never if re.search(pattern, text)]
 
 
 def check_pasted_report(case: Case, report: Mapping[str, Any]) -> list[str]:

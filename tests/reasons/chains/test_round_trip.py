@@ -11,7 +11,7 @@ from tests.lab.node.round_trip import FOLDER, check_pasted_report, check_why, li
 from tests.support import run
 
 CASES = load_cases()
-BROKEN = [name for name, case in CASES.items() if case.expected]
+BROKEN = [name for name, case in CASES.items() if case.expected and case.has_report]
 
 
 def read_json(capsys, *arguments):
@@ -30,7 +30,7 @@ def serve_responses(api, responses):
             logs[f"{NAMESPACE}/{path.split('/')[-2]}"] = [line.partition(" ")[::2] for line in body.splitlines()]
 
 
-@pytest.mark.parametrize("name", [name for name in CASES if name != "healthy-autoscaled"])
+@pytest.mark.parametrize("name", [name for name in CASES if (RECORDINGS / name / FOLDER).exists()])
 def test_why_names_the_link_of_the_case(name, namespace, capsys):
     folder, case = RECORDINGS / name / FOLDER, CASES[name]
     live = json.loads((folder / "why.json").read_bytes())
