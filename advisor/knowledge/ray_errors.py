@@ -14,9 +14,18 @@ class KnownError(NamedTuple):
     is_about_head: bool = False  # another Pod's fault may cause it
     is_of_client: bool = False  # so it does not explain why a head or a worker exits
     is_distinct: bool = True  # only a failure of Ray has these words, so they count anywhere in a paste
+    on_head: tuple[str, str] = ("", "")  # meaning and fix if the head logs it, which it cannot blame on the head
+    fix_with_address: str = ""  # if the message names a host and a port
 
 
 _RAY_LOGS: Final = "/tmp/ray/session_latest/logs"  # noqa: S108 - a path in Ray's Pods
+_OWN_GCS: Final = (
+    "the head cannot reach its own GCS",
+    (
+        f"Read gcs_server.out in its {_RAY_LOGS}. Check the head's CPU and memory, its Redis if it has one, and that "
+        "no proxy variable or mesh catches connections to its own address."
+    ),
+)
 ERRORS: Final = {
     "ray-project/ray python/ray/{scripts/scripts.py,_private/{services,node,parameter,utils}.py} src/ray": (
         KnownError(
@@ -51,6 +60,13 @@ ERRORS: Final = {
             r"AuthenticationError|InvalidAuthToken|[Aa]uthentication token|Token authentication is enabled",
             "Ray's token authentication refuses a process",
             "Give this container the same RAY_AUTH_MODE and RAY_AUTH_TOKEN as the head, or set spec.authOptions.",
+            on_head=(
+                "Ray's token authentication refuses a process of the head itself",
+                (
+                    f"Read gcs_server.out in its {_RAY_LOGS}. Check the Secret of its token; with Kubernetes token "
+                    "authentication, the head's service account and its RoleBindings."
+                ),
+            ),
             is_distinct=False,
         ),
         KnownError(
@@ -65,6 +81,7 @@ ERRORS: Final = {
             "the GCS on Ray's head has stopped answering, or was restarted",
             f"Check whether the head restarted, or lacks memory or CPU; gcs_server.out in its {_RAY_LOGS} says more.",
             is_about_head=True,
+            on_head=_OWN_GCS,
         ),
         KnownError(
             r"(?:Failed|Unable) to connect to GCS|Did GCS start successfully"
@@ -73,11 +90,16 @@ ERRORS: Final = {
             "Ray cannot reach the GCS on its head",
             "Look at the head first. If it is healthy, check DNS, network policies and meshes for its port 6379.",
             is_about_head=True,
+            on_head=_OWN_GCS,
+            fix_with_address="Check that {address} is the head's Service and GCS port, which is 6379 unless its "
+            "rayStartParams set another. If so, look at the head, then at DNS, network policies and meshes.",
         ),
         KnownError(
             r"Failed to connect to Ray at address|port=8265\): Max retries exceeded|connect to \S+ port 8265\b",
             "Ray's dashboard on the head cannot be reached",
             "Look at the head first. If it is healthy, check DNS, network policies and proxies for its port 8265.",
+            fix_with_address="Check that {address} is the head's Service and dashboard port, which is 8265 unless its "
+            "rayStartParams set another. If so, look at the head, then at DNS, network policies and proxies.",
             is_about_head=True,
             is_of_client=True,
         ),

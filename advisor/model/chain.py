@@ -77,6 +77,8 @@ class Cause(msgspec.Struct, frozen=True, kw_only=True):
 
     ``reason`` is None, and ``message`` may be empty, if nothing states one. ``since`` is RFC 3339 in UTC.
     ``next_step`` is a command that changes nothing, except with ``retry_by``, which is as in a report's reason.
+    Where no cause is stated, ``observations`` has what else was read about the link: its log, other Warning Events,
+    and settings of its spec.
     """
 
     link: LinkKind
@@ -88,6 +90,7 @@ class Cause(msgspec.Struct, frozen=True, kw_only=True):
     next_step: str = ""
     owner: Owner | None = None  # who can fix it; None if that is not known
     retry_by: str | None = None
+    observations: tuple[str, ...] = ()
 
 
 class Chain(msgspec.Struct, frozen=True, kw_only=True):

@@ -36,6 +36,7 @@ class ReasonKind(enum.StrEnum):
     OPERATOR_CRASHES = "operator-crashes"
     LEASE_LOST = "lease-lost"
     API_UNREACHABLE = "api-unreachable"
+    CLIENT_LIMITED = "client-limited"
     QUOTA_EXCEEDED = "quota-exceeded"
     ADMISSION_DENIED = "admission-denied"
     WEBHOOK_UNREACHABLE = "webhook-unreachable"
@@ -70,7 +71,7 @@ class ReasonKind(enum.StrEnum):
     @property
     def may_follow_from_load(self) -> bool:
         """Whether a slow operator can cause it, so that its settings may help."""
-        return self is ReasonKind.AUTOSCALER_WAITS
+        return self in (ReasonKind.AUTOSCALER_WAITS, ReasonKind.CLIENT_LIMITED)
 
 
 class StatementSource(enum.StrEnum):
@@ -98,6 +99,7 @@ class SpecCheck(enum.StrEnum):
     SERVE_PORT = "NoServePort"
     PROBED_PORT = "ProbedPortChanged"
     REMARK = "Remark"
+    SETTING = "Setting"  # of a Pod, shown where no cause is stated
 
 
 class Statement(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):

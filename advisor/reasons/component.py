@@ -13,6 +13,13 @@ from advisor.model.reason import Owner, ReasonKind
 ONLY_IF_PASTED: Final = math.inf
 """Usual time of a statement that is no fault, but answers whoever pastes it."""
 
+# Keys of wordings that depend on the evidence; the others are roles, containers and kinds.
+HEAD_ITSELF: Final = "the head's own Ray container"
+OTHER_CONTAINER: Final = "a container with a name of the user's"
+EMPTY_LOG: Final = "its log was read, and is empty"
+LOG_WITHOUT_ERROR: Final = "its log was read, and has no error"
+WITH_ADDRESS: Final = "the message names an address"
+
 
 class Stage(enum.IntEnum):
     """Where a fault is, the closest to the cause first.
@@ -49,8 +56,8 @@ class Stage(enum.IntEnum):
 class Wording(NamedTuple):
     """What a fault means, what fixes it, and commands that show more; an empty part is taken from the kind.
 
-    Each may name values in braces: a pattern's groups, and ``kind``, ``name``, ``namespace``, ``pod``, ``container``.
-    The next step is the first command whose values are all known.
+    Each may name values in braces: a pattern's groups, and ``kind``, ``name``, ``namespace``, ``pod``, ``container``;
+    ``address`` is the host and port in the message. The next step is the first command whose values are all known.
     """
 
     meaning: str = ""
@@ -84,6 +91,9 @@ class Pattern:
     ``on`` must match the whole of "SOURCE REASON", where a condition's source is its type. ``text`` is searched in the
     statement's text; the first of its named groups says which statements are the same reason. `matching` describes
     which pattern wins.
+
+    ``explains`` has the kinds of reason beside which the statement is not harmless, but their likely cause. It is then
+    quoted with that reason, whose fix it replaces.
     """
 
     kind: ReasonKind | None
@@ -102,6 +112,8 @@ class Pattern:
     meaning: str = ""
     fix: str = ""
     commands: tuple[str, ...] = ()
+    places: Mapping[str, Wording] = field(default_factory=dict)  # as in `KindPage`
+    explains: Mapping[ReasonKind, str] = field(default_factory=dict)
     owner: Owner | None = None
     stops_operator: bool | None = None
     link: LinkKind | None = None  # the step at which a failed RayJob has failed

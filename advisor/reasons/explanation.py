@@ -1,22 +1,28 @@
 """What a hold means, what fixes it and which command shows more, by where the fault is."""
 
+import re
 import shlex
 from collections.abc import Iterable, Iterator, Mapping
 from string import Formatter
 from typing import Final, NamedTuple
 
+from msgspec import structs
+
 from advisor.model.formatting import format_age
-from advisor.model.reason import OPERATOR_KIND, WORKLOAD_KIND, ObjectId, Owner, StatementSource
-from advisor.reasons.component import Wording
+from advisor.model.reason import OPERATOR_KIND, WORKLOAD_KIND, ObjectId, Owner, Reason, ReasonKind, StatementSource
+from advisor.reasons.component import HEAD_ITSELF, OTHER_CONTAINER, WITH_ADDRESS, Stage, Wording
 from advisor.reasons.holds import Hold
 from advisor.reasons.kinds import PAGES
 
+_FIND_KUBERAY: Final = "kubectl get pods --all-namespaces --selector app.kubernetes.io/component=kuberay-operator"
+_ABOUT_KUBERAY: Final = re.compile(r"kuberay-operator$|ray\.io|\brayjobs,")
+"""In the commands that only make sense for KubeRay."""
 _USUAL_COMMANDS: Final = (
     "kubectl describe pod {pod} --namespace {namespace}",
     "kubectl describe workloads.kueue.x-k8s.io {workload} --namespace {namespace}",
     "kubectl describe {kind} {name} --namespace {namespace}",
     "kubectl get {listed} --all-namespaces",
-    "kubectl get pods --all-namespaces --selector app.kubernetes.io/component=kuberay-operator",
+    _FIND_KUBERAY,
 )
 _LOOP_COMMAND: Final = "kubectl get events --namespace {namespace} --sort-by lastTimestamp"
 _NEW_PODS: Final = {
@@ -34,6 +40,13 @@ _PLACE_BY_CONTAINER: Final = {
     "ray-job-submitter": "submitter",
 }
 """KubeRay names the last two; the others are those of its samples and its chart."""
+_FAILED_POD: Final = "If the Pod stays Failed, delete it: KubeRay up to 1.1.1 does not replace it."
+"""ray-project/kuberay, pull request 2217."""
+_ADDRESS: Final = re.compile(
+    r"(?<![\w.-])(?P<host>[a-z][\w.-]{0,252}|\d{1,3}(?:\.\d{1,3}){3})(?<!\.py)(?<!\.go)(?<!\.cc)(?<!\.h)"
+    r"(?::|', port=| port )(?P<port>\d{2,5})(?!\w|\.\d)"
+)
+"""As Go, gRPC, urllib3 and curl write it; not a line of source code, nor an image's tag."""
 
 
 class Explanation(NamedTuple):
@@ -45,12 +58,17 @@ class Explanation(NamedTuple):
     owner: Owner
 
 
-def explain(hold: Hold, top: ObjectId) -> Explanation:
-    """Explain a hold of ``top``: in the words of its pattern, else of its place, else of its kind."""
+def explain(hold: Hold, top: ObjectId, log_place: str = "") -> Explanation:
+    """Explain a hold of ``top``: in the words of its pattern, else of its kind; of each, those for its place first.
+
+    ``log_place`` says what the container's log has, if it was read and has no error.
+    """
     pattern, page = hold.match.pattern, PAGES[hold.match.kind]
+    places = list(list_places(hold, top, log_place))
     wordings = [
+        *(pattern.places[place] for place in places if place in pattern.places),
         Wording(pattern.meaning, pattern.fix, pattern.commands),
-        *(page.places[place] for place in list_places(hold, top) if place in page.places),
+        *(page.places[place] for place in places if place in page.places),
         Wording(page.meaning, page.fix, page.commands),
     ]
     values = _get_values(hold, top)
@@ -61,17 +79,50 @@ def explain(hold: Hold, top: ObjectId) -> Explanation:
         pods, seconds = "head Pods" if hold.role == "head" else "worker Pods", (hold.statement.at or 0.0) - hold.first
         meaning = f"{meaning}, again and again ({hold.lost_pods} {pods} in {format_age(seconds)})"
         commands = [_LOOP_COMMAND]
-    if page.needs_new_pod and not pattern.fix:
+    if page.needs_new_pod and not pattern.fix and _may_be_kuberays(hold, top):
         fix = f"{fix} {_NEW_PODS.get(top.kind, _NEW_PODS[''])}".rstrip()
+    if _is_failed_ray_pod(hold):
+        fix = f"{fix} {_FAILED_POD}"
     owner = Owner.PLATFORM if top.kind == OPERATOR_KIND else pattern.owner or page.owner
     return Explanation(meaning, fix, format_command(commands, values), owner)
 
 
-def list_places(hold: Hold, top: ObjectId) -> Iterator[str]:
+def _may_be_kuberays(hold: Hold, top: ObjectId) -> bool:
+    """False for a pasted Pod whose name is neither a head's nor a worker's, such as one of a Deployment."""
+    return top.kind != "Pod" or not top.name or bool(hold.role)
+
+
+def _is_failed_ray_pod(hold: Hold) -> bool:
+    """Whether the status of a head or a worker that still exists says that its node has ended it."""
+    is_status = hold.subject.kind == "Pod" and hold.statement.source is StatementSource.STATUS
+    return is_status and hold.match.stage is Stage.REMOVAL and hold.role in ("head", "worker")
+
+
+def list_places(hold: Hold, top: ObjectId, log_place: str = "") -> Iterator[str]:
     """Yield where a fault is, the most specific first: "autoscaler", "RayService worker", "worker", "RayService"."""
-    if top.kind != OPERATOR_KIND and hold.container in _PLACE_BY_CONTAINER:
-        yield _PLACE_BY_CONTAINER[hold.container]
-    yield from (f"{top.kind} {hold.role}", hold.role, top.kind)
+    container = _PLACE_BY_CONTAINER.get(hold.container, hold.container and OTHER_CONTAINER)
+    if container in ("autoscaler", "submitter"):  # they may run in the head's Pod
+        yield container
+    elif hold.role == "head":
+        yield HEAD_ITSELF
+    yield from (f"{top.kind} {hold.role}", log_place)
+    if top.kind != OPERATOR_KIND:
+        yield container
+    yield from (hold.role, top.kind, WITH_ADDRESS)
+
+
+def reword_for_other_operator(reason: Reason, pod: ObjectId | None = None) -> Reason:
+    """Return a reason without a command that is only for KubeRay; ``pod`` is the operator's, if the input names it."""
+    if not _ABOUT_KUBERAY.search(reason.next_step):
+        return reason
+    if reason.kind is ReasonKind.CRD_MISSING:
+        command = "kubectl get customresourcedefinitions"
+    elif reason.is_operator and pod is not None and pod.kind == "Pod":
+        values = {"pod": pod.name, "restarted_pod": pod.name, "namespace": pod.namespace}
+        command = format_command(PAGES[reason.kind].commands, values)
+    else:
+        command = "kubectl get pods --all-namespaces"
+    return structs.replace(reason, next_step=command)
 
 
 def format_command(commands: Iterable[str], values: Mapping[str, str]) -> str:
@@ -106,4 +157,6 @@ def _get_values(hold: Hold, top: ObjectId) -> dict[str, str]:
         values["listed"] = f"{kind.lower()}s" if kind else "rayjobs,rayservices,rayclusters,pods"
     if statement.source in (StatementSource.CONTAINER, StatementSource.CONTAINER_LOG) and statement.count:
         values |= {"restarted_pod": name, "restarted_container": hold.container}
+    if address := _ADDRESS.search(statement.message):
+        values["address"] = f"{address['host']}:{address['port']}"
     return values | dict(hold.match.values)

@@ -13,7 +13,7 @@ from advisor.model.start import USUAL_NODE_SECONDS
 from advisor.reasons.component import Stage
 from advisor.reasons.components import kueue, node_autoscalers
 from advisor.reasons.kinds import is_queueing
-from advisor.reasons.matching import Match, match_statement
+from advisor.reasons.matching import Match, find_explanation, match_statement
 
 FINISHED_STATES: Final = frozenset({"Complete", "Failed"})
 """States of a RayJob after which nothing waits."""
@@ -147,10 +147,21 @@ def is_settled(change: ObjectChange) -> bool:
 def _list_pod_statements(pod: ObjectChange) -> Iterator[_Pair]:
     """Yield a Pod's statements; of one that is evicted or being deleted only why, since its containers are killed."""
     if pod.phase != "Succeeded" and pod.statements:
-        pairs = _list_standing(pod)
+        pairs = [_adapt_to_pod(pod, *pair) for pair in _list_standing(pod)]
         removals = [pair for pair in pairs if pair[1].stage is Stage.REMOVAL]
         is_removed = _is_deleting(pod) or any(pair[0].source is not StatementSource.EVENT for pair in removals)
         yield from removals if is_removed else pairs
+
+
+def _adapt_to_pod(pod: ObjectChange, statement: Statement, match: Match) -> _Pair:
+    """Return a statement as it is meant for this Pod: beside its other statements, and in its role."""
+    if match.kind is ReasonKind.WAITS_FOR_HEAD and pod.node_type == "head":
+        return statement, match._replace(kind=ReasonKind.RAY_ERROR)
+    if (found := find_explanation(match.kind, pod.statements)) is None:
+        return statement, match
+    cause, fix = found
+    quoted = structs.replace(statement, message=f"{statement.message}\n{cause.text}")
+    return quoted, match._replace(pattern=replace(match.pattern, fix=fix))
 
 
 def _list_ray_statements(change: ObjectChange) -> Iterator[_Pair]:

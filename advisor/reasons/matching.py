@@ -9,10 +9,12 @@ An Event's reporter selects the components. Then the first of these levels that 
 
 Within a component the first pattern wins. Between components a harmless one wins, and then the one that matches
 furthest left: errors are wrapped from the inside out, so the outermost names who has failed.
+
+A harmless match covers only its own line, since KubeRay joins the errors of a reconcile with line ends.
 """
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from functools import lru_cache
 from typing import Final, NamedTuple
 
@@ -22,8 +24,10 @@ from advisor.reasons.component import Component, Pattern, Stage
 from advisor.reasons.components import COMPONENTS
 from advisor.reasons.kinds import PAGES
 
-_MAX_SEARCHED_CHARACTERS: Final = 4096
+_MAX_SEARCHED_CHARACTERS: Final = 5000
+"""More than the readers keep of a message. Of a longer text, the beginning and the end are searched."""
 _MAX_KEY_CHARACTERS: Final = 128
+_MAX_JOINED_ERRORS: Final = 20
 _LOG_KEY: Final = f"{StatementSource.LOG} "
 _USERS_KEYS: Final = tuple(
     f"{source} " for source in (StatementSource.CONTAINER_LOG, StatementSource.RAY, StatementSource.SPEC)
@@ -112,9 +116,14 @@ def list_patterns() -> Iterator[Pattern]:
         yield from _list_own(component)
 
 
+def _shorten(text: str) -> str:
+    half = _MAX_SEARCHED_CHARACTERS // 2
+    return text if len(text) <= _MAX_SEARCHED_CHARACTERS else f"{text[:half]} {text[-half:]}"
+
+
 def match_statement(statement: Statement) -> Match | None:
     """Return the pattern of a statement; None if it is harmless, or a Normal Event that no component knows."""
-    match = _match(_get_key(statement), statement.reporter, statement.text[:_MAX_SEARCHED_CHARACTERS])
+    match = _match(_get_key(statement), statement.reporter, _shorten(statement.text))
     return None if match is not None and statement.is_normal and not match.is_known else match
 
 
@@ -129,13 +138,24 @@ def is_refused(change: ObjectChange) -> bool:
 
 def explain_harmless(statement: Statement) -> str | None:
     """Return why a statement is harmless; None if it is not."""
-    pattern = _search(_get_key(statement), statement.reporter, statement.text[:_MAX_SEARCHED_CHARACTERS]).pattern
+    pattern = _search(_get_key(statement), statement.reporter, _shorten(statement.text)).pattern
     return pattern.meaning if pattern.kind is None else None
+
+
+def list_explained_kinds(statement: Statement) -> Mapping[ReasonKind, str]:
+    """Return the kinds of reason of which a statement is the likely cause, each with its fix."""
+    return _list_explained_kinds(_get_key(statement), statement.reporter, _shorten(statement.text))
+
+
+def find_explanation(kind: ReasonKind, statements: Iterable[Statement]) -> tuple[Statement, str] | None:
+    """Return the statement that is the likely cause of a reason beside it, and the fix; None without one."""
+    fixes = ((statement, list_explained_kinds(statement).get(kind)) for statement in statements)
+    return next(((statement, fix) for statement, fix in fixes if fix), None)
 
 
 def find_quoted_message(text: str) -> Match | None:
     """Return the pattern of a message quoted in free text; a single word such as OOMKilled is not enough."""
-    hit = _search(_LOG_KEY, "", text[:_MAX_SEARCHED_CHARACTERS])
+    hit = _search(_LOG_KEY, "", _shorten(text))
     match, words = _make_match(hit), hit.words
     has_context = " " in words or (bool(words) and f"is waiting to start: {words}" in text)
     is_message = has_context and (words != "is invalid" or re.search(r"is invalid(?: \S+)?:", text) is not None)
@@ -149,7 +169,7 @@ def is_notable(event: Statement) -> bool:
 
 def is_understood(statement: Statement) -> bool:
     """Whether a statement has a pattern, or is a Normal Event that ends one."""
-    hit = _search(_get_key(statement), statement.reporter, statement.text[:_MAX_SEARCHED_CHARACTERS])
+    hit = _search(_get_key(statement), statement.reporter, _shorten(statement.text))
     return hit.pattern is not _UNKNOWN or statement.reason in _list_successes()
 
 
@@ -217,6 +237,18 @@ def _list_hits(patterns: dict[str, list[Pattern]], text: str) -> Iterator[_Hit]:
 
 
 def _search(key: str, reporter: str, text: str) -> _Hit:
+    hit = _search_levels(key, reporter, text)
+    if hit.pattern.kind is None and hit.words and "\n" in text:
+        line_hits = (_search_levels(key, reporter, line) for line in text.splitlines()[:_MAX_JOINED_ERRORS])
+        return next(filter(_states_cause, line_hits), hit)
+    return hit
+
+
+def _states_cause(hit: _Hit) -> bool:
+    return hit.pattern.kind is not None and not hit.pattern.is_symptom and not hit.pattern.is_routine
+
+
+def _search_levels(key: str, reporter: str, text: str) -> _Hit:
     for patterns in _list_levels(key, reporter):
         if hits := list(_list_hits(patterns, text)):
             return min(hits, key=lambda hit: (hit.pattern.kind is not None, hit.start))
@@ -226,6 +258,11 @@ def _search(key: str, reporter: str, text: str) -> _Hit:
 @lru_cache(maxsize=1024)
 def _match(key: str, reporter: str, text: str) -> Match | None:
     return _make_match(_search(key, reporter, text))
+
+
+@lru_cache(maxsize=1024)
+def _list_explained_kinds(key: str, reporter: str, text: str) -> Mapping[ReasonKind, str]:
+    return _search(key, reporter, text).pattern.explains
 
 
 def _make_match(hit: _Hit) -> Match | None:

@@ -12,12 +12,13 @@ from msgspec import structs
 
 from advisor.model.inputs.ray_state import AUTOSCALER_CONTAINER
 from advisor.model.inputs.source_data import ObjectChange
-from advisor.model.reason import Reason, ReasonKind
+from advisor.model.reason import Reason, ReasonKind, Statement
 from advisor.reasons.component import ONLY_IF_PASTED
 from advisor.reasons.grouping import UNNAMED
 from advisor.reasons.holds import Hold, get_id, get_owner_id
 from advisor.reasons.judge import Judge
 from advisor.reasons.kinds import PAGES
+from advisor.reasons.matching import find_explanation
 from advisor.reasons.ranking import rank_reason
 
 _YOUNG_SECONDS: Final = 120.0
@@ -48,6 +49,16 @@ def judge_objects(changes: Iterable[ObjectChange], now: float, dates: Collection
     for change in changes:
         judge.add_change(change, get_owner_id(change) or get_id(change))
     return judge.list_reasons(-math.inf, now, get_usual_seconds)
+
+
+def add_logged_cause(reason: Reason, logged: Iterable[Statement]) -> Reason:
+    """Return a reason of the operator with the line of its log that is the likely cause, and with that line's fix."""
+    found = find_explanation(reason.kind, logged) if reason.is_operator and reason.is_ongoing else None
+    if found is None:
+        return reason
+    statement, fix = found
+    message = "\n".join(dict.fromkeys((reason.message, statement.text)))
+    return structs.replace(reason, message=message, fix=fix)
 
 
 def lacks_cause(reasons: Iterable[Reason]) -> bool:

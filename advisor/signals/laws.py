@@ -348,6 +348,7 @@ def _assumptions(figures: Figures, ranges: Ranges) -> Iterator[Law]:
         if not (controller.counted_reconciles.known and controller.queue_wait_seconds_mean.known):
             wait = f"{part}.queue_wait_seconds_mean"
             yield Relation((depth,), (adds, wait), "objects waiting = adds x their wait (Little's law)")
+        yield from _resync(part, controller.controller, ranges)
         if len(figures.controllers) == 1:
             yield from _batch(part, ranges)
     if len(figures.controllers) == 1 or (figures.controllers and ranges["client.requests_per_second"].is_open):
@@ -364,6 +365,16 @@ def _assumptions(figures: Figures, ranges: Ranges) -> Iterator[Law]:
     yield Relation(
         ("client.write_api_seconds_mean",), ("client.api_seconds_mean",), "writes take as long as other requests"
     )
+
+
+def _resync(part: str, name: str, ranges: Ranges) -> Iterator[Law]:
+    """Yield that all workers are busy if they cannot reconcile each object once in a period."""
+    work = ranges[f"demand.objects.{name}"].times(ranges[f"{part}.work_seconds_mean"])
+    needed_workers = work.over(ranges["demand.resync_seconds"]).low
+    utilisation = f"{part}.utilisation"
+    if ranges[utilisation].is_open and needed_workers >= ranges[f"{part}.max_concurrent_reconciles"].high:
+        text = f"objects x their time / resync period = {needed_workers:.2g} reconcile workers needed"
+        yield Relation((_ALL,), (utilisation,), text, is_equal=False)
 
 
 def _batch(part: str, ranges: Ranges) -> Iterator[Law]:

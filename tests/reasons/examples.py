@@ -55,6 +55,7 @@ def workload(*conditions, **status):
     return make("Workload", "rayjob-demo-1", owner="RayJob/demo", status={"conditions": conditions, **status})
 
 
+_LIMITED = "client rate limiter Wait returned an error: rate: Wait(n=1) would exceed context deadline"
 _PENDING = condition("QuotaReserved", "False", 900, "Pending", "couldn't assign flavors to pod set head: private")
 _CHECK = {"name": "private", "state": "Pending", "message": "waiting", "lastTransitionTime": ago(90)}
 _WAITING_WORKER = {"initContainerStatuses": [container(running(280), name="wait-gcs-ready")]}
@@ -255,6 +256,7 @@ EXAMPLES = {
         "ray.io/v1",
         Cluster().log_error(9, "x", 'no matches for kind "RayJob" in "ray.io/v1"'),
     ),
+    "limiter refuses a request": ("client-limited", _LIMITED, failing(_LIMITED)),
     "API server unreachable": (
         "api-unreachable",
         _REFUSED,

@@ -139,8 +139,8 @@ def load_contents(contents: Contents, setup: Setup, progress: Progress = ignore_
             chosen = scraped.choice
     combined = combine((*precise, *stated, *rough))
     is_named = combined.facts.operator.name is not None or combined.facts.controllers
-    if chosen is None and not is_named and groups and _KUBERAY_GROUP not in groups:
-        chosen = ProfileChoice(profile=GENERIC, why=f"its requests are for {format_names(sorted(groups), 1)}")
+    if chosen is None and not is_named:
+        chosen = _recognise_other_operator(groups, pasted)
     if setup.args:
         by_flags, assumed = _arguments(combined.facts, chosen, setup)
         combined = combine((by_flags, *precise, *stated, *rough, assumed))
@@ -160,9 +160,21 @@ def load_contents(contents: Contents, setup: Setup, progress: Progress = ignore_
     if pasted is None:
         return LoadedInput(name, observed, setup.args, info)
     all_clear = "" if contents.facts or contents.scrapes else pasted.all_clear
-    return LoadedInput(
-        name, observed, setup.args, info, reasons=pasted.reasons, all_clear=all_clear, signs=pasted.signs
-    )
+    reasons = pasted.reasons
+    if not observed.choice.profile.is_kuberay:
+        from advisor.reasons.explanation import reword_for_other_operator  # a slow import
+
+        reasons = tuple(reword_for_other_operator(reason, pasted.other_operator) for reason in reasons)
+    return LoadedInput(name, observed, setup.args, info, reasons=reasons, all_clear=all_clear, signs=pasted.signs)
+
+
+def _recognise_other_operator(groups: set[str], pasted: "Pasted | None") -> ProfileChoice | None:
+    """Return the generic profile if the API groups of throttled requests, or the log's Pod, are not KubeRay's."""
+    if groups and _KUBERAY_GROUP not in groups:
+        return ProfileChoice(profile=GENERIC, why=f"its requests are for {format_names(sorted(groups), 1)}")
+    if pasted is not None and pasted.other_operator is not None:
+        return ProfileChoice(profile=GENERIC, why=f"the log is that of {pasted.other_operator.name}")
+    return None
 
 
 def _read_texts(contents: Contents, progress: Progress) -> "tuple[Contents, dict[Path, LogExcerpt], Pasted | None]":

@@ -61,10 +61,7 @@ _MEASURED = (
     "would only wait longer each."
 )
 _BATCH = "The batch needs more requests than QPS lets through in reasonable time."
-_CEILING = (
-    "Requests go out at exactly the rate that QPS allows while reconciles run, and each takes long: the client "
-    "limiter is the limit. The wait itself is not in the data."
-)
+_INFERRED = "The wait itself is not in the data."
 
 
 def _severity(case: Case, share: float) -> Severity:
@@ -112,6 +109,8 @@ def _examine(case: Case) -> Finding | None:
             evidence("Pods created, sustained", signals.demand.sustained_pods_per_second),
             evidence("POST requests", signals.client.post_requests_per_second),
             evidence("time of a write by the time of reconciles", signals.client.inferred_write_seconds_mean),
+            evidence("limiter wait of a request, 0.99 quantile", signals.client.limiter_wait_seconds_p99),
+            evidence("longest limiter wait in the log", signals.log.throttle_wait_seconds_peak),
             evidence("throttling lines in the log", signals.log.throttle_lines),
             shown[-1],
         ]
@@ -127,7 +126,7 @@ def _examine(case: Case) -> Finding | None:
         _PAGE,
         severity=_severity(case, share),
         confidence=Confidence.HIGH if proven else Confidence.MEDIUM if plateau else Confidence.LOW,
-        summary=_MEASURED if measured else _BATCH if batch is not None else _CEILING,
+        summary=_MEASURED if measured else _BATCH if batch is not None else _describe_signs(case),
         shown=tuple(shown),
         checks=(
             check(
@@ -141,6 +140,23 @@ def _examine(case: Case) -> Finding | None:
         subject=signals.log.throttled_kind,
         lost_seconds=share * case.worker_bound_seconds,
     )
+
+
+def _describe_signs(case: Case) -> str:
+    """Say what points to the limiter where its mean wait is unknown, with the figures that do."""
+    signals = case.signals
+    qps, pods = signals.settings.qps.value, signals.demand.sustained_pods_per_second.value
+    requests, tolerance = signals.client.requests_per_second.value, case.thresholds.plateau_tolerance
+    if slowest := signals.client.limiter_wait_seconds_p99.value:
+        return f"The slowest 1% of its requests waited {format_value(slowest, Unit.SECONDS)} or more in the limiter."
+    if peak := signals.log.throttle_wait_seconds_peak.value:
+        return f"By its log, a request waited {format_value(peak, Unit.SECONDS)} in the client's own limiter."
+    if signals.log.throttle_lines.value:
+        return "By its log, the client's own limiter has held up or refused requests."
+    for subject, rate in (("Pods are created", pods), ("Requests go out", requests)):
+        if qps and rate and abs(rate - qps) <= tolerance * qps:
+            return f"{subject} at {rate:.3g} a second while objects wait, and QPS allows {qps:g}. {_INFERRED}"
+    return f"Writes take long while objects wait, and there are enough of them to exhaust QPS. {_INFERRED}"
 
 
 def _name_remedy(case: Case) -> str:

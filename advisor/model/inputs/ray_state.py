@@ -15,6 +15,9 @@ class RayReason(enum.StrEnum):
 
     EXITED = "Exited"  # the error is from the log of a container that has exited
     WAITS_FOR_HEAD = "WaitsForHead"  # or from that of the init container, which retries until the head answers
+    EMPTY_LOG = "EmptyLog"  # this and the next two describe a log that has no error
+    REPEATED_LINE = "RepeatedLine"
+    LAST_LINE = "LastLine"
     STATUS = "Status"  # a status with its demands was read, so what it lacks does not exist
     USAGE = "Usage"
     DEMAND = "Demand"

@@ -9,8 +9,10 @@ from typing import Final
 
 from advisor.model.chain import Cause, Chain, ChainState, Link, LinkKind, LinkState
 from advisor.model.formatting import format_age, format_instant
+from advisor.model.inputs.ray_state import RayReason
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import RAY_KINDS, WORKLOAD_KIND, ObjectId, ReasonKind, SpecCheck, Statement, StatementSource
+from advisor.reasons.chains.observations import get_log_place, leaves_cause_open, list_log_remarks, list_observations
 from advisor.reasons.chains.owner_steps import list_steps
 from advisor.reasons.chains.running_steps import add_running_steps
 from advisor.reasons.chains.snapshot import Snapshot
@@ -34,6 +36,7 @@ _DERIVED: Final = Pattern(
     commands=("kubectl describe {kind} {name} --namespace {namespace}",),
 )
 """A chain's words come as values, since users' text must not become a template."""
+_LOOP_FIX: Final = "Its log shows what it waits for. Check that this exists, and that the Pod can reach it."
 
 
 def make_chain(snapshot: Snapshot, top: ObjectChange) -> Chain:
@@ -49,7 +52,7 @@ def make_chain(snapshot: Snapshot, top: ObjectChange) -> Chain:
         name=top.name,
         state=state,
         links=(*map(_make_link, steps), *_list_unreached(top, steps)),
-        cause=None if marked is None else _make_cause(marked, get_id(top), now),
+        cause=None if marked is None else _make_cause(snapshot, marked, get_id(top)),
         created=None if top.created_at is None else format_instant(top.created_at),
         start_seconds=split_start(snapshot, top) if state in (ChainState.READY, ChainState.FINISHED) else {},
     )
@@ -190,21 +193,28 @@ def _list_unreached(top: ObjectChange, steps: Sequence[Step]) -> Iterator[Link]:
         yield Link(kind=kind, state=LinkState.UNKNOWN if is_unknown else LinkState.NOT_REACHED)
 
 
-def _make_cause(step: Step, top: ObjectId, now: float) -> Cause:
+def _make_cause(snapshot: Snapshot, step: Step, top: ObjectId) -> Cause:
+    now, is_usual = snapshot.now, step.state is LinkState.WAITING
     hold = find_best_hold(step.holds, now)
-    is_usual = step.state is LinkState.WAITING
+    # An earlier submitter explains the link in place of the present one.
+    is_of_pod = hold is not None and hold.subject.kind == "Pod"
+    statements = snapshot.get_statements(hold.subject if hold and is_of_pod else step.subject)
+    observations = tuple(list_observations(statements, hold)) if leaves_cause_open(hold) else ()
     if hold is None or not (is_usual or hold.is_unusual(now)):
+        is_looping = any(remark.reason == RayReason.REPEATED_LINE for remark in list_log_remarks(statements))
+        fix = _LOOP_FIX if is_looping else step.fix
         return Cause(
             link=step.kind,
             summary=step.detail,
             reason=step.reason,
             message=step.message if hold is None else hold.statement.text,
             since=format_instant(step.since) if step.since and step.kind in _TIMED_LINKS else None,
-            fix=_add_usual_time(step.fix, step.usual_seconds) if is_usual and step.looks_healthy else step.fix,
+            fix=_add_usual_time(fix, step.usual_seconds) if is_usual and step.looks_healthy else fix,
             next_step=step.command,
             owner=step.owner,
+            observations=observations,
         )
-    meaning, fix, command, owner = explain(hold, top)
+    meaning, fix, command, owner = explain(hold, top, get_log_place(statements, hold))
     is_own = hold.match.is_vague or (not hold.match.pattern.meaning and (is_usual or step.kind is LinkKind.QUEUE))
     is_healthy = is_usual and hold.match.is_known and step.looks_healthy
     return Cause(
@@ -217,6 +227,7 @@ def _make_cause(step: Step, top: ObjectId, now: float) -> Cause:
         next_step=ANALYZE_COMMAND if step.kind is LinkKind.OPERATOR and hold.retry_by is None else command,
         owner=owner,
         retry_by=None if hold.retry_by is None else format_instant(hold.retry_by),
+        observations=observations,
     )
 
 

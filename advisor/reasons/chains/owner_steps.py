@@ -44,6 +44,8 @@ _SUBMIT_USUAL_SECONDS: Final = 120.0
 _DASHBOARD: Final = f"the operator is behind or cannot reach Ray's dashboard, which `{ANALYZE_COMMAND}` shows"
 _SUBMITTER_FIX: Final = f"Read the submitter's log. If it has submitted the job, {_DASHBOARD}."
 _LOG_OPTIONS: Final = "--tail=50"
+_FAILED_ATTEMPT: Final = (Stage.CONFIG, Stage.MEMORY, Stage.PROGRAM, Stage.EXIT)
+"""Stages at which a submitter fails by itself, and not because its Pod was removed."""
 
 
 def list_steps(snapshot: Snapshot, top: ObjectChange) -> list[Step]:
@@ -214,6 +216,9 @@ def _follow_submitter_pod(snapshot: Snapshot, step: Step, pods: Sequence[ObjectC
     of_pods = {f"Pod/{pod.name}" for pod in pods}
     pod = pods[-1]
     holds = [*snapshot.list_holds(pod), *(hold for hold in step.holds if hold.statement.subject not in of_pods)]
+    if pod.phase != "Succeeded":
+        # The Job gives each attempt a new Pod, which runs the same command and is about to fail in the same way.
+        holds += [hold for hold in snapshot.list_holds(*pods[:-1]) if hold.match.stage in _FAILED_ATTEMPT]
     started = pod.pod_start.started if pod.pod_start else None
     step = replace(step, subject=get_id(pod), holds=holds, since=started or pod.created_at)
     if pod.phase == "Succeeded" and not holds:

@@ -4,7 +4,15 @@ from collections.abc import Collection, Iterable, Sequence
 from typing import Final
 
 from advisor.model.inputs.source_data import ObjectChange, RayDetails
-from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, ObjectId, ReasonKind, StatementSource
+from advisor.model.reason import (
+    OPERATOR_KIND,
+    RAY_KINDS,
+    WORKLOAD_KIND,
+    ObjectId,
+    ReasonKind,
+    Statement,
+    StatementSource,
+)
 from advisor.reasons.component import ONLY_IF_PASTED
 from advisor.reasons.holds import Hold, get_id, get_owner_id
 from advisor.reasons.judge import Judge
@@ -35,6 +43,7 @@ class Snapshot:
         self._children: dict[tuple[ObjectId, str], list[ObjectChange]] = {}
         self._holds: dict[ObjectId, list[Hold]] = {}
         self.objects = sorted(objects, key=lambda change: (change.created_at or 0.0, change.name))
+        self._statements = {get_id(change): change.statements for change in self.objects}
         for change in self.objects:
             if change.kind in RAY_KINDS:
                 self._ray_objects[get_id(change)] = change
@@ -75,6 +84,10 @@ class Snapshot:
     def get_pods(self, parent: ObjectId) -> Sequence[ObjectChange]:
         """Return the Pods of a RayCluster or the submitters of a RayJob, the oldest first."""
         return self._children.get((parent, "Pod"), ())
+
+    def get_statements(self, subject: ObjectId | None) -> Sequence[Statement]:
+        """Return all that is stated about an object, also what is harmless or over."""
+        return () if subject is None else self._statements.get(subject, ())
 
     def list_holds(self, *objects: ObjectChange) -> list[Hold]:
         """Return the holds of the given objects."""

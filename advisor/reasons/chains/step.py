@@ -19,6 +19,8 @@ OPERATOR_USUAL_SECONDS: Final = 30.0
 """An operator that keeps up acts within a second or two; this is about the time that a restart takes."""
 START_USUAL_SECONDS: Final = 600.0
 """Large images, runtime environments and models take minutes, and nothing is stated meanwhile."""
+_SCHEDULER_USUAL_SECONDS: Final = 30.0
+"""A scheduler binds a Pod, or states why it cannot, within a second; this is about the time that a restart takes."""
 _MAX_NAMED: Final = 3
 _OPERATOR_FIX: Final = (
     "It is the operator's turn, and nothing that was read says why it has not acted. The command below shows whether "
@@ -128,6 +130,9 @@ def make_pod_step(snapshot: Snapshot, kind: LinkKind, detail: str, pod: ObjectCh
         return replace(step, message=ended.text, fix=fix, command=command, looks_healthy=False)
     if "Event" in snapshot.unread:
         return replace(step, fix="The Pod's Events, which were not read, may say why.", looks_healthy=False)
+    if not holds and pod.phase == "Pending" and pod.pod_start is not None and pod.pod_start.scheduled is None:
+        fix = "No scheduler has looked at the Pod. Check that its scheduler runs and keeps up, and any nodeName."
+        return replace(step, usual_seconds=_SCHEDULER_USUAL_SECONDS, fix=fix, owner=Owner.PLATFORM)
     lead = "" if holds else "Nothing that was read states a reason. "
     return replace(step, fix=f"{lead}The Pod's Events and its log show how far it is.")
 

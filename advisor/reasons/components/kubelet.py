@@ -4,7 +4,16 @@ from typing import Final
 
 from advisor.model.reason import Owner
 from advisor.model.reason import ReasonKind as Kind
-from advisor.reasons.component import Component, KindPage, Pattern, Stage, Wording
+from advisor.reasons.component import (
+    EMPTY_LOG,
+    LOG_WITHOUT_ERROR,
+    OTHER_CONTAINER,
+    Component,
+    KindPage,
+    Pattern,
+    Stage,
+    Wording,
+)
 
 LOG: Final = "kubectl logs {pod} --namespace {namespace} --container {container} --tail 50"
 LAST_LOGS: Final = (
@@ -21,6 +30,17 @@ _SERVE_PROBE: Final = "KubeRay's own probe keeps a RayService's worker unready u
 _REJECTED: Final = (
     r"(?:status|event) (?:OutOf\S+|NodeAffinity|NodePorts|\w+A(?:dmission|ffinity|lignment)Error|AppArmor)"
 )
+_NO_OUTPUT: Final = Wording(
+    fix="The program has printed nothing, so check the container's command. In a head or a worker, KubeRay runs "
+    "`ray start` only after a command of your own has ended with success."
+)
+_UNEXPLAINED_PROBE: Final = {
+    EMPTY_LOG: _NO_OUTPUT,
+    LOG_WITHOUT_ERROR: Wording(
+        fix="Its log has no error. If the program has started, check that it listens where the probe asks; if it is "
+        "still starting, give it more CPU or the probe more time."
+    ),
+}
 
 _KINDS: Final = {
     Kind.IMAGE_PULL_FAILED: KindPage(
@@ -59,6 +79,11 @@ _KINDS: Final = {
         Owner.WORKLOAD,
         commands=LAST_LOGS,
         places={
+            EMPTY_LOG: _NO_OUTPUT,
+            LOG_WITHOUT_ERROR: Wording(
+                fix="The end of its log has no error of a known form. Check that the container's command is meant to "
+                "end there, and read the rest of the log."
+            ),
             "Ray container": Wording(
                 fix="Read the end of the container's log, and correct the rayStartParams, the command or the image."
             ),
@@ -91,6 +116,7 @@ _KINDS: Final = {
         Owner.WORKLOAD,
         commands=(LOG, "kubectl logs {pod} --namespace {namespace} --all-containers --tail 50"),
         places={
+            **_UNEXPLAINED_PROBE,
             "RayService worker": Wording(
                 "a worker is not ready, which it is only with a Serve replica",
                 f"{_SERVE_PROBE}. Look at Serve's status, and leave the probe as it is.",
@@ -116,7 +142,15 @@ _PATTERNS: Final = {
     "kubernetes/kubernetes pkg/kubelet/events/event.go, network/dns": (
         Pattern(
             None,
-            on="event (?:DNSConfigForming|MissingClusterDNS|FailedToRetrieveImagePullSecret|FailedKillPod"
+            on="event FailedToRetrieveImagePullSecret",
+            meaning="it does not keep a Pod from starting whose images need no credentials",
+            explains={
+                Kind.IMAGE_PULL_FAILED: "Create the pull Secret that the last line names, in the Pod's namespace."
+            },
+        ),
+        Pattern(
+            None,
+            on="event (?:DNSConfigForming|MissingClusterDNS|FailedKillPod"
             r"|FailedPreStopHook|ProbeWarning|ExceededGracePeriod|Resize\w+|AlreadyMountedVolume)",
             meaning="it does not keep a Pod from starting",
         ),
@@ -345,6 +379,7 @@ _PATTERNS: Final = {
                 usual_seconds=seconds,
                 meaning=meaning,
                 fix="Read the container's log. If the program is only slow, give it more CPU or the probe more time.",
+                places=_UNEXPLAINED_PROBE,
                 commands=(*LAST_LOGS, "kubectl logs {pod} --namespace {namespace} --all-containers --tail 50"),
             )
             for text, stage, seconds, meaning in (
@@ -366,6 +401,19 @@ _PATTERNS: Final = {
         Pattern(Kind.PROBE_FAILS, on="event Unhealthy", usual_seconds=60.0, is_symptom=True),
     ),
     "kubernetes/kubernetes pkg/kubelet/{status/generate.go,active_deadline.go}": (
+        Pattern(
+            Kind.CLUSTER_NOT_READY,
+            r"^(?:container \S+: )?Running$",
+            on="container Running",
+            is_quotable=False,
+            is_fallback=True,
+            usual_seconds=600.0,
+            is_symptom=True,
+            meaning="a Pod's init container has not finished",
+            places={OTHER_CONTAINER: Wording("a Pod's init container {container} has not finished")},
+            fix="Its log and its command show what it waits for.",
+            commands=(LOG,),
+        ),
         Pattern(
             Kind.CLUSTER_NOT_READY,
             on=r"\w+ ReadinessGatesNotReady",

@@ -4,11 +4,17 @@ import re
 from functools import partial
 from typing import Final
 
-from advisor.knowledge.logs import ALREADY_EXISTS_TEXT, CONTROL_FLOW_ERRORS, DISCOVERY_QUERY, LEADER_LOST_TEXT
+from advisor.knowledge.logs import (
+    ALREADY_EXISTS_TEXT,
+    CONTROL_FLOW_ERRORS,
+    DISCOVERY_QUERY,
+    LEADER_LOST_TEXT,
+    LIMITER_REFUSAL_PATTERN,
+)
 from advisor.model.finding import FindingCode
 from advisor.model.reason import Owner
 from advisor.model.reason import ReasonKind as Kind
-from advisor.reasons.component import ONLY_IF_PASTED, Component, KindPage, Pattern, Stage, Wording
+from advisor.reasons.component import ONLY_IF_PASTED, WITH_ADDRESS, Component, KindPage, Pattern, Stage, Wording
 from advisor.reasons.components.kubelet import LAST_LOGS
 
 REPORTERS: Final = r"ray|networkpolicy-controller"
@@ -19,8 +25,13 @@ _UNREACHABLE: Final = (
 )
 _SERVER_FAILS: Final = (
     r"the server is currently unable to handle the request|etcdserver: (?:request timed out|leader changed)"
-    r"|the server was unable to return a response in the time allotted|the server has asked for the client to provide"
+    r"|the server was unable to return a response in the time allotted"
 )
+_TOO_LATE: Final = (
+    r"in the time allotted|etcdserver: request timed out|deadline exceeded|Timeout exceeded|message larger than max"
+    r"|Timeout: request did not complete"
+)
+_make_api_failure: Final = partial(Pattern, Kind.API_UNREACHABLE, detail=2, usual_seconds=30.0)
 _REFUSED: Final = r'.*(?:User "[^"]+" cannot |no matches for kind)'
 """The operator also panics on purpose, when it cannot start."""
 _LASTING: Final = ("mtls-not-ready", "head-pod-ended", "head-container-ended")
@@ -44,7 +55,7 @@ _KINDS: Final = {
     ),
     Kind.OPERATOR_PANIC: _make_page(
         "the operator's code panics",
-        "Look for the panic in KubeRay's issues, and upgrade to a release with the fix; until then change or "
+        "Look for the panic in the operator's issues, and upgrade to a release with the fix; until then change or "
         "delete the object that causes it.",
         Stage.PROGRAM,
         commands=LAST_LOGS,
@@ -72,11 +83,20 @@ _KINDS: Final = {
         is_logged_as_info=True,
     ),
     Kind.API_UNREACHABLE: _make_page(
-        "requests do not reach the API server, or are not authenticated",
+        "requests to the API server fail",
         "Check the API server's health, and the network policies and token of the operator's Pod.",
         Stage.PROCESS,
         commands=("kubectl get --raw '/readyz?verbose'",),
         is_consequence=True,
+    ),
+    Kind.CLIENT_LIMITED: KindPage(
+        "the operator's own rate limit (QPS) refuses a request, which would wait beyond its deadline",
+        "Raise QPS and burst. If it is the renewal of the lease, the operator exits when that fails for long.",
+        Stage.REQUEST,
+        Owner.PLATFORM,
+        commands=("kubectl get leases --all-namespaces",),
+        finding=FindingCode.CLIENT_THROTTLED,
+        is_logged_as_info=True,
     ),
     Kind.DASHBOARD_UNREACHABLE: KindPage(
         "the operator cannot reach Ray's dashboard",
@@ -85,6 +105,11 @@ _KINDS: Final = {
         Owner.PLATFORM,
         commands=("kubectl get networkpolicies,pods --namespace {namespace} --output wide",),
         finding=_FAILS,
+        places={
+            WITH_ADDRESS: Wording(
+                fix="Check that the dashboard runs at {address}, and that network policies let the operator reach it."
+            )
+        },
         ended_by=frozenset({*_SERVE_UPDATES, "UpdatedServeTargetCapacity"}),
         is_consequence=True,
     ),
@@ -142,14 +167,19 @@ _PATTERNS: Final = {
         ),
         Pattern(
             None,
-            r"too old resource version|watch (?:of \S+ )?ended with|very short watch",
+            r"too old resource version|watch (?:of \S+ )?ended with(?!.*(?:forbidden|Unauthorized))|very short watch",
             meaning="the watch is renewed",
         ),
+        Pattern(None, r"couldn't get resource list for (?!ray\.io/)", meaning="it only concerns the discovery of APIs"),
         Pattern(
             None,
-            r"couldn't get resource list for"
-            rf"|^(?:Throttling request took|Waited for) .*{re.escape(DISCOVERY_QUERY)}$",
-            meaning="it only concerns the discovery of APIs",
+            rf"^(?:Throttling request took|Waited (?:for|before sending request)).*{re.escape(DISCOVERY_QUERY)}$",
+            meaning="it only delays the discovery of APIs at the start",
+            explains={
+                Kind.PROBE_FAILS: "Its log shows throttled discovery of the cluster's API groups, and it may answer "
+                "no probe before that has ended. Give it a startup probe or a longer initialDelaySeconds; a newer "
+                "release or fewer CRDs shorten the discovery."
+            },
         ),
         Pattern(Kind.INVALID_SPEC, r"failed to list .*(?:cannot unmarshal|quantities must match)"),
     ),
@@ -161,9 +191,17 @@ _PATTERNS: Final = {
         ),
         Pattern(
             None,
-            r"^Warning: Reconciler returned both|^unknown field ",
+            r'^Warning: Reconciler returned both|^unknown field "\S*metadata\.creationTimestamp"',
             on="log ",
             meaning="a warning that stops nothing",
+        ),
+        # The API server drops a field that the CRD lacks, and only warns of it.
+        Pattern(
+            Kind.CRD_MISSING,
+            r'^unknown field "(?P<field>(?:spec|status)\.[^"\s]+)"',
+            on="log ",
+            stops_operator=False,
+            meaning="the API server drops the field {field}, as it does if the CRD is older than the operator",
         ),
         Pattern(Kind.OPERATOR_PANIC, rf"^(?:panic: (?!{_REFUSED})|fatal error: |Observed a panic)", on="log "),
     ),
@@ -185,13 +223,13 @@ _PATTERNS: Final = {
             Kind.CRD_MISSING,
             r'no matches for kind "(?P<missing>PodGroup|Gateway|HTTPRoute|Certificate|Issuer|Route)"',
             detail=3,
-            fix="Install the component that has the CRD for {missing}, or turn off KubeRay's use of it.",
+            fix="Install the component that has the CRD for {missing}, or turn off the operator's use of it.",
             commands=("kubectl get customresourcedefinitions",),
         ),
         Pattern(
             Kind.CRD_MISSING,
             r"no matches for (?:kind|ray\.io|\S+, Resource=)|if kind is a CRD, it should be installed"
-            r"|(?:[Ff]ailed to list|API group resources|server APIs: ray\.io).*could not find the requested"
+            r"|(?:[Ff]ailed to list|API group resources|(?:APIs:|list for) ray\.io).*could not find the requested"
             r"|could not find the requested resource \(\w+ \w+\.ray\.io",
             detail=2,
         ),
@@ -216,10 +254,44 @@ _PATTERNS: Final = {
         Pattern(Kind.LEASE_LOST, rf"^.+: {LEADER_LOST_TEXT}", on="log ", detail=4),
         Pattern(Kind.LEASE_LOST, r"^[Ff]ailed to renew lease", on="log ", detail=3),
         Pattern(
-            Kind.API_UNREACHABLE,
-            rf"https://\S+/(?:apis?|version)\b.*(?:{_UNREACHABLE}|x509: )|Unauthorized|{_SERVER_FAILS}",
-            detail=2,
-            usual_seconds=30.0,
+            Kind.CLIENT_LIMITED,
+            LIMITER_REFUSAL_PATTERN,
+            detail=3,
+            explains={
+                Kind.LEASE_LOST: "The client's own limiter has refused requests, so the API server need not be slow. "
+                "Raise QPS and burst, or give the lease a client of its own."
+            },
+        ),
+        _make_api_failure(
+            rf"(?:[Ff]ailed to list|list etcd).*(?:{_TOO_LATE})|ResourceExhausted.*message larger than max",
+            meaning="the API server does not return a list in time, or finds it too large",
+            fix="Count the objects of that kind, and delete those that have finished; or watch fewer namespaces. If "
+            "they are few, check the load and health of the API server and of etcd.",
+        ),
+        _make_api_failure(
+            r"Unauthorized|the server has asked for the client to provide",
+            meaning="the API server does not accept its credentials",
+            fix="Check that its service account still exists and its token is mounted; a new Pod gets a new token.",
+        ),
+        _make_api_failure(
+            r"https://\S+/(?:apis?|version)\b.*x509: ",
+            meaning="it does not trust the API server's certificate",
+            fix="Check the CA that its Pod has mounted, the node's clock, and that no proxy stands in between.",
+        ),
+        _make_api_failure(
+            _SERVER_FAILS,
+            meaning="the API server is reached, but fails to serve requests",
+            fix="Check the load and health of the API server and of etcd.",
+        ),
+        _make_api_failure(
+            r"https://\S+/(?:apis?|version)\b.*(?:deadline exceeded|Timeout exceeded)",
+            meaning="requests to the API server get no answer in time",
+            fix="Check the API server's load and health, the operator's CPU limit, and the network between them.",
+        ),
+        _make_api_failure(
+            rf"https://\S+/(?:apis?|version)\b.*(?:{_UNREACHABLE})",
+            meaning="requests do not reach the API server",
+            fix="Check the API server's health, and the network policies and DNS of the operator's Pod.",
         ),
         # Also logged at each orderly shutdown, so it only explains a crash.
         Pattern(Kind.LEASE_LOST, LEADER_LOST_TEXT, usual_seconds=ONLY_IF_PASTED),

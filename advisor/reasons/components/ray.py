@@ -8,7 +8,17 @@ from advisor.knowledge.ray_errors import ERRORS, KnownError
 from advisor.model.chain import LinkKind
 from advisor.model.reason import Owner
 from advisor.model.reason import ReasonKind as Kind
-from advisor.reasons.component import ONLY_IF_PASTED, Component, KindPage, Pattern, Stage
+from advisor.reasons.component import (
+    HEAD_ITSELF,
+    ONLY_IF_PASTED,
+    OTHER_CONTAINER,
+    WITH_ADDRESS,
+    Component,
+    KindPage,
+    Pattern,
+    Stage,
+    Wording,
+)
 
 _ANY_ERROR: Final = KnownError(
     "", "", "Correct what this error names; the lines before it in the log show where it arose."
@@ -28,7 +38,12 @@ _DESCRIBE_CLUSTER: Final = (
 )
 _KINDS: Final = {
     Kind.RAY_ERROR: KindPage(
-        "Ray or its job logs an error", _ANY_ERROR.fix, Stage.PROGRAM, Owner.WORKLOAD, commands=(*_LOGS, _FIND_PODS)
+        "Ray or its job logs an error",
+        _ANY_ERROR.fix,
+        Stage.PROGRAM,
+        Owner.WORKLOAD,
+        commands=(*_LOGS, _FIND_PODS),
+        places={OTHER_CONTAINER: Wording("its container {container} logs an error")},
     ),
     Kind.DEMAND_UNMET: KindPage(
         "Ray's tasks, actors or placement groups wait for resources",
@@ -63,12 +78,14 @@ _KINDS: Final = {
 def _list_error_patterns(errors: Sequence[KnownError]) -> Iterator[Pattern]:
     """Yield a pattern for each place in which an error can stand."""
     for error in errors:
-        make = partial(Pattern, text=error.text, is_quotable=False, meaning=error.meaning, fix=error.fix)
+        places = {HEAD_ITSELF: Wording(*error.on_head), WITH_ADDRESS: Wording(fix=error.fix_with_address)}
+        make = partial(Pattern, text=error.text, is_quotable=False, meaning=error.meaning, fix=error.fix, places=places)
         yield make(Kind.CONTAINER_CRASHES, on="container-log Exited", stage=Stage.PROGRAM, commands=_LOGS)
-        on_head = "container-log (?:WaitsForHead)?" if error.is_about_head else "container-log WaitsForHead"
-        yield make(Kind.WAITS_FOR_HEAD, on=on_head, detail=2, is_symptom=True, commands=(*_LOGS, _FIND_PODS))
-        if not error.is_about_head:
-            yield make(Kind.RAY_ERROR, on="container-log ")
+        make_wait = partial(make, Kind.WAITS_FOR_HEAD, detail=2, commands=(*_LOGS, _FIND_PODS))
+        yield make_wait(on="container-log WaitsForHead", is_symptom=True)
+        # The program says why its probes fail. The judge drops that while the head is not ready.
+        make_running = make_wait if error.is_about_head else partial(make, Kind.RAY_ERROR)
+        yield make_running(on="container-log ", stage=Stage.PROGRAM)
         if error.text:
             yield make(Kind.AUTOSCALER_FAILS, on="ray RoundFailed", usual_seconds=_ROUNDS_SECONDS)
         if error.ends_job:
@@ -162,6 +179,7 @@ _AUTOSCALER: Final = (
         owner=Owner.WORKLOAD,
     ),
     Pattern(None, '^File "', on="ray Status", meaning="a traceback lacks its last line, which names the error"),
+    Pattern(None, on="container-log (?:EmptyLog|RepeatedLine|LastLine)", meaning="the log has no error"),
     Pattern(None, on="ray .*", meaning="neither an error nor a wait was recognised in Ray's lines"),
 )
 _make_unstarted: Final = partial(_make_pasted, on="status PENDING", is_symptom=True)

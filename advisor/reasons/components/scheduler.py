@@ -119,6 +119,18 @@ _PATTERNS: Final = {
         ),
         Pattern(
             Kind.UNSCHEDULABLE,
+            r"^Pending: no node is assigned; spec\.schedulerName is (?P<scheduler>[\w.-]+)",
+            on="status Pending",
+            is_quotable=False,
+            detail=0,
+            usual_seconds=30.0,
+            is_symptom=True,
+            meaning="a Pod names the scheduler {scheduler}, which has neither placed it nor said why",
+            fix="Check that {scheduler} is installed and runs, or remove schedulerName. A batch scheduler that runs "
+            "may hold the Pod's group in its queue.",
+        ),
+        Pattern(
+            Kind.UNSCHEDULABLE,
             r"^Pending: no node is assigned",
             on="status Pending",
             detail=0,

@@ -22,6 +22,7 @@ COMPONENT: Final = Component(
         "ray-project/kuberay ray-operator/controllers/ray/utils/validation.go": (
             _make_pattern(SpecCheck.REJECTED, "KubeRay rejects its spec", "Correct what the message names."),
             Pattern(None, on=f"spec {SpecCheck.REMARK}", meaning="it holds nothing up now"),
+            Pattern(None, on=f"spec {SpecCheck.SETTING}", meaning="it is only shown beside a symptom"),
         ),
         "ray-project/kuberay ray-operator/controllers/ray/common/service.go": (
             _make_pattern(

@@ -126,6 +126,9 @@ def _list_cause_blocks(chain: Chain, now: float) -> Iterator[Block]:
     elif since:
         yield Paragraph((Span("No change ", "strong"), since))
     yield Code(cause.message, "text")
+    if cause.observations:
+        yield Paragraph((Span("Also seen:", "strong"),))
+        yield Bullets(list(cause.observations))
     yield Paragraph((Span("To do: ", "strong"), cause.fix) if cause.fix else "")
     yield Code(cause.next_step, "sh", prompt="Next: ")
 

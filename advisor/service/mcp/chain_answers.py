@@ -66,6 +66,7 @@ def _describe_chain(chain: Chain) -> Paragraph:
         yield f"Summary: {quote(cause.summary)}"
         if cause.message:
             yield f"Message: {quote(cause.message, 2 * MESSAGE_BYTES)}"
+        yield from (f"Also seen: {quote(observation, MESSAGE_BYTES)}" for observation in cause.observations)
         if cause.fix:
             yield f"Fix: {cause.fix}"
         if cause.next_step:

@@ -6,6 +6,7 @@ import threading
 from collections.abc import Iterable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, replace
+from functools import partial
 from http import HTTPStatus
 from typing import Final, NamedTuple, Self
 
@@ -40,7 +41,8 @@ from advisor.sources.kubernetes.kinds import (
 )
 from advisor.sources.kubernetes.objects.decoding import ObjectDecoder
 from advisor.sources.kubernetes.objects.image_pulls import ImagePulls
-from advisor.sources.kubernetes.objects.warning_events import WarningEvents
+from advisor.sources.kubernetes.objects.pod_settings import PodSettings, read_pod_settings
+from advisor.sources.kubernetes.objects.warning_events import WarningEvents, list_claim_events
 from advisor.sources.kubernetes.ray_snapshot import RaySnapshot
 
 _TIMEOUT_SECONDS: Final = 10.0
@@ -114,6 +116,7 @@ class _Reader:
         self._query = query
         self._unread: set[str] = set()
         self._notes: dict[str, ReadNote] = {}
+        self._settings: dict[str, PodSettings] = {}  # by the name of a Pod
 
     def read(self) -> ChainReport:
         """Read the objects, and make their chains."""
@@ -127,7 +130,7 @@ class _Reader:
         workloads = self._pool.submit(self._fetch_workloads, objects)
         event_requests = [self._complete_events(request, objects) for request in events]
         warnings, *pulls = (self._collect(requests) for requests in event_requests)
-        objects = [*ray.collect(warnings), *self._collect([workloads])]
+        objects = [*(self._add_settings(obj, warnings) for obj in ray.collect(warnings)), *self._collect([workloads])]
         now = self._client.now()
         snapshot = _make_snapshot(objects, warnings, pulls[0] if pulls else [], now, self._unread)
         if query.name:
@@ -218,7 +221,9 @@ class _Reader:
             if name:
                 obj = self._client.get(selection, name, decoder.object, timeout_seconds=_TIMEOUT_SECONDS)
                 return _Result(kind, [obj])
-            for page in self._client.list_pages(selection, decoder.object, timeout_seconds=_TIMEOUT_SECONDS):
+            for page in self._client.list_pages(
+                selection, partial(self._decode, decoder), timeout_seconds=_TIMEOUT_SECONDS
+            ):
                 objects += page.objects
                 if not is_whole:
                     break
@@ -227,6 +232,20 @@ class _Reader:
             if is_forbidden(error):
                 error.hint = f"this rule of a Role allows it: {_format_rule(kind)}"
             return _Result(kind, error=None if name and error.status == HTTPStatus.NOT_FOUND else error)
+
+    def _decode(self, decoder: ObjectDecoder, body: bytes | msgspec.Raw) -> ObservedObject | None:
+        """Decode an object, and keep the settings of a Pod that may hold something up."""
+        obj = decoder.object(body)
+        if obj is not None and obj.kind == PODS.name and (not obj.ready or obj.job) and obj.phase != "Succeeded":
+            self._settings[obj.name] = read_pod_settings(body, obj)
+        return obj
+
+    def _add_settings(self, obj: ObservedObject, events: Sequence[ObservedObject]) -> ObservedObject:
+        """Return a Pod with its settings and the Events of its claims as statements."""
+        if obj.kind != PODS.name or (settings := self._settings.get(obj.name)) is None:
+            return obj
+        added = (*list_claim_events(obj, settings.claims, events), *settings.statements)
+        return replace(obj, statements=(*obj.statements, *added))
 
     def _collect(self, requests: Iterable[Future[_Result]]) -> list[ObservedObject]:
         """Wait for the requests, and note those that failed."""

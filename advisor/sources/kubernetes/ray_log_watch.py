@@ -14,7 +14,6 @@ from advisor.sources.kubernetes.api.reader import KubeError, Wait
 from advisor.sources.kubernetes.kinds import PODS, ObservedObject, get_cluster_key
 from advisor.sources.kubernetes.ray_logs import (
     MAX_ERROR_LOGS,
-    UNREADY_SECONDS,
     choose_suspects,
     is_log_gone,
     list_suspects,
@@ -29,6 +28,8 @@ _REFRESH_SECONDS: Final = 300.0
 _MAX_SUSPECTS: Final = 40
 """As many as the rounds can read again in that time."""
 _MAX_AUTOSCALERS: Final = 3
+_SUBMIT_SECONDS: Final = 120.0
+"""Until then a submitter may still be pulling its image, or uploading a working directory."""
 _KEPT_REASONS: Final = (RayReason.UNFULFILLED, RayReason.REMOVAL, RayReason.ROUND_FAILED)
 
 
@@ -182,5 +183,5 @@ def _is_unsubmitted(job: ObservedObject, now: float) -> bool:
     if job.kind != "RayJob" or job.details is None or job.details.submission_mode not in ("", "K8sJobMode"):
         return False
     since = job.details.written_at or job.created or now
-    is_late = job.state == "Running" and not job.ready and now - since >= UNREADY_SECONDS
+    is_late = job.state == "Running" and not job.ready and now - since >= _SUBMIT_SECONDS
     return is_late or any(statement.reason == "SubmissionFailed" for statement in job.statements)

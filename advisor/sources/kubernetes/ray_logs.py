@@ -1,7 +1,7 @@
 """Chooses a few containers of Ray, and reads the ends of their logs through the API server."""
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from http import HTTPStatus
 from typing import Final, NamedTuple
 
@@ -21,20 +21,25 @@ from advisor.sources.kubernetes.kinds import (
 from advisor.sources.kubernetes.objects.decoding import ObjectDecoder
 from advisor.sources.logs.ray.autoscaler_state import list_autoscaler_statements
 from advisor.sources.logs.ray.error_lines import find_error
-from advisor.sources.logs.ray.log_lines import LogLine, parse_lines
+from advisor.sources.logs.ray.log_lines import LogLine, parse_lines, quote_line
+from advisor.sources.logs.ray.repeated_lines import find_repeated_failure, list_repeated_lines
 from advisor.sources.text.json_text import decode_json
 
 MAX_ERROR_LOGS: Final = 4
-_TAIL_LINES: Final = 1000
-"""After a process has exited, Ray appends up to 400 lines of its logs."""
-_FEWER_LINES: Final = 40
 _MAX_BYTES: Final = 512 * 1024
+_TAILS: Final = ((1000, _MAX_BYTES), (100, 8 * _MAX_BYTES), (5, 8 * _MAX_BYTES))
+"""Lines and bytes of each attempt to read a log's end, since the limit of bytes cuts off the newest lines.
+
+After a process has exited, Ray appends up to 400 lines of its logs.
+"""
 _LOG_TIMEOUT_SECONDS: Final = 3.0
 _DASHBOARD_TIMEOUT_SECONDS: Final = 1.0
 """A firewall often drops the API server's connections to Pods, and the answer should not wait for that."""
-UNREADY_SECONDS: Final = 120.0
-"""Until then a container that runs may still retry its first connections."""
+UNREADY_SECONDS: Final = 60.0
+"""Until then a container that runs may still retry its first connections; after that its failed probes count."""
 _SIGNAL_EXIT_CODES: Final = (0, 137, 143)
+_RAY_STARTED: Final = "Ray runtime started."
+"""The lines after it are the same advice in every log."""
 _CHOICE: Final = re.compile(r"choose one of: \[([a-z0-9-]+)")
 """The API server's answer for a Pod with several containers; Ray's is the first."""
 
@@ -76,12 +81,21 @@ def choose_suspects(suspects: Iterable[Suspect], limit: int = MAX_ERROR_LOGS) ->
     ):
         pod, state = suspect
         owners = tuple(owner.name for owner in pod.owners)
-        groups.setdefault((pod.namespace, owners, pod.labels.get(GROUP_LABEL), state.about, state.exit_code), suspect)
+        group = (pod.namespace, owners, pod.node_type, pod.labels.get(GROUP_LABEL))
+        groups.setdefault((group, state.about, state.exit_code), suspect)
     different: dict[object, Suspect] = {}
     for suspect in groups.values():
         different.setdefault((suspect.pod.node_type, suspect.state.about, suspect.state.exit_code), suspect)
     first = list(different.values())[:limit]
     return [*first, *(suspect for suspect in groups.values() if suspect not in first)][:limit]
+
+
+def list_late_submitters(pods: Iterable[ObservedObject], now: float) -> Iterator[Suspect]:
+    """Yield those submitters that have run for long enough to submit a job."""
+    for pod in pods:
+        started = pod.pod_start.started if pod.pod_start else None
+        if pod.ready and started is not None and now - started >= UNREADY_SECONDS:
+            yield Suspect(pod, Statement(source=StatementSource.CONTAINER, since=started))
 
 
 def is_log_gone(error: KubeError) -> bool:
@@ -91,18 +105,54 @@ def is_log_gone(error: KubeError) -> bool:
 
 def read_error(client: KubeClient, suspect: Suspect) -> str:
     """Return the lines that state a container's error, or ""; a KubeError if no log can be read."""
+    return next(filter(None, (_find_error(lines, suspect) for lines in _read_runs(client, suspect))), "")
+
+
+def read_error_or_remark(client: KubeClient, suspect: Suspect) -> list[Statement]:
+    """Return a container's error; without one, what its log has instead. A KubeError if no log can be read."""
+    remarks = []
+    for lines in _read_runs(client, suspect):
+        if error := _find_error(lines, suspect):
+            return [suspect.make_statement(error)]
+        remarks.append(_make_remark(lines, suspect.state.about))
+    return remarks[:1]
+
+
+def read_remark(client: KubeClient, suspect: Suspect) -> list[Statement]:
+    """Return what a log ends with, without taking any line for the container's own error."""
+    return [_make_remark(lines, suspect.state.about) for lines in _read_runs(client, suspect)][:1]
+
+
+def _read_runs(client: KubeClient, suspect: Suspect) -> Iterator[list[LogLine]]:
+    """Yield the logs of a container that still exist, that of its previous run first."""
     pod, state = suspect
-    has_failed = state.exit_code is not None and state.exit_code not in _SIGNAL_EXIT_CODES
     for is_previous in (True, False) if state.count else (False,):
         try:
-            lines = _read_log(client, pod, state.about, _TAIL_LINES, is_previous=is_previous)
+            yield _read_log(client, pod, state.about, is_previous=is_previous)
         except KubeError as error:
-            if is_log_gone(error):
-                continue
-            raise
-        if errors := find_error(lines, has_failed=has_failed):
-            return "\n".join(line.text for line in errors)
-    return ""
+            if not is_log_gone(error):
+                raise
+
+
+def _find_error(lines: Sequence[LogLine], suspect: Suspect) -> str:
+    exit_code = suspect.state.exit_code
+    errors = find_error(lines, has_failed=exit_code is not None and exit_code not in _SIGNAL_EXIT_CODES)
+    return "\n".join(line.text for line in errors) or find_repeated_failure(lines)
+
+
+def _make_remark(lines: Sequence[LogLine], container: str) -> Statement:
+    """Describe a log that has no error: by the line that it repeats, by its last line, or as empty."""
+    log = f"the log of {container}" if container else "its log"
+    texts = [line.text for line in lines if any(map(str.isalnum, line.text))]
+    if repeated := list_repeated_lines(lines):
+        reason, message = RayReason.REPEATED_LINE, f"{log} repeats, {repeated[-1].times} times: {repeated[-1].text}"
+    elif started := [text for text in texts if _RAY_STARTED in text]:
+        reason, message = RayReason.LAST_LINE, f"{log} has no error after: {quote_line(started[-1])}"
+    elif texts:
+        reason, message = RayReason.LAST_LINE, f"{log} ends with: {quote_line(texts[-1])}"
+    else:
+        reason, message = RayReason.EMPTY_LOG, f"{log} is empty"
+    return Statement(source=StatementSource.CONTAINER_LOG, reason=reason.value, about=container, message=message)
 
 
 def read_submitter(client: KubeClient, job: ObservedObject) -> list[Statement]:
@@ -119,7 +169,7 @@ def read_submitter(client: KubeClient, job: ObservedObject) -> list[Statement]:
 
 def read_autoscaler(client: KubeClient, pod: ObservedObject, container: str = AUTOSCALER_CONTAINER) -> list[Statement]:
     """Return what the log of an autoscaler, or of a job's submitter, states about a scale-up now."""
-    return list_autoscaler_statements(_read_log(client, pod, container, _TAIL_LINES), client.now())
+    return list_autoscaler_statements(_read_log(client, pod, container), client.now())
 
 
 class _StatusData(msgspec.Struct, rename="camel"):
@@ -145,23 +195,23 @@ def read_dashboard(client: KubeClient, head: ObservedObject, port: int) -> list[
     return list_autoscaler_statements([line._replace(time=None) for line in lines])
 
 
-def _read_log(
-    client: KubeClient, pod: ObservedObject, container: str, line_count: int, *, is_previous: bool = False
-) -> list[LogLine]:
-    try:
-        body = client.get_log(
-            pod.namespace,
-            pod.name,
-            container,
-            timeout_seconds=_LOG_TIMEOUT_SECONDS,
-            previous="true" if is_previous else "",
-            tailLines=str(line_count),
-            limitBytes=str(_MAX_BYTES),
-        )
-    except KubeError as error:
-        if container or not (choice := _CHOICE.search(error.message)):
-            raise
-        return _read_log(client, pod, choice[1], line_count, is_previous=is_previous)
-    if len(body) >= _MAX_BYTES and line_count > _FEWER_LINES:  # the limit cuts off the newest lines
-        return _read_log(client, pod, container, _FEWER_LINES, is_previous=is_previous)
-    return parse_lines(body[:_MAX_BYTES].decode("utf-8", "replace").split("\n"))
+def _read_log(client: KubeClient, pod: ObservedObject, container: str, *, is_previous: bool = False) -> list[LogLine]:
+    """Return the last lines of a log; a KubeError rather than lines that are not the last."""
+    for line_count, max_bytes in _TAILS:
+        try:
+            body = client.get_log(
+                pod.namespace,
+                pod.name,
+                container,
+                timeout_seconds=_LOG_TIMEOUT_SECONDS,
+                previous="true" if is_previous else "",
+                tailLines=str(line_count),
+                limitBytes=str(max_bytes),
+            )
+        except KubeError as error:
+            if container or not (choice := _CHOICE.search(error.message)):
+                raise
+            return _read_log(client, pod, choice[1], is_previous=is_previous)
+        if len(body) < max_bytes:
+            return parse_lines(body.decode("utf-8", "replace").split("\n"))
+    raise KubeError(f"the last {line_count} lines of the log of {pod.name} have more than {max_bytes >> 20} MiB")

@@ -18,10 +18,12 @@ from advisor.sources.kubernetes.ray_logs import (
     Suspect,
     choose_suspects,
     is_log_gone,
+    list_late_submitters,
     list_suspects,
     read_autoscaler,
     read_dashboard,
-    read_error,
+    read_error_or_remark,
+    read_remark,
 )
 
 _MAX_CLUSTERS: Final = 3
@@ -79,7 +81,12 @@ class RaySnapshot:
         )
         now = self._client.now()
         for suspect in choose_suspects(suspect for pod in pods for suspect in list_suspects(pod, now)):
-            yield suspect.pod, partial(self._read_error, suspect)
+            yield suspect.pod, partial(self._read_suspect, read_error_or_remark, suspect)
+        # If it has submitted the job after all, the errors in its log are those of the job.
+        unreported = {name for name, details in jobs.items() if not details.work_state}
+        late = list_late_submitters((pod for pod in self._objects if pod.job in unreported), now)
+        for suspect in choose_suspects(late, _MAX_CLUSTERS):
+            yield suspect.pod, partial(self._read_suspect, read_remark, suspect)
 
     def _list_state_reads(self) -> Iterator[tuple[ObservedObject, Callable[[], list[Statement]]]]:
         ready = [pod for pod in self._objects if pod.kind == PODS.name and pod.ready]
@@ -103,13 +110,14 @@ class RaySnapshot:
                 elif job.name in submitters:
                     yield cluster, partial(self._read_driver, submitters[job.name], "")
 
-    def _read_error(self, suspect: Suspect) -> list[Statement]:
+    def _read_suspect(
+        self, read: Callable[[KubeClient, Suspect], list[Statement]], suspect: Suspect
+    ) -> list[Statement]:
         try:
-            error = read_error(self._client, suspect)
+            return read(self._client, suspect)
         except KubeError as failure:
             self._error_notes[_LOGS] = ReadNote(where=_LOGS, message=describe_failure(failure, LOG_RULE))
             return []
-        return [suspect.make_statement(error)] if error else []
 
     def _read_log(self, pod: ObservedObject, *container: str) -> list[Statement]:
         try:

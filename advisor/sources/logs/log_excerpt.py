@@ -9,7 +9,13 @@ from typing import Any, Final, NamedTuple
 
 import msgspec
 
-from advisor.knowledge.logs import DISCOVERY_QUERY, LEADER_LOST_TEXT, LEASE_RENEW_FAILED_TEXT, ORDERLY_STOP_PATTERN
+from advisor.knowledge.logs import (
+    DISCOVERY_QUERY,
+    LEADER_LOST_TEXT,
+    LEASE_RENEW_FAILED_TEXT,
+    LIMITER_REFUSAL_PATTERN,
+    ORDERLY_STOP_PATTERN,
+)
 from advisor.model.inputs.facts import ClientFacts, ControllerFacts, Facts, ProcessFacts
 from advisor.model.inputs.source_data import LogRecord, ReadNote, Subject
 from advisor.model.signal import Window
@@ -27,6 +33,7 @@ _THROTTLED: Final = re.compile(
     r"|Waited before sending request\b.*?\bdelay\\?\"?\s*[=:]\s*\\?\"?(?P<field>[\d.hmsuµμn]+)",
 )
 """client-go's message on a wait in its limiter, in any log format."""
+_REFUSED: Final = re.compile(LIMITER_REFUSAL_PATTERN)
 _LEASE: Final = re.compile(f"{LEADER_LOST_TEXT}|{LEASE_RENEW_FAILED_TEXT}", re.IGNORECASE)
 _GROUP: Final = re.compile(r"/apis/([\w-]+(?:\.[\w-]+)+)/")
 _STAMP: Final = re.compile(STAMP)
@@ -69,6 +76,7 @@ class _ThrottleScanner:
     def __init__(self) -> None:
         self.lines = 0
         self.waits: list[float] = []
+        self.refusals = 0  # requests that would have waited in the limiter beyond their deadline
         self.groups: set[str] = set()
         self.lease_lines = Counter[str]()  # by message: one loss is logged with both
         self.dated = _TimeRange()
@@ -79,7 +87,7 @@ class _ThrottleScanner:
         """Count throttling and lease errors, and yield the other lines."""
         for line in lines:
             self.lines += bool(line.strip())
-            if b"throttling" not in line and b"lease" not in line and b"leader" not in line:
+            if b"throttling" not in line and b"lease" not in line and b"leader" not in line and b"Wait(" not in line:
                 yield line
                 continue
             text = line.decode("utf-8", "replace").replace("\u00a0", " ")
@@ -88,6 +96,10 @@ class _ThrottleScanner:
             if seconds is not None:
                 self.waits.append(seconds)
                 self.groups.update(group for group in _GROUP.findall(text) if not group.endswith(".k8s.io"))
+            elif _REFUSED.search(text):
+                self.refusals += 1
+                self.lease_lines.update(lease.lower() for lease in _LEASE.findall(text)[:1])
+                yield line  # it may also end a reconcile
             elif (lease := _LEASE.search(text)) and not _ORDERLY.search(text):
                 self.lease_lines[lease[0].lower()] += 1
             else:
@@ -126,7 +138,7 @@ def summarise_log(lines: Iterable[bytes], on_record: Callable[[LogRecord], None]
         controllers=_controllers(digest, scanner.dated, workers),
         client=ClientFacts(
             limiter_wait_seconds_max=max(scanner.waits, default=None),
-            throttle_lines_per_hour=scanner.per_hour(len(scanner.waits)),
+            throttle_lines_per_hour=scanner.per_hour(len(scanner.waits) + scanner.refusals),
         ),
         process=ProcessFacts(lease_errors_per_hour=scanner.per_hour(max(scanner.lease_lines.values(), default=0))),
     )

@@ -10,7 +10,7 @@ from advisor.knowledge.logs import ERROR_MESSAGE, RECONCILE_ID_FIELD
 from advisor.model.inputs.source_data import LogRecord, Subject
 from advisor.model.reason import ReasonKind, Statement, StatementSource
 from advisor.reasons.judge import Judge
-from advisor.reasons.matching import Match, explain_harmless, match_statement
+from advisor.reasons.matching import Match, explain_harmless, find_quoted_message, list_explained_kinds, match_statement
 from advisor.sources.kubernetes.objects.statuses import cut_message
 from advisor.sources.logs.operator_log import ERROR_LEVELS, as_text
 from advisor.sources.pastes.log_lines import KlogTime, read_fields
@@ -29,6 +29,9 @@ _RECONCILE_START: Final = re.compile(r"reconciling (?:RayCluster|RayJob|RayServi
 _WAITING_STATES: Final = ("", "New", "Initializing")
 _FROM_PARSER: Final = frozenset({Subject.ERROR, Subject.FAILURE, Subject.LEADER_LOST})
 _SAME_RECONCILE_SECONDS: Final = 0.1
+_NO_STATEMENT: Final = re.compile(r"(?i:old|previous|last|current|stacktrace$|spec$|entrypoint$|msg$)")
+"""The beginnings of the names of fields that have an earlier state, the user's own text, or the message itself."""
+_MAX_FIELD_DEPTH: Final = 4
 
 
 class _Key(NamedTuple):
@@ -48,6 +51,8 @@ class _Stated(NamedTuple):
 class LogErrors:
     """Reads the lines that state a failure; ``harmless`` has the first text and the count for each explanation.
 
+    ``explaining`` has the first statement that is the likely cause of each kind of reason, if there is such a reason.
+
     Args:
         reference: Unix time near the log's, for lines without a year or a time.
     """
@@ -57,6 +62,7 @@ class LogErrors:
         self.has_dates = False
         self.last_error = ""
         self.harmless: dict[str, tuple[str, int]] = {}
+        self.explaining: dict[ReasonKind, Statement] = {}
         self._tracker = tracker
         self._clock = LogClock()
         self._time = self._clock.seconds(datetime.fromtimestamp(reference, UTC).isoformat())
@@ -73,6 +79,8 @@ class LogErrors:
         """Yield all lines; those that cannot state a failure are not decoded."""
         for line in lines:
             is_plain = b'"reconcileID"' in line and b'"error"' not in line and line.startswith(b'{"level":"')
+            # Go wraps an error with a colon and a blank, which compact JSON has nowhere else.
+            is_plain = is_plain and (b": " not in line or line.count(b": ") == line.count(b'": '))
             start = line.find(b'"msg":"') + len('"msg":"')
             is_notable = not is_plain or _is_notable(line[start : line.find(b'"', start)])
             if is_notable or (self._stated and b"JobDeploymentStatus" in line):
@@ -106,10 +114,14 @@ class LogErrors:
         statement = Statement(source=StatementSource.LOG, message=cut_message(text))
         level = _get_text(fields, "level").lower()
         match = match_statement(statement)
+        if match is None or match.is_known:
+            self.explaining = dict.fromkeys(list_explained_kinds(statement), statement) | self.explaining
         if match is None:
             self._count_harmless(explain_harmless(statement) or "", statement.message)
         elif (level in ERROR_LEVELS and " " in text) or _is_failure(match, level, has_error=bool(error)):
             self._add_error(self._make_record(Subject.ERROR, key, reconcile_id, statement.message), match)
+        elif (quoted := _find_known_failure(text, fields)) is not None:
+            self._add_error(self._make_record(Subject.ERROR, key, reconcile_id, cut_message(quoted[0])), quoted[1])
 
     def _count_harmless(self, meaning: str, text: str) -> None:
         first, count = self.harmless.get(meaning, (text, 0))
@@ -177,6 +189,28 @@ class LogErrors:
 def _is_failure(match: Match, level: str, *, has_error: bool) -> bool:
     """Whether a line below error level states a failure."""
     return match.is_known and (has_error or level == "warn" or match.is_logged_as_info)
+
+
+def _find_known_failure(text: str, fields: dict[str, Any]) -> tuple[str, Match] | None:
+    """Return the first known cause in a line below error level, be it in the message or in another field."""
+    for value in (text, *_list_values(fields, _MAX_FIELD_DEPTH)):
+        match = find_quoted_message(value) if " " in value else None
+        # A field may quote what a user's program was refused, which says nothing about the operator.
+        if match is not None and not (match.is_symptom or match.is_vague or (match.stops_operator and value != text)):
+            return value, match
+    return None
+
+
+def _list_values(tree: object, depth: int) -> Iterator[str]:
+    """Yield the texts in the fields of a line."""
+    if isinstance(tree, str):
+        yield as_text(tree)
+    elif depth and isinstance(tree, dict):
+        stating = (value for name, value in tree.items() if not _NO_STATEMENT.match(name))
+        yield from _list_values(list(stating), depth)
+    elif depth and isinstance(tree, list):
+        for item in tree:
+            yield from _list_values(item, depth - 1)
 
 
 def _shows_progress(fields: dict[str, Any], kind: ReasonKind) -> bool:

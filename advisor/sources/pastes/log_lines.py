@@ -21,13 +21,25 @@ _CONSOLE: Final = re.compile(
 _FIELDS: Final = re.compile(r'\s+(?=\{")')
 _KLOG: Final = re.compile(r"\b([IWEF])(\d{4}) (\d\d:\d\d:\d\d\.\d+)\s+\d+ (?![^\]\s]+\.(?:cc|h):)([^\]\s]+)\] ")
 _JSON: Final = re.compile(r'\{\s*\\?"+(?:level|ts)\\?"+\s*:')
+_OTHER_KEYS: Final = {
+    "msg": ("message", "Message", "M"),
+    "level": ("severity", "lvl", "Level", "L", "log.level"),
+    "ts": ("time", "timestamp", "@timestamp", "T"),
+    "error": ("err", "error.message"),
+}
+"""What other settings of zap, and slog, logrus and zerolog, call the fields."""
+_OTHER_JSON: Final = re.compile(
+    r'\{(?!.*"(?:levelname|source_type|apiVersion)")(?=.*"(?:[Ll]evel|severity|lvl|L|log\.level)": ?")'
+    r'.*"(?:[Mm]essage|M)": ?"'
+)
+"""An entry with such keys; Ray's own JSON has levelname or source_type."""
 _ENVELOPE: Final = re.compile(r'\s*\[?\{.*"(?:msg|log|line|textPayload|values)\\?"\s*:')
 _CLOUD_CONSOLE: Final = re.compile(r"\{(?:.*, )?level: \w+, (?:.*, )?msg: ")
 """Google Cloud's Logs Explorer shows a line with sorted keys and without quotes."""
 _CLOUD_KEY: Final = re.compile(
     r"(?:^|, )(error|level|logger|msg|name|namespace|panic|reconcileID|stacktrace|ts|JobDeploymentStatus|Ray[A-Z]\w+): "
 )
-_LOGFMT: Final = re.compile(r"\blevel=\w+ .*\bmsg=")
+_LOGFMT: Final = re.compile(r"\blevel=\w+ .*\b(?:msg|message)=")
 _PAIR: Final = re.compile(r'(\w+)=(?:"((?:[^"\\]|\\.)*+)"?|(\S+))')
 _QUOTED: Final = re.compile(r'"((?:[^"\\]|\\.)*+)"(?= \w+=|$)')
 _GO_CRASH: Final = re.compile(rf"\s*(?:{STAMP} (?:stderr F )?)?((?:panic|fatal error): .*)")
@@ -62,7 +74,7 @@ def is_log_start(line: str) -> bool:
         return False
     if _THROTTLED in head or any(pattern.search(head) for pattern in (_JSON, _CONSOLE, _KLOG, _LOGFMT)):
         return True
-    return any(pattern.match(head.strip()) for pattern in (_ENVELOPE, _CLOUD_CONSOLE, _GO_CRASH))
+    return any(pattern.match(head.strip()) for pattern in (_ENVELOPE, _OTHER_JSON, _CLOUD_CONSOLE, _GO_CRASH))
 
 
 def is_stack_line(line: str) -> bool:
@@ -108,14 +120,29 @@ def read_fields(line: bytes) -> dict[str, Any]:
     text = line.decode("utf-8", "replace")
     if text.startswith("{"):
         try:
-            return decode_fields(line)
+            return rename_fields(decode_fields(line))
         except (ValueError, RecursionError):
-            return dict(reversed(list(_list_members(text))))
+            return rename_fields(dict(reversed(list(_list_members(text)))))
     if klog := _KLOG.match(text):
         fields = _read_klog_message(text[klog.end() :])
         return {**fields, "level": _KLOG_LEVELS[klog[1]], "ts": KlogTime(klog[2], klog[3]), "caller": klog[4]}
     crash = _GO_CRASH.match(text)
     return {"level": "fatal", "msg": crash[1]} if crash else {}
+
+
+def rename_fields(fields: dict[str, Any]) -> dict[str, Any]:
+    """Return the fields of an entry, also under zap's usual names."""
+    if "msg" in fields and "level" in fields and "ts" in fields:
+        return fields
+    usual = {name: fields[key] for name, keys in _OTHER_KEYS.items() for key in reversed(keys) if key in fields}
+    # klog's JSON has no level; it gives an error the field err, and every other entry the field v.
+    is_klog_error = "err" in fields and "v" not in fields
+    return ({"level": "error"} if is_klog_error else {}) | usual | fields
+
+
+def is_entry(fields: dict[str, Any]) -> bool:
+    """Whether a document is an entry of a log in Go's formats."""
+    return "msg" in fields or _OTHER_JSON.match(json.dumps(dict.fromkeys(map(str, fields), ""))) is not None
 
 
 def _read_klog_message(text: str) -> dict[str, str]:

@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Collection, Iterator, Sequence
-from itertools import groupby
+from itertools import groupby, pairwise
 from typing import Final
 
 from msgspec.structs import replace
@@ -31,7 +31,11 @@ _DOUBT: Final = re.compile(
 """Words with which a clause does not say that a Pod has a status now."""
 _POD_WORD: Final = re.compile(r"\b(?:pod|container|head|worker|submitter|operator)s?\b", re.IGNORECASE)
 _RAY_WORD: Final = re.compile(r"\b(?:head|worker|submitter)s?\b", re.IGNORECASE)
-_ALARMING: Final = re.compile(r"error|fail|exception|denied|refused|unable|cannot|timed? ?out|killed", re.IGNORECASE)
+_ALARMING: Final = re.compile(
+    r"error|fail|exception|denied|refused|unable|cannot|timed? ?out|killed|forbidden|invalid|not (?:supported|allowed)",
+    re.IGNORECASE,
+)
+_INTRODUCTION: Final = re.compile(r"[A-Z][^:]{0,300} [^:()]{1,40}:")
 _RAY_INFO: Final = re.compile(r"(?:INFO|SUCC)\s+\S+\.py:\d+ -| I \d+ \d+\] | - INFO - ")
 """Lines that Ray's reader understands; one of its hints at the start has the word "fails"."""
 _NO_DIGITS: Final = str.maketrans("", "", "0123456789")
@@ -85,9 +89,16 @@ def add_loose_messages(changes: list[ObjectChange], lines: Sequence[tuple[str, O
 
 
 def describe_unread(lines: Sequence[tuple[str, ObjectId]]) -> tuple[int, str]:
-    """Return the number of lines with words, and the last one that sounds like an error, if there is one."""
+    """Return the number of lines with words, and the one that is most likely an error; "" if none sounds like one.
+
+    That is the last line that a sentence such as "It fails with:" introduces, else the last with an error's words.
+    """
     texts = [line.strip() for line, _ in lines if any(map(str.isalpha, line)) and not _RAY_INFO.search(line)]
-    return len(texts), next(filter(_ALARMING.search, reversed(texts)), "")
+    introduced = [
+        text for before, text in pairwise(texts) if _INTRODUCTION.fullmatch(before) and _ALARMING.search(before)
+    ]
+    likely = [text for text in introduced if not text.startswith("Traceback")] or list(filter(_ALARMING.search, texts))
+    return len(texts), likely[-1] if likely else ""
 
 
 def _list_mentions(text: str, shown_pods: Collection[str]) -> Iterator[tuple[ObjectId, str]]:

@@ -21,6 +21,8 @@ _AGE_ERROR_SECONDS: Final = 60.0
 """kubectl cuts ages from ten minutes on to whole minutes."""
 _MAX_GANGS: Final = 100
 _MAX_GANG_PODS: Final = 100
+_CLAIM: Final = "PersistentVolumeClaim"
+_UNBOUND: Final = "unbound immediate PersistentVolumeClaims"
 _FROM_EITHER_VIEW: Final = ("is_operator", "is_scheduled", "has_started", "has_status", "memory_limit_bytes")
 
 
@@ -36,8 +38,13 @@ class PastedState:
     operator_memory_limit_bytes: float | None = None
 
 
-def make_snapshot(views: Sequence[PastedObject], events: Sequence[PastedEvent], saved_at: float) -> PastedState:
-    """Return the objects as a list from the API server would show them; without dates, ages count from ``saved_at``."""
+def make_snapshot(
+    views: Sequence[PastedObject], events: Sequence[PastedEvent], saved_at: float, operator_pod: str | None = None
+) -> PastedState:
+    """Return the objects as a list from the API server would show them; without dates, ages count from ``saved_at``.
+
+    ``operator_pod`` is the name of the operator's Pod, if that is not KubeRay's.
+    """
     latest = max(filter(None, _list_dates(views, events)), default=0.0)
     printed = max(_list_print_times(views, events), default=0.0)
     # A second later, so that a statement without a time is not taken for one of the latest date.
@@ -54,7 +61,7 @@ def make_snapshot(views: Sequence[PastedObject], events: Sequence[PastedEvent], 
             snapshot.unrelated.append(change)
             continue
         if change.kind in ("Pod", "Deployment", "ReplicaSet") and (
-            pasted.is_operator or names.is_operator(change.name)
+            pasted.is_operator or names.is_operator(change.name) or change.name == operator_pod
         ):
             change = msgspec.structs.replace(
                 change, kind=OPERATOR_KIND, name=change.name if change.kind == "Pod" else ""
@@ -129,6 +136,7 @@ def _merge(views: Sequence[PastedObject], events: Sequence[PastedEvent], now: fl
         of_group = by_subject.pop(group) if pods else []
         for pod in pods:
             by_subject.setdefault(pod, []).extend(of_group)
+    _give_claim_events_to_pods(by_subject, merged)
     for subject, own in by_subject.items():
         change = make_change(subject)
         pasted = merged.get(subject) or PastedObject(change=change, is_listed=own[0].is_listed, has_status=False)
@@ -138,6 +146,21 @@ def _merge(views: Sequence[PastedObject], events: Sequence[PastedEvent], now: fl
         )
         merged[subject] = pasted.with_fields(statements=statements)
     return merged
+
+
+def _give_claim_events_to_pods(events: dict[ObjectId, list[PastedEvent]], merged: dict[ObjectId, PastedObject]) -> None:
+    """Move the Events of the only claim that has Warnings to the Pods that wait for a claim without naming it."""
+    warned = [subject for subject, own in events.items() if any(event.is_warning for event in own)]
+    claims = [subject for subject in warned if subject.kind == _CLAIM]
+    if len(claims) != 1:
+        return
+    messages = [(subject, event.message) for subject in warned for event in events[subject]]
+    messages += [(subject, stated.message) for subject, view in merged.items() for stated in view.change.statements]
+    waiting = (subject for subject, message in messages if subject.kind == "Pod" and _UNBOUND in message)
+    pods = [pod for pod in dict.fromkeys(waiting) if pod.namespace == claims[0].namespace][:_MAX_GANG_PODS]
+    of_claim = events.pop(claims[0]) if pods else []
+    for pod in pods:
+        events.setdefault(pod, []).extend(of_claim)
 
 
 def _list_gang(subject: ObjectId, merged: dict[ObjectId, PastedObject]) -> list[ObjectId]:

@@ -8,8 +8,9 @@ from msgspec.structs import replace
 from advisor.knowledge.ray_errors import OF_CLIENT
 from advisor.model.inputs.ray_state import RayReason
 from advisor.model.inputs.source_data import ObjectChange
-from advisor.model.reason import ObjectId, Statement, StatementSource
-from advisor.sources.logs.ray.pasted_logs import list_ray_statements
+from advisor.model.reason import ObjectId, ReasonKind, Statement, StatementSource
+from advisor.reasons.matching import match_statement
+from advisor.sources.logs.ray.pasted_logs import BLOCK_END, MAX_LINES, list_ray_statements
 from advisor.sources.pastes import names
 from advisor.sources.pastes.kubectl.parts import make_change
 from advisor.sources.pastes.objects import PastedState
@@ -22,12 +23,26 @@ class RayText(NamedTuple):
     statement: Statement
 
 
-def list_ray_texts(lines: Sequence[tuple[str, ObjectId]], containers: Mapping[ObjectId, str]) -> Iterator[RayText]:
-    """Yield what Ray states in the lines of one file; ``containers`` has the Pods whose logs they may be."""
+def _group_lines(
+    lines: Sequence[tuple[str, ObjectId]], containers: Mapping[ObjectId, str]
+) -> dict[ObjectId, list[str]]:
+    """Return the lines with text of each Pod's log, and all others together."""
     parts: dict[ObjectId, list[str]] = {}
     for line, subject in lines:
-        parts.setdefault(subject if subject in containers else ObjectId("", "", ""), []).append(line)
-    for subject, part in parts.items():
+        if line:
+            parts.setdefault(subject if subject in containers else ObjectId("", "", ""), []).append(line)
+    return parts
+
+
+def count_unsearched_lines(lines: Sequence[tuple[str, ObjectId]], containers: Mapping[ObjectId, str]) -> int:
+    """Return how many lines `list_ray_texts` leaves out, since it reads only the end of each log."""
+    parts = _group_lines(lines, containers).values()
+    return sum(line != BLOCK_END for part in parts for line in part[:-MAX_LINES])
+
+
+def list_ray_texts(lines: Sequence[tuple[str, ObjectId]], containers: Mapping[ObjectId, str]) -> Iterator[RayText]:
+    """Yield what Ray states in the lines of one file; ``containers`` has the Pods whose logs they may be."""
+    for subject, part in _group_lines(lines, containers).items():
         if not names.is_operator(subject.name):
             for statement in list_ray_statements(part, containers.get(subject, ""), is_log=subject in containers):
                 cluster = ObjectId("RayCluster", subject.namespace, names.get_head_cluster(subject.name) or "")
@@ -35,7 +50,7 @@ def list_ray_texts(lines: Sequence[tuple[str, ObjectId]], containers: Mapping[Ob
 
 
 def add_ray_texts(snapshot: PastedState, texts: Sequence[RayText]) -> None:
-    """Add each text to its object; one without a name to the only RayCluster, or the only kind of Pod that exits."""
+    """Add each text to its object; one without a name to the only RayCluster, or the only kind of Pod that fails."""
     changes = snapshot.changes
     for subject, statement in texts:
         is_error = statement.source is StatementSource.CONTAINER_LOG
@@ -43,11 +58,14 @@ def add_ray_texts(snapshot: PastedState, texts: Sequence[RayText]) -> None:
             index
             for index, change in enumerate(changes)
             if change.kind == (subject.kind or "Pod")
-            and (change.name == subject.name or not (subject.name or (is_error and not _may_end(change, statement))))
+            and (
+                change.name == subject.name or not (subject.name or (is_error and not _may_explain(change, statement)))
+            )
         ]
         alike = {(changes[index].namespace, names.get_parent(changes[index].name) or index) for index in own}
         if len(alike if is_error else own) != 1:
-            changes.append(make_change(subject, snapshot.now))
+            node_type = names.get_node_type(subject.name) if subject.kind == "Pod" else None
+            changes.append(make_change(subject, snapshot.now, node_type=node_type))
             own = [-1]
         for index in own:
             added = replace(statement, since=None if statement.since is None else snapshot.now + statement.since)
@@ -56,9 +74,11 @@ def add_ray_texts(snapshot: PastedState, texts: Sequence[RayText]) -> None:
             changes[index] = replace(changes[index], statements=(*changes[index].statements, added))
 
 
-def _may_end(pod: ObjectChange, error: Statement) -> bool:
-    """Whether a Pod exits, and the error may be why."""
-    return _find_exit(pod) is not None and not (pod.node_type and OF_CLIENT.search(error.message))
+def _may_explain(pod: ObjectChange, error: Statement) -> bool:
+    """Whether a Pod exits or fails its probes, and the error may be why."""
+    matches = filter(None, map(match_statement, pod.statements))
+    is_failing = _find_exit(pod) is not None or any(match.kind is ReasonKind.PROBE_FAILS for match in matches)
+    return is_failing and not (pod.node_type and OF_CLIENT.search(error.message))
 
 
 def _find_exit(pod: ObjectChange, container: str = "") -> Statement | None:

@@ -12,19 +12,22 @@ from advisor.errors import InputFormatError
 from advisor.model.formatting import format_names
 from advisor.model.inputs.facts import Facts, ProcessFacts
 from advisor.model.inputs.source_data import ReadNote
-from advisor.model.reason import RAY_KINDS, Reason, ReasonKind
+from advisor.model.reason import RAY_KINDS, ObjectId, Reason, ReasonKind, Statement
 from advisor.reasons import pasted
+from advisor.reasons.explanation import reword_for_other_operator
 from advisor.reasons.judge import Judge
 from advisor.reasons.matching import explain_harmless, match_statement
 from advisor.signals.objects.bug_signs import Signs, find_known_bugs, list_object_signs
 from advisor.sources.logs.log_envelope import LOG_LIMIT, EnvelopeRemover, is_newest_first, oldest_first
 from advisor.sources.logs.log_excerpt import LogExcerpt, summarise_log
+from advisor.sources.logs.ray.log_lines import quote_line
+from advisor.sources.logs.ray.pasted_logs import MAX_LINES
 from advisor.sources.pastes.kubectl.blocks import KubectlOutput
 from advisor.sources.pastes.log_errors import ROUTINE, LogErrors
 from advisor.sources.pastes.log_lines import is_other_program
 from advisor.sources.pastes.loose_messages import add_loose_messages, describe_unread, list_loose_messages
 from advisor.sources.pastes.objects import PastedState, make_snapshot
-from advisor.sources.pastes.ray_texts import RayText, add_ray_texts, list_ray_texts
+from advisor.sources.pastes.ray_texts import RayText, add_ray_texts, count_unsearched_lines, list_ray_texts
 from advisor.sources.pastes.reason_times import add_logged_times, add_stated_times
 from advisor.sources.pastes.splitter import FIRST_BYTES, LAST_BYTES, Splitter
 from advisor.sources.pastes.text import clean_line
@@ -47,6 +50,11 @@ _YOUNG_JOB: Final = (
 )
 _OTHER_PROGRAM: Final = "by its stack, an error of another program than the operator"
 _MAX_NAMED: Final = 3
+_ABOUT_RAY: Final = re.compile(r"(?<![a-z])(?:[Kk]ube)?[Rr]ay|RAY_|-(?:head|worker)-[a-z0-9]{5}\b")
+_ASK_FOR_MORE: Final = (
+    "give it with the output of `kubectl describe rayclusters,rayjobs,rayservices,pods` and `kubectl logs` of the "
+    "Pod that fails, which say who reports it and about what"
+)
 _DATED: Final = re.compile(rf"({STAMP})|\b(1\d{{9}}\.\d+|1\.\d+e\+09)".encode())
 _MAX_TIME: Final = 1e10
 
@@ -60,6 +68,16 @@ class Pasted(NamedTuple):
     log_lines: int
     all_clear: str  # what to say if there is no reason
     signs: Signs
+    other_operator: ObjectId | None = None  # the Pod or Deployment of the log, if nothing in the texts is about Ray
+
+
+class _Harmless(NamedTuple):
+    """Lines of one file that are no fault by themselves."""
+
+    where: str
+    meaning: str
+    first_text: str
+    line_count: int
 
 
 class PasteReader:
@@ -75,7 +93,10 @@ class PasteReader:
         self._last_lines: list[str] = []  # of each file, as one text
         self._saved_at = 0.0
         self._log_lines = 0
-        self._has_harmless = self._has_errors = False
+        self._harmless: list[_Harmless] = []
+        self._explaining: list[Statement] = []
+        self._logged_pod: ObjectId | None = None
+        self._has_errors = False
 
     def read(self, path: Path) -> LogExcerpt:
         """Read a file, and return the figures of its log.
@@ -105,25 +126,21 @@ class PasteReader:
         is_known = (
             errors.entries or has_objects or excerpt.facts != Facts() or find_known_bugs({"": self._last_lines[-1]})
         )
+        cuts = list(_describe_cuts(splitter.lines_left_out, count_unsearched_lines(others, output.containers)))
         if not (is_known or any(list_loose_messages(others, 0.0))):
-            if any(line.startswith("No resources found") for line, _ in others):
-                hint = "if Pods are missing, give `kubectl describe rayjobs,rayservices,rayclusters`"
-                raise InputFormatError("only says that kubectl found nothing", where=str(path), hint=hint)
-            count = describe_unread(others)[0]
-            unread = f": its {'line was' if count == 1 else f'{count:,} lines were'} not understood" if count else ""
-            raise InputFormatError(
-                f"is in no form that can be analysed{unread}" if any(map(bytes.strip, head)) else "has no text",
-                where=str(path),
-                hint="`kuberay-advisor docs analyze` lists the inputs",
-            )
+            raise _make_refusal(path, others, cuts, has_text=any(map(bytes.strip, head)))
         reasons = pasted.judge_log(tracker, errors.end, is_excerpt=errors.entries <= _MAX_EXCERPT_ENTRIES)
-        messages = [reader.problem, *_describe_log(errors, reasons, splitter.lines_left_out)]
+        messages = [reader.problem, *_describe_passed_error(errors, reasons), *cuts]
         if is_other_program(self._last_lines[-1]):
             messages += [f"{_OTHER_PROGRAM}: {_quote(reason.message)}" for reason in reasons if reason.is_operator]
             reasons = tuple(reason for reason in reasons if not reason.is_operator)
         self._reasons += add_logged_times(reasons, is_dated=errors.has_dates)
         self._log_lines += errors.entries
-        self._has_harmless |= bool(errors.harmless)
+        is_held = any(reason.is_ongoing for reason in reasons)  # then a routine line may be the reason by now
+        harmless = (_Harmless(path.name, meaning, *lines) for meaning, lines in errors.harmless.items())
+        self._harmless += [lines for lines in harmless if not (is_held and lines.meaning == ROUTINE)]
+        self._explaining += errors.explaining.values()
+        self._logged_pod = splitter.logged_pod or self._logged_pod
         self._has_errors |= bool(errors.last_error)
         self._names += [path.name] if has_objects else []
         self._unread_names += [path.name] if describe_unread(others)[0] else []
@@ -132,7 +149,9 @@ class PasteReader:
 
     def finish(self) -> Pasted:
         """Return what the files state."""
-        snapshot = make_snapshot(self._output.objects, self._output.events, self._saved_at)
+        is_about_ray = any(map(_ABOUT_RAY.search, self._last_lines))
+        other = None if is_about_ray else self._logged_pod
+        snapshot = make_snapshot(self._output.objects, self._output.events, self._saved_at, other and other.name)
         add_loose_messages(snapshot.changes, self._output.other_lines)
         add_ray_texts(snapshot, self._ray_texts)
         reasons = [*self._reasons, *_judge(snapshot)]
@@ -140,7 +159,9 @@ class PasteReader:
             pods = {view.subject.name for view in self._output.objects if view.subject.kind == "Pod"}
             loose = list(list_loose_messages(self._output.other_lines, snapshot.now, pods))
             reasons += _judge(PastedState(snapshot.now, changes=loose))
-        joined = pasted.join_reasons(reasons)
+        joined = tuple(pasted.add_logged_cause(reason, self._explaining) for reason in pasted.join_reasons(reasons))
+        if not is_about_ray:
+            joined = tuple(reword_for_other_operator(own, other) if own.is_operator else own for own in joined)
         where = format_names(self._names, _MAX_NAMED) if self._names else ""
         notes = [ReadNote(where=where, message=message) for message in _describe_objects(snapshot, joined)]
         is_killed = any(reason.kind is ReasonKind.OPERATOR_OOM_KILLED for reason in joined)
@@ -159,7 +180,7 @@ class PasteReader:
                     where=format_names(self._unread_names, _MAX_NAMED), message=f"{counted} not understood{example}"
                 ),
             )
-        is_harmless = self._has_harmless and not self._has_errors and not alarming
+        is_harmless = bool(self._harmless) and not self._has_errors and not alarming
         all_clear = "The errors in the input are harmless" if is_harmless else "No cause was recognised in the input"
         if any(stated.reason == "AppFailed" for change in snapshot.changes for stated in change.statements):
             all_clear = "A job was submitted, and failed within Ray; its output says why"
@@ -167,7 +188,26 @@ class PasteReader:
         if views and not joined and all(view.subject.kind in RAY_KINDS and not view.has_status for view in views):
             all_clear = "The manifest has no status, and apart from a few contradictions its spec is not checked"
             notes.insert(0, ReadNote(where=where, message=_CHECK_MANIFEST))
-        return Pasted(joined, (*self._notes, *notes), facts, self._log_lines, all_clear, signs)
+        notes = [*_describe_harmless(self._harmless, joined), *self._notes, *notes]
+        return Pasted(joined, tuple(notes), facts, self._log_lines, all_clear, signs, other)
+
+
+def _make_refusal(
+    path: Path, lines: Sequence[tuple[str, ObjectId]], cuts: Sequence[str], *, has_text: bool
+) -> InputFormatError:
+    """Return the error for a file of which nothing is known; it quotes what may be an error, and says what was cut."""
+    if any(line.startswith("No resources found") for line, _ in lines):
+        hint = "if Pods are missing, give `kubectl describe rayjobs,rayservices,rayclusters`"
+        return InputFormatError("only says that kubectl found nothing", where=str(path), hint=hint)
+    count, error = describe_unread(lines)
+    hint = "`kuberay-advisor docs analyze` lists the inputs"
+    message = "is in no form that can be analysed" if has_text else "has no text"
+    if count:
+        message += f": its {'line was' if count == 1 else f'{count:,} lines were'} not understood"
+    if error:
+        message += f"{':' if count == 1 else ', such as'} {_quote(error)}"
+        hint = f"if that is the error, {_ASK_FOR_MORE}; {hint}"
+    return InputFormatError("; ".join((message, *cuts)), where=str(path), hint=hint)
 
 
 def _keep(lines: Iterable[bytes], kept: deque[bytes]) -> Iterator[bytes]:
@@ -192,20 +232,30 @@ def _find_first_time(lines: Iterable[bytes]) -> float | None:
 
 
 def _quote(text: str) -> str:
-    return f'"{text}"' if len(text) <= _MAX_QUOTED_CHARACTERS else f'"{text[:_MAX_QUOTED_CHARACTERS]}..."'
+    return f'"{quote_line(text, _MAX_QUOTED_CHARACTERS)}"'
 
 
-def _describe_log(errors: LogErrors, reasons: Sequence[Reason], lines_left_out: int) -> Iterator[str]:
-    is_held = any(reason.is_ongoing for reason in reasons)
-    for meaning, (text, count) in errors.harmless.items():
-        if meaning == ROUTINE and is_held:  # it may be the reason by now
-            continue
-        yield f"harmless, {meaning}: {_quote(text)}" + (f" and {count - 1:,} more" if count > 1 else "")
+def _describe_harmless(harmless: Sequence[_Harmless], reasons: Sequence[Reason]) -> Iterator[ReadNote]:
+    """Yield a note for the lines that no reason quotes; beside a fault of unknown cause, none is surely harmless."""
+    ongoing = [reason for reason in reasons if reason.is_ongoing]
+    verdict = "usually harmless" if ongoing and pasted.lacks_cause(ongoing) else "harmless"
+    for where, meaning, text, count in harmless:
+        if not any(text in reason.message for reason in reasons):
+            more = f" and {count - 1:,} more" if count > 1 else ""
+            yield ReadNote(where=where, message=f"{verdict}, {meaning}: {_quote(text)}{more}")
+
+
+def _describe_passed_error(errors: LogErrors, reasons: Sequence[Reason]) -> Iterator[str]:
     if errors.last_error and not reasons:
         yield f"an error that did not last longer than in a healthy start: {_quote(errors.last_error)}"
+
+
+def _describe_cuts(lines_left_out: int, unsearched_lines: int) -> Iterator[str]:
     if lines_left_out:
         sizes = f"the first {FIRST_BYTES / 1e6:g} MB and the last {LAST_BYTES / 1e6:g} MB"
         yield f"{lines_left_out:,} lines were not read, only {sizes}; give fewer objects, or the end of a log"
+    if unsearched_lines:
+        yield f"Ray's errors were searched in only the last {MAX_LINES:,} lines, not in {unsearched_lines:,} before"
 
 
 def _describe_objects(snapshot: PastedState, reasons: Sequence[Reason]) -> Iterator[str]:

@@ -6,6 +6,8 @@ from collections import deque
 from collections.abc import Iterable, Iterator
 from typing import Final
 
+from advisor.model.reason import ObjectId
+from advisor.sources.logs.ray.long_lines import split_redrawn_line
 from advisor.sources.pastes import names
 from advisor.sources.pastes.kubectl.blocks import KubectlOutput, is_output_start
 from advisor.sources.pastes.kubectl.events import split_rows
@@ -19,6 +21,7 @@ from advisor.sources.pastes.text import (
     parse_command,
     split_pod_prefix,
 )
+from advisor.sources.text.masking import mask_secrets
 
 _WHOLE_ENTRY: Final = b'{"level":'
 _UNCHANGED_ENTRY: Final = re.compile(rb'\S+ std(?:out|err) [PF] |[\d:.TZe+-]+\tINFO\t[\w.-]+\t[^\t]+\t\{".*\}$')
@@ -44,6 +47,7 @@ class Splitter:
 
     def __init__(self, output: KubectlOutput) -> None:
         self.lines_left_out = 0
+        self.logged_pod: ObjectId | None = None  # that the last command before an entry names
         self._output = output
         self._command = Command()
         self._block: list[str] = []
@@ -58,6 +62,7 @@ class Splitter:
             if (line.startswith(_WHOLE_ENTRY) and line.endswith(b"}")) or _UNCHANGED_ENTRY.match(line):
                 if self._pieces:
                     yield self._end_entry()
+                self._note_logged_pod()
                 yield line
             elif self._text_bytes < FIRST_BYTES or _ENTRY.search(line):
                 yield from self._add_line(line)
@@ -74,7 +79,14 @@ class Splitter:
         yield from self._end_block()
 
     def _add_line(self, raw: bytes) -> Iterator[bytes]:
-        logged, line = split_pod_prefix(clean_line(raw))
+        if b"\r" not in raw.rstrip():
+            yield from self._add_cleaned(clean_line(raw))
+            return
+        for part in split_redrawn_line(raw.decode("utf-8", "replace")):
+            yield from self._add_cleaned(clean_line(part.encode()))
+
+    def _add_cleaned(self, cleaned: str) -> Iterator[bytes]:
+        logged, line = split_pod_prefix(cleaned)
         if logged is not None and logged[3:] != self._command[3:]:
             yield from self._end_block()
             self._command = logged._replace(namespace=self._command.namespace)
@@ -95,6 +107,7 @@ class Splitter:
         self._is_after_entry = is_start or (self._is_after_entry and not line.strip())
         if is_start:
             self._pieces = [line]
+            self._note_logged_pod()
         elif is_fence(line):
             is_log = self._is_fenced and self._command.verb == "logs" and any(self._block)
             has_output, self._is_fenced = is_log or any(map(is_output_start, self._block)), not self._is_fenced
@@ -105,8 +118,13 @@ class Splitter:
             self._command = command
             self._output.note_topic(line)
         else:
-            self._block.append(line if line.startswith(("{", "[")) else line[:_MAX_LINE_CHARACTERS].rstrip())
+            self._block.append(line if line.startswith(("{", "[")) else _cut_middle(line).rstrip())
             self._text_bytes += len(line) + 1
+
+    def _note_logged_pod(self) -> None:
+        command = self._command
+        if command.verb == "logs" and command.name:
+            self.logged_pod = ObjectId(command.kind, command.namespace, command.name)
 
     def _is_ray_log(self) -> bool:
         return self._command.verb == "logs" and names.get_node_type(self._command.name) is not None
@@ -136,6 +154,14 @@ class Splitter:
         block, self._block = self._block, []
         for entry in self._output.read_block(block, self._command):
             yield normalise(entry) if isinstance(entry, str) else json.dumps(entry).encode()
+
+
+def _cut_middle(line: str) -> str:
+    half = _MAX_LINE_CHARACTERS // 2
+    if len(line) <= _MAX_LINE_CHARACTERS:
+        return line
+    line = mask_secrets(line)  # a cut may part a value from its name
+    return line if len(line) <= _MAX_LINE_CHARACTERS else f"{line[:half]} [...] {line[-half:]}"
 
 
 def _split_line(line: str) -> list[str]:

@@ -542,11 +542,12 @@ groups:
           next_step: |-
             {{ if eq $labels.reason "rbac-denied" }}The operator's service account lacks an RBAC rule. Add the rule that the message names to the operator's role. If its chart is older than its image, upgrade the chart first.
             {{- else if eq $labels.reason "crd-missing" }}A CustomResourceDefinition is missing or too old. Apply the CRDs of the operator's version; `helm upgrade` does not update them.
-            {{- else if eq $labels.reason "operator-panic" }}The operator's code panics. Look for the panic in KubeRay's issues, and upgrade to a release with the fix; until then change or delete the object that causes it.
+            {{- else if eq $labels.reason "operator-panic" }}The operator's code panics. Look for the panic in the operator's issues, and upgrade to a release with the fix; until then change or delete the object that causes it.
             {{- else if eq $labels.reason "operator-oom-killed" }}It is killed for exceeding its memory limit. Raise the operator's memory limit.
             {{- else if eq $labels.reason "operator-crashes" }}Its container exits. Read the end of the last container's log: it usually says why.
             {{- else if eq $labels.reason "lease-lost" }}It loses its leader lease and exits. Find out why it could not renew the lease in time: a slow or unreachable API server, or its CPU limit.
-            {{- else if eq $labels.reason "api-unreachable" }}Requests do not reach the API server, or are not authenticated. Check the API server's health, and the network policies and token of the operator's Pod.
+            {{- else if eq $labels.reason "api-unreachable" }}Requests to the API server fail. Check the API server's health, and the network policies and token of the operator's Pod.
+            {{- else if eq $labels.reason "client-limited" }}The operator's own rate limit (QPS) refuses a request, which would wait beyond its deadline. Raise QPS and burst. If it is the renewal of the lease, the operator exits when that fails for long.
             {{- else if eq $labels.reason "quota-exceeded" }}A ResourceQuota refuses what the operator creates. Raise the quota, free some of it, or change the resources in the Pod template as the message says.
             {{- else if eq $labels.reason "admission-denied" }}An admission check refuses what the operator writes. Change the object as the message demands, or exempt it from the check.
             {{- else if eq $labels.reason "webhook-unreachable" }}The API server's call to an admission webhook fails. Bring the webhook's server back, or delete its configuration if it was uninstalled.
@@ -554,7 +555,7 @@ groups:
             {{- else if eq $labels.reason "dashboard-unreachable" }}The operator cannot reach Ray's dashboard. Check that the dashboard runs, and that network policies let the operator reach its port (usually 8265).
             {{- else if eq $labels.reason "dashboard-rejects" }}Ray's dashboard answers with an error. Correct what the answer names. A 404 for Serve means that the image lacks ray[serve], or that its Ray does not fit this KubeRay.
             {{- else if eq $labels.reason "serve-deploy-failed" }}A Serve application fails to deploy. Correct the application's code, import path or runtime environment as the message says.
-            {{- else if eq $labels.reason "unschedulable" }}No node fits a Pod. Add nodes that fit, or change the requests, node selector or tolerations in the Pod template.
+            {{- else if eq $labels.reason "unschedulable" }}No node fits a Pod. Add nodes that fit, or wait if their pool is only full; otherwise change the requests, node selector or tolerations in the Pod template.
             {{- else if eq $labels.reason "finalizer-stays" }}A finalizer delays the deletion. Find out why the finalizer's controller does not finish; remove the finalizer by hand only if its clean-up is not needed.
             {{- else if eq $labels.reason "cluster-not-ready" }}Not ready, and what was read does not say why. Look at the Pods of its RayCluster and at their Events.
             {{- else if eq $labels.reason "image-pull-failed" }}An image cannot be pulled. Correct the image; if it is right, add an imagePullSecret or let the node reach the registry.

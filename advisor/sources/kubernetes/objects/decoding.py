@@ -39,6 +39,7 @@ from advisor.sources.text.masking import mask_secrets
 
 _DIGEST_BYTES = 8
 _MAX_UNKNOWN = 5
+_DEFAULT_SCHEDULER = "default-scheduler"
 _FINAL_HEAD_ANNOTATION = "ray.io/disable-provisioned-head-restart"
 _NOTHING: Mapping[str, str] = MappingProxyType({})
 _TYPES = {"ADDED": EventType.ADDED, "MODIFIED": EventType.MODIFIED, "DELETED": EventType.DELETED}
@@ -104,6 +105,8 @@ class _Gate(msgspec.Struct):
 
 class _PodSpec(msgspec.Struct, rename="camel"):
     scheduling_gates: list[_Gate] | None = None
+    scheduler_name: str | None = None
+    node_name: str | None = None
 
 
 class _Pod(msgspec.Struct):
@@ -344,7 +347,7 @@ def _list_statements(item: _RayObject | _Pod | _Other, writers: tuple[Writer, ..
                 since = to_timestamp(metadata.creation_timestamp)
                 yield Statement(source=StatementSource.GATE, reason="SchedulingGated", message=gates, since=since)
             else:
-                yield from map(_share_message, pod.list_statements())
+                yield from map(_share_message, (*_list_ignoring_scheduler(item, pod), *pod.list_statements()))
         case _RayObject(status=RayStatus() as ray):
             last_write = max((writer.time for writer in writers), default=to_timestamp(metadata.creation_timestamp))
             yield from ray.list_statements(metadata.labels or {}, last_write)
@@ -354,6 +357,16 @@ def _list_statements(item: _RayObject | _Pod | _Other, writers: tuple[Writer, ..
                 yield Statement(source=StatementSource.STATUS, reason="Deactivated", message="spec.active is false")
         case _KubeEvent():
             yield item.as_statement()
+
+
+def _list_ignoring_scheduler(pod: _Pod, status: PodStatus) -> Iterator[Statement]:
+    """Yield the scheduler that a Pod names, if that has neither bound the Pod nor given it a condition."""
+    spec = pod.spec or _PodSpec()
+    is_untouched = status.phase == "Pending" and not status.conditions and not spec.node_name
+    if is_untouched and spec.scheduler_name and spec.scheduler_name != _DEFAULT_SCHEDULER:
+        message = cut_message(f"no node is assigned; spec.schedulerName is {spec.scheduler_name}")
+        since = to_timestamp(pod.metadata.creation_timestamp)
+        yield Statement(source=StatementSource.STATUS, reason="Pending", message=message, since=since)
 
 
 def _list_spec_statements(item: _RayObject | _Pod | _Other, kind: str, writers: tuple[Writer, ...]) -> list[Statement]:

@@ -105,11 +105,14 @@ class _ContainerStatus(msgspec.Struct, rename="camel"):
     state: _State | None = None
     last_state: _State | None = None
     restart_count: int = 0
+    ready: bool = False
 
-    def as_statement(self, unready_since: float | None) -> Statement | None:
-        """Return why the container waits and how it last failed; None if neither is stated."""
+    def as_statement(self, unready_since: float | None, *, is_awaited: bool) -> Statement | None:
+        """Return why the container waits and how it last failed, or that the Pod waits for its end; else None."""
         state = self.state or _State()
-        if state.running and self.name == _WAITS_FOR_HEAD:
+        # A sidecar is an init container that gets ready instead of ending.
+        is_first_run = is_awaited and not self.ready and not self.restart_count
+        if state.running and (is_first_run or self.name == _WAITS_FOR_HEAD):
             since = to_timestamp(state.running.started_at)
             return Statement(source=StatementSource.CONTAINER, about=self.name, reason="Running", since=since)
         waiting = state.waiting if state.waiting and state.waiting.reason not in _USUAL_WAITS else None
@@ -179,9 +182,11 @@ class PodStatus(_Conditions, rename="camel"):
         yield from self.list_conditions(_POD_CONDITIONS)
         if unready is not None and unready.reason == "ReadinessGatesNotReady":
             yield unready.as_statement()
-        for container in (*(self.init_container_statuses or ()), *(self.container_statuses or ())):
-            if (statement := container.as_statement(since)) is not None:
-                yield statement
+        is_initialising = self.get_condition("Initialized", "False") is not None
+        for container in self.init_container_statuses or ():
+            yield from filter(None, [container.as_statement(since, is_awaited=is_initialising)])
+        for container in self.container_statuses or ():
+            yield from filter(None, [container.as_statement(since, is_awaited=False)])
 
 
 def _list_starts(statuses: list[_ContainerStatus] | None) -> Iterable[float | None]:

@@ -2,12 +2,12 @@
 
 import re
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from typing import Final
 
 from msgspec import structs
 
-from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, Statement
+from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, ReasonKind, Statement
 from advisor.reasons.component import Stage
 from advisor.reasons.matching import is_notable, match_statement
 from advisor.sources.kubernetes.kinds import ObservedObject, get_cluster_key
@@ -81,6 +81,21 @@ class WarningEvents(EventReceiver):
             if len(self._statements) > 2 * _MAX_OBJECTS:  # a Pod's Event has two subjects
                 del self._statements[next(iter(self._statements))]
         return statement not in known
+
+
+def list_claim_events(
+    pod: ObservedObject, claims: Collection[str], events: Iterable[ObservedObject]
+) -> Iterator[Statement]:
+    """Yield the Warning Events of a pending Pod's claims, unless the Pod states that it waits for something else."""
+    if not claims or pod.phase != "Pending":
+        return
+    matches = filter(None, map(match_statement, pod.statements))
+    if any(match.kind is not ReasonKind.VOLUME_FAILED for match in matches):
+        return
+    for event in events:
+        (involved,), (statement,) = event.owners, event.statements
+        if involved.kind == "PersistentVolumeClaim" and involved.name in claims and not statement.is_normal:
+            yield structs.replace(statement, subject=f"{involved.kind}/{involved.name}")
 
 
 def _is_same(one: Statement, other: Statement) -> bool:

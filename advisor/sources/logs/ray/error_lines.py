@@ -10,7 +10,7 @@ from functools import lru_cache
 from itertools import takewhile
 from typing import Final
 
-from advisor.knowledge.ray_errors import ANY_KNOWN
+from advisor.knowledge.ray_errors import ANY_KNOWN, DISTINCT
 from advisor.sources.logs.ray.log_lines import MAX_QUOTED_CHARACTERS, LogLine, parse_lines, quote_line
 from advisor.sources.text.masking import mask_secrets
 
@@ -68,6 +68,7 @@ _DETAIL: Final = re.compile(
 )
 _VERSION: Final = re.compile(r"(?:Ray|Python): \d|This process on .{0,80} was started with:")
 _NETWORK_ERROR: Final = re.compile(r"WARNING: Retrying .*? after connection broken by '?(.*)")
+_ADDRESSED: Final = re.compile(r"\bat (?:address:? )?\S+:\d{2,5}\b")
 _WEAK_ERROR: Final = re.compile(r"(?i:error|fatal|panic)\b|.{0,200}(?:Permission denied|No such file|not found$)")
 _NO_ERROR: Final = re.compile(
     r"\W*$|Remaining processes will be killed|----- (?:BEGIN|END)|.{0,40}ulimit: |Error: No available node types|"
@@ -109,8 +110,10 @@ def _find_last_error(lines: Sequence[LogLine], *, has_failed: bool) -> list[LogL
         found.append(cause)
     if ended is not None and (not found or "subprocesses" in lines[ended].text):
         found.append(ended)
-    if not found and has_failed:
-        weak = _find_last(lines, lambda index: lines[index].level == "E" or bool(_WEAK_ERROR.match(lines[index].text)))
+    if not found:
+        weak = _find_last(lines, lambda index: _is_known_failure(lines[index]))
+        if weak is None and has_failed:
+            weak = _find_last(lines, lambda index: _calls_itself_error(lines[index]))
         found = [] if weak is None else [weak]
     quoted = {
         quote_line(_CHECK_PREAMBLE.sub("", line.text)): line
@@ -165,6 +168,15 @@ def _drop_ignored(lines: Sequence[LogLine]) -> list[LogLine]:
     return kept
 
 
+def _is_known_failure(line: LogLine) -> bool:
+    """Whether Ray logs a known failure as a warning or an error, without an exception."""
+    return line.level in ("W", "E") and DISTINCT.search(line.text) is not None
+
+
+def _calls_itself_error(line: LogLine) -> bool:
+    return line.level == "E" or _WEAK_ERROR.match(line.text) is not None
+
+
 def _is_start(text: str) -> bool:
     return bool(_EXCEPTION.match(text) or _STATED_ERROR.match(text))
 
@@ -193,6 +205,11 @@ def _complete(lines: Sequence[LogLine], index: int) -> list[LogLine]:
         before = lines[max(0, index - 3) : index]
         causes = [other._replace(text=match[1]) for other in before if (match := _NETWORK_ERROR.match(other.text))]
         return [*causes[-1:], line]
+    if _NATIVE_ERROR.search(line.text) and not _ADDRESSED.search(line.text):
+        # Ray gives up on a connection a few lines after it has logged where it went.
+        known = (other for other in lines[max(0, index - 3) : index] if ANY_KNOWN.search(other.text))
+        if attempts := [other for other in known if _ADDRESSED.search(other.text)]:
+            return [attempts[-1], line]
     details = [other for other in following if _DETAIL.match(other.text)][:2]
     if _EXIT.match(line.text):
         return [line._replace(text=" ".join(other.text for other in (line, *details)))]

@@ -12,10 +12,11 @@ from advisor.model.reason import Statement, StatementSource
 from advisor.sources.logs.ray.autoscaler_state import list_autoscaler_statements
 from advisor.sources.logs.ray.error_lines import FRAME, find_error, list_open_lines
 from advisor.sources.logs.ray.log_lines import LogLine, parse_lines, quote_line
+from advisor.sources.logs.ray.repeated_lines import find_repeated_failure, list_repeated_lines
 
 BLOCK_END: Final = "\f"
 """The line between two blocks of a paste, which may be the logs of different programs."""
-_MAX_LINES: Final = 5000
+MAX_LINES: Final = 5000
 _MAX_SEARCHED_CHARACTERS: Final = 2000
 _RAY: Final = re.compile(
     r"\b(?:(?i:(?:kube)?ray(?:let|job|cluster|service)?)|GCS|gcs_server|[Aa]utoscaler|JobSupervisor|runtime_env)\b"
@@ -43,7 +44,7 @@ def list_ray_statements(lines: Sequence[str], container: str = "", *, is_log: bo
 
     Ray's times have no zone, so ``since`` is in seconds after the statement was last made: 0 or less.
     """
-    lines = lines[-_MAX_LINES:]
+    lines = lines[-MAX_LINES:]
     blocks = [parse_lines(block) for block in _split_blocks(lines)]
     parsed = [line for block in blocks for line in block]
     stated = {statement.reason: statement for statement in list_autoscaler_statements(parsed)}
@@ -68,9 +69,15 @@ def list_ray_statements(lines: Sequence[str], container: str = "", *, is_log: bo
             )
     shown = [line for line in list_open_lines(parsed) if is_ray and FRAME.match(line.text)] or own
     if not statements and (shown or RayReason.STATUS in stated):
-        last = "(no resource demands)" if RayReason.STATUS in stated else quote_line(shown[-1].text)
+        last = "(no resource demands)" if RayReason.STATUS in stated else _describe_end(shown)
         statements.append(Statement(source=StatementSource.RAY, reason=RayReason.STATUS.value, message=last))
     return statements
+
+
+def _describe_end(lines: Sequence[LogLine]) -> str:
+    """Return the line that a log keeps repeating, or else its last."""
+    repeated = list_repeated_lines(lines)
+    return f"{repeated[-1].text} ({repeated[-1].times} times)" if repeated else quote_line(lines[-1].text)
 
 
 def _split_blocks(lines: Sequence[str]) -> list[list[str]]:
@@ -87,7 +94,7 @@ def _split_blocks(lines: Sequence[str]) -> list[list[str]]:
 
 
 def _list_errors(blocks: Sequence[Sequence[LogLine]], *, is_ray: bool, has_waits: bool) -> Iterator[str]:
-    """Yield each block's error: first as a log states it, then as other text quotes it, then any of Ray's level."""
+    """Yield each block's error: as a log states it, as other text quotes it, any of Ray's level, a repeated one."""
     blocks = [[line for line in block if line.level or not _is_hearsay(line.text)] for block in reversed(blocks)]
     stated = [find_error(block) if is_ray else [] for block in blocks]
     yield from ("\n".join(line.text for line in errors) for errors in stated)
@@ -96,6 +103,7 @@ def _list_errors(blocks: Sequence[Sequence[LogLine]], *, is_ray: bool, has_waits
         yield max(filter(None, quotes), key=lambda quote: len(quote) if ANY_KNOWN.search(quote) else 0, default="")
     for block in () if has_waits else blocks:
         yield "\n".join(line.text for line in find_error([line for line in block if line.level], has_failed=True))
+    yield from map(find_repeated_failure, blocks if is_ray and not has_waits else ())
 
 
 def _is_hearsay(text: str) -> bool:

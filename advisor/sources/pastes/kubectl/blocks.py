@@ -11,6 +11,7 @@ from advisor.sources.pastes.kubectl import describe, events, pod_rows, tables
 from advisor.sources.pastes.kubectl.documents import find_documents
 from advisor.sources.pastes.kubectl.manifests import read_tree
 from advisor.sources.pastes.kubectl.parts import PastedEvent, PastedObject
+from advisor.sources.pastes.log_lines import is_entry, rename_fields
 from advisor.sources.pastes.text import Command, join_wrapped
 from advisor.sources.text.masking import mask_lines
 
@@ -177,7 +178,7 @@ def _list_log_entries(tree: Any) -> Iterator[str | dict[str, Any]]:
             yield from _list_log_entries(item)
     elif isinstance(tree, dict):
         entry = tree.get("jsonPayload", tree)
-        if isinstance(entry, dict) and "msg" in entry:
-            yield {"level": str(tree.get("severity", "")).lower(), "ts": tree.get("timestamp"), **entry}
+        if isinstance(entry, dict) and is_entry(entry):
+            yield {"level": str(tree.get("severity", "")).lower(), "ts": tree.get("timestamp"), **rename_fields(entry)}
         else:
             yield from (tree[field] for field in _TEXT_FIELDS if isinstance(tree.get(field), str))

@@ -28,8 +28,8 @@ def list_event_statements(events: Sequence[PastedEvent], pasted: PastedObject, n
     started = next((event for event in reversed(ordered) if event.reason == "Started"), None)
     for event in reversed(ordered):
         statement, (kind, _, name) = _make_statement(event, started), event.subject
-        is_of_group = kind == "PodGroup" and pasted.change.kind == "Pod"
-        yield structs.replace(statement, subject=f"{kind}/{name}") if is_of_group else statement
+        is_of_other = kind in ("PodGroup", "PersistentVolumeClaim") and pasted.change.kind == "Pod"
+        yield structs.replace(statement, subject=f"{kind}/{name}") if is_of_other else statement
 
 
 def _get_time(event: PastedEvent) -> float:
