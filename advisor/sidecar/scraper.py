@@ -78,6 +78,7 @@ _START = "process_start_time_seconds"
 _CPU = "process_cpu_seconds_total"
 _WORKERS = "controller_runtime_max_concurrent_reconciles"
 _START_TOLERANCE_SECONDS = 1.0
+_MAX_PORT = 65_535
 _FIRST_LIST_SECONDS, _LIST_CHECK_SECONDS = 5.0, 0.1
 """How long the first scrape waits for the list of Pods, and how often it checks."""
 _FIRST_NARROW_SCRAPES = 2
@@ -190,6 +191,8 @@ class Scraper:
         self.failed = 0
         self.seconds = 0.0
         self.error = ""
+        self.led_at: float | None = None
+        """Unix time of the last scrape at which the operator led."""
 
     @property
     def interval_seconds(self) -> float:
@@ -236,6 +239,8 @@ class Scraper:
             self._wide_due = began + result.cpu_seconds / _WIDE_CORES
         self.ok += 1
         self._last_time = result.time
+        if result.is_leader:
+            self.led_at = result.time
         self._notify(result.time, result.exposition)
 
     def _scrape_pods(self, selection: Selection) -> _ScrapeResult:
@@ -292,8 +297,4 @@ class Scraper:
 def _make_pod_endpoint(pattern: Endpoint, replica: Replica) -> Endpoint | None:
     """Return an endpoint at a Pod's address, and at its own port if it names one; None without an address."""
     address, port = replica.process.address, replica.process.metrics_port or pattern.port
-    host = f"[{address}]" if ":" in address else address
-    try:
-        return Endpoint.parse(f"{pattern.scheme}://{host}:{port}{pattern.path}") if address else None
-    except ValueError:
-        return None
+    return replace(pattern, port=port).with_address(address) if address and port <= _MAX_PORT else None

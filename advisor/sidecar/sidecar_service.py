@@ -85,6 +85,7 @@ class Sidecar:
             is_ready=lambda: self._log_missing_seconds() == 0.0,
             problem=self._explain_missing_log,
             list_unreadable=lambda: list(self._explain_unreadable_inputs()),
+            led_at=lambda: self._scraper.led_at,
             list_requests=lambda since: self._data.requests.list_recent(self._life.clock.wall(), since),
         )
 

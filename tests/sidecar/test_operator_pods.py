@@ -1,6 +1,7 @@
 """The watcher scrapes the operator's Pods, follows the leader, and reads their settings."""
 
 import json
+import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
@@ -8,10 +9,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from prometheus_client import CollectorRegistry
 
 from advisor.analysis.inputs.loading import load_source
 from advisor.model.inputs.source_data import Setup
 from advisor.sidecar.embedded.operator_pods import OperatorPods
+from advisor.sidecar.export.server import HeldData, ServedData, Server
 from advisor.sidecar.scraper import Scraper
 from advisor.signals.samples.series_names import SELECTION
 from advisor.signals.settings import get_known_values
@@ -19,8 +22,10 @@ from advisor.simulator.queueing.informer import Change, ChangeType
 from advisor.sources.kubernetes.kinds import OPERATOR_PODS
 from advisor.sources.kubernetes.objects.decoding import ObjectDecoder
 from advisor.sources.net.endpoint import Endpoint, ScrapeAccess
-from advisor.sources.recordings.sidecar import SidecarSource, parse_sidecar_url
+from advisor.sources.recordings.sidecar import SidecarSource, find_leader, parse_sidecar_url
 from tests.ports import free_port
+from tests.served import get
+from tests.sidecar import test_server
 from tests.sidecar.test_scraper import Listener
 from tests.sidecar.test_sidecar_service import METRICS, line, samples, sidecar, value
 from tests.sources.kubernetes.fake_api_server import ApiServer, raw, served, write_kubeconfig
@@ -206,6 +211,7 @@ def test_watcher_follows_metrics_log_and_settings_through_a_change_of_leader(tmp
             old.role, new.role = "standby", "leader"
             say(api, "new")
             until(lambda: count("log_lines", "parsed") == 2 and new.scrapes >= 3)
+            assert json.loads(get(int(address.rpartition(":")[2]), "/v1/leader")[1])["led_at"] is not None
             exported = samples(address)["kuberay_advisor_operator_setting"]
             with SidecarSource(parse_sidecar_url(address), ScrapeAccess()) as source:
                 loaded = load_source(source, overrides=Setup(version="1.8", args=("--qps=20",)))
@@ -219,3 +225,40 @@ def test_watcher_follows_metrics_log_and_settings_through_a_change_of_leader(tmp
     assert "--qps=50" in loaded.args
     assert [note.where for note in loaded.info.notes] == ["stated settings"]
     assert api.verbs == {"GET"}
+
+
+ADDRESSES = ["127.0.0.1", "127.0.0.2", "127.0.0.3"]
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="needs several loopback addresses")
+@pytest.mark.parametrize(
+    ("led_at", "chosen"),
+    [
+        pytest.param({1: None, 2: 500.0, 3: None}, "127.0.0.2", id="a leader and standbys"),
+        pytest.param({1: 400.0, 3: 500.0}, "127.0.0.3", id="a former leader, and a Pod that does not answer"),
+        pytest.param({2: None, 3: None}, "127.0.0.2", id="always the same one before any leads"),
+        pytest.param({}, "sidecar.ray.svc", id="none answers"),
+    ],
+)
+def test_of_injected_sidecars_that_of_the_last_leader_is_read(led_at: dict[int, float | None], chosen: str) -> None:
+    port = free_port()
+    with ExitStack() as stack:
+        for number, time in led_at.items():
+            data = ServedData(
+                registry=CollectorRegistry(), held=HeldData(), is_alive=bool, is_ready=bool, led_at=lambda at=time: at
+            )
+            stack.enter_context(test_server.running(Server(f"127.0.0.{number}", port, data).run))
+        service = parse_sidecar_url(f"http://sidecar.ray.svc:{port}")
+        found = find_leader(service, ScrapeAccess(), lambda _: ADDRESSES[::-1])
+    assert found.url == f"http://{chosen}:{port}"
+
+
+@pytest.mark.parametrize(
+    ("url", "addresses"),
+    [("http://watcher.ray.svc", ADDRESSES[:1]), ("https://sidecar.ray.svc", ADDRESSES), ("http://a.b.test", ADDRESSES)],
+)
+def test_only_a_plain_service_with_several_addresses_is_searched(url: str, addresses: list[str]) -> None:
+    with serving(answer(b'{"led_at": 1.0}', kind="application/json")) as server:
+        named = parse_sidecar_url(f"{url}:{server.endpoint.port}")
+        assert find_leader(named, ScrapeAccess(), lambda _: addresses) == named
+        assert server.requests == []

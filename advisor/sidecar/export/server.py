@@ -5,6 +5,7 @@
 ``/healthz``                      200 unless the process hangs or its log file has long been missing
 ``/readyz``                       200 unless its log file is missing
 ``/v1/check``                     200 if it can read the operator's metrics, log and objects
+``/v1/leader``                    when it last saw its operator lead, as JSON
 ``/requests?since=UNIX``          requests to the operator that are open or have finished since, as JSON
 ``/v1/recording/metrics.om``      history of scrapes as OpenMetrics with timestamps
 ``/v1/recording/log.jsonl``       records of the operator's log as JSON lines
@@ -32,12 +33,14 @@ from advisor.sources.net.http_server import PLAIN_TYPE, Answer, BoundedServer, R
 from advisor.sources.recordings.sidecar import (
     JSON_LINES,
     JSON_OBJECT,
+    LEADER,
     LOG,
     METRICS,
     OBJECTS,
     RECORDING,
     REQUESTS,
     SETUP,
+    Leadership,
     RecentRequests,
 )
 
@@ -71,6 +74,8 @@ class ServedData:
     """A sentence for each input that cannot be read."""
     list_requests: Callable[[float], RecentRequests | None] = lambda _since: None
     """The requests to the operator since a Unix time; None while they are not measured."""
+    led_at: Callable[[], float | None] = lambda: None
+    """The Unix time at which the operator was last seen to lead."""
 
 
 class Server:
@@ -95,6 +100,7 @@ class Server:
             "/v1/check": _make_health_answer(
                 lambda: not data.list_unreadable(), lambda: "\n".join(data.list_unreadable())
             ),
+            LEADER: lambda request: request.send(msgspec.json.encode(Leadership(data.led_at())) + b"\n", JSON_OBJECT),
             REQUESTS: self._requests,
             RECORDING + METRICS: self._make_recording_answer(
                 lambda: _text(series_lines(held.series())), OPENMETRICS_TYPE

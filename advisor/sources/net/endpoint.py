@@ -76,6 +76,11 @@ class Endpoint:
         """The whole URL."""
         return f"{self.scheme}://{self.instance.partition('/')[0]}{self.path}"
 
+    def with_address(self, address: str) -> "Endpoint":
+        """Return the same port and path at an IP address."""
+        host = f"[{address}]" if ":" in address else address
+        return Endpoint(self.scheme, address, self.port, self.path, f"{host}:{self.port}")
+
     def redirect(self, location: str) -> "Endpoint":
         """Return where a redirect leads; a ScrapeFailedError if it is not followed."""
         try:

@@ -4,7 +4,8 @@ The sidecar serves the files of a recording, which are downloaded to a temporary
 requests are a route of their own, which is cheap enough to poll.
 """
 
-from collections.abc import Iterable, Iterator
+import socket
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack
 from dataclasses import replace
 from http import HTTPStatus
@@ -31,6 +32,8 @@ OBJECTS: Final = "objects.jsonl"
 SETUP: Final = "setup.json"
 REQUESTS: Final = "/requests"
 """Path of `RecentRequests`."""
+LEADER: Final = "/v1/leader"
+"""Path of `Leadership`."""
 JSON_LINES: Final = "application/x-ndjson"
 JSON_OBJECT: Final = "application/json"
 _OPTIONAL_FILES: Final = {LOG: JSON_LINES, OBJECTS: JSON_LINES, SETUP: JSON_OBJECT}
@@ -38,6 +41,16 @@ _TIMEOUT_SECONDS: Final = 35.0
 """For each file: slightly more than a sidecar needs at most."""
 _REQUESTS_TIMEOUT_SECONDS: Final = 5.0
 """A sidecar answers from memory, and a poll must not hold up the next."""
+_LEADER_TIMEOUT_SECONDS: Final = 1.0
+"""For each replica; that of a lost node stays in the DNS for some minutes."""
+_SERVICE_DOMAIN: Final = "svc"
+"""The third label of a Service's name, as in NAME.NAMESPACE.svc.cluster.local."""
+
+
+class Leadership(msgspec.Struct, frozen=True):
+    """The Unix time at which a sidecar last saw its operator lead; None if it never did."""
+
+    led_at: float | None
 
 
 class RecentRequests(msgspec.Struct, frozen=True, kw_only=True):
@@ -67,6 +80,39 @@ def get_metrics_url(sidecar: Endpoint) -> Endpoint:
     return replace(sidecar, path=f"{sidecar.path}/metrics")
 
 
+def _resolve(host: str) -> list[str]:
+    try:
+        return [str(address[0]) for *_, address in socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)]
+    except (OSError, UnicodeError):
+        return []  # the request that follows reports it
+
+
+def find_leader(sidecar: Endpoint, access: ScrapeAccess, resolve: Callable[[str], list[str]] = _resolve) -> Endpoint:
+    """Return the sidecar whose operator has led last, where a headless Service has one for each replica.
+
+    Requests to the Service's name would reach them in turn. Any other endpoint is returned as it is.
+    """
+    is_service = sidecar.host.split(".")[2:3] == [_SERVICE_DOMAIN]
+    # A certificate is for the name, and a proxy resolves it by itself.
+    is_direct = sidecar.scheme == "http" and not access.use_proxy
+    addresses = sorted(set(resolve(sidecar.host))) if is_service and is_direct else []
+    if len(addresses) <= 1:
+        return sidecar
+    replicas = map(sidecar.with_address, addresses)
+    led_at = {replica: answer.led_at or 0.0 for replica in replicas if (answer := _read_leadership(replica, access))}
+    return max(led_at, key=led_at.__getitem__, default=sidecar)
+
+
+def _read_leadership(sidecar: Endpoint, access: ScrapeAccess) -> Leadership | None:
+    """Return what a sidecar says of its operator; None if it does not answer, or is of an older release."""
+    endpoint, body = replace(sidecar, path=f"{sidecar.path}{LEADER}"), bytearray()
+    try:
+        fetch(endpoint, access, _LEADER_TIMEOUT_SECONDS, body.extend, (JSON_OBJECT,))
+    except ScrapeFailedError:
+        return None
+    return decode_json(bytes(body), Leadership)
+
+
 def read_requests(sidecar: Endpoint, access: ScrapeAccess, since: float = 0.0) -> RecentRequests | None:
     """Return a sidecar's open requests, and those that have finished since a Unix time.
 
@@ -77,7 +123,7 @@ def read_requests(sidecar: Endpoint, access: ScrapeAccess, since: float = 0.0) -
         InputNotFoundError: the sidecar cannot be read.
         InputFormatError: the answer has another form.
     """
-    endpoint = replace(sidecar, path=f"{sidecar.path}{REQUESTS}?{urlencode({'since': since})}")
+    endpoint = replace(find_leader(sidecar, access), path=f"{sidecar.path}{REQUESTS}?{urlencode({'since': since})}")
     body = bytearray()
     try:
         fetch(endpoint, access, _REQUESTS_TIMEOUT_SECONDS, body.extend, (JSON_OBJECT,))
@@ -107,7 +153,7 @@ class SidecarSource:
     kind = "sidecar"
 
     def __init__(self, sidecar: Endpoint, access: ScrapeAccess) -> None:
-        self._sidecar = sidecar
+        self._sidecar = self._leader = sidecar
         self._access = access
         self._cleaning = ExitStack()
         self._folder: Path | None = None
@@ -133,6 +179,7 @@ class SidecarSource:
     def series(self, selection: Selection) -> SeriesStore:
         """Download all files, and return the selected samples; an InputNotFoundError without any."""
         assert self._folder is not None
+        self._leader = find_leader(self._sidecar, self._access)
         try:
             self._fetch(METRICS, OPENMETRICS)
         except ScrapeFailedError as error:
@@ -162,7 +209,7 @@ class SidecarSource:
         return Setup() if self._recording is None else self._recording.setup()
 
     def _get_endpoint(self, name: str) -> Endpoint:
-        return replace(self._sidecar, path=f"{self._sidecar.path}{RECORDING}{name}")
+        return replace(self._leader, path=f"{self._leader.path}{RECORDING}{name}")
 
     def _fetch(self, name: str, kind: str) -> None:
         """Download one file."""
