@@ -2,6 +2,7 @@
 
 import logging
 import threading
+from collections.abc import Callable
 from dataclasses import replace
 from typing import Final, NamedTuple
 
@@ -30,7 +31,7 @@ _DEFAULT_SELECTION: Final = ScrapeSelection()
 
 
 class BackgroundScraper:
-    """Scrapes one endpoint until it is stopped."""
+    """Scrapes one endpoint until it is stopped; ``locate`` returns which of its replicas to scrape now."""
 
     def __init__(
         self,
@@ -42,10 +43,11 @@ class BackgroundScraper:
         history: SampleHistory,
         clock: Clock | None = None,
         wanted: ScrapeSelection = _DEFAULT_SELECTION,
+        locate: Callable[[], Endpoint] | None = None,
     ) -> None:
         self.operator = operator
         self.name = f"scrape {operator} {endpoint.instance}"
-        self._endpoint = endpoint
+        self._locate = locate or (lambda: endpoint)
         self._access = access
         self._interval = interval_seconds
         self._history = history
@@ -68,11 +70,12 @@ class BackgroundScraper:
 
     def once(self) -> None:
         """Scrape once."""
+        endpoint = self._locate()
         time = round(self._clock.wall(), 3)
-        parser = ExpositionParser(self._wanted.selection, self._endpoint.instance)
+        parser = ExpositionParser(self._wanted.selection, endpoint.instance)
         seconds = min(_MAX_SCRAPE_SECONDS, max(_MIN_SCRAPE_SECONDS, self._interval))
         try:
-            content_type = fetch(self._endpoint, self._access, seconds, parser.feed)
+            content_type = fetch(endpoint, self._access, seconds, parser.feed)
             exposition = parser.finish(is_openmetrics=content_type == OPENMETRICS)
         except (ScrapeFailedError, UnusableExpositionError) as error:
             self._record_failure(str(error), getattr(error, "hint", ""))

@@ -35,7 +35,7 @@ from advisor.signals.observations import Observations
 from advisor.signals.samples.series_names import SIDECAR_SELECTION
 from advisor.sources.fleet_file import make_scrape_access, scrape_plan
 from advisor.sources.metrics.scraping import Clock
-from advisor.sources.recordings.sidecar import get_metrics_url, parse_sidecar_url
+from advisor.sources.recordings.sidecar import find_leader, get_metrics_url, parse_sidecar_url
 from advisor.sources.specs import ScrapeSpec, SidecarSpec
 from advisor.sources.text.log_time import parse_duration
 
@@ -268,12 +268,14 @@ def _make_scrapers(
 
 
 def _make_sidecar_scraper(operator: str, spec: SidecarSpec, history: SampleHistory, clock: Clock) -> BackgroundScraper:
+    sidecar, access = parse_sidecar_url(spec.url), make_scrape_access(spec)
     return BackgroundScraper(
         operator,
-        get_metrics_url(parse_sidecar_url(spec.url)),
-        make_scrape_access(spec),
+        get_metrics_url(sidecar),
+        access,
         parse_duration(spec.interval),
         history=history,
         clock=clock,
         wanted=ScrapeSelection(SIDECAR_SELECTION, _MAX_SIDECAR_SAMPLES),
+        locate=lambda: get_metrics_url(find_leader(sidecar, access)),
     )

@@ -221,6 +221,17 @@ def make_scraper(server: Server, keeper: MemoryHistory) -> BackgroundScraper:
     return BackgroundScraper("eu", server.endpoint, ScrapeAccess(), 1.0, history=keeper)
 
 
+def test_each_scrape_goes_to_the_replica_that_is_located_then() -> None:
+    with serving(answer(snapshots()[0])) as first, serving(answer(snapshots()[0])) as second:
+        located = iter((first.endpoint, second.endpoint))
+        scrape = BackgroundScraper(
+            "eu", first.endpoint, ScrapeAccess(), 1.0, history=MemoryHistory(), locate=lambda: next(located)
+        )
+        scrape.once()
+        scrape.once()
+    assert (len(first.requests), len(second.requests), scrape.health()) == (1, 1, "")
+
+
 def test_failed_scrapes_are_counted_and_shown_in_health() -> None:
     keeper = MemoryHistory()
     with serving(answer(b"oops", status=500)) as server:
