@@ -72,6 +72,8 @@ class ExpectedReason(_Record, frozen=True, kw_only=True):
     object: str
     message: str
     link: str = "head"
+    is_ordinary_wait: bool = False
+    """Waiting for room on a node is reported without a warning."""
 
 
 class ExpectedAnswer(_Record, frozen=True, kw_only=True):
@@ -163,7 +165,8 @@ def check_report(case: Case, report: Mapping[str, Any]) -> list[str]:
     if case.expected is None:
         faults += [f"warns of {code}" for code in warnings]
         return faults + [f"gives the reason {reason['kind']}: {reason['message']}" for reason in reasons]
-    if not warnings and not (reasons and reasons[0].get("has_failed")):  # a RayJob that has failed is over
+    is_over = bool(reasons and reasons[0].get("has_failed"))
+    if not warnings and not is_over and not case.expected.is_ordinary_wait:
         faults.append(f"has no warning: {report['verdict']}")
     return faults + (_check_reason(case.expected, reasons[0]) if reasons else ["gives no reason"])
 
