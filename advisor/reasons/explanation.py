@@ -157,6 +157,7 @@ def _get_values(hold: Hold, top: ObjectId) -> dict[str, str]:
         values["listed"] = f"{kind.lower()}s" if kind else "rayjobs,rayservices,rayclusters,pods"
     if statement.source in (StatementSource.CONTAINER, StatementSource.CONTAINER_LOG) and statement.count:
         values |= {"restarted_pod": name, "restarted_container": hold.container}
-    if address := _ADDRESS.search(statement.message):
+    address = _ADDRESS.search(statement.message)
+    if address and "/proxy/" not in statement.message:  # then it is the API server's, and not Ray's
         values["address"] = f"{address['host']}:{address['port']}"
     return values | dict(hold.match.values)

@@ -12,7 +12,13 @@ from advisor.model.formatting import format_age, format_instant
 from advisor.model.inputs.ray_state import RayReason
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import RAY_KINDS, WORKLOAD_KIND, ObjectId, ReasonKind, SpecCheck, Statement, StatementSource
-from advisor.reasons.chains.observations import get_log_place, leaves_cause_open, list_log_remarks, list_observations
+from advisor.reasons.chains.observations import (
+    get_log_place,
+    leaves_cause_open,
+    list_log_remarks,
+    list_observations,
+    list_unjudged_warnings,
+)
 from advisor.reasons.chains.owner_steps import list_steps
 from advisor.reasons.chains.running_steps import add_running_steps
 from advisor.reasons.chains.snapshot import Snapshot
@@ -52,7 +58,7 @@ def make_chain(snapshot: Snapshot, top: ObjectChange) -> Chain:
         name=top.name,
         state=state,
         links=(*map(_make_link, steps), *_list_unreached(top, steps)),
-        cause=None if marked is None else _make_cause(snapshot, marked, get_id(top)),
+        cause=None if marked is None else _make_cause(snapshot, marked, top),
         created=None if top.created_at is None else format_instant(top.created_at),
         start_seconds=split_start(snapshot, top) if state in (ChainState.READY, ChainState.FINISHED) else {},
     )
@@ -193,13 +199,14 @@ def _list_unreached(top: ObjectChange, steps: Sequence[Step]) -> Iterator[Link]:
         yield Link(kind=kind, state=LinkState.UNKNOWN if is_unknown else LinkState.NOT_REACHED)
 
 
-def _make_cause(snapshot: Snapshot, step: Step, top: ObjectId) -> Cause:
+def _make_cause(snapshot: Snapshot, step: Step, top: ObjectChange) -> Cause:
     now, is_usual = snapshot.now, step.state is LinkState.WAITING
     hold = find_best_hold(step.holds, now)
     # An earlier submitter explains the link in place of the present one.
     is_of_pod = hold is not None and hold.subject.kind == "Pod"
     statements = snapshot.get_statements(hold.subject if hold and is_of_pod else step.subject)
-    observations = tuple(list_observations(statements, hold)) if leaves_cause_open(hold) else ()
+    shown = (*statements, *list_unjudged_warnings(snapshot, top))
+    observations = tuple(list_observations(shown, hold)) if leaves_cause_open(hold) else ()
     if hold is None or not (is_usual or hold.is_unusual(now)):
         is_looping = any(remark.reason == RayReason.REPEATED_LINE for remark in list_log_remarks(statements))
         fix = _LOOP_FIX if is_looping else step.fix
@@ -214,7 +221,7 @@ def _make_cause(snapshot: Snapshot, step: Step, top: ObjectId) -> Cause:
             owner=step.owner,
             observations=observations,
         )
-    meaning, fix, command, owner = explain(hold, top, get_log_place(statements, hold))
+    meaning, fix, command, owner = explain(hold, get_id(top), get_log_place(statements, hold))
     is_own = hold.match.is_vague or (not hold.match.pattern.meaning and (is_usual or step.kind is LinkKind.QUEUE))
     is_healthy = is_usual and hold.match.is_known and step.looks_healthy
     return Cause(

@@ -4,7 +4,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from advisor.model.inputs.ray_state import RayReason
+from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import SpecCheck, Statement, StatementSource
+from advisor.reasons.chains.snapshot import Snapshot
 from advisor.reasons.component import EMPTY_LOG, LOG_WITHOUT_ERROR, Stage
 from advisor.reasons.holds import Hold
 from advisor.reasons.matching import match_statement
@@ -42,17 +44,31 @@ def get_log_place(statements: Iterable[Statement], hold: Hold) -> str:
     return next((_PLACE_BY_REMARK[remark.reason] for remark in own), "")
 
 
+def is_unjudged_event(statement: Statement) -> bool:
+    """Whether it is an Event that is unknown, or harmless by itself."""
+    if statement.source is not StatementSource.EVENT:
+        return False
+    match = match_statement(statement)
+    return match is None or not match.is_known
+
+
+def list_unjudged_warnings(snapshot: Snapshot, top: ObjectChange) -> Iterator[Statement]:
+    """Yield such Events of a Ray object and its RayCluster, which no link would show."""
+    for owner in filter(None, (top, snapshot.get_cluster(top))):
+        yield from (event for event in owner.statements if is_unjudged_event(event) and not event.subject)
+
+
 def list_observations(statements: Sequence[Statement], hold: Hold | None) -> Iterator[str]:
     """Yield the statements that the hold does not quote, each as a line."""
     yield from (remark.message for remark in list_log_remarks(statements))
-    for event in _list_other_warnings(statements, hold):
+    for event in list_other_warnings(statements, hold):
         yield f"Warning Event {' '.join(event.text.split())}"
     settings = [statement.message for statement in statements if statement.reason == SpecCheck.SETTING]
     if settings:
         yield f"its spec sets {'; '.join(dict.fromkeys(settings))}"
 
 
-def _list_other_warnings(statements: Sequence[Statement], hold: Hold | None) -> list[Statement]:
+def list_other_warnings(statements: Sequence[Statement], hold: Hold | None) -> list[Statement]:
     """Return the latest Warning Event of each reason, apart from those that say what the hold says."""
     latest: dict[str, Statement] = {}
     for event in sorted(statements, key=lambda statement: -(statement.at or 0.0)):

@@ -174,7 +174,7 @@ _PATTERNS: Final = {
         Pattern(
             None,
             rf"^(?:Throttling request took|Waited (?:for|before sending request)).*{re.escape(DISCOVERY_QUERY)}$",
-            meaning="it only delays the discovery of APIs at the start",
+            meaning="the discovery of APIs only delays the start, unless a probe ends the operator meanwhile",
             explains={
                 Kind.PROBE_FAILS: "Its log shows throttled discovery of the cluster's API groups, and it may answer "
                 "no probe before that has ended. Give it a startup probe or a longer initialDelaySeconds; a newer "

@@ -6,7 +6,7 @@ from typing import Final
 
 from advisor.model.reason import Owner
 from advisor.model.reason import ReasonKind as Kind
-from advisor.reasons.component import ONLY_IF_PASTED, Component, KindPage, Pattern, Stage
+from advisor.reasons.component import ONLY_IF_PASTED, WITH_ADDRESS, Component, KindPage, Pattern, Stage, Wording
 from advisor.reasons.components.kubelet import LOG
 from advisor.reasons.components.operator import REPORTERS
 
@@ -62,6 +62,12 @@ _KINDS: Final = {
         Stage.HEAD,
         Owner.PLATFORM,
         commands=(LOG,),
+        places={
+            WITH_ADDRESS: Wording(
+                fix="Check that {address} is the head's Service and GCS port; then DNS, and that network policies let "
+                "the workers reach it."
+            )
+        },
         is_consequence=True,
     ),
 }

@@ -59,7 +59,8 @@ class Suspect(NamedTuple):
 
 def list_suspects(pod: ObservedObject, now: float) -> Iterator[Suspect]:
     """Yield the containers whose log may say why a Pod is not ready; not one that was killed for its memory."""
-    if pod.ready or pod.deleting_since is not None or pod.phase == "Succeeded":
+    # A submitter has no probe, so it is ready again as soon as its container has restarted.
+    if (pod.ready and pod.job is None) or pod.deleting_since is not None or pod.phase == "Succeeded":
         return
     states = [state for state in pod.statements if state.source is StatementSource.CONTAINER]
     for state in states:
@@ -68,9 +69,8 @@ def list_suspects(pod: ObservedObject, now: float) -> Iterator[Suspect]:
         # A worker that the autoscaler has drained exits once.
         if is_waiting or (has_exited and (state.reason or state.count > 1 or pod.node_type != "worker")):
             yield Suspect(pod, state)
-    started = pod.pod_start.started if pod.pod_start else None
-    if not states and pod.phase == "Running" and started is not None and now - started >= UNREADY_SECONDS:
-        yield Suspect(pod, Statement(source=StatementSource.CONTAINER, since=started))
+    if not states and not pod.ready:
+        yield from list_long_running([pod], now)
 
 
 def choose_suspects(suspects: Iterable[Suspect], limit: int = MAX_ERROR_LOGS) -> list[Suspect]:
@@ -90,11 +90,11 @@ def choose_suspects(suspects: Iterable[Suspect], limit: int = MAX_ERROR_LOGS) ->
     return [*first, *(suspect for suspect in groups.values() if suspect not in first)][:limit]
 
 
-def list_late_submitters(pods: Iterable[ObservedObject], now: float) -> Iterator[Suspect]:
-    """Yield those submitters that have run for long enough to submit a job."""
+def list_long_running(pods: Iterable[ObservedObject], now: float) -> Iterator[Suspect]:
+    """Yield the first container of each Pod that has run for long enough to start Ray, or to submit a job."""
     for pod in pods:
         started = pod.pod_start.started if pod.pod_start else None
-        if pod.ready and started is not None and now - started >= UNREADY_SECONDS:
+        if pod.phase == "Running" and started is not None and now - started >= UNREADY_SECONDS:
             yield Suspect(pod, Statement(source=StatementSource.CONTAINER, since=started))
 
 

@@ -18,7 +18,7 @@ from advisor.sources.kubernetes.ray_logs import (
     Suspect,
     choose_suspects,
     is_log_gone,
-    list_late_submitters,
+    list_long_running,
     list_suspects,
     read_autoscaler,
     read_dashboard,
@@ -84,7 +84,7 @@ class RaySnapshot:
             yield suspect.pod, partial(self._read_suspect, read_error_or_remark, suspect)
         # If it has submitted the job after all, the errors in its log are those of the job.
         unreported = {name for name, details in jobs.items() if not details.work_state}
-        late = list_late_submitters((pod for pod in self._objects if pod.job in unreported), now)
+        late = list_long_running((pod for pod in self._objects if pod.job in unreported and pod.ready), now)
         for suspect in choose_suspects(late, _MAX_CLUSTERS):
             yield suspect.pod, partial(self._read_suspect, read_remark, suspect)
 

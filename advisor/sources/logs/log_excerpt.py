@@ -29,7 +29,7 @@ _SHORTEST_SECONDS: Final = 60.0
 _MIN_RECONCILES: Final = 20
 _LONGEST_SECONDS: Final = 24 * _HOUR_SECONDS
 _THROTTLED: Final = re.compile(
-    r"Waited for (?P<text>[\d.hmsuµμn]+) due to client-side throttling"
+    r"(?:Throttling request took|Waited for(?= \S+ due to client-side throttling)) (?P<text>[\d.hmsuµμn]+)"
     r"|Waited before sending request\b.*?\bdelay\\?\"?\s*[=:]\s*\\?\"?(?P<field>[\d.hmsuµμn]+)",
 )
 """client-go's message on a wait in its limiter, in any log format."""
@@ -87,7 +87,7 @@ class _ThrottleScanner:
         """Count throttling and lease errors, and yield the other lines."""
         for line in lines:
             self.lines += bool(line.strip())
-            if b"throttling" not in line and b"lease" not in line and b"leader" not in line and b"Wait(" not in line:
+            if b"hrottling" not in line and b"lease" not in line and b"leader" not in line and b"Wait(" not in line:
                 yield line
                 continue
             text = line.decode("utf-8", "replace").replace("\u00a0", " ")

@@ -14,6 +14,7 @@ from advisor.reasons.matching import Match, explain_harmless, find_quoted_messag
 from advisor.sources.kubernetes.objects.statuses import cut_message
 from advisor.sources.logs.operator_log import ERROR_LEVELS, as_text
 from advisor.sources.pastes.log_lines import KlogTime, read_fields
+from advisor.sources.pastes.loose_messages import sounds_like_error
 from advisor.sources.text.log_time import LogClock
 
 ROUTINE: Final = "usual for a moment while an object or a new Pod starts"
@@ -32,6 +33,7 @@ _SAME_RECONCILE_SECONDS: Final = 0.1
 _NO_STATEMENT: Final = re.compile(r"(?i:old|previous|last|current|stacktrace$|spec$|entrypoint$|msg$)")
 """The beginnings of the names of fields that have an earlier state, the user's own text, or the message itself."""
 _MAX_FIELD_DEPTH: Final = 4
+_STATING_FIELD: Final = re.compile(r"^(?!old).*(?:reason|message)$", re.IGNORECASE)
 
 
 class _Key(NamedTuple):
@@ -61,6 +63,7 @@ class LogErrors:
         self.entries = 0
         self.has_dates = False
         self.last_error = ""
+        self.last_unknown = ""  # below error level, but with an error's field or words
         self.harmless: dict[str, tuple[str, int]] = {}
         self.explaining: dict[ReasonKind, Statement] = {}
         self._tracker = tracker
@@ -122,6 +125,10 @@ class LogErrors:
             self._add_error(self._make_record(Subject.ERROR, key, reconcile_id, statement.message), match)
         elif (quoted := _find_known_failure(text, fields)) is not None:
             self._add_error(self._make_record(Subject.ERROR, key, reconcile_id, cut_message(quoted[0])), quoted[1])
+        elif not match.is_known:
+            texts = (statement.message, *(value for name, value in fields.items() if _STATING_FIELD.search(name)))
+            alarming = next((value for value in map(as_text, texts) if " " in value and sounds_like_error(value)), "")
+            self.last_unknown = statement.message if error else alarming or self.last_unknown
 
     def _count_harmless(self, meaning: str, text: str) -> None:
         first, count = self.harmless.get(meaning, (text, 0))

@@ -29,7 +29,7 @@ _OTHER_KEYS: Final = {
 }
 """What other settings of zap, and slog, logrus and zerolog, call the fields."""
 _OTHER_JSON: Final = re.compile(
-    r'\{(?!.*"(?:levelname|source_type|apiVersion)")(?=.*"(?:[Ll]evel|severity|lvl|L|log\.level)": ?")'
+    r'\{(?!.*"(?:msg|levelname|source_type|apiVersion)")(?=.*"(?:[Ll]evel|severity|lvl|L|log\.level)": ?")'
     r'.*"(?:[Mm]essage|M)": ?"'
 )
 """An entry with such keys; Ray's own JSON has levelname or source_type."""
@@ -98,6 +98,8 @@ def normalise(entry: str) -> bytes:
     text = entry.strip()
     head = text[:_MAX_SEARCHED_CHARACTERS]
     console, embedded = _CONSOLE.search(head), _JSON.search(head)
+    if _OTHER_JSON.match(head):  # or else its stack trace would be taken for lines in an envelope
+        return json.dumps(read_fields(text.encode("utf-8", "replace"))).encode()
     if _ENVELOPE.match(head):
         return text.encode("utf-8", "replace")
     if console and not (embedded and embedded.start() < console.start()):

@@ -11,6 +11,7 @@ from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import OPERATOR_KIND, ObjectId, ReasonKind, Statement, StatementSource
 from advisor.reasons.matching import Match, find_quoted_message, match_statement
 from advisor.sources.kubernetes.objects.statuses import cut_message
+from advisor.sources.logs.ray.pasted_logs import MAX_LINES
 from advisor.sources.pastes import names
 from advisor.sources.pastes.kubectl.parts import make_change
 from advisor.sources.pastes.kubectl.pod_rows import FAILURES
@@ -39,8 +40,6 @@ _INTRODUCTION: Final = re.compile(r"[A-Z][^:]{0,300} [^:()]{1,40}:")
 _RAY_INFO: Final = re.compile(r"(?:INFO|SUCC)\s+\S+\.py:\d+ -| I \d+ \d+\] | - INFO - ")
 """Lines that Ray's reader understands; one of its hints at the start has the word "fails"."""
 _NO_DIGITS: Final = str.maketrans("", "", "0123456789")
-_MAX_TEXTS: Final = 3000
-"""Only the last texts that differ in more than their numbers are searched."""
 _MAX_WRAPPED_LINES: Final = 8
 
 
@@ -54,7 +53,7 @@ def list_loose_messages(
     best: dict[tuple[ObjectId, ReasonKind], tuple[Match, str]] = {}
     mentioned: dict[ObjectId, str] = {}
     texts = {(text.translate(_NO_DIGITS), given): (text, given) for text, given in _list_texts(lines)}
-    for text, given in list(texts.values())[-_MAX_TEXTS:]:
+    for text, given in list(texts.values())[-MAX_LINES:]:
         match = find_quoted_message(text)
         if match is None or _is_about_user(match):
             mentioned.update(_list_mentions(text, shown_pods))
@@ -86,6 +85,11 @@ def add_loose_messages(changes: list[ObjectChange], lines: Sequence[tuple[str, O
             own = bare.pop(match.kind, []) if match else []
             if len(own) == 1 and loose.name in ("", (pod := changes[own[0]]).name):
                 changes[own[0]] = replace(pod, statements=(replace(pod.statements[0], message=quoted.message),))
+
+
+def sounds_like_error(text: str) -> bool:
+    """Whether a text has a word such as "failed" or "denied"."""
+    return _ALARMING.search(text) is not None
 
 
 def describe_unread(lines: Sequence[tuple[str, ObjectId]]) -> tuple[int, str]:

@@ -11,9 +11,11 @@ from typing import Final, NamedTuple
 from advisor.errors import InputFormatError
 from advisor.model.formatting import format_names
 from advisor.model.inputs.facts import Facts, ProcessFacts
+from advisor.model.inputs.ray_state import RayReason
 from advisor.model.inputs.source_data import ReadNote
-from advisor.model.reason import RAY_KINDS, ObjectId, Reason, ReasonKind, Statement
+from advisor.model.reason import RAY_KINDS, ObjectId, Reason, ReasonKind, Statement, StatementSource
 from advisor.reasons import pasted
+from advisor.reasons.chains.observations import is_unjudged_event, list_other_warnings
 from advisor.reasons.explanation import reword_for_other_operator
 from advisor.reasons.judge import Judge
 from advisor.reasons.matching import explain_harmless, match_statement
@@ -78,6 +80,7 @@ class _Harmless(NamedTuple):
     meaning: str
     first_text: str
     line_count: int
+    may_explain: bool  # a fault that the paste does not show
 
 
 class PasteReader:
@@ -130,18 +133,22 @@ class PasteReader:
         if not (is_known or any(list_loose_messages(others, 0.0))):
             raise _make_refusal(path, others, cuts, has_text=any(map(bytes.strip, head)))
         reasons = pasted.judge_log(tracker, errors.end, is_excerpt=errors.entries <= _MAX_EXCERPT_ENTRIES)
-        messages = [reader.problem, *_describe_passed_error(errors, reasons), *cuts]
+        messages = [reader.problem, *_describe_other_errors(errors, reasons), *cuts]
         if is_other_program(self._last_lines[-1]):
             messages += [f"{_OTHER_PROGRAM}: {_quote(reason.message)}" for reason in reasons if reason.is_operator]
             reasons = tuple(reason for reason in reasons if not reason.is_operator)
         self._reasons += add_logged_times(reasons, is_dated=errors.has_dates)
         self._log_lines += errors.entries
         is_held = any(reason.is_ongoing for reason in reasons)  # then a routine line may be the reason by now
-        harmless = (_Harmless(path.name, meaning, *lines) for meaning, lines in errors.harmless.items())
+        explaining = {statement.text for statement in errors.explaining.values()}
+        harmless = (
+            _Harmless(path.name, meaning, text, count, text in explaining)
+            for meaning, (text, count) in errors.harmless.items()
+        )
         self._harmless += [lines for lines in harmless if not (is_held and lines.meaning == ROUTINE)]
         self._explaining += errors.explaining.values()
         self._logged_pod = splitter.logged_pod or self._logged_pod
-        self._has_errors |= bool(errors.last_error)
+        self._has_errors |= bool(errors.last_error or errors.last_unknown)
         self._names += [path.name] if has_objects else []
         self._unread_names += [path.name] if describe_unread(others)[0] else []
         self._notes += [ReadNote(where=path.name, message=message) for message in messages if message]
@@ -181,7 +188,8 @@ class PasteReader:
                 ),
             )
         is_harmless = bool(self._harmless) and not self._has_errors and not alarming
-        all_clear = "The errors in the input are harmless" if is_harmless else "No cause was recognised in the input"
+        verdict = "usually harmless" if any(lines.may_explain for lines in self._harmless) else "harmless"
+        all_clear = f"The errors in the input are {verdict}" if is_harmless else "No cause was recognised in the input"
         if any(stated.reason == "AppFailed" for change in snapshot.changes for stated in change.statements):
             all_clear = "A job was submitted, and failed within Ray; its output says why"
         views = self._output.objects
@@ -238,16 +246,19 @@ def _quote(text: str) -> str:
 def _describe_harmless(harmless: Sequence[_Harmless], reasons: Sequence[Reason]) -> Iterator[ReadNote]:
     """Yield a note for the lines that no reason quotes; beside a fault of unknown cause, none is surely harmless."""
     ongoing = [reason for reason in reasons if reason.is_ongoing]
-    verdict = "usually harmless" if ongoing and pasted.lacks_cause(ongoing) else "harmless"
-    for where, meaning, text, count in harmless:
+    is_open = any(reason.is_operator for reason in ongoing) or (bool(ongoing) and pasted.lacks_cause(ongoing))
+    for where, meaning, text, count, may_explain in harmless:
         if not any(text in reason.message for reason in reasons):
+            verdict = "usually harmless" if is_open or may_explain else "harmless"
             more = f" and {count - 1:,} more" if count > 1 else ""
             yield ReadNote(where=where, message=f"{verdict}, {meaning}: {_quote(text)}{more}")
 
 
-def _describe_passed_error(errors: LogErrors, reasons: Sequence[Reason]) -> Iterator[str]:
+def _describe_other_errors(errors: LogErrors, reasons: Sequence[Reason]) -> Iterator[str]:
     if errors.last_error and not reasons:
         yield f"an error that did not last longer than in a healthy start: {_quote(errors.last_error)}"
+    if errors.last_unknown and all(reason.is_vague for reason in reasons):
+        yield f"not understood, and not logged as an error: {_quote(errors.last_unknown)}"
 
 
 def _describe_cuts(lines_left_out: int, unsearched_lines: int) -> Iterator[str]:
@@ -256,6 +267,17 @@ def _describe_cuts(lines_left_out: int, unsearched_lines: int) -> Iterator[str]:
         yield f"{lines_left_out:,} lines were not read, only {sizes}; give fewer objects, or the end of a log"
     if unsearched_lines:
         yield f"Ray's errors were searched in only the last {MAX_LINES:,} lines, not in {unsearched_lines:,} before"
+
+
+def _describe_unquoted(snapshot: PastedState, reasons: Sequence[Reason]) -> Iterator[str]:
+    """Yield what stands beside a symptom: the end of a log without an error, and Warning Events of no known kind."""
+    statements = [statement for change in snapshot.changes for statement in change.statements]
+    for statement in statements:
+        if statement.source is StatementSource.RAY and statement.reason == RayReason.STATUS:
+            yield f"also seen, at the end of Ray's lines: {_quote(statement.text)}"
+    for event in list_other_warnings(list(filter(is_unjudged_event, statements)), None):
+        if not any(event.message in reason.message for reason in reasons):
+            yield f"also seen, a Warning Event: {_quote(event.text)}"
 
 
 def _describe_objects(snapshot: PastedState, reasons: Sequence[Reason]) -> Iterator[str]:
@@ -273,6 +295,8 @@ def _describe_objects(snapshot: PastedState, reasons: Sequence[Reason]) -> Itera
             stated for change in snapshot.changes for stated in change.statements if stated.reason == "PENDING"
         ]:
             yield f"{_YOUNG_JOB}: {_quote(pending[0].text)}"
+    elif pasted.lacks_cause(reasons):
+        yield from islice(_describe_unquoted(snapshot, reasons), _MAX_NAMED)
     if snapshot.unknown and all(reason.is_vague for reason in reasons):
         yield f"not understood: {format_names(snapshot.unknown, _MAX_NAMED)}"
     troubled = [change.name for change in snapshot.unrelated if change.kind == "Pod" and change.statements]

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from advisor.model.reason import ObjectId
-from advisor.sources.logs.ray.long_lines import split_redrawn_line
+from advisor.sources.logs.ray.long_lines import cut_middle, split_redrawn_line
 from advisor.sources.pastes import names
 from advisor.sources.pastes.kubectl.blocks import KubectlOutput, is_output_start
 from advisor.sources.pastes.kubectl.events import split_rows
@@ -118,7 +118,7 @@ class Splitter:
             self._command = command
             self._output.note_topic(line)
         else:
-            self._block.append(line if line.startswith(("{", "[")) else _cut_middle(line).rstrip())
+            self._block.append(line if line.startswith(("{", "[")) else _shorten(line).rstrip())
             self._text_bytes += len(line) + 1
 
     def _note_logged_pod(self) -> None:
@@ -156,12 +156,9 @@ class Splitter:
             yield normalise(entry) if isinstance(entry, str) else json.dumps(entry).encode()
 
 
-def _cut_middle(line: str) -> str:
-    half = _MAX_LINE_CHARACTERS // 2
-    if len(line) <= _MAX_LINE_CHARACTERS:
-        return line
-    line = mask_secrets(line)  # a cut may part a value from its name
-    return line if len(line) <= _MAX_LINE_CHARACTERS else f"{line[:half]} [...] {line[-half:]}"
+def _shorten(line: str) -> str:
+    """Return a line without its middle if it is too long; masked before, since a cut may part a value from its name."""
+    return line if len(line) <= _MAX_LINE_CHARACTERS else cut_middle(mask_secrets(line), _MAX_LINE_CHARACTERS)
 
 
 def _split_line(line: str) -> list[str]:

@@ -191,3 +191,17 @@ def test_end_that_cannot_be_read_is_a_note_and_no_error_is_quoted(namespace):
     report = namespace.put(cluster(), pod(container(BACKOFF, ended(30), 5))).read("demo")
     assert "early" not in report.chains[0].cause.message
     assert ["not read" in note.message for note in report.notes] == [True]
+
+
+def test_submitter_that_restarts_in_its_pod_is_explained_by_its_previous_log(namespace):
+    write_log(namespace, "train-abcde", (20, "ValueError: no such directory"), is_previous=True)
+    again = submitter(running(5))
+    again["status"]["containerStatuses"] = [container(running(5), ended(20), 2, "ray-job-submitter")]
+    again["status"]["conditions"] = [condition("Ready", "True", 5)]
+    assert "no such directory" in namespace.explain(job("Running"), *ready_cluster(), again).cause.message
+
+
+def test_unknown_warning_of_the_cluster_is_shown_beside_the_symptom_of_its_pod(namespace):
+    other = warning("RayCluster/demo", "PolicyViolation", "no sidecar may start")
+    cause = namespace.explain(cluster(), unready_head(), failing_probe(HEAD), other).cause
+    assert "Warning Event PolicyViolation: no sidecar may start" in cause.observations

@@ -42,6 +42,7 @@ def describe(pod, *lines):
         f'I0310 09:00:05.061752       1 status.go:5] "Updating" reason={json.dumps(QUOTA)}',
         json.dumps({"time": "2026-03-10T09:00:01Z", "severity": "ERROR", "message": "failed", "err": QUOTA}),
         json.dumps({"L": "ERROR", "T": "2026-03-10T09:00:01Z", "M": QUOTA}),
+        json.dumps({"severity": "ERROR", "message": QUOTA, "stacktrace": "main.run\n\t/main.go:1"}),
         json.dumps({"level": "error", "message": "Reconciler error", "error": QUOTA}, indent=2),
         f"time=2026-03-10T09:00:01Z level=error message={json.dumps(QUOTA)}",
     ],
@@ -75,10 +76,10 @@ def test_harmless_error_does_not_cover_the_one_joined_to_it(errors):
 
 
 @pytest.mark.parametrize("pod", ["kuberay-operator-6c9d7f5b8-x2k4q", "trainer-6c9d7f5b8-x2k4q"])
-def test_slow_discovery_explains_a_kill_by_the_probe_and_is_harmless_alone(pod):
+def test_slow_discovery_explains_a_kill_by_the_probe_and_is_no_reason_alone(pod):
     killed = read(logs(pod, DISCOVERY), describe(pod, KILLED))
     assert ("discovery" in killed.reasons[0].fix, killed.notes) == (True, ())
-    assert read(logs(pod, DISCOVERY)).notes[0].message.startswith("harmless")
+    assert read(logs(pod, DISCOVERY)).reasons == ()
 
 
 def test_slow_discovery_does_not_explain_the_probe_of_a_head():
@@ -195,3 +196,34 @@ def test_lines_before_the_searched_end_of_a_log_are_counted():
     steps = [f"2026-03-04 10:00:08,045\tINFO a.py:1 -- step {number}" for number in range(5100)]
     notes = read(logs("demo-head-k2x9q", "KeyError: 'early'", *steps)).notes
     assert any("5,000" in note.message and "102" in note.message for note in notes)
+
+
+@pytest.mark.parametrize("length", [3000, 9000])
+@pytest.mark.parametrize("start", ["OSError: ", "The Ray job says "])
+def test_end_of_a_long_line_of_ray_is_read(start, length):
+    line = f"{start}{'a ' * (length // 2)}OSError: No space left on device"
+    assert "full" in read(logs("demo-head-k2x9q", line)).reasons[0].summary
+
+
+@pytest.mark.parametrize("fields", [{"error": "policy 7 objects"}, {"Status.Reason": "policy 7 objects: denied"}])
+def test_unknown_error_in_an_info_line_is_quoted(fields):
+    pasted = read("\n".join((entry(**fields), entry("error", "Reconciler error", error=CONFLICT_TEXT))))
+    assert ("policy 7" in pasted.notes[-1].message, "harmless" in pasted.all_clear) == (True, False)
+
+
+def test_what_stands_beside_a_symptom_is_a_note():
+    probe = "  Warning  Unhealthy  5s (x20 over 9m)  kubelet  Liveness probe failed: connection refused"
+    other = "  Warning  Throttled  5s (x2 over 9m)  disk-agent  The volume is slow"
+    log = logs("demo-head-k2x9q", "2026-03-04 10:00:08,045\tINFO a.py:1 -- loading the model")
+    notes = " ".join(note.message for note in read(describe("demo-head-k2x9q", probe, other), log).notes)
+    assert ("The volume is slow" in notes, "loading the model" in notes) == (True, True)
+
+
+def test_address_of_the_api_servers_proxy_is_not_called_the_dashboards():
+    error = 'Get "https://10.96.0.1:443/api/v1/namespaces/a/services/b:dashboard/proxy/api/jobs/c": i/o timeout'
+    assert "10.96.0.1" not in read(entry("error", "Reconciler error", error=error)).reasons[0].fix
+
+
+def test_wait_in_the_words_of_an_old_client_is_throttling(analyse):
+    line = "I0310 09:00:05.061752       1 request.go:655] Throttling request took 12.5s, request: POST:https://a/api/v1/pods"
+    assert "12.5 s" in analyse(line)["findings"][0]["summary"]

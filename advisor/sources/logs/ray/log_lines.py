@@ -11,12 +11,11 @@ from typing import Final, NamedTuple
 
 import msgspec
 
-from advisor.sources.logs.ray.long_lines import MAX_LINE_CHARACTERS, split_line
+from advisor.sources.logs.ray.long_lines import MAX_LINE_CHARACTERS, cut_middle, split_line
 from advisor.sources.text.json_text import decode_json
 from advisor.sources.text.log_time import parse_iso_time
 from advisor.sources.text.masking import mask_lines, mask_secrets
 
-_CUT: Final = " [...] "
 MAX_QUOTED_CHARACTERS: Final = 360
 _CONTROL: Final = re.compile(
     r"(?:\x1b|\\x1b|\\u001b|\\033|\ufffd|\^\[)\[[\d;?]{0,20}[A-Za-z]|\[\d{1,2}m(?![\]a-z])|[\x00-\x08\x0b-\x1f\x7f-\x9f]"
@@ -72,7 +71,7 @@ def parse_lines(lines: Iterable[str]) -> list[LogLine]:
     time, has_kubelet_times = None, False
     for line in chain.from_iterable(map(split_line, lines)):
         whole = mask_secrets(line) if len(line) > MAX_LINE_CHARACTERS else line  # a cut may part a value from its name
-        text = _CONTROL.sub("", whole[:MAX_LINE_CHARACTERS]).rstrip()
+        text = _CONTROL.sub("", cut_middle(whole, MAX_LINE_CHARACTERS)).rstrip()
         if container := _CONTAINER.match(text):
             text = text[container.end() :]
         if kubelet := _KUBELET.match(text):
@@ -112,9 +111,4 @@ def _parse_time(stamp: str) -> float | None:
 
 def quote_line(text: str, limit: int = MAX_QUOTED_CHARACTERS) -> str:
     """Return a line as it may be kept: masked, and without its middle if it fills more than a few rows."""
-    text = mask_secrets(" ".join(text.split()))
-    if len(text) <= limit:
-        return text
-    # An error that wraps another one has the cause at its end.
-    end = limit // 3
-    return f"{text[: limit - end - len(_CUT)]}{_CUT}{text[-end:]}"
+    return cut_middle(mask_secrets(" ".join(text.split())), limit)

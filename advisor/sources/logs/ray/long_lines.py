@@ -4,7 +4,8 @@ import re
 from typing import Final
 
 MAX_LINE_CHARACTERS: Final = 4000
-"""Only this much of a line's beginning is read, and as much of its end."""
+"""A longer line is read without its middle."""
+_CUT: Final = " [...] "
 _MAX_PARTS: Final = 20
 _BAR: Final = re.compile(r"\d{1,3}%\|[^|\r]{0,200}\|[^\[\r]{0,60}\[[^\]\r]{0,200}\]")
 """A bar as tqdm draws it (tqdm/std.py, format_meter); the next message follows without a line end."""
@@ -12,6 +13,14 @@ _MESSAGE_START: Final = re.compile(
     r"\[\d{4}-\d\d-\d\d [\d:,]{8,12} [DIWECF] \d|\d{4}-\d\d-\d\d [\d:,]{8,12}\s(?:ERROR|CRITICAL|WARNING) "
     r"|Traceback \(most recent|(?:\b[a-z_]{1,30}\.){0,5}[A-Z]\w{0,60}(?:Error|Exception): |\b(?:ERROR|FATAL|[Ee]rror): "
 )
+
+
+def cut_middle(text: str, limit: int) -> str:
+    """Shorten a text to a number of characters, and keep its end: an error that wraps another has the cause there."""
+    if len(text) <= limit:
+        return text
+    end = limit // 3
+    return f"{text[: limit - end - len(_CUT)]}{_CUT}{text[-end:]}"
 
 
 def split_redrawn_line(line: str) -> list[str]:

@@ -17,7 +17,6 @@ from advisor.sources.logs.ray.repeated_lines import find_repeated_failure, list_
 BLOCK_END: Final = "\f"
 """The line between two blocks of a paste, which may be the logs of different programs."""
 MAX_LINES: Final = 5000
-_MAX_SEARCHED_CHARACTERS: Final = 2000
 _RAY: Final = re.compile(
     r"\b(?:(?i:(?:kube)?ray(?:let|job|cluster|service)?)|GCS|gcs_server|[Aa]utoscaler|JobSupervisor|runtime_env)\b"
     r"|\bray[_:]|dashboard_sdk|RayTaskError|Worker exit|\bpid=\d+(?:, ip=[\d.]+)?\)"
@@ -108,14 +107,13 @@ def _list_errors(blocks: Sequence[Sequence[LogLine]], *, is_ray: bool, has_waits
 
 def _is_hearsay(text: str) -> bool:
     """Whether a line names an error without saying that it occurs."""
-    text = text[:_MAX_SEARCHED_CHARACTERS]
     named = _EXCEPTION.search(text) or DISTINCT.search(text)
     return named is not None and bool(_SOURCE_CODE.match(text) or _DENIAL.search(text[: named.start()]))
 
 
 def _find_quote(line: LogLine, *, is_ray: bool) -> str:
     """Return the error within a line, without the sentence or the prefix around it; "" if it has none."""
-    text = line.text[:_MAX_SEARCHED_CHARACTERS]
+    text = line.text
     exception = _EXCEPTION.search(text) if is_ray and not line.level else None
     named = None if line.level in ("D", "I") else exception or DISTINCT.search(text)
     if named is None:
