@@ -28,8 +28,8 @@ class Fault(NamedTuple):
 
     inject: Callable[[Plan, float], float]
     causes: tuple[str, ...]
-    back_off_seconds: float = 0.0
-    """How long after its end the operator may still wait before a retry."""
+    aftermath_seconds: float = 0.0
+    """How long after its end the operator may still wait for a retry, or be rolled out again."""
 
 
 def _draw_end(plan: Plan, since: float) -> float:
@@ -80,7 +80,7 @@ def _throttle_client(plan: Plan, since: float) -> float:
     # A rollout delays a request or two itself. Both are far enough from the sweep not to be part of its incident.
     plan.roll_out(since, replace(plan.settings, concurrency=8, qps=qps, burst=2 * qps))
     plan.sweep(since + 150.0, 20 * qps, 4)
-    plan.roll_out(since + 340.0, plan.settings)
+    plan.roll_out(since + 450.0, plan.settings)
     return since + _LONGEST_FAULT_SECONDS
 
 
@@ -128,17 +128,17 @@ def _write_often(plan: Plan, since: float) -> float:
     return until
 
 
-_BACK_OFF_SECONDS: Final = 120.0
+_AFTERMATH_SECONDS: Final = 120.0
 FAULTS: Final = {
     "hanging-dashboards": Fault(_hang_dashboards, ("external-call-slow",)),
-    "dead-webhook": Fault(_kill_webhook, ("error-retries",), _BACK_OFF_SECONDS),
+    "dead-webhook": Fault(_kill_webhook, ("error-retries",), _AFTERMATH_SECONDS),
     "large-sweep": Fault(_submit_large_sweep, ("workers-saturated",)),
     "large-scale-up": Fault(_scale_up_far, ("hot-key", "workers-saturated")),
-    "throttled-client": Fault(_throttle_client, ("client-throttled",)),
+    "throttled-client": Fault(_throttle_client, ("client-throttled",), _AFTERMATH_SECONDS),
     "cpu-limit": Fault(_limit_cpu, ("cpu-limited",)),
     "slow-api-server": Fault(_slow_down_writes, ("api-server-slow",)),
     "shedding-api-server": Fault(_shed_writes, ("api-server-slow",)),
-    "failing-api-server": Fault(_fail_creations, ("error-retries", "api-server-slow"), _BACK_OFF_SECONDS),
+    "failing-api-server": Fault(_fail_creations, ("error-retries", "api-server-slow"), _AFTERMATH_SECONDS),
     "operator-down": Fault(_kill_operator, ("operator-fails", "memory-limited")),
     HOT_KEY: Fault(_write_often, ("hot-key",)),
 }
@@ -184,4 +184,4 @@ def _inject(plan: Plan, name: str, since: float) -> float:
     fault = FAULTS[name]
     until = fault.inject(plan, since)
     plan.happenings.append(Happening(name, since, until, fault.causes))
-    return until + fault.back_off_seconds
+    return until + fault.aftermath_seconds

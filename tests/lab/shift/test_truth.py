@@ -82,3 +82,9 @@ def test_large_requests_have_an_allowance_for_each_pod() -> None:
     waits = [(1000.0 + number, 19.0) for number in range(10)]
     assert find_incidents(_make_requests(*waits, pod_count=100), []) == []
     assert len(find_incidents(_make_requests(*waits, pod_count=80), [])) == 1
+
+
+def test_three_late_requests_after_a_large_quick_sweep_are_no_incident() -> None:
+    late, sweep = [(1000.0, 15.0)] * 3, [(900.0, 2.0)] * 20
+    assert len(find_incidents(_make_requests(*late), [])) == 1
+    assert find_incidents(_make_requests(*sweep, *late), []) == []

@@ -22,7 +22,9 @@ OBJECTIVE_SECONDS: Final = 10.0
 _SECONDS_PER_POD: Final = 0.1
 _LATE_SHARE: Final = 0.05
 _JUDGED_SECONDS: Final = 600.0
-"""A share of 5 % says little about a dozen requests, so a shorter period is judged with those around it."""
+"""A share of 5 % says little about a dozen requests, so a shorter period is judged with the time before it."""
+_MIN_LATE_REQUESTS: Final = 3
+"""More than 5 % of the 50 requests of ten ordinary minutes; it decides where the record is shorter or quieter."""
 _PAUSE_SECONDS: Final = 120.0
 """Late requests that are less far apart belong to one period; about ten ordinary requests arrive in that time."""
 _RECONCILES: Final = re.compile(r'^controller_runtime_reconcile_total\{controller="(\w+)".*\} (\S+)$', re.MULTILINE)
@@ -194,9 +196,9 @@ def find_incidents(requests: Sequence[Request], happenings: Sequence[Happening])
     """Return the periods in which more than 5 % of the requests were late."""
     incidents = []
     for period, late in _group_late_requests(requests):
-        margin = max(0.0, _JUDGED_SECONDS - (period.until - period.since)) / 2.0
-        around = sum(period.since - margin <= request.turns[0].since <= period.until + margin for request in requests)
-        if len(late) <= _LATE_SHARE * around:
+        judged_since = min(period.since, period.until - _JUDGED_SECONDS)
+        judged = sum(judged_since <= request.turns[0].since <= period.until for request in requests)
+        if len(late) < _MIN_LATE_REQUESTS or len(late) <= _LATE_SHARE * judged:
             continue
         faults = [one for one in happenings if one.causes and one.since <= period.until and period.since <= one.until]
         # Beside another fault, the hot key is not what delays the requests.
