@@ -53,7 +53,8 @@ def judge_objects(changes: Iterable[ObjectChange], now: float, dates: Collection
 
 def add_logged_cause(reason: Reason, logged: Iterable[Statement]) -> Reason:
     """Return a reason of the operator with the line of its log that is the likely cause, and with that line's fix."""
-    found = find_explanation(reason.kind, logged) if reason.is_operator and reason.is_ongoing else None
+    may_be_operators = reason.is_operator or reason.objects == (UNNAMED,)
+    found = find_explanation(reason.kind, logged) if may_be_operators and reason.is_ongoing else None
     if found is None:
         return reason
     statement, fix = found

@@ -169,7 +169,7 @@ def load_contents(contents: Contents, setup: Setup, progress: Progress = ignore_
 
 
 def _recognise_other_operator(groups: set[str], pasted: "Pasted | None") -> ProfileChoice | None:
-    """Return the generic profile if the API groups of throttled requests, or the log's Pod, are not KubeRay's."""
+    """Return the generic profile if the API groups in the log, or its Pod, are not KubeRay's."""
     if groups and _KUBERAY_GROUP not in groups:
         return ProfileChoice(profile=GENERIC, why=f"its requests are for {format_names(sorted(groups), 1)}")
     if pasted is not None and pasted.other_operator is not None:

@@ -32,13 +32,22 @@ _TOO_LATE: Final = (
     r"|Timeout: request did not complete"
 )
 _make_api_failure: Final = partial(Pattern, Kind.API_UNREACHABLE, detail=2, usual_seconds=30.0)
-_REFUSED: Final = r'.*(?:User "[^"]+" cannot |no matches for kind)'
-"""The operator also panics on purpose, when it cannot start."""
+_REFUSED: Final = rf'.*(?:User "[^"]+" cannot |no matches for kind|{LEADER_LOST_TEXT})'
+"""An operator also panics on purpose, when it cannot start or go on."""
 _LASTING: Final = ("mtls-not-ready", "head-pod-ended", "head-container-ended")
 """Steps that are a fault if they last or repeat; `raycluster` has their patterns."""
 _CONTROL_FLOW: Final = "|".join(error.pattern for error in CONTROL_FLOW_ERRORS if error.name not in _LASTING)
 _SERVE_UPDATES: Final = frozenset({"UpdatedServeApplications", "SubmittedServeDeployment"})
 _make_page: Final = partial(KindPage, owner=Owner.PLATFORM, finding=_FAILS, stops_operator=True)
+_make_exit: Final = partial(
+    Pattern,
+    Kind.OPERATOR_CRASHES,
+    on="log ",
+    is_fallback=True,
+    stage=Stage.PROCESS,
+    detail=0,
+    usual_seconds=ONLY_IF_PASTED,
+)
 _KINDS: Final = {
     Kind.RBAC_DENIED: _make_page(
         "the operator's service account lacks an RBAC rule",
@@ -297,16 +306,16 @@ _PATTERNS: Final = {
         Pattern(Kind.LEASE_LOST, LEADER_LOST_TEXT, usual_seconds=ONLY_IF_PASTED),
     ),
     "ray-project/kuberay ray-operator/main.go": (
-        Pattern(
-            Kind.OPERATOR_CRASHES,
+        _make_exit(
+            r"^(?:problem running manager|Could not wait for Cache to sync).*waiting for cache to be synced",
+            meaning="it exits, because its caches are not filled in time",
+            fix="Earlier lines about a failed list or watch of that kind say why. Without any, the objects are too "
+            "many or the API server is too slow: watch fewer namespaces, or give it more CPU.",
+        ),
+        _make_exit(
             r"^(?:problem running manager|unable to (?:start|set up|create (?:controller|webhook|batch))"
             r"|Could not wait for Cache to sync|Unable to set flag gates|failed to (?:read|decode) config file"
-            r"|batch scheduler configs validation failed|flag provided but not defined|exec /manager: )",
-            on="log ",
-            is_fallback=True,
-            stage=Stage.PROCESS,
-            detail=0,
-            usual_seconds=ONLY_IF_PASTED,
+            r"|batch scheduler configs validation failed|flag provided but not defined|exec /manager: )"
         ),
     ),
 }

@@ -47,7 +47,7 @@ class LogExcerpt(NamedTuple):
     """Content of a log."""
 
     facts: Facts
-    groups: frozenset[str]  # API groups of throttled requests, except Kubernetes' own; they identify the operator
+    groups: frozenset[str]  # API groups of controllers and throttled requests; they identify the operator
     lines: int
     notes: tuple[ReadNote, ...]  # what was skipped
 

@@ -33,6 +33,7 @@ _SAME_RECONCILE_SECONDS: Final = 0.1
 _NO_STATEMENT: Final = re.compile(r"(?i:old|previous|last|current|stacktrace$|spec$|entrypoint$|msg$)")
 """The beginnings of the names of fields that have an earlier state, the user's own text, or the message itself."""
 _MAX_FIELD_DEPTH: Final = 4
+_API_GROUP: Final = re.compile(r"\A[a-z0-9.-]{1,253}\Z")
 _STATING_FIELD: Final = re.compile(r"^(?!old).*(?:reason|message)$", re.IGNORECASE)
 
 
@@ -66,6 +67,7 @@ class LogErrors:
         self.last_unknown = ""  # below error level, but with an error's field or words
         self.harmless: dict[str, tuple[str, int]] = {}
         self.explaining: dict[ReasonKind, Statement] = {}
+        self.groups: set[str] = set()  # the API groups of the controllers that name theirs
         self._tracker = tracker
         self._clock = LogClock()
         self._time = self._clock.seconds(datetime.fromtimestamp(reference, UTC).isoformat())
@@ -104,6 +106,7 @@ class LogErrors:
             return
         self.entries += 1
         self._read_time(fields.get("ts"))
+        self.groups.update(_API_GROUP.findall(_get_text(fields, "controllerGroup")))
         key, reconcile_id = self._find_key(fields), _get_text(fields, RECONCILE_ID_FIELD)
         if key in self._stated and _shows_progress(fields, self._stated[key].match.kind):
             del self._stated[key]

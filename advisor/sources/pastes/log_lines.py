@@ -17,6 +17,7 @@ _CONSOLE: Final = re.compile(
     rf"(?:(?P<stamp>{STAMP}|\d{{4}}-\d\d-\d\d \d\d:\d\d:\d\d\.\d+Z?(?=\s+\w+\s+(?:controller|setup))"
     rf"|\b\d\.\d+e\+09|\b\d{{10}}\.\d+)\s+(?P<level>(?i:{_LEVELS}))"
     rf"|(?<!\S)(?P<bare>{_LEVELS})(?=\s+(?:controller|setup)))\s+(?:(?P<logger>{_LOGGER})\s+)?"
+    r"(?:(?:\w+\s+)?[\w./@-]+\.go:\d+\s+)?"  # the caller, if zap is set to add it
 )
 _FIELDS: Final = re.compile(r'\s+(?=\{")')
 _KLOG: Final = re.compile(r"\b([IWEF])(\d{4}) (\d\d:\d\d:\d\d\.\d+)\s+\d+ (?![^\]\s]+\.(?:cc|h):)([^\]\s]+)\] ")

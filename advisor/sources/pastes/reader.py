@@ -9,11 +9,12 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from advisor.errors import InputFormatError
-from advisor.model.formatting import format_names
+from advisor.model.formatting import format_names, format_value
 from advisor.model.inputs.facts import Facts, ProcessFacts
 from advisor.model.inputs.ray_state import RayReason
 from advisor.model.inputs.source_data import ReadNote
 from advisor.model.reason import RAY_KINDS, ObjectId, Reason, ReasonKind, Statement, StatementSource
+from advisor.model.signal import Unit
 from advisor.reasons import pasted
 from advisor.reasons.chains.observations import is_unjudged_event, list_other_warnings
 from advisor.reasons.explanation import reword_for_other_operator
@@ -100,6 +101,7 @@ class PasteReader:
         self._explaining: list[Statement] = []
         self._logged_pod: ObjectId | None = None
         self._has_errors = False
+        self._longest_wait_seconds = 0.0  # in the client's limiter
 
     def read(self, path: Path) -> LogExcerpt:
         """Read a file, and return the figures of its log.
@@ -152,7 +154,10 @@ class PasteReader:
         self._names += [path.name] if has_objects else []
         self._unread_names += [path.name] if describe_unread(others)[0] else []
         self._notes += [ReadNote(where=path.name, message=message) for message in messages if message]
-        return excerpt
+        self._longest_wait_seconds = max(self._longest_wait_seconds, excerpt.facts.client.limiter_wait_seconds_max or 0)
+        # A ticket about Ray may also have the log of Kueue or another controller.
+        is_about_ray = _ABOUT_RAY.search(self._last_lines[-1]) is not None
+        return excerpt if is_about_ray else excerpt._replace(groups=excerpt.groups | errors.groups)
 
     def finish(self) -> Pasted:
         """Return what the files state."""
@@ -168,7 +173,10 @@ class PasteReader:
             reasons += _judge(PastedState(snapshot.now, changes=loose))
         joined = tuple(pasted.add_logged_cause(reason, self._explaining) for reason in pasted.join_reasons(reasons))
         if not is_about_ray:
-            joined = tuple(reword_for_other_operator(own, other) if own.is_operator else own for own in joined)
+            joined = tuple(
+                reword_for_other_operator(reason, other) if self._log_lines or reason.is_operator else reason
+                for reason in joined
+            )
         where = format_names(self._names, _MAX_NAMED) if self._names else ""
         notes = [ReadNote(where=where, message=message) for message in _describe_objects(snapshot, joined)]
         is_killed = any(reason.kind is ReasonKind.OPERATOR_OOM_KILLED for reason in joined)
@@ -187,17 +195,25 @@ class PasteReader:
                     where=format_names(self._unread_names, _MAX_NAMED), message=f"{counted} not understood{example}"
                 ),
             )
-        is_harmless = bool(self._harmless) and not self._has_errors and not alarming
-        verdict = "usually harmless" if any(lines.may_explain for lines in self._harmless) else "harmless"
-        all_clear = f"The errors in the input are {verdict}" if is_harmless else "No cause was recognised in the input"
-        if any(stated.reason == "AppFailed" for change in snapshot.changes for stated in change.statements):
-            all_clear = "A job was submitted, and failed within Ray; its output says why"
+        all_clear = self._describe_all_clear(snapshot, has_unread_error=bool(alarming))
         views = self._output.objects
         if views and not joined and all(view.subject.kind in RAY_KINDS and not view.has_status for view in views):
             all_clear = "The manifest has no status, and apart from a few contradictions its spec is not checked"
             notes.insert(0, ReadNote(where=where, message=_CHECK_MANIFEST))
         notes = [*_describe_harmless(self._harmless, joined), *self._notes, *notes]
         return Pasted(joined, tuple(notes), facts, self._log_lines, all_clear, signs, other)
+
+    def _describe_all_clear(self, snapshot: PastedState, *, has_unread_error: bool) -> str:
+        """Return what to say if neither a reason nor a figure shows a cause."""
+        if any(stated.reason == "AppFailed" for change in snapshot.changes for stated in change.statements):
+            return "A job was submitted, and failed within Ray; its output says why"
+        if self._longest_wait_seconds:
+            wait = format_value(self._longest_wait_seconds, Unit.SECONDS)
+            return f"Requests waited up to {wait} in the client's own limiter, which alone does not show a cause"
+        if not self._harmless or self._has_errors or has_unread_error:
+            return "No cause was recognised in the input"
+        may_explain = any(lines.may_explain for lines in self._harmless)
+        return f"The errors in the input are {'usually harmless' if may_explain else 'harmless'}"
 
 
 def _make_refusal(

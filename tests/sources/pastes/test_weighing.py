@@ -227,3 +227,29 @@ def test_address_of_the_api_servers_proxy_is_not_called_the_dashboards():
 def test_wait_in_the_words_of_an_old_client_is_throttling(analyse):
     line = "I0310 09:00:05.061752       1 request.go:655] Throttling request took 12.5s, request: POST:https://a/api/v1/pods"
     assert "12.5 s" in analyse(line)["findings"][0]["summary"]
+
+
+def test_short_wait_in_the_limiter_is_named_but_no_cause(analyse):
+    report = analyse(entry(msg=f"{WAIT.replace('17.8s', '1.2s')}GET:https://192.0.2.1/api/v1/pods"))
+    assert (report["findings"][0]["code"], "1.2 s" in report["verdict"]) == ("insufficient-data", True)
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "panic: leader election lost",
+        "2025-04-25T01:15:12.149Z  INFO  provider  leaderelection/leaderelection.go:297  failed to renew lease a/b",
+    ],
+)
+def test_lost_lease_is_recognised_in_the_forms_of_other_operators(line):
+    assert list_kinds(line) == ["lease-lost"]
+
+
+def test_group_of_a_controller_shows_another_operator(analyse):
+    line = {"level": "error", "msg": "Reconciler error", "controllerGroup": "cert.io", "error": "no issuer is ready"}
+    report = analyse(json.dumps(line))
+    assert (report["settings"]["is_kuberay"], "ray" in report["reasons"][0]["next_step"]) == (False, False)
+
+
+def test_slow_discovery_explains_a_failed_probe_that_names_no_pod():
+    assert "discovery" in read(f"{DISCOVERY}\n\nLiveness probe failed: connection refused").reasons[0].fix
