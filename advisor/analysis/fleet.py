@@ -117,7 +117,7 @@ def summarise_report(report: Report) -> FleetVerdict:
         qps=_knob(advice.qps),
         burst=_knob(advice.burst),
         queue_wait_seconds=report.find_largest(_QUEUE_WAIT),
-        data_until=report.source.window.end if report.source.samples else None,
+        data_until=report.data_until if report.source.samples else None,
         notes=len(report.source.notes),
         cpu_cores=_limit(advice.cpu_cores),
         memory_bytes=_limit(advice.memory_bytes),
@@ -138,6 +138,8 @@ def summarise_report(report: Report) -> FleetVerdict:
         change=report.change,
         platform_severity=Severity.INFO if platform is None else platform.finding.severity,
         blocked=count_blocked(report),
+        delay=report.delay,
+        incidents=report.incidents,
     )
 
 

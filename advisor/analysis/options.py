@@ -6,6 +6,7 @@ import msgspec
 
 from advisor.diagnosis.thresholds import Thresholds
 from advisor.errors import UnknownNameError, nearest
+from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy, Positive
 from advisor.signals.episodes import CutRules
 
@@ -45,12 +46,13 @@ class ComparisonRules(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Options(msgspec.Struct, frozen=True, kw_only=True):
-    """Options of an analysis: thresholds, bounds of the advice, cutting of episodes, comparison."""
+    """Options of an analysis: thresholds, bounds of the advice, cutting of episodes, comparison, objective."""
 
     thresholds: Thresholds = Thresholds()
     policy: Policy = Policy()
     cut_rules: CutRules = CutRules()
     comparison: ComparisonRules = ComparisonRules()
+    objective: Objective = Objective()
 
 
 def override(options: Options, assignments: tuple[str, ...]) -> Options:

@@ -6,10 +6,8 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from advisor.analysis.recent_state import get_recent_wait_seconds
 from advisor.diagnosis.engine import rule_for
-from advisor.diagnosis.present import get_finding_code
-from advisor.diagnosis.thresholds import Thresholds
+from advisor.diagnosis.incidents import get_finding_code
 from advisor.model.finding import Finding, FindingCode, Severity, get_highest_severity
 from advisor.model.formatting import format_instant
 from advisor.model.reason import Owner, Reason
@@ -19,6 +17,7 @@ from advisor.reasons.kinds import get_owner
 from advisor.reasons.ranking import rate_reason
 
 _MAX_BLOCKED_ROWS: Final = 200
+_OPEN: Final = FindingCode.INSUFFICIENT_DATA
 
 
 class Problem(NamedTuple):
@@ -34,16 +33,26 @@ def list_problems(report: Report) -> Iterator[Problem]:
     ongoing = [reason for reason in report.reasons if reason.is_ongoing]
     for finding in report.findings:
         reasons = [reason for reason in ongoing if finding.is_stated and get_finding_code(reason) is finding.code]
-        if reasons:
-            yield from _divide(report, finding, reasons)
+        if is_part_of_incident(report, finding):
+            yield Problem(finding, Owner.PLATFORM, tuple(reasons))
+        elif reasons:
+            yield from _divide(finding, reasons)
         elif finding.is_stated and report.reasons:
             yield Problem(finding, get_owner(report.reasons[0]), report.reasons[:1])
         elif finding.code is FindingCode.ERROR_RETRIES and (fixed := _find_fixed_failure(report)) is not None:
-            yield Problem(finding, Owner.PLATFORM if has_long_wait(report) else get_owner(fixed))
+            yield Problem(finding, get_owner(fixed))
         elif ongoing and finding.until is None and rule_for(finding.code).lists_unready_clusters:
             yield Problem(finding, get_owner(ongoing[0]))  # the finding counts the objects that this reason blocks
         else:
             yield Problem(finding, Owner.PLATFORM)
+
+
+def is_part_of_incident(report: Report, finding: Finding) -> bool:
+    """Whether a finding is the cause of an incident, or follows from one: requests of every team were late."""
+    return any(
+        finding.until == incident.until and finding.code in (incident.cause or _OPEN, *incident.findings)
+        for incident in report.incidents
+    )
 
 
 def _find_fixed_failure(report: Report) -> Reason | None:
@@ -54,15 +63,7 @@ def _find_fixed_failure(report: Report) -> Reason | None:
     return min(recent, key=lambda reason: get_owner(reason) is not Owner.PLATFORM, default=None)
 
 
-def has_long_wait(report: Report) -> bool:
-    """Whether the queue wait at the end of the data is above its target, which concerns every team."""
-    return (get_recent_wait_seconds(report) or 0.0) >= Thresholds().wait_target_seconds
-
-
-def _divide(report: Report, finding: Finding, reasons: list[Reason]) -> Iterator[Problem]:
-    if finding.code is FindingCode.ERROR_RETRIES and has_long_wait(report):
-        yield Problem(finding, Owner.PLATFORM, tuple(reasons))
-        return
+def _divide(finding: Finding, reasons: list[Reason]) -> Iterator[Problem]:
     for owner in dict.fromkeys(map(get_owner, reasons)):
         own = tuple(reason for reason in reasons if get_owner(reason) is owner)
         if len(own) == len(reasons):

@@ -16,15 +16,18 @@ from advisor.diagnosis.advice.plan import Operator, plan_changes, settle_finding
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.present import diagnose_observation
 from advisor.model.formatting import format_signal
+from advisor.model.incident import Incident
 from advisor.model.inputs.policy import Policy
 from advisor.model.report import EpisodeReport, Figure, MissingFigure, ProfileUsed, Report
 from advisor.model.signal import Quality, Signal, Window
 from advisor.model.signals import UNSTATED, ControllerSignals, Episode, EpisodeKind, PriorityDepth, VerbSignals
 from advisor.report.summary.headline import make_headline
+from advisor.signals.facts.facts_signals import FactsObservation
 from advisor.signals.objects.bug_signs import find_report_bugs
 from advisor.signals.operator_signals import OperatorSignals
 
 if TYPE_CHECKING:
+    from advisor.signals.requests.measure import Measure
     from advisor.simulator.fitting.operating_point import OperatingPoint
 
 _CLUSTER_FIGURES = frozenset(
@@ -46,6 +49,8 @@ _CLUSTER_FIGURES = frozenset(
 _TAIL_SECONDS = 1200.0
 """A finding that the figures have not shown for this long is over: a failed reconcile is retried within 1000 s."""
 _TAIL_SCRAPES = 10
+_MIN_SAMPLED_SECONDS = 300.0
+"""Of a long incident that is over, the samples must have this much; of a short one, half."""
 _MARGIN_SECONDS = 600.0
 """Time for new nodes and their image pulls."""
 
@@ -173,9 +178,14 @@ def analyse(source: Source, options: Options, progress: Progress = ignore_progre
 
 def make_report(loaded: LoadedInput, options: Options) -> Report:
     """Make the report in three steps: signals of each episode, diagnosis, advice."""
-    cases, tail = _make_cases(loaded.observed, loaded.info.window, options)
+    observed = loaded.observed
+    measure = None if isinstance(observed, FactsObservation) else observed.measure_delay(options.objective)
+    incidents = _list_incidents(measure, loaded.info.window)
+    cases, tail = _make_cases(observed, loaded.info.window, incidents, options)
     operator = Operator(loaded.args, loaded.placement, partial(_list_points, loaded, cases), Random)
-    diagnoses, verdict, present = diagnose_observation(cases, tail, loaded.reasons, loaded.all_clear)
+    diagnoses, verdict, present = diagnose_observation(
+        cases, tail, loaded.reasons, loaded.all_clear, measure=measure, incidents=incidents
+    )
     advice, predictions = plan_changes(diagnoses, verdict, present, operator, options.policy)
     present = dataclasses.replace(present, findings=settle_findings(present.findings, advice))
     signals, profile = verdict.case.signals, loaded.observed.choice.profile
@@ -195,11 +205,11 @@ def make_report(loaded: LoadedInput, options: Options) -> Report:
         episodes=tuple(
             EpisodeReport(
                 episode=diagnosis.case.episode,
-                findings=diagnosis.findings,
+                findings=findings,
                 lost_seconds=diagnosis.case.lost_seconds,
                 is_verdict=diagnosis is verdict,
             )
-            for diagnosis in diagnoses
+            for diagnosis, findings in zip(diagnoses, present.by_episode, strict=True)
         ),
         settings=signals.settings,
         keys=tuple(key for key in signals.keys if key.name),  # keys from facts have neither a name nor counts
@@ -210,9 +220,11 @@ def make_report(loaded: LoadedInput, options: Options) -> Report:
         profile=ProfileUsed(name=profile.name, title=profile.title, why=loaded.observed.choice.why),
         candidates=verdict.candidates if is_open else (),
         ask=verdict.questions if is_open else (),
-        reasons=loaded.reasons,
+        reasons=tuple(sorted(loaded.reasons, key=lambda reason: reason is not present.reason)),
         chains=loaded.chains,
         state=present.state,
+        delay=None if measure is None else measure.delay,
+        incidents=present.incidents,
     )
     report = msgspec.structs.replace(report, known_bugs=find_report_bugs(report, loaded.signs, loaded.args))
     report = msgspec.structs.replace(report, verdict=make_headline(report))
@@ -223,7 +235,19 @@ def make_report(loaded: LoadedInput, options: Options) -> Report:
     return report
 
 
-def _make_cases(observed: Observation, whole: Window, options: Options) -> tuple[list[Case], Case | None]:
+def _list_incidents(measure: "Measure | None", whole: Window) -> list[Incident]:
+    """Return the incidents whose cause the samples can show; the objects' changes may go back further."""
+
+    def is_sampled(incident: Incident) -> bool:
+        needed_seconds = min(_MIN_SAMPLED_SECONDS, (incident.last_late - incident.since) / 2.0)
+        return incident.until is None or incident.last_late - whole.start >= needed_seconds
+
+    return [] if measure is None else list(filter(is_sampled, measure.find_incidents()))
+
+
+def _make_cases(
+    observed: Observation, whole: Window, incidents: Sequence[Incident], options: Options
+) -> tuple[list[Case], Case | None]:
     """Make a case of each episode, and one of the last episode's tail if that is shorter than the episode."""
     everything, scrapes = observed.signals(whole), observed.scrapes
 
@@ -231,11 +255,12 @@ def _make_cases(observed: Observation, whole: Window, options: Options) -> tuple
         signals = everything if episode.window == whole else observed.signals(episode.window)
         return Case(signals, everything, episode, None if scrapes is None else len(scrapes), options.thresholds)
 
-    cases = [make_case(episode) for episode in observed.episodes(options.cut_rules)]
+    if isinstance(observed, FactsObservation):
+        return [make_case(episode) for episode in observed.episodes(options.cut_rules)], None
+    windows = [Window(incident.since, incident.last_late) for incident in incidents]
+    cases = [make_case(episode) for episode in observed.episodes(options.cut_rules, windows)]
     last = cases[-1].episode
-    if scrapes is None:
-        return cases, None
-    start = min(last.window.end - _TAIL_SECONDS, scrapes[-_TAIL_SCRAPES:][0])
+    start = min(last.window.end - _TAIL_SECONDS, observed.scrapes[-_TAIL_SCRAPES:][0])
     if start <= last.window.start:
         return cases, None
     return cases, make_case(Episode(last.kind, Window(start, last.window.end), last.reason))

@@ -4,10 +4,9 @@ from datetime import datetime
 from typing import Final
 
 from advisor.diagnosis.engine import is_cause
-from advisor.model.finding import Severity, get_highest_severity
+from advisor.model.finding import FindingCode, Severity, get_highest_severity
 from advisor.model.report import Report
 from advisor.model.results.fleet import FleetPeriod
-from advisor.model.signals import EpisodeKind
 from advisor.report.summary.headline import capitalise, get_leading_reason
 
 _WAIT: Final = "queue_wait_seconds_mean"
@@ -42,26 +41,21 @@ def get_recent_wait_seconds(report: Report) -> float | None:
 
 
 def list_periods(report: Report) -> tuple[FleetPeriod, ...]:
-    """Return the last episodes with a problem, and then the ongoing problem."""
-    if report.state is None:
-        return ()
+    """Return the last incidents that are over, and then the ongoing incident or problem."""
     periods = [
-        FleetPeriod(code=first.code, severity=first.severity, since=window.start, until=window.end)
-        for part in report.episodes[:-1]
-        for first, window in [(part.findings[0], part.episode.window)]
-        # A finding of a quiet episode may have begun at any time in it.
-        if is_cause(first) and (part.episode.kind is not EpisodeKind.QUIET or part.episode.is_outage)
-    ][-_MAX_PAST_PERIODS:]
-    first = report.findings[0]
-    if report.state.is_ongoing and is_cause(first):
-        since = datetime.fromisoformat(report.state.since).timestamp()
-        severity, reason = get_ongoing_severity(report), _name_reason(report)
-        periods.append(FleetPeriod(code=first.code, severity=severity, since=since, until=None, reason=reason))
+        FleetPeriod(
+            code=incident.cause or FindingCode.INSUFFICIENT_DATA,
+            severity=Severity.CRITICAL,
+            since=incident.since,
+            until=incident.until,
+            reason=capitalise(incident.reason),
+        )
+        for incident in report.incidents[-_MAX_PAST_PERIODS:]
+    ]
+    first, state = report.findings[0], report.state
+    if report.ongoing_incident is None and state is not None and state.is_ongoing and is_cause(first):
+        since, reason = datetime.fromisoformat(state.since).timestamp(), get_leading_reason(report)
+        meaning = "" if reason is None else capitalise(reason.meaning)
+        severity = get_ongoing_severity(report)
+        periods.append(FleetPeriod(code=first.code, severity=severity, since=since, until=None, reason=meaning))
     return tuple(periods)
-
-
-def _name_reason(report: Report) -> str:
-    """Say what the leading reason means, without the number of its objects, which varies; "" if none leads."""
-    if (reason := get_leading_reason(report)) is None:
-        return ""
-    return reason.summary if reason.is_operator else capitalise(reason.summary.partition(": ")[2])

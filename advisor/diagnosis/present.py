@@ -1,7 +1,8 @@
-"""What holds at the end of the data: stated reasons and lasting findings come before those that are over."""
+"""What holds at the end of the data: an ongoing incident leads, then stated reasons and lasting findings."""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -15,13 +16,23 @@ from advisor.diagnosis.engine import (
     rule_for,
     verdict_index,
 )
+from advisor.diagnosis.incidents import (
+    Explained,
+    explain_incidents,
+    get_finding_code,
+    make_stated_finding,
+    rate_by_objective,
+)
 from advisor.diagnosis.rule import Role
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity, get_highest_severity
 from advisor.model.formatting import format_instant
+from advisor.model.incident import Incident
 from advisor.model.reason import Reason, ReasonKind, State
 from advisor.model.start import MIN_USUAL_START_SECONDS
-from advisor.reasons.kinds import PAGES
 from advisor.reasons.ranking import rate_reason
+
+if TYPE_CHECKING:
+    from advisor.signals.requests.measure import Measure
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,18 +49,87 @@ class Present:
     reason: Reason | None = None
     overrules: bool = False
     is_all_clear: bool = False  # a paste states no failure, so no figure is asked for
+    incidents: tuple[Incident, ...] = ()
+    by_episode: tuple[tuple[Finding, ...], ...] = ()  # the findings of each episode, as the objective rates them
 
 
 def diagnose_observation(
-    cases: Sequence[Case], tail: Case | None, reasons: Sequence[Reason], all_clear: str = ""
+    cases: Sequence[Case],
+    tail: Case | None,
+    reasons: Sequence[Reason],
+    all_clear: str = "",
+    *,
+    measure: "Measure | None" = None,
+    incidents: Sequence[Incident] = (),
 ) -> tuple[list[Diagnosis], Diagnosis, Present]:
-    """Return the diagnosis of each episode, the verdict's, and what holds at the end, which ``tail`` shows."""
+    """Return the diagnosis of each episode, the verdict's, and what holds at the end, which ``tail`` shows.
+
+    The objective decides the severities of what holds. The diagnoses keep their own, since other settings can also
+    shorten waits that meet it.
+    """
     diagnoses = [diagnose(case) for case in cases]
-    verdict, last = diagnoses[verdict_index(diagnoses)], diagnoses[-1]
+    explained = explain_incidents(incidents, diagnoses, reasons)
+
+    def rate(diagnosis: Diagnosis) -> Diagnosis:
+        return diagnosis if measure is None else rate_by_objective(diagnosis, measure, explained)
+
+    rated = [rate(diagnosis) for diagnosis in diagnoses]
+    index = _choose_verdict(diagnoses, explained)
+    verdict, last = rated[index], rated[-1]
     if all_clear and not reasons and verdict.primary.code is FindingCode.INSUFFICIENT_DATA and not verdict.candidates:
-        return diagnoses, verdict, Present((_make_all_clear(all_clear),), None, verdict, is_all_clear=True)
-    present = judge_present(verdict, last, last if tail is None else diagnose(tail), reasons)
-    return diagnoses, verdict, replace(present, findings=drop_settled_checks(present.findings))
+        present = Present((_make_all_clear(all_clear),), None, verdict, is_all_clear=True)
+    elif explained and explained[-1].incident.until is None:
+        present = _lead_with_incident(explained[-1], rate(explained[-1].diagnosis), reasons)
+    else:
+        present = judge_present(verdict, last, last if tail is None else rate(diagnose(tail)), reasons)
+        present = _date_by_incident(present, explained)
+    return (
+        diagnoses,
+        diagnoses[index],
+        replace(
+            present,
+            findings=drop_settled_checks(present.findings),
+            basis=next(diagnosis for diagnosis in diagnoses if diagnosis.case is present.basis.case),
+            incidents=tuple(known.incident for known in explained),
+            by_episode=tuple(diagnosis.findings for diagnosis in rated),
+        ),
+    )
+
+
+def _choose_verdict(diagnoses: Sequence[Diagnosis], incidents: Sequence[Explained]) -> int:
+    """Return the index of the episode that figures and advice are about: the costliest incident, if there is any.
+
+    While one lasts, only those with its cause count. It may have just begun, and then shows less than an earlier one.
+    """
+    if not incidents:
+        return verdict_index(diagnoses)
+    last = incidents[-1].incident
+    relevant = [known for known in incidents if last.until is not None or known.incident.cause is last.cause]
+    costliest = max(relevant, key=lambda known: known.diagnosis.case.lost_seconds).diagnosis
+    return next(index for index, diagnosis in enumerate(diagnoses) if diagnosis is costliest)
+
+
+def _lead_with_incident(ongoing: Explained, rated: Diagnosis, reasons: Sequence[Reason]) -> Present:
+    """Put the cause of the ongoing incident first, then the other reasons that last, then its other findings."""
+    lasting = [reason for reason in reasons if reason.is_ongoing and not (reason.is_vague or reason.is_usual)]
+    stated = [
+        finding for finding in _state_reasons(lasting, rated.findings) if finding.code is not ongoing.finding.code
+    ]
+    codes = {finding.code for finding in (ongoing.finding, *stated)}
+    others = [finding for finding in rated.findings if finding.code not in codes]
+    state = State(is_ongoing=True, since=format_instant(ongoing.incident.since), until=None)
+    findings = (ongoing.finding, *stated, *others)
+    return Present(findings, state, rated, ongoing.reason, overrules=ongoing.reason is not None)
+
+
+def _date_by_incident(present: Present, incidents: Sequence[Explained]) -> Present:
+    """Give the state the times of the incident that the first finding caused, if it caused one."""
+    first = present.findings[0]
+    for known in incidents:
+        if first.until is not None and (first.code, first.until) == (known.finding.code, known.incident.until):
+            since, until = format_instant(known.incident.since), format_instant(first.until)
+            return replace(present, state=State(is_ongoing=False, since=since, until=until))
+    return present
 
 
 def judge_present(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis, reasons: Sequence[Reason]) -> Present:
@@ -131,12 +211,17 @@ def _find_lasting(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis) -> list[
     if last.case.episode.window.seconds < MIN_USUAL_START_SECONDS and not stuck.at_least(1.0):
         # The first seconds after a load show its last starts, not a new cause.
         codes &= {finding.code for finding in verdict.findings}
-    return [finding for finding in last.findings if is_cause(finding) and finding.code in codes]
+    return [finding for finding in last.findings if _may_last(finding) and finding.code in codes]
+
+
+def _may_last(finding: Finding) -> bool:
+    """Whether a finding is a cause that has not ended with its incident."""
+    return is_cause(finding) and finding.until is None
 
 
 def _join(verdict: Diagnosis, lasting: Sequence[Finding]) -> tuple[Finding, ...]:
     """Return the lasting causes, then the verdict's other findings; its causes among those are over."""
-    own = {finding.code: finding for finding in verdict.findings if is_cause(finding)}
+    own = {finding.code: finding for finding in verdict.findings if _may_last(finding)}
     by_code = {finding.code: finding for finding in lasting}
     # With the verdict's figures, which the advice follows from; but the clusters that wait now are not those of then.
     now = [finding for code, finding in own.items() if code in by_code]
@@ -144,7 +229,7 @@ def _join(verdict: Diagnosis, lasting: Sequence[Finding]) -> tuple[Finding, ...]
     now += [finding for finding in lasting if finding.code not in own]
     end = verdict.case.episode.window.end
     others = [
-        msgspec.structs.replace(finding, until=end) if is_cause(finding) else finding
+        msgspec.structs.replace(finding, until=end) if _may_last(finding) else finding
         for finding in verdict.findings
         if finding.code not in by_code
     ]
@@ -157,53 +242,34 @@ def _demote(findings: Iterable[Finding]) -> list[Finding]:
     return [finding if finding.until is None else msgspec.structs.replace(finding, checks=()) for finding in kept]
 
 
+def _state_reasons(reasons: Sequence[Reason], found: Sequence[Finding]) -> list[Finding]:
+    """Return a finding for each code that the reasons have, with the evidence of the one that the figures gave."""
+    computed = {finding.code: finding for finding in found}
+    by_code: dict[FindingCode, list[Reason]] = {}
+    for reason in reasons:
+        by_code.setdefault(get_finding_code(reason), []).append(reason)
+    return [
+        make_stated_finding(own[0], computed.get(code), get_highest_severity(map(rate_reason, own)))
+        for code, own in by_code.items()
+    ]
+
+
 def _add_reasons(verdict: Diagnosis, last: Diagnosis, found: Sequence[Finding], ongoing: Sequence[Reason]) -> Present:
     """Let ongoing reasons lead, unless more objects wait for the operator now than the first one holds up."""
-    reason, by_code = ongoing[0], {finding.code: finding for finding in found}
-    stated: dict[FindingCode, Finding] = {}
-    for code in dict.fromkeys(map(get_finding_code, ongoing)):
-        own = [other for other in ongoing if get_finding_code(other) is code]
-        # Failed reconciles also harm the objects that wait behind their retries.
-        is_retried = code is FindingCode.ERROR_RETRIES and code in by_code
-        severities = [*map(rate_reason, own), *([last.case.harm] if is_retried else [])]
-        stated[code] = _make_finding(code, own[0], by_code.get(code), get_highest_severity(severities))
-    rest = [finding for finding in found if finding.code not in stated]
+    reason, stated = ongoing[0], _state_reasons(ongoing, found)
+    rest = [finding for finding in found if all(finding.code is not other.code for other in stated)]
     is_lasting = bool(rest) and rest[0].until is None and (is_cause(rest[0]) or verdict.is_undecided)
     if is_lasting and not reason.is_operator and _count_waiting(last.case) > reason.object_count:
         since = format_instant(rest[0].since or last.case.episode.window.start)
         basis = last if rest[0] in last.findings else verdict
-        return Present((rest[0], *stated.values(), *rest[1:]), State(is_ongoing=True, since=since, until=None), basis)
+        return Present((rest[0], *stated, *rest[1:]), State(is_ongoing=True, since=since, until=None), basis)
     rest = [finding for finding in _demote(rest) if not (reason.is_operator and get_role(finding) is Role.ABOUT_DATA)]
-    needs_tuning = any(is_cause(finding) and finding.until is None for finding in rest)
-    needs_tuning = needs_tuning or _count_waiting(verdict.case) > reason.object_count
+    needs_tuning = any(map(_may_last, rest)) or _count_waiting(verdict.case) > reason.object_count
     state = State(is_ongoing=True, since=reason.first_seen, until=None)
     overrules = reason.is_operator or verdict.refuses or not needs_tuning
-    return Present((*stated.values(), *rest), state, verdict, reason, overrules)
+    return Present((*stated, *rest), state, verdict, reason, overrules)
 
 
 def _count_waiting(case: Case) -> float:
     """Return the most keys that waited for a worker at the same time."""
     return max((controller.backlog_peak.or_else(0.0) for controller in case.signals.controllers), default=0.0)
-
-
-def get_finding_code(reason: Reason) -> FindingCode:
-    """Return the finding under which a reason is reported."""
-    if not reason.is_operator:
-        return PAGES[reason.kind].finding
-    return FindingCode.MEMORY_LIMITED if reason.kind is ReasonKind.OPERATOR_OOM_KILLED else FindingCode.OPERATOR_FAILS
-
-
-def _make_finding(code: FindingCode, reason: Reason, computed: Finding | None, severity: Severity) -> Finding:
-    """Return the finding of a reason; it replaces the one that the figures gave."""
-    return Finding(
-        code=code,
-        severity=severity,
-        confidence=Confidence.MEDIUM if reason.is_vague else Confidence.HIGH,
-        title=rule_for(code).title,
-        summary=f"{reason.summary}.",
-        evidence=computed.evidence if computed is not None and computed.until is None else (),
-        next_steps=(reason.fix, reason.next_step),
-        subject=reason.objects[0],
-        lost_seconds=0.0 if computed is None else computed.lost_seconds,
-        is_stated=True,
-    )

@@ -77,6 +77,8 @@ class Rule:
     """Order among candidates of equal weight: a cause comes before those that it can explain."""
     is_about_stuck_objects: bool = False
     """Whether it is about objects that no setting helps."""
+    is_about_waits: bool = False
+    """Whether its only harm is that objects wait, so that it is only information while the objective is met."""
     lists_unready_clusters: bool = False
     """Whether it names the clusters that wait at the end of the data, and so is over when none does."""
     dated_by: ReasonKind | None = None

@@ -80,10 +80,17 @@ class Delay(msgspec.Struct, frozen=True, kw_only=True):
 
     objective: Objective
     origin: DelayOrigin
-    met_ratio: float | None  # null without a request
+    met_ratio: float
     request_count: int | None = None
     late_count: int | None = None
     median_seconds: float | None = None
+
+
+class RequestCount(msgspec.Struct, frozen=True):
+    """The number of requests of one kind."""
+
+    kind: RequestKind
+    count: int
 
 
 class Incident(msgspec.Struct, frozen=True, kw_only=True):
@@ -95,15 +102,16 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
 
     since: float
     until: float | None  # null while it lasts
+    last_late: float  # when a late request last waited
     delay_seconds: float
     longest_seconds: float
     high_seconds: float | None = None
     request_count: int | None = None
     total_seconds: float | None = None  # the operator delay of all its late requests: what it cost
     waiting_count: int = 0  # late requests that still wait
-    kinds: dict[RequestKind, int] = {}  # late requests by kind, the commonest first
+    kinds: tuple[RequestCount, ...] = ()  # late requests by kind, the commonest first
     objects: tuple[str, ...] = ()  # the few that waited longest, as "Kind namespace/name"
     cause: FindingCode | None = None  # null if the data leaves it open
-    explanation: str = ""  # the cause in words, as a part of a sentence
+    reason: str = ""  # what the stated reason of that cause means
     findings: tuple[FindingCode, ...] = ()  # the other findings of its time, which follow from the cause
     holders: tuple[str, ...] = ()  # the few objects that occupy the workers, if there are such

@@ -169,6 +169,11 @@ class Reason(msgspec.Struct, frozen=True, kw_only=True):
     namespaces: dict[str, int] = {}  # objects by namespace, for those with most
 
     @property
+    def meaning(self) -> str:
+        """Its summary without the number of its objects, which varies."""
+        return self.summary if self.is_operator else self.summary.partition(": ")[2]
+
+    @property
     def is_vague(self) -> bool:
         """Whether it says only that something is wrong; then it does not outrank a cause that the figures prove."""
         return self.kind.is_vague and not self.is_recognised

@@ -7,6 +7,7 @@ import msgspec
 from advisor.model.advice import Advice, Prediction
 from advisor.model.chain import Chain
 from advisor.model.finding import Finding, PossibleCause, Question
+from advisor.model.incident import Delay, Incident
 from advisor.model.inputs.change import CausingChange
 from advisor.model.inputs.settings import Settings
 from advisor.model.inputs.source_data import ReadNote
@@ -120,12 +121,24 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
     chains: tuple[Chain, ...] = ()  # of the oldest Ray objects that are not ready at the end
     state: State | None = None  # None for facts, which have no time, and in reports of older versions
     change: CausingChange | None = None  # the change that the first finding began with; the advice then undoes it
+    delay: Delay | None = None  # None for data without times, and in reports of older versions
+    incidents: tuple[Incident, ...] = ()  # in order of time; only the last can be ongoing
     calibration: dict[str, float] = {}  # by quantity, the factor by which measured changes corrected `predictions`
 
     def find_largest(self, quantity: str) -> float | None:
         """Return the largest value of a figure over all controllers; None if none has it."""
         values = (figure.value for name, figure in self.figures.items() if name.endswith(f".{quantity}"))
         return max(values, default=None)
+
+    @property
+    def ongoing_incident(self) -> Incident | None:
+        """The incident that lasts to the end of the data."""
+        return next((incident for incident in self.incidents if incident.until is None), None)
+
+    @property
+    def data_until(self) -> float:
+        """The Unix time at which the data ends; after the last sample if the operator is down."""
+        return max((self.source.window.end, *(part.episode.window.end for part in self.episodes[-1:])))
 
     @property
     def is_certain(self) -> bool:

@@ -21,8 +21,9 @@ from advisor.analysis.whatif.job_queue import JobQueueRules
 from advisor.analysis.whatif.runner import RunLimits, WhatIfRunner
 from advisor.errors import OutputError
 from advisor.service.configuration.settings import Config, WhatIfSettings
+from advisor.service.scheduling.incident_checks import IncidentChecks
 from advisor.service.scheduling.scheduler import Scheduler
-from advisor.service.scheduling.targets import AnalysisContext, WatchPlan, make_watch_plan
+from advisor.service.scheduling.targets import AnalysisContext, OperatorTarget, WatchPlan, make_watch_plan
 from advisor.service.state.history import SampleHistory, StoreSink, load_sent_notices
 from advisor.service.state.lost_operators import LostOperators
 from advisor.service.state.notices import Notice, Notifier
@@ -42,6 +43,7 @@ _THREADS: Final = 8
 _MAX_CONNECTIONS: Final = 500
 """A slow client occupies a connection but no thread."""
 _PRUNE_SECONDS: Final = 300.0
+_CHECK_TICK_SECONDS: Final = 1.0
 _CONTACT_SECONDS: Final = 30.0
 """Longest time between two searches for lost operators."""
 _STALE_INTERVALS: Final = 3.0
@@ -66,6 +68,7 @@ class Advisor:
         self._notifier = Notifier(config.notify, load_sent_notices(self.store))
         self.sink = StoreSink(self.store, self._notifier, self._notify)
         self._scheduler = Scheduler(config.schedule, self.sink, random.random, self._clock)
+        self._checks = IncidentChecks(self.sink, self._scheduler.cancel, self._scheduler.hurry)
         self._history = SampleHistory(self.store)
         self._whatifs = _whatifs(config.whatif)
         self._kinds: dict[str, str] = {}
@@ -107,7 +110,8 @@ class Advisor:
         self._scheduler.start()
         if self._whatifs is not None:
             self._whatifs.start()
-        for name, body in (("server", self._serve), ("pruning", self._prune), ("contact", self._follow_contact)):
+        loops = {"server": self._serve, "pruning": self._prune, "contact": self._follow_contact, "checks": self._check}
+        for name, body in loops.items():
             threading.Thread(target=body, name=name, daemon=True).start()
 
     def apply(self, config: Config) -> None:
@@ -117,7 +121,7 @@ class Advisor:
         configured file cannot be read, nothing changes.
         """
         context = AnalysisContext(
-            Options(),
+            Options(objective=config.objective),
             config.schedule.timeout_seconds,
             config.schedule.last_seconds,
             clock=self._clock,
@@ -125,6 +129,7 @@ class Advisor:
             get_settings=self._history.get_settings,
             objects=self.objects,
             installations=self.sink.changes.installations,
+            check_seconds=config.schedule.check_seconds,
         )
         plan = make_watch_plan(config.operators, context, self._history)
         self._access = _make_access(config, self._host)
@@ -225,6 +230,11 @@ class Advisor:
             # Another thread closes the sockets at the end, while this one waits for them.
             if not self._stop.is_set():
                 raise
+
+    def _check(self) -> None:
+        while not self._stop.wait(_CHECK_TICK_SECONDS):
+            targets = (target for target in self._scheduler.list_targets() if isinstance(target, OperatorTarget))
+            self._checks.start_due(targets, self._schedule.at_a_time, self._stop)
 
     def _follow_contact(self) -> None:
         """Send notices about operators that have been unknown for longer than one analysis interval."""

@@ -13,6 +13,7 @@ from advisor.model.signals import DemandSignals
 from advisor.model.start import ClusterStart, StartPhase
 from advisor.signals.objects.log_signals import LogDigest
 from advisor.signals.objects.object_timeline import ObjectTimeline
+from advisor.signals.samples.curves import Gauge
 from advisor.signals.samples.instances import Instances
 from advisor.signals.samples.series_names import OBJECT_SERIES, PROVISIONED
 from advisor.signals.samples.signal_factory import SignalFactory
@@ -52,6 +53,11 @@ class DemandSeries:
         self._starts: dict[Window, list[ClusterStart]] = {}
         self._info = {kind: instances.count_objects(store.get(name)) for kind, name in OBJECT_SERIES.items()}
         self._unprovisioned = instances.count_objects(map(_select_unprovisioned, store.get(PROVISIONED)))
+
+    @property
+    def object_counts(self) -> tuple[Gauge, ...]:
+        """The number of Ray objects over time, for each kind."""
+        return tuple(self._info.values())
 
     def starts(self, window: Window) -> list[ClusterStart]:
         """Return the starts of the RayClusters created in a window."""

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
 import msgspec
+from msgspec.structs import replace
 
 from advisor.knowledge.defaults import PRIORITY_INITIAL_LIST
 from advisor.model.signal import Window
@@ -63,6 +64,38 @@ def cut_episodes(
             reached = startup.window.end
     episodes.extend(_loads_and_quiet(controllers, select_scrapes(scrapes, Window(reached, scrapes[-1])), rules))
     return tuple(episodes)
+
+
+def set_apart(episodes: Sequence[Episode], incident: Window, pause_seconds: float, rules: CutRules) -> list[Episode]:
+    """Return the episodes with one for an incident, so that its figures are those of its time alone.
+
+    What little an episode has before or after the incident stays with it. Start-ups and outages keep their bounds.
+    """
+    result: list[Episode] = []
+    is_joining = False
+    for episode in episodes:
+        window = episode.window
+        # The incident's ends are known only to a scrape interval.
+        is_outside = window.overlap(incident.start, incident.end) < min(pause_seconds, window.seconds)
+        if is_outside or episode.is_outage or episode.kind is EpisodeKind.STARTUP:
+            result.append(episode)
+            is_joining = False
+            continue
+        start = incident.start if incident.start - window.start >= rules.calm_seconds else window.start
+        end = incident.end if window.end - incident.end >= rules.calm_seconds else window.end
+        inner = replace(episode, window=Window(start, end))
+        if start > window.start:
+            result.append(replace(episode, window=Window(window.start, start)))
+        result.append(_join(result.pop(), inner) if is_joining else inner)
+        if end < window.end:
+            result.append(replace(episode, window=Window(end, window.end)))
+        is_joining = True
+    return result
+
+
+def _join(first: Episode, second: Episode) -> Episode:
+    busier = first if first.kind is EpisodeKind.LOAD else second
+    return replace(busier, window=Window(first.window.start, second.window.end))
 
 
 def _startup(

@@ -1,6 +1,6 @@
 """Observations of one operator, from which the signals of any window are calculated."""
 
-from bisect import bisect_left
+from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator, Sequence
 from copy import copy
 from itertools import pairwise
@@ -9,6 +9,7 @@ import msgspec
 
 from advisor.knowledge.recognition import ProfileChoice, SeenOperator, recognise_profile
 from advisor.knowledge.versions import KubeRayVersion, infer_releases
+from advisor.model.incident import Objective, Request
 from advisor.model.inputs.change import list_changed_values
 from advisor.model.inputs.settings import Settings
 from advisor.model.inputs.source_data import PROGRAM_SERIES, SeriesStore, Setup
@@ -17,7 +18,7 @@ from advisor.model.signal import Quality, Signal, Unit, Window, divide, unit_of
 from advisor.model.signals import UNSTATED, Episode, EpisodeKind, KeyLoad
 from advisor.model.start import ClusterStart
 from advisor.signals.demand import DemandSeries, TraceBuilder
-from advisor.signals.episodes import CutRules, cut_episodes
+from advisor.signals.episodes import CutRules, cut_episodes, set_apart
 from advisor.signals.facts.stated_figures import fill_gaps
 from advisor.signals.metrics.activity import ActivitySeries
 from advisor.signals.metrics.client import ApiServerSeries, ClientSeries
@@ -37,6 +38,8 @@ from advisor.signals.objects.log_signals import (
 from advisor.signals.objects.object_timeline import ObjectTimeline
 from advisor.signals.operator_signals import OperatorSignals
 from advisor.signals.outages import find_outages
+from advisor.signals.requests.estimate import OperatorSeries, estimate_delay
+from advisor.signals.requests.measure import Measure, measure_requests
 from advisor.signals.samples.binned_series import Intervals, round_value
 from advisor.signals.samples.curves import increase, merge_times
 from advisor.signals.samples.instances import LEASE, Instances, is_foreign
@@ -55,6 +58,7 @@ class Observations:
     """Samples, log and object changes of one operator; without a profile it is recognised."""
 
     stated: OperatorSignals | None = None  # figures that fill the gaps of the signals
+    requests: Sequence[Request] = ()  # those that the object changes show
 
     def __init__(
         self,
@@ -101,15 +105,30 @@ class Observations:
             return None
         return Window(self.scrapes[0], self.scrapes[-1])
 
-    def episodes(self, rules: CutRules) -> tuple[Episode, ...]:
-        """Return the episodes of the whole observation."""
+    def measure_delay(self, objective: Objective) -> Measure | None:
+        """Return the operator delay: of the requests if any were seen, else as the metrics show it."""
+        whole = self.whole()
+        if whole is None:
+            return None
+        now = max(whole.end, self.ended or 0.0)
+        if (measured := measure_requests(self.requests, whole.start, now, objective)) is not None:
+            return measured
+        up = self._instances.gauge(self._store.get("up"))
+        counts, is_kuberay = self._demand.object_counts, self._profile.is_kuberay
+        series = OperatorSeries(self.controllers, self._client, up, counts, self.scrapes, is_kuberay)
+        return estimate_delay(series, objective)
+
+    def episodes(self, rules: CutRules, incidents: Sequence[Window] = ()) -> tuple[Episode, ...]:
+        """Return the episodes of the whole observation; each incident gets one of its own."""
         episodes, first = list[Episode](), 0
-        for outage in find_outages(self.scrapes, self.usual_pause_seconds, self.starts, self._objects):
+        for outage in find_outages(self.scrapes, self.usual_pause_seconds, self.starts, self._objects, incidents):
             last = bisect_left(self.scrapes, outage.end)
             episodes += cut_episodes(self.controllers, self.scrapes[first:last], self.starts, rules)
             episodes.append(Episode(EpisodeKind.QUIET, outage, "the operator was down", is_outage=True))
             first = last
         episodes += cut_episodes(self.controllers, self.scrapes[first:], self.starts, rules)
+        for incident in incidents:
+            episodes = set_apart(episodes, self._widen_to_scrapes(incident), self.usual_pause_seconds, rules)
         rollouts = [max(start, self.scrapes[0]) for start in self.rollouts]
         return tuple(
             msgspec.structs.replace(
@@ -117,6 +136,11 @@ class Observations:
             )
             for episode in episodes
         )
+
+    def _widen_to_scrapes(self, window: Window) -> Window:
+        first = max(0, bisect_right(self.scrapes, window.start) - 1)
+        last = min(len(self.scrapes) - 1, bisect_left(self.scrapes, window.end))
+        return Window(self.scrapes[first], self.scrapes[last])
 
     def since_rollout(self, start: float, min_scrapes: int) -> "Observations":
         """Return the observations since a rollout; all of them if it has fewer than ``min_scrapes`` scrapes."""

@@ -1,7 +1,7 @@
 """Times in which the operator was down.
 
 A gap in the scrapes alone may be the scraper's. It is the operator's if RayClusters got no Pod throughout, and it was
-restarted in the gap or created Pods right after it.
+restarted in the gap or created Pods right after it; or if the gap takes most of an incident.
 """
 
 from collections.abc import Iterator, Sequence
@@ -17,19 +17,28 @@ _MIN_SECONDS: Final = 30.0
 
 
 def find_outages(
-    scrapes: Sequence[float], pause_seconds: float, starts: Sequence[float], objects: ObjectTimeline
+    scrapes: Sequence[float],
+    pause_seconds: float,
+    starts: Sequence[float],
+    objects: ObjectTimeline,
+    incidents: Sequence[Window] = (),
 ) -> Iterator[Window]:
     """Yield the gaps between scrapes in which the operator did not work; `pause_seconds` is the usual interval."""
-    if not objects.changes or pause_seconds <= 0.0:
+    if pause_seconds <= 0.0 or not (scrapes and (objects.changes or incidents)):
         return
-    for start, end in pairwise(scrapes):
+    # An operator that is still down has no scrape at the end of its gap.
+    present = [incident.end for incident in incidents[-1:] if incident.end > scrapes[-1]]
+    for start, end in pairwise((*scrapes, *present)):
         if end - start <= max(_MIN_SECONDS, LONGEST_PAUSE * pause_seconds):
             continue
         # It may have worked for up to an interval after the last scrape, and before the next.
         gap, inner = Window(start, end), Window(start + pause_seconds, end - pause_seconds)
+        if any(2.0 * gap.overlap(incident.start, incident.end) > incident.seconds for incident in incidents):
+            yield gap
+            continue
         is_awaited = objects.missing_pod_seconds(gap) >= _MIN_SECONDS
         has_resumed = any(time in gap for time in starts) or objects.list_created_pods(
             Window(inner.end, end + _MIN_SECONDS)
         )
-        if is_awaited and has_resumed and not objects.list_created_pods(inner):
+        if end <= scrapes[-1] and is_awaited and has_resumed and not objects.list_created_pods(inner):
             yield gap

@@ -96,6 +96,7 @@ def make_example(
         "episodes": (episode,),
         "settings": settings,
         "predictions": (),
+        "incidents": (),
     }
     return msgspec.structs.replace(base, **{**made_up, **parts})
 

@@ -12,6 +12,7 @@ import pytest
 
 from advisor.cli.commands import cli
 from advisor.cli.serving.sidecar import _settings
+from advisor.model.incident import Objective
 from advisor.service.configuration.settings import Config, load_config
 from advisor.sidecar.settings import Settings
 from tests.chart.helm import SETS, Helm, Manifest, named
@@ -121,6 +122,14 @@ def test_watcher_accepts_its_rendered_arguments(helm: Helm, name: str) -> None:
 
 def mebibytes(quantity: str) -> int:
     return int(quantity.removesuffix("Mi"))
+
+
+def test_service_and_watcher_get_the_same_objective(helm: Helm, tmp_path: Path) -> None:
+    manifests = helm.rendered({"serve": {"config": {"objective": {"delay": "30s", "seconds_per_pod": 0}}}})
+    (deployment,) = deployments(manifests, "watcher")
+    expected = Objective(delay_seconds=30.0, seconds_per_pod=0.0)
+    assert configuration(manifests, tmp_path)[1].objective == expected
+    assert {"--objective-delay=30s", "--objective-per-pod=0"} <= set(get_main_container(deployment)["args"])
 
 
 def test_watcher_gets_operator_selector_metrics_and_namespaces(helm: Helm) -> None:

@@ -134,5 +134,7 @@ def test_restart_is_a_resync_from_metrics_every_30_seconds(tmp_path, queue, reco
     for name in ("objects.jsonl.gz", "operator.log.gz"):
         (folder / name).unlink()
     report = make_report(load_source(RecordingSource(folder)), Options())
-    assert [finding.code for finding in report.findings if finding.severity is not Severity.INFO] == ["resync-load"]
+    assert report.findings[0].code == "resync-load"
+    assert (report.findings[0].severity is Severity.CRITICAL) == bool(report.incidents)
+    assert all(finding.severity is Severity.INFO for finding in report.findings[1:])
     assert "workers-saturated" not in {finding.code for episode in report.episodes for finding in episode.findings}

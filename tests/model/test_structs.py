@@ -15,6 +15,7 @@ import advisor.model
 from advisor.model.advice import Advice, Contribution, Direction, Knob, KnobAdvice, Patch, Prediction, Risk, Upgrade
 from advisor.model.chain import Cause, Chain, ChainReport, ChainState, Link, LinkKind, LinkState
 from advisor.model.finding import Check, Confidence, Evidence, Finding, FindingCode, PossibleCause, Question, Severity
+from advisor.model.incident import Delay, DelayOrigin, Incident, Objective, Request, RequestCount, RequestKind
 from advisor.model.inputs.change import CausingChange, ChangedSetting
 from advisor.model.inputs.facts import (
     ClientFacts,
@@ -243,6 +244,16 @@ EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
     CheckedFigure(name="makespan_seconds", least=None, most=9.0, value=8.0, unit="seconds", is_allowed=True),
     measured(1.5, Unit.SECONDS, origin="o", window=WINDOW, quality=Quality.LOWER_BOUND, low=1.0, high=2.0),
     missing(Unit.RATIO, "off"),
+    Request(kind=RequestKind.RAYJOB, subject="RayJob a/b", turns=((1.0, 2.0),), waiting_since=9.0),
+    Delay(objective=Objective(), origin=DelayOrigin.REQUESTS, met_ratio=0.5, request_count=4, late_count=2),
+    Incident(
+        since=1.0,
+        until=None,
+        last_late=9.0,
+        delay_seconds=7.0,
+        longest_seconds=8.0,
+        kinds=(RequestCount(RequestKind.RAYJOB, 2),),
+    ),
     BlockedObjects(namespace="a", reason=ReasonKind.QUEUED, owner=Owner.WORKLOAD, count=2),
     WINDOW,
     SETTINGS,

@@ -20,7 +20,7 @@ ALLOWED = {
     *VOID,
     *("html", "head", "title", "style", "body", "header", "nav", "main", "section", "article", "footer"),
     *("h1", "h2", "h3", "p", "a", "ul", "li", "div", "span", "strong", "code", "pre", "details", "summary"),
-    *("table", "thead", "tbody", "tr", "th", "td", "figure", "figcaption"),
+    *("table", "thead", "tbody", "tr", "th", "td", "figure", "figcaption", "time"),
     *("svg", "desc", "rect", "line", "path", "text"),
 }
 
@@ -140,7 +140,7 @@ def test_report_without_timeline_has_no_charts(example: Report) -> None:
     )
     document = Document(render_html(bare))
     assert document.all("svg") == []
-    assert [element["id"] for element in document.all("section")] == ["advice", "findings", "settings"]
+    assert [element["id"] for element in document.all("section")] == ["advice", "incidents", "findings", "settings"]
 
 
 def test_only_three_busiest_controllers_get_charts(example: Report) -> None:

@@ -148,7 +148,7 @@ def test_setting_without_a_value_has_its_reason(direction):
 
 
 def test_report_of_an_earlier_version_keeps_its_verdict():
-    report = replace(example(), state=None, verdict="As it was stored.")
+    report = replace(example(), state=None, delay=None, incidents=(), verdict="As it was stored.")
     assert (make_summary(report).headline, make_summary(report).state) == ("As it was stored.", "undated")
     assert "As it was stored." in render(report, "html")
 

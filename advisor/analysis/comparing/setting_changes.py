@@ -13,7 +13,6 @@ from advisor.analysis.comparing.comparison import SUMMARIES, compare_reports, li
 from advisor.analysis.comparing.report_pair import ReportFigures
 from advisor.analysis.comparing.rollback import get_own_severity
 from advisor.analysis.options import ComparisonRules
-from advisor.analysis.owners import has_long_wait
 from advisor.diagnosis.engine import is_cause, rule_for
 from advisor.knowledge.versions import is_other_release
 from advisor.model.finding import Finding, FindingCode, Severity
@@ -110,7 +109,7 @@ def measure_change(before: Report, after: Report, seen: float, rules: ChangeRule
 def _is_relieved(before: Report, after: Report) -> bool:
     """Whether an operator that lacked capacity keeps up now, although work arrives at least as fast.
 
-    Stated problems outside the operator may remain, such as a team's broken image, and lesser ones without long waits.
+    Stated problems outside the operator may remain, such as a team's broken image, and lesser ones without an incident.
     """
     first = before.findings[0]
     was_overloaded = is_cause(first) and rule_for(first.code).is_bottleneck and has_own_figures(before)
@@ -119,7 +118,7 @@ def _is_relieved(before: Report, after: Report) -> bool:
     problems = [found for found in after.findings if is_cause(found) and not _is_about_others(found)]
     if any(rule_for(found.code).is_bottleneck or found.severity.rank <= first.severity.rank for found in problems):
         return False
-    if problems and has_long_wait(after):
+    if after.ongoing_incident is not None:
         return False
     views = ReportFigures(before), ReportFigures(after)
     # An overloaded operator reconciles less than arrives, so its rate is a lower bound of the earlier load.

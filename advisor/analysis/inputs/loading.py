@@ -15,6 +15,7 @@ from advisor.knowledge.profiles import GENERIC, get_profile
 from advisor.knowledge.recognition import ProfileChoice, SeenOperator, describe_other_program
 from advisor.model.chain import Chain
 from advisor.model.formatting import format_clock, format_instant
+from advisor.model.incident import Request
 from advisor.model.inputs.facts import Facts
 from advisor.model.inputs.placement import UNKNOWN_PLACEMENT, Placement
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, ReadNote, Selection, SeriesStore, Setup
@@ -102,7 +103,13 @@ def ignore_progress(_: str) -> None:
     """Ignore a progress step."""
 
 
-def load_source(source: Source, progress: Progress = ignore_progress, overrides: Setup | None = None) -> LoadedInput:
+def load_source(
+    source: Source,
+    progress: Progress = ignore_progress,
+    overrides: Setup | None = None,
+    *,
+    selection: Selection = SELECTION,
+) -> LoadedInput:
     """Read a source of samples to its end. Overrides win over what the source says, except over the operator's Pod.
 
     Raises:
@@ -112,20 +119,24 @@ def load_source(source: Source, progress: Progress = ignore_progress, overrides:
     """
     # Imported here: facts need none of it, and load faster without.
     from advisor.reasons.chains.marking import ChainCollector, list_unmet_demand
+    from advisor.reasons.matching import is_refused
     from advisor.signals.demand import TraceBuilder
     from advisor.signals.objects.bug_signs import list_log_signs, list_object_signs
     from advisor.signals.objects.object_timeline import ObjectTimeline
     from advisor.signals.observations import Observations
+    from advisor.signals.requests.tracker import RequestTracker
 
     chosen = None if overrides is None else select_profile(overrides.profile)
     progress("reading metrics")
-    store = source.series(SELECTION)
+    store = source.series(selection)
     progress("reading the log")
     setup = source.setup()
     digest, tracker, other_time = _read_log(source, setup, store)
     progress("reading object changes")
     timeline, traces, collector = ObjectTimeline(), TraceBuilder(), ChainCollector()
+    follower, requests = RequestTracker(is_refused), list[Request]()
     for change in source.changes():
+        requests += follower.add(change)
         tracker.add_change(change)
         collector.add(change)
         if change.kind not in (OPERATOR_KIND, WORKLOAD_KIND):  # no load of the operator
@@ -136,6 +147,7 @@ def load_source(source: Source, progress: Progress = ignore_progress, overrides:
     setup = _apply_overrides(setup, select_gap_fillers(setup, stated) if store.get(OPERATOR_INFO) else stated)
     chosen = chosen or stated_profile("the recording says so", setup.profile)
     observed = Observations(store, digest, timeline, setup, traces if timeline.changes else None, chosen=chosen)
+    observed.requests = (*requests, *follower.list_open())
     reject_other_program(observed.seen, store.origin)
     whole = observed.whole()
     if whole is None:

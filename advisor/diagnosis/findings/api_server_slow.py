@@ -229,4 +229,5 @@ RULE = Rule(
     is_about_capacity=True,
     keep_workers="the API server takes the time, and nothing shows that it could answer more requests in parallel",
     as_new_limit="the API server is now the limit",
+    is_about_waits=True,
 )

@@ -197,4 +197,5 @@ RULE = Rule(
     forbids_more_workers=True,
     keep_workers="the client limiter delays reconciles; more reconcile workers would wait in it as well",
     as_new_limit="the operator's own client limiter is now the limit",
+    is_about_waits=True,
 )

@@ -95,4 +95,5 @@ RULE = Rule(
     causal_order=60,
     fixed_by="concurrency",
     lower_workers=_lower_workers,
+    is_about_waits=True,
 )

@@ -113,4 +113,5 @@ RULE = Rule(
     forbids_more_workers=True,
     keep_workers="the CPU quota stops all reconciles; raise it first and measure again",
     as_new_limit="the CPU quota is now the limit",
+    is_about_waits=True,
 )

@@ -134,4 +134,5 @@ RULE = Rule(
     is_bottleneck=True,
     is_about_capacity=True,
     as_new_limit="slow external calls are now the limit",
+    is_about_waits=True,
 )

@@ -2,6 +2,8 @@
 
 from collections.abc import Sequence
 
+import msgspec
+
 from advisor.diagnosis.candidates import Candidate, Support, get_main_controller
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.questions import best_questions
@@ -101,6 +103,18 @@ def _shows_trouble(case: Case, signs: Sequence[Candidate]) -> bool:
     if case.scrapes is None or not case.waiting_is_short:
         return True
     return case.whole.process.restarts.at_least(2.0) or any(sign.code is FindingCode.ERROR_RETRIES for sign in signs)
+
+
+def leave_open(case: Case, supported: Sequence[Candidate], possible: Sequence[Candidate]) -> Finding:
+    """Return the finding for an incident whose cause the figures do not prove."""
+    names = " or ".join(
+        candidate.code.value for candidate in supported[:2] if candidate.code is not FindingCode.HEALTHY
+    )
+    return msgspec.structs.replace(
+        undecided(case, supported, possible),
+        title="The cause is not proven",
+        summary=f"The figures do not decide why. Most likely: {names or 'a cause that no figure here shows'}.",
+    )
 
 
 def _list_known(case: Case) -> tuple[Evidence, ...]:

@@ -380,4 +380,5 @@ RULE = Rule(
     yields_to_bottleneck=True,
     has_unrelated_waits=True,
     keep_workers="the load of a start or a resync drains by itself; judge the setting under a load of changes",
+    is_about_waits=True,
 )

@@ -201,4 +201,5 @@ RULE = Rule(
     is_bottleneck=True,
     is_about_capacity=True,
     as_new_limit="the number of reconcile workers is now the limit",
+    is_about_waits=True,
 )

@@ -6,6 +6,7 @@ import msgspec
 
 from advisor.model.advice import KNOBS, Knob
 from advisor.model.finding import Confidence, FindingCode, Severity
+from advisor.model.incident import Delay, Incident
 from advisor.model.inputs.change import CausingChange
 from advisor.model.reason import Owner, ReasonKind, State
 
@@ -86,6 +87,8 @@ class FleetVerdict(msgspec.Struct, frozen=True, kw_only=True):
     change: CausingChange | None = None  # the change that the first finding began with
     platform_severity: Severity | None = None  # as `ongoing_severity`, without what the workloads' teams own
     blocked: tuple[BlockedObjects, ...] = ()  # at the end of the data, the largest first; at most 200
+    delay: Delay | None = None  # the operator delay in the report's data
+    incidents: tuple[Incident, ...] = ()  # in order of time; only the last can be ongoing
 
     @property
     def is_over(self) -> bool:

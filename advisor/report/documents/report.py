@@ -9,6 +9,7 @@ from advisor.report import document_model as model
 from advisor.report import report_wording as wording
 from advisor.report.charts import draw_range, draw_shares
 from advisor.report.document_model import Block, Bullets, Chart, Code, Paragraph, Section, Span, Table, View
+from advisor.report.documents.incidents import make_incident_table
 from advisor.report.reason_wording import describe_time, list_other_actions, name_objects
 from advisor.report.summary import make_summary
 from advisor.report.summary.entries import make_entries, make_patch_code, make_step_blocks
@@ -31,6 +32,7 @@ def make_report_document(report: Report) -> model.Document:
     load = Table("Busiest objects and namespaces", wording.KEY_HEADS, keys, range(1, 6))
     notes: list[model.Line] = [(Span(note.where, "code"), f": {note.message}") for note in report.source.notes]
     details: list[tuple[str, str, str, Iterable[Block]]] = [
+        ("incidents", "Incidents", "When requests missed the objective", [make_incident_table(report.incidents)]),
         ("reasons", "Reasons", "What Kubernetes and the operator state", _make_reasons(report)),
         ("findings", "Findings", "Each with its evidence", findings),
         ("checks", "Checks", "What was ruled out, and why", _make_checks(report)),

@@ -8,7 +8,7 @@ from advisor.diagnosis.engine import get_role
 from advisor.diagnosis.rule import Role
 from advisor.model.finding import Severity
 from advisor.model.report import Report
-from advisor.report.summary.headline import describe_affected, get_leading_reason, make_headline
+from advisor.report.summary.headline import describe_affected, get_leading_incident, get_leading_reason, make_headline
 from advisor.report.summary.next_step import make_next_step
 
 SummaryState = Literal["ok", "ongoing", "over", "undated", "unknown"]
@@ -47,6 +47,8 @@ def make_summary(report: Report) -> Summary:
 
 def _get_state(report: Report) -> SummaryState:
     first = report.findings[0]
+    if (incident := get_leading_incident(report)) is not None:
+        return "ongoing" if incident.until is None else "over"
     if first.refuses or get_role(first) is Role.ABOUT_DATA:
         return "unknown"
     if first.severity is Severity.INFO:

@@ -16,6 +16,7 @@ from advisor.report.document_model import Block, Bullets, Code, Entry, Line, Par
 from advisor.report.reason_wording import describe_time, name_objects
 from advisor.report.summary import headline
 from advisor.report.summary import next_step as steps
+from advisor.report.summary.incident_wording import describe_delay, describe_incident
 
 _LANGUAGES: Final = {"helm-values": "yaml", "kustomize": "yaml", "configuration": "yaml", "deployment-args": "json"}
 _MAX_MESSAGE_LINES: Final = 2
@@ -51,6 +52,7 @@ def make_entries(report: Report) -> Iterator[Block]:
         yield Entry("Then", [Paragraph(("Add it to a facts file as ", key, ", and analyse again with --facts."))])
     yield from _make_others(report)
     yield from _make_past(report, "" if step.changes_settings else steps.describe_changes(report))
+    yield Entry("Requests", [Paragraph("" if report.delay is None else describe_delay(report.delay))], rank=_EXTRA)
     notes = report.source.notes
     lines: list[Line] = [f"{note.where}: {note.message}" for note in notes[:_MAX_LISTED]]
     yield Entry("Input", _list_lines(lines, len(notes), "notes"), rank=_IMPORTANT)
@@ -202,27 +204,35 @@ def _make_others(report: Report) -> Iterator[Block]:
 
 
 def _make_past(report: Report, changes: str) -> Iterator[Block]:
-    """Yield the worst other period, the settings that are advised for it, and the first reason that is over."""
+    """Yield the worst other incident or period, the settings advised for it, and the first reason that is over."""
+    advised = Paragraph(changes and f"For the next such load, {changes}.")
+    incidents = [incident for incident in report.incidents if incident is not headline.get_leading_incident(report)]
     periods = sorted(_list_other_periods(report), key=lambda period: (not period.is_verdict, -period.lost_seconds))
-    for period in periods[:1]:
-        finding = period.findings[0]
-        rule = rule_for(finding.code)
-        wait = headline.describe_wait(report, is_over=True) if period.is_verdict else ""
-        text = f"{_describe_period(report, period)}, {wait}{wait and ': '}{rule.past_title or finding.title} ("
-        more = f" Further periods with a finding: {len(periods) - 1}." if periods[1:] else ""
-        is_earlier = report.state is None or format_instant(period.episode.window.start) < report.state.since
-        blocks = [
-            Paragraph((text, Span(finding.code.value, "code"), f").{more}")),
-            Paragraph(changes and f"For the next such load, {changes}."),
-        ]
-        yield Entry("Earlier" if is_earlier else "Also", blocks, rank=_IMPORTANT)
-    if changes and not periods:
+    if incidents:
+        worst = max(incidents, key=lambda incident: incident.total_seconds or incident.longest_seconds)
+        more = f" Further incidents: {len(incidents) - 1}." if incidents[1:] else ""
+        described = Paragraph(describe_incident(worst, report.data_until) + more)
+        yield Entry("Earlier", [described, advised], rank=_IMPORTANT)
+    elif periods:
+        is_earlier = report.state is None or format_instant(periods[0].episode.window.start) < report.state.since
+        yield Entry("Earlier" if is_earlier else "Also", [_describe_periods(report, periods), advised], rank=_IMPORTANT)
+    elif changes:
         yield Entry("Also", [Paragraph(f"For the operator itself, {changes}.")], rank=_IMPORTANT)
     leading = headline.get_leading_reason(report)  # of a paste, it may be over
     past = [reason for reason in report.reasons if not reason.is_ongoing and reason is not leading]
     for reason in past[:1]:
         quoted = _quote_reason(reason, describe_time(reason, report))
         yield Entry("Earlier", [*quoted, *_list_lines([], len(past) - 1, "reasons that are over")], rank=_USEFUL)
+
+
+def _describe_periods(report: Report, periods: Sequence[EpisodeReport]) -> Paragraph:
+    """Describe the first of some periods with a finding, and count the others."""
+    period, finding = periods[0], periods[0].findings[0]
+    wait = headline.describe_wait(report, is_over=True) if period.is_verdict else ""
+    cause = rule_for(finding.code).past_title or finding.title
+    text = f"{_describe_period(report, period)}, {wait}{wait and ': '}{cause} ("
+    more = f" Further periods with a finding: {len(periods) - 1}." if periods[1:] else ""
+    return Paragraph((text, Span(finding.code.value, "code"), f").{more}"))
 
 
 def _list_other_periods(report: Report) -> Iterator[EpisodeReport]:
@@ -235,6 +245,7 @@ def _list_other_periods(report: Report) -> Iterator[EpisodeReport]:
     for period in report.episodes:
         finding = period.findings[0]
         is_headline = period.is_verdict and headline.has_own_figures(report)
+        is_headline |= any(period.episode.window.overlap(own.since, own.last_late) for own in report.incidents)
         is_over = period.episode.window.end < report.source.window.end
         if is_cause(finding) and is_over and not is_headline and finding.code not in stuck:
             yield period

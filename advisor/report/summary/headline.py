@@ -6,12 +6,14 @@ from typing import Final
 from advisor.diagnosis.engine import is_cause, rule_for
 from advisor.model.finding import Finding, FindingCode, Severity
 from advisor.model.formatting import format_age, format_clock, format_instant, format_kind, format_value
+from advisor.model.incident import Incident
 from advisor.model.reason import Reason
 from advisor.model.report import EpisodeReport, Report
 from advisor.model.signal import Unit
 from advisor.model.start import UnreadyClusters
 from advisor.reasons.grouping import UNNAMED
 from advisor.report.reason_wording import name_objects
+from advisor.report.summary.incident_wording import describe_incident, name_late_requests
 
 _NOTICEABLE_WAIT_SECONDS: Final = 0.5
 _NOTICEABLE_START_SECONDS: Final = 2.0
@@ -32,12 +34,16 @@ def make_headline(report: Report) -> str:
 
 
 def _describe_problem(report: Report) -> str:
-    first, state, end = report.findings[0], report.state, report.source.window.end
+    first, state, end = report.findings[0], report.state, report.data_until
     if state is None and report.timeline is not None and report.verdict:
         return report.verdict  # a report of an earlier version, which did not record what is over
     if has_only_bug(report):
         fixed_in = report.known_bugs[0].fixed_in
         return f"The input fits a known bug of KubeRay{f', fixed in {fixed_in}' if fixed_in else ''}."
+    if (incident := get_leading_incident(report)) is not None:
+        is_explained = incident.holders or incident.reason or not has_own_figures(report)
+        standout = "" if is_explained else _describe_standout(report, is_over=incident.until is not None)
+        return describe_incident(incident, end) + standout
     reason = get_leading_reason(report)
     if reason is not None and reason.when:
         return capitalise(f"{reason.summary} ({reason.when}).")
@@ -74,6 +80,15 @@ def _continue(text: str) -> str:
 def get_leading_reason(report: Report) -> Reason | None:
     """Return the reason that the first finding follows from, if it does."""
     return report.reasons[0] if report.findings[0].is_stated and report.reasons else None
+
+
+def get_leading_incident(report: Report) -> Incident | None:
+    """Return the incident that the first finding is the cause of, if it is."""
+    first = report.findings[0]
+    for incident in report.incidents if first.severity is Severity.CRITICAL else ():
+        if (incident.until, incident.cause or FindingCode.INSUFFICIENT_DATA) == (first.until, first.code):
+            return incident
+    return None
 
 
 def has_only_bug(report: Report) -> bool:
@@ -162,6 +177,8 @@ def describe_affected(report: Report) -> list[str]:
         namespaces = {name.partition(" ")[2].partition("/")[0] for name in reason.objects if "/" in name}
         bound = "at least " if reason.object_count > len(reason.objects) else ""
         return [name_objects(reason) + (f", in {bound}{len(namespaces)} namespaces" if len(namespaces) > 1 else "")]
+    if (incident := get_leading_incident(report)) is not None and incident.objects:
+        return [name_late_requests(incident)]
     if groups := get_stuck_clusters(report).groups:
         lines = [
             f"{group.describe_names()}: {group.describe_wait()} (not ready for {'up to ' * (group.count > 1)}"

@@ -1,5 +1,6 @@
 """The one thing to do about a report's first finding."""
 
+import shlex
 from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
@@ -12,7 +13,13 @@ from advisor.model.formatting import format_setting
 from advisor.model.inputs.change import ChangedSetting
 from advisor.model.reason import ReasonKind
 from advisor.model.report import Report
-from advisor.report.summary.headline import capitalise, get_leading_reason, get_measured_period, has_only_bug
+from advisor.report.summary.headline import (
+    capitalise,
+    get_leading_incident,
+    get_leading_reason,
+    get_measured_period,
+    has_only_bug,
+)
 
 _SETTINGS: Final = {"concurrency": "concurrency", "limiter": "qps", "cpu": "cpu_cores", "memory": "memory_bytes"}
 """The setting of each resource that a rule can be fixed by."""
@@ -39,7 +46,7 @@ _NOTHING: Final = NextStep("Nothing.")
 
 def make_next_step(report: Report) -> NextStep:
     """Choose the next step; an upgrade that fixes a known bug comes before any setting."""
-    step = _make_own_step(report)
+    step = _put_holders_first(report, _make_own_step(report))
     bugs = [bug for bug in report.known_bugs if not bug.is_only_risk]
     if bugs and not step.changes_settings and _is_bug_the_best_lead(report, step):
         if not bugs[0].fixed_in:
@@ -51,6 +58,19 @@ def make_next_step(report: Report) -> NextStep:
         return step
     upgrade = f"Upgrade KubeRay to {max(sure, key=RELEASES.index)} or newer, which fixes the known bug."
     return step._replace(text=f"{upgrade} Until then, {step.text[0].lower()}{step.text[1:]}")
+
+
+def _put_holders_first(report: Report, step: NextStep) -> NextStep:
+    """Name the few objects that hold up the others, and only then the settings that protect against such objects."""
+    incident = get_leading_incident(report)
+    if incident is None or not incident.holders or incident.until is not None or report.change is not None:
+        return step
+    kind, _, key = incident.holders[0].partition(" ")
+    namespace, _, name = key.partition("/")
+    command = shlex.join(("kubectl", "describe", f"{kind.lower()}/{name}", f"--namespace={namespace}"))
+    first = f"Find out why the reconciles of {_join(list(incident.holders))} take so long."
+    then = f"To protect the others, {describe_changes(report)}." if step.changes_settings else step.text
+    return NextStep(f"{first} {then}", command, step.changes_settings)
 
 
 def _is_bug_the_best_lead(report: Report, step: NextStep) -> bool:

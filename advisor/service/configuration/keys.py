@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Final
 
 from advisor.model.finding import Severity
+from advisor.model.incident import Objective
 from advisor.model.reason import Owner
 from advisor.service.store.retention import DAY, HOUR, Retention
 from advisor.sources.text.log_time import parse_duration
@@ -171,6 +172,7 @@ def _file(name: str, about: str) -> SettingKey:
     return SettingKey(name, None, parse_path, f"{about}; changes take effect immediately")
 
 
+_DEFAULT_OBJECTIVE: Final = Objective()
 _DEFAULT_RETENTION: Final = Retention()
 _OWNERS: Final = tuple(owner.value for owner in Owner)
 _SEVERITIES: Final = tuple(severity.value for severity in Severity)
@@ -255,6 +257,25 @@ KEYS: Final = (
         "longest pause after failures; each pause is twice the one before, but 30 s for a sidecar or scrapes",
     ),
     SettingKey("schedule.at_a_time", 4, count_parser(1, 256), "maximum number of analyses at the same time"),
+    _duration(
+        "schedule.check",
+        60.0,
+        1.0,
+        7 * DAY,
+        "time between two checks of the objective in a store; a scraped operator or sidecar is checked at each scrape",
+    ),
+    _duration(
+        "objective.delay", _DEFAULT_OBJECTIVE.delay_seconds, 1.0, DAY, "how long a request may wait for the operator"
+    ),
+    SettingKey(
+        "objective.seconds_per_pod",
+        _DEFAULT_OBJECTIVE.seconds_per_pod,
+        ratio_parser(3600.0),
+        "how much longer it may wait for each of its Pods",
+    ),
+    SettingKey(
+        "objective.ratio", _DEFAULT_OBJECTIVE.ratio, ratio_parser(1.0), "share of the requests that have to be in time"
+    ),
     SettingKey(
         "whatif.at_a_time",
         1,
@@ -300,7 +321,13 @@ KEYS: Final = (
         list_parser(f"a list of {', '.join(_OWNERS)}", text_parser("", f"({'|'.join(_OWNERS)})")),
         "whose problems need a notice: the platform's, the workloads', or both",
     ),
-    _duration("notify.cooldown", 6 * HOUR, 1.0, 30 * DAY, "minimum time between two notices of the same new finding"),
+    _duration(
+        "notify.cooldown",
+        6 * HOUR,
+        1.0,
+        30 * DAY,
+        "minimum time between two notices of the same new finding; each incident has its own",
+    ),
 )
 """All settings, in the order of the documentation."""
 SECTIONS: Final = tuple(dict.fromkeys(key.section for key in KEYS))

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from advisor.errors import SettingsError, nearest
+from advisor.model.incident import Objective
 from advisor.service.configuration.keys import (
     KEYS,
     OPERATORS,
@@ -85,6 +86,7 @@ class ScheduleSettings:
     last_seconds: float = 3600.0
     longest_pause_seconds: float = 3600.0
     at_a_time: int = 4
+    check_seconds: float = 60.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -123,6 +125,7 @@ class Config:
     operators: tuple[OperatorSpec, ...]
     origins: Mapping[str, str] = field(compare=False)
     warnings: tuple[str, ...] = field(compare=False, default=())
+    objective: Objective = Objective()  # noqa: RUF009 - it is frozen
 
     def value(self, name: str) -> object:
         """Return the value of a setting by name, such as ``listen.port``."""
@@ -240,6 +243,7 @@ def load_config(file: Path | None, environ: Mapping[str, str], flags: Mapping[st
         schedule=ScheduleSettings(**_section(values, "schedule")),
         whatif=WhatIfSettings(**_section(values, "whatif")),
         notify=NotificationSettings(**_section(values, "notify")),
+        objective=Objective(**_section(values, "objective")),
         operators=operators,
         origins=origins,
     )

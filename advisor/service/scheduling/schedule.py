@@ -31,6 +31,7 @@ class TargetState:
     failures: int = 0
     is_leaving: bool = False
     retry_seconds: float | None = None
+    is_hurried: bool = False  # its next analysis starts as soon as the running one has ended
 
 
 class Schedule:
@@ -63,6 +64,12 @@ class Schedule:
         if target is not None:
             target.is_leaving = True
             self._forget(name)
+
+    def hurry(self, name: str, now: float) -> None:
+        """Make an operator's next analysis due now."""
+        target = self._targets.get(name)
+        if target is not None:
+            target.due, target.is_hurried = now, target.running_since is not None
 
     def take(self, now: float) -> tuple[str, ...]:
         """Start the due analyses that have a slot, longest overdue first."""
@@ -126,7 +133,8 @@ class Schedule:
             pause = min(interval, target.retry_seconds)
         jitter = self.rules.jitter_ratio * (2.0 * self._random() - 1.0)
         # The interval runs from start to start; after a failure the pause starts at the end.
-        target.due = max(now, (began if is_ok else now) + pause * (1.0 + jitter))
+        due = max(now, (began if is_ok else now) + pause * (1.0 + jitter))
+        target.due, target.is_hurried = now if target.is_hurried else due, False
 
     def _forget(self, name: str) -> None:
         target = self._targets[name]

@@ -129,6 +129,23 @@ class Scheduler:
                 self._add(target)
         self._wake.set()
 
+    def list_targets(self) -> tuple[Target, ...]:
+        """Return the configured and the found targets."""
+        with self._lock:
+            return tuple(self._known.values())
+
+    def cancel(self, name: str) -> None:
+        """Stop a target's running analysis, and drop its result."""
+        with self._lock:
+            if name in self._jobs:
+                self._jobs[name].stop.set()
+
+    def hurry(self, name: str) -> None:
+        """Start a target's next analysis as soon as possible."""
+        with self._lock:
+            self._schedule.hurry(name, self._clock.monotonic())
+        self._wake.set()
+
     def states(self) -> tuple[RunState, ...]:
         """Return the state of all targets, by name."""
         with self._lock:

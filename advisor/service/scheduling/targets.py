@@ -11,10 +11,13 @@ from concurrent.futures import wait
 from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple, Protocol
 
+import msgspec
+
 from advisor.analysis import LoadedInput, Options, load_source, make_report
 from advisor.analysis.comparing.rollback import Installation
 from advisor.analysis.inputs.fleet_sources import find_entries
 from advisor.analysis.inputs.loading import Source
+from advisor.analysis.inputs.recent_delay import RECENT_SECONDS, measure_sidecar, measure_source, measure_store
 from advisor.analysis.inputs.rollouts import NO_HISTORY, SettingsHistory, start_at_last_rollout
 from advisor.analysis.inputs.source_opening import open_source
 from advisor.analysis.whatif.scenario import encode_snapshot, take_snapshot
@@ -32,6 +35,7 @@ from advisor.service.state.service_state import find_outages
 from advisor.service.store.errors import StoreWriteError
 from advisor.service.store.store import Store
 from advisor.signals.observations import Observations
+from advisor.signals.requests.measure import Measure
 from advisor.signals.samples.series_names import SIDECAR_SELECTION
 from advisor.sources.fleet_file import make_scrape_access, scrape_plan
 from advisor.sources.metrics.scraping import Clock
@@ -57,6 +61,7 @@ class AnalysisTask:
     now: float
     options: Options
     settings: SettingsHistory = NO_HISTORY
+    with_snapshot: bool = True
 
 
 class AnalysisResult(NamedTuple):
@@ -78,7 +83,7 @@ def analyse_task(task: AnalysisTask) -> AnalysisResult:
     return _analyse(open_source(task.spec.to_source(), now=task.now), task)
 
 
-def _analyse(loaded: LoadedInput, task: AnalysisTask, *, with_snapshot: bool = True) -> AnalysisResult:
+def _analyse(loaded: LoadedInput, task: AnalysisTask) -> AnalysisResult:
     spec, loaded = task.spec, start_at_last_rollout(loaded, task.settings, task.options.thresholds.fewest_scrapes)
     # The configured name is unique; the name in the source often is not.
     report = make_report(replace(loaded, operator=spec.name), task.options)
@@ -87,7 +92,7 @@ def _analyse(loaded: LoadedInput, task: AnalysisTask, *, with_snapshot: bool = T
     rollout = max(loaded.observed.rollouts, default=None) if isinstance(loaded.observed, Observations) else None
     installation = Installation(loaded.args, loaded.placement, loaded.observed.choice.profile, rollout)
     result = AnalysisResult(report, objects, installation)
-    if not with_snapshot:
+    if not task.with_snapshot:
         return result
     try:
         return result._replace(snapshot=encode_snapshot(take_snapshot(spec.name, loaded)))
@@ -127,6 +132,8 @@ class AnalysisContext:
     objects: ObjectIndex | None = None
     installations: dict[str, Installation] = field(default_factory=dict)
     """Receives how each operator runs."""
+    check_seconds: float = 60.0
+    """Time between two checks of an operator in a store."""
 
 
 class SourceHistory(Protocol):
@@ -165,19 +172,45 @@ class OperatorTarget:
         """Return a short pause for the service's own store and for a sidecar, which may just have started."""
         return None if self.history is None and self.spec.sidecar is None else _RETRY_SECONDS
 
+    @property
+    def check_seconds(self) -> float:
+        """Return the time between two checks of the operator delay: that between scrapes, or that for a store."""
+        scraped = self.spec.scrape or self.spec.sidecar
+        return self.context.check_seconds if scraped is None else parse_duration(scraped.interval)
+
+    def measure_delay(self) -> Measure | None:
+        """Return the operator delay of the last minutes, which costs far less than an analysis."""
+        spec, now, objective = self.spec, self.context.clock.wall(), self.context.options.objective
+        overrides = spec.to_source().overrides
+        if self.history is not None:
+            source = self.history.source(self.name, Window(now - RECENT_SECONDS, now))
+            return measure_source(source, overrides, objective)
+        if spec.sidecar is not None:
+            return measure_sidecar(spec.sidecar, now, objective)
+        assert spec.prometheus is not None
+        return measure_store(spec.prometheus, now, overrides, objective)
+
+    def without_forecast(self) -> "OperatorTarget":
+        """Return the same target for an analysis that runs no simulation."""
+        options = self.context.options
+        policy = msgspec.structs.replace(options.policy, most_simulated_pods=0.0)
+        options = msgspec.structs.replace(options, policy=policy)
+        return replace(self, context=replace(self.context, options=options, snapshots=None))
+
     def analyse(self, stop: threading.Event) -> Report:
         """Analyse the operator, and store a snapshot for what-if runs."""
         context, now = self.context, self.context.clock.wall()
         for outage in find_outages(scrape.state for scrape in self.scrapes).values():
             since = "" if outage.last_success is None else f" since {format_utc(outage.last_success)} UTC"
             raise InputNotFoundError(f"no data{since}: {outage.error}", where=outage.url, hint=outage.hint)
-        task = AnalysisTask(self.spec, now, context.options, context.get_settings(self.name))
+        has_store = context.snapshots is not None
+        task = AnalysisTask(self.spec, now, context.options, context.get_settings(self.name), has_store)
         if self.history is None:
             result = context.run(task, context.timeout_seconds, stop)
         else:
             source = self.history.source(self.name, Window(now - context.last_seconds, now))
             loaded = load_source(source, overrides=self.spec.to_source().overrides)
-            result = _analyse(loaded, task, with_snapshot=context.snapshots is not None)
+            result = _analyse(loaded, task)
         context.installations[self.name] = result.installation
         if context.snapshots is not None:
             try:

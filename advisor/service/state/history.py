@@ -10,7 +10,9 @@ import msgspec
 
 from advisor.analysis.comparing.setting_changes import ChangeRules
 from advisor.analysis.fleet import summarise_report
+from advisor.analysis.incident_history import continue_incidents
 from advisor.analysis.inputs.rollouts import NO_HISTORY, SettingsHistory
+from advisor.model.incident import Incident
 from advisor.model.inputs.source_data import (
     PROGRAM_SERIES,
     LogRecord,
@@ -127,10 +129,14 @@ class StoreSink:
         for change in decided:
             _LOG.info("%s: %s", operator, describe_verdict(report, change).summary)
         verdicts = [notice for change in decided for notice in notifier.announce(operator, time, report, change)]
-        if self.changes.mixes_settings(operator, report):
-            self._notify(operator, lambda: verdicts)
-        else:
-            self._notify(operator, lambda: (*notifier.report(operator, time, report), *verdicts))
+        # The operator delay is measured apart from the figures, so its incidents count also if those are mixed.
+        decide = notifier.follow_incidents if self.changes.mixes_settings(operator, report) else notifier.report
+        self._notify(operator, lambda: (*decide(operator, time, report), *verdicts))
+
+    def list_incidents(self, operator: str) -> tuple[Incident, ...]:
+        """Return the incidents of an operator's last report, or raise a StoreReadError."""
+        last = self._store.latest(operator)
+        return () if last is None else last.verdict.incidents
 
     def contact(self, operator: str, time: float, outdated: Outdated | None) -> None:
         """Send a notice that an operator is lost, or that it is back if `outdated` is None."""
@@ -156,6 +162,7 @@ class StoreSink:
         last, decided = None, []
         with self._tracking(operator):
             last, known = self._store.latest(operator), find_last_with_settings(self._store, operator)
+            report = continue_incidents(report, () if last is None else last.verdict.incidents)
             if known is not None and (shows_settings(summarise_report(report)) or not shows_settings(known.verdict)):
                 decided += self.changes.record(operator, time, report, known)
                 report = self.changes.revise(operator, time, report, known)

@@ -4,10 +4,13 @@ from typing import NamedTuple
 
 from advisor.analysis.owners import Problem
 from advisor.diagnosis.engine import rule_for
+from advisor.model.incident import Incident
+from advisor.model.reason import Owner
 from advisor.model.report import Report
 from advisor.report.reason_wording import name_objects
 from advisor.report.summary import make_summary
-from advisor.report.summary.headline import capitalise, describe_cause
+from advisor.report.summary.headline import capitalise, describe_cause, get_leading_incident, get_leading_reason
+from advisor.report.summary.incident_wording import describe_cost, describe_incident, name_late_requests
 from advisor.report.summary.next_step import describe_going_back, list_steps
 from advisor.service.state.change_log import Change
 from advisor.service.state.change_wording import VERDICTS, explain_verdict, format_patches
@@ -41,6 +44,17 @@ def describe_problem(report: Report, problem: Problem) -> NoticeText:
     return NoticeText(
         _join(summary.headline, message), summary.affected, _join(summary.next_step, summary.command), patch
     )
+
+
+def describe_turn(report: Report, incident: Incident) -> NoticeText:
+    """Describe the begin of an incident as its report does, or its end with what it cost."""
+    if incident.until is None:
+        reasons = tuple(filter(None, [get_leading_reason(report)]))
+        return describe_problem(report, Problem(report.findings[0], Owner.PLATFORM, reasons))
+    summary = f"{describe_incident(incident, report.data_until)} {describe_cost(incident)}"
+    if get_leading_incident(report) is not incident:
+        return NoticeText(_join(summary, describe_end(report).summary), name_late_requests(incident))
+    return NoticeText(summary, name_late_requests(incident), make_summary(report).next_step)
 
 
 def describe_verdict(report: Report, change: Change) -> NoticeText:

@@ -1,7 +1,8 @@
-"""Decides what needs a notice: findings that begin, get worse or end, and operators without data.
+"""Decides what needs a notice: incidents, findings outside of them, and operators without data.
 
-A finding that keeps returning gets at most one new notice per cool-down unless it is worse than before, and a resolved
-notice only after a new one.
+Each incident gets one notice at its begin and one at its end, and the platform gets no other meanwhile. A finding
+outside of an incident that keeps returning gets at most one new notice per cool-down unless it is worse than before,
+and a resolved notice only after a new one.
 """
 
 import enum
@@ -13,9 +14,10 @@ from urllib.parse import quote
 import msgspec
 from msgspec.structs import replace
 
-from advisor.analysis.owners import Problem, count_by_namespace, list_problems
+from advisor.analysis.owners import Problem, count_by_namespace, is_part_of_incident, list_problems
 from advisor.diagnosis.engine import rule_for
 from advisor.model.finding import Finding, FindingCode, Severity
+from advisor.model.incident import Incident
 from advisor.model.reason import Owner
 from advisor.model.report import Report
 from advisor.model.results.comparison import Outcome
@@ -26,12 +28,16 @@ from advisor.service.state.notice_wording import (
     count_affected,
     describe_end,
     describe_problem,
+    describe_turn,
     describe_verdict,
     is_leading,
 )
 
 _LOST: Final = FindingCode.INSUFFICIENT_DATA
 """The code of notices about a lost operator; the finding with this code never gets a notice."""
+_INCIDENT: Final = "incident"
+"""The key of what was last sent about an incident."""
+_OPEN_TITLE: Final = "Requests wait for the operator"
 _LOST_TITLE: Final = "The operator's state is unknown"
 _WORSE_FACTOR: Final = 2
 _MIN_MORE_OBJECTS: Final = 10
@@ -67,6 +73,7 @@ class Notice(msgspec.Struct, frozen=True, kw_only=True):
     outcome: Outcome | None = None  # only of a change
     owner: Owner = Owner.PLATFORM
     namespaces: tuple[str, ...] = ()  # of the blocked objects
+    incident: Incident | None = None  # that it is about
 
 
 class SentNotice(msgspec.Struct, frozen=True, kw_only=True):
@@ -83,6 +90,7 @@ class SentNotice(msgspec.Struct, frozen=True, kw_only=True):
     object_count: int | None = None
     ended_at: float | None = None
     namespaces: tuple[str, ...] | None = None  # of the blocked objects; None in versions without owners
+    incident: Incident | None = None  # as it was last seen, but with the cause that was announced
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,15 +115,18 @@ def decide_notices(
 ) -> tuple[dict[str, SentNotice], tuple[Notice, ...]]:
     """Return the state of notices after a report, and what to send. Too little data resolves nothing."""
     problems = _by_key(report)
+    known, notices = _decide_incidents(known, operator, time, report, rules)
+    after = {key: known.pop(key) for key in (_INCIDENT,) if key in known}
     known = {_get_present_key(key, sent, problems): sent for key, sent in known.items()}
     lacks_data = any(finding.refuses or finding.code is FindingCode.INSUFFICIENT_DATA for finding in report.findings)
-    after: dict[str, SentNotice] = {}
-    notices: list[Notice] = []
     for key in {**problems, **known}:
         problem, sent = problems.get(key), _limit_times(known.get(key), time)
         code, owner = _split_key(key)
         kind = None
         if owner not in rules.owners and code is not _LOST:
+            continue
+        if sent is not None and report.ongoing_incident is not None and owner is Owner.PLATFORM:
+            after[key] = sent  # followed again when the incident is over
             continue
         if problem is not None and problem.reasons and problem.finding.severity not in rules.severities:
             problem = None  # on a shared cluster some object is always blocked, which must not keep a notice open
@@ -135,6 +146,47 @@ def decide_notices(
     return after, tuple(notices)
 
 
+def _decide_incidents(
+    known: Mapping[str, SentNotice], operator: str, time: float, report: Report, rules: NotifyRules
+) -> tuple[dict[str, SentNotice], list[Notice]]:
+    """Return the state of notices after a report's incidents, and what to send about these."""
+    after, notices = dict(known), list[Notice]()
+    if Severity.CRITICAL not in rules.severities or Owner.PLATFORM not in rules.owners:
+        return after, notices
+    for incident in report.incidents:
+        sent, kind = _follow_incident(after, incident, time)
+        if sent is None or sent.incident is None:
+            continue
+        after[_INCIDENT], code = sent, sent.incident.cause or _LOST
+        if kind is NoticeKind.RESOLVED and incident.cause is not None:
+            # Its reason may outlast it by some minutes, and then needs no notice of its own.
+            after[incident.cause] = replace(sent, incident=None, namespaces=())
+        if kind is not None:
+            notice = _make_notice(operator, kind, code, sent, describe_turn(report, incident), time, report.verdict)
+            notices.append(replace(notice, incident=incident))
+    return after, notices
+
+
+def _follow_incident(known: dict[str, SentNotice], incident: Incident, time: float) -> _Step:
+    """Follow one incident. It takes over the open notices of its findings, which are removed from ``known``."""
+    sent, is_ongoing = known.get(_INCIDENT), incident.until is None
+    if sent is not None and sent.incident is not None and incident.since <= sent.incident.last_late:
+        if incident.last_late < sent.incident.since:
+            return None, None  # an earlier one
+        sent = replace(sent, incident=replace(incident, cause=sent.incident.cause), is_open=is_ongoing)
+        if known[_INCIDENT].is_open == is_ongoing:
+            return sent, None
+        return (sent, NoticeKind.NEW) if is_ongoing else (replace(sent, ended_at=time), NoticeKind.RESOLVED)
+    codes = filter(None, (incident.cause, *incident.findings))
+    taken_over = [known.pop(code) for code in codes if code in known and known[code].is_open]
+    title = _OPEN_TITLE if incident.cause is None else rule_for(incident.cause).title
+    sent = SentNotice(sent_at=time, is_open=is_ongoing, severity=Severity.CRITICAL, title=title, incident=incident)
+    if is_ongoing:
+        is_announced = any(other.severity is Severity.CRITICAL for other in taken_over)
+        return sent, None if is_announced else NoticeKind.NEW
+    return replace(sent, ended_at=time), NoticeKind.RESOLVED if taken_over else NoticeKind.PAST
+
+
 def _make_key(code: FindingCode, owner: Owner) -> str:
     """Return the key of a problem's notices; one team's lasting problem must not hide the platform's."""
     return code if owner is Owner.PLATFORM else f"{code}/{owner}"
@@ -147,7 +199,7 @@ def _split_key(key: str) -> tuple[FindingCode, Owner]:
 
 def is_notice_key(key: str) -> bool:
     """Whether a stored key names a finding and an owner of this version."""
-    return any(key == _make_key(code, owner) for code in FindingCode for owner in Owner)
+    return key == _INCIDENT or any(key == _make_key(code, owner) for code in FindingCode for owner in Owner)
 
 
 def _get_present_key(key: str, sent: SentNotice, problems: Mapping[str, Problem]) -> str:
@@ -220,11 +272,11 @@ def _make_notice(
 def _by_key(report: Report) -> dict[str, Problem]:
     """Return the problems that need attention, the most severe for each finding and owner."""
     by_key: dict[str, Problem] = {}
-    has_rollout = any(part.episode.is_rollout for part in report.episodes)
     for problem in list_problems(report):
         finding = problem.finding
-        if has_rollout and finding.code is FindingCode.RESYNC_LOAD and finding is not report.findings[0]:
-            continue  # a resync is expected after a rollout
+        is_during_incident = report.ongoing_incident is not None and problem.owner is Owner.PLATFORM
+        if is_during_incident or is_part_of_incident(report, finding):
+            continue
         known = by_key.get(key := _make_key(finding.code, problem.owner))
         is_worst = known is None or finding.severity.rank < known.finding.severity.rank
         if rule_for(finding.code).needs_attention and is_worst:
@@ -243,6 +295,12 @@ class Notifier:
     def report(self, operator: str, time: float, report: Report) -> tuple[Notice, ...]:
         """Return the notices to send after a report."""
         after, notices = decide_notices(self.known.get(operator, {}), operator, time, report, self.rules)
+        self._remember(operator, after)
+        return tuple(map(self._add_link, notices))
+
+    def follow_incidents(self, operator: str, time: float, report: Report) -> tuple[Notice, ...]:
+        """Return the notices of a report's incidents alone."""
+        after, notices = _decide_incidents(self.known.get(operator, {}), operator, time, report, self.rules)
         self._remember(operator, after)
         return tuple(map(self._add_link, notices))
 

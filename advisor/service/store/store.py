@@ -13,6 +13,7 @@ from typing import Self
 
 import msgspec
 
+from advisor.model.incident import Incident
 from advisor.model.inputs.source_data import Series
 from advisor.model.results.fleet import FleetFailure, FleetVerdict
 from advisor.model.signal import Window
@@ -137,6 +138,11 @@ class Store:
         """Return parts of the verdicts of operators' last reports, oldest first."""
         with self._connections.read() as connection:
             return tables.recent_verdicts(connection, operators, limit)
+
+    def list_incidents(self, operator: str) -> list[Incident]:
+        """Return the incidents in an operator's reports, newest first."""
+        with self._connections.read() as connection:
+            return tables.incidents(connection, operator)
 
     def get_sent_notices(self) -> Mapping[str, bytes]:
         """Return the data of :meth:`set_sent_notices` by operator."""

@@ -57,6 +57,7 @@ def create_api(service: Service) -> Blueprint:
     api.add_url_rule("/openapi.json", "description", lambda: _answer(read_openapi()))
     api.add_url_rule("/operators", "operators", lambda: _operators(service))
     api.add_url_rule("/operators/<path:name>/reports", "reports", lambda name: _reports(service, name))
+    api.add_url_rule("/operators/<path:name>/incidents", "incidents", lambda name: _incidents(service, name))
     api.add_url_rule("/operators/<path:name>/keys", "keys", lambda name: _keys(service, name))
     api.add_url_rule("/operators/<path:name>/priorities", "priorities", lambda name: _priorities(service, name))
     api.add_url_rule(
@@ -93,6 +94,14 @@ def _reports(service: Service, name: str) -> Response:
     page = rows[:limit]
     next_url = url_for("api.reports", name=name, limit=limit, before=page[-1].id) if len(rows) > limit else None
     return _encode({"reports": [make_report_values(row) for row in page], "next": next_url})
+
+
+def _incidents(service: Service, name: str) -> Response:
+    get_status_or_404(service, name)
+    limit, offset = _get_limit(), _get_number("offset") or 0
+    incidents, end = service.store.list_incidents(name), offset + limit
+    next_url = url_for("api.incidents", name=name, limit=limit, offset=end) if end < len(incidents) else None
+    return _encode({"incidents": incidents[offset:end], "next": next_url})
 
 
 def _keys(service: Service, name: str) -> Response:

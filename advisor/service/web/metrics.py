@@ -97,6 +97,18 @@ def _count_blocked(verdicts: list[tuple[str, FleetVerdict]]) -> Metric:
     return family
 
 
+def _collect_incidents(verdicts: list[tuple[str, FleetVerdict]]) -> Iterator[Metric]:
+    met = _gauge("kuberay_advisor_objective_met_ratio", "Share of the requests that were in time.", "origin")
+    since = _gauge("kuberay_advisor_incident_start_timestamp_seconds", "Begin of the ongoing incident.", "cause")
+    for operator, verdict in verdicts:
+        if verdict.delay is not None:
+            met.add_metric((operator, verdict.delay.origin.value), verdict.delay.met_ratio)
+        for incident in verdict.incidents:
+            if incident.until is None:
+                since.add_metric((operator, incident.cause or "open"), incident.since)
+    yield from (met, since)
+
+
 def _collect_changes(rows: Sequence[ChangeRow]) -> Metric:
     about = "Time at which the last change of settings was seen."
     family = _gauge("kuberay_advisor_change_timestamp_seconds", about, "setting", "before", "after")
@@ -130,6 +142,7 @@ def _collect_statuses(statuses: Sequence[OperatorStatus], *, is_outdated: bool =
     yield from _advice(verdicts)
     yield from _findings([] if is_outdated else verdicts)
     yield _count_blocked([] if is_outdated else verdicts)
+    yield from _collect_incidents([] if is_outdated else verdicts)
     yield _forecasts(verdicts)
     until = _gauge("kuberay_advisor_data_until_timestamp_seconds", "Time of the newest data in the last report.")
     success = _gauge("kuberay_advisor_analysis_last_success_timestamp_seconds", "Time of the last successful analysis.")

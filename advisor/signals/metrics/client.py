@@ -80,6 +80,11 @@ class ClientSeries:
         curves = [curve for labels, curve in self._requests if labels.get("method") == verb]
         return [count or 0.0 for count in increases(curves, times)]
 
+    def list_creations(self, times: Sequence[float], accept: Callable[[str], bool]) -> list[float]:
+        """Return the POST requests with an accepted code in each interval between consecutive times."""
+        posts = ((labels.get("code", ""), curve) for labels, curve in self._requests if labels.get("method") == "POST")
+        return [count or 0.0 for count in increases([curve for code, curve in posts if accept(code)], times)]
+
     def signals(self, window: Window, *, limiter_off: bool) -> ClientSignals:
         """Return all client signals of one window."""
         make = SignalFactory(window, self._origin)

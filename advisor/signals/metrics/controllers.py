@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from itertools import pairwise
 from operator import sub
 
-from advisor.knowledge.defaults import GAUGE_REFRESH_SECONDS
+from advisor.knowledge.defaults import GAUGE_REFRESH_SECONDS, PRIORITY_INITIAL_LIST
 from advisor.model.inputs.source_data import Series, SeriesStore
 from advisor.model.signal import Quality, Signal, Unit, Window, divide
 from advisor.model.signals import ControllerSignals, PriorityDepth
@@ -214,6 +214,26 @@ class ControllerSeries:
             worst = age if worst is None else max(worst, age)
         waited, count = increase(self.wait, window), increase(self.gets, window)
         return worst if worst is None or not waited or not count else max(worst, waited / count)
+
+    def list_request_waits(self, times: Sequence[float]) -> list[float]:
+        """Return how long a new key had to wait for a worker, for each interval between consecutive times.
+
+        That is the age of the oldest key at the interval's end, which quick reconciles before it do not dilute, or the
+        interval's mean if that is more. Keys of the initial list do not count, since new ones overtake them.
+        """
+        initial = self.depths.get(str(PRIORITY_INITIAL_LIST))
+        overtaken = [0.0] * len(times) if initial is None else [keys or 0.0 for keys in initial.get_each(times)]
+        waited, counts = increases(self.wait, times), increases(self.gets, times)
+        busy = self.busy_seconds_each(times)
+        waits = []
+        for index, backlog in enumerate(self.backlog.last_each(times)):
+            time, keys = times[index + 1], (backlog or 0.0) - overtaken[index + 1]
+            age = time - self.all_adds.find_time(self.all_adds.get(time) - keys) if keys >= 1.0 and self.adds else 0.0
+            is_mean_valid = not (overtaken[index] or overtaken[index + 1])
+            # A wait that exceeds the workers' busy time was one for the controller's start.
+            mean = min(divide(waited[index], counts[index]) or 0.0, busy[index] or 0.0) if is_mean_valid else 0.0
+            waits.append(max(age, mean))
+        return waits
 
     def blocked_ratio(self, window: Window) -> float | None:
         """Return the share of scrapes at which keys waited although a worker was idle, twice in a row.

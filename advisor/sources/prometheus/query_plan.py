@@ -128,6 +128,8 @@ def make_query(names: Iterable[str], matchers: Sequence[Matcher], purpose: str, 
     pkg/query/querier.go, aggrsFromFunc). It needs all ``labels`` that distinguish series.
     """
     wanted = tuple(names)
+    if not wanted:
+        return Query("", purpose)
     if not labels:
         return Query(selector(wanted, matchers), purpose, tuple(selector([name], matchers) for name in wanted))
     kept = ", ".join(map(format_label, sorted({"__name__", *_SERIES_LABELS, *labels})))

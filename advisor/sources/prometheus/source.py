@@ -280,6 +280,7 @@ class PrometheusSource:
                 )
 
     def _read(self, passes: Sequence[Pass], span: Window) -> list[Series]:
+        passes = [query_pass for query_pass in passes if query_pass.query.text]  # a selection may leave one empty
         with ThreadPoolExecutor(self._client.in_flight) as pool:
             try:
                 results = list(pool.map(lambda query_pass: self._ask(query_pass, span), passes))

@@ -45,6 +45,11 @@ spec:
             - --keys={{ $watcher.keys }}
             - --max-series={{ $watcher.maxSeries }}
             - --cpu-budget={{ $watcher.cpuBudget }}
+            {{- range $key, $flag := dict "delay" "objective-delay" "seconds_per_pod" "objective-per-pod" }}
+            {{- if hasKey (dig "objective" dict $.Values.serve.config) $key }}
+            - {{ printf "--%s=%v" $flag (index $.Values.serve.config.objective $key) | quote }}
+            {{- end }}
+            {{- end }}
             - --memory-limit={{ $watcher.memoryLimit }}
             {{- with $watcher.extraArgs }}
             {{- toYaml . | nindent 12 }}

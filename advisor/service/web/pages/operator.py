@@ -24,6 +24,7 @@ from advisor.report.document_model import (
     Span,
     Table,
 )
+from advisor.report.documents.incidents import make_incident_table
 from advisor.report.documents.report import make_report_document
 from advisor.report.rendering.html_renderer import render_sections
 from advisor.report.report_wording import format_setting_changes, format_utc
@@ -79,6 +80,7 @@ def make_report_cache(service: Service) -> "Draw":
 _REPORTS: Final = 50
 """Number of reports in the history on an operator's page."""
 Draw = Callable[[ReportRow], Document]
+_INCIDENTS: Final = 10
 _CHANGES: Final = 10
 _TIMELINE_SECONDS: Final = 86_400.0
 _TIMELINE_REPORTS: Final = 1500
@@ -111,7 +113,9 @@ def make_view(service: Service, draw: Draw, name: str) -> View:
     title = Paragraph((Span(name, "strong"), ", platform ", badge, ago), style="source")
     state = Region("State of the operator", [title, *notes])
     blocked = Section("Blocked objects", [] if outdated else list_blocked(name, row.verdict), "blocked")
-    sections = [*rendered.sections[:1], blocked, *history, *rendered.sections[1:], *earlier]
+    # The history has all incidents, and takes the place of the report's own.
+    details = [section for section in rendered.sections[1:] if section.name != "incidents"]
+    sections = [*rendered.sections[:1], blocked, *history, *details, *earlier]
 
     def data() -> Mapping[str, object]:
         return {**make_status_values(service, status), "document": service.report(row)}
@@ -152,6 +156,7 @@ def _history(service: Service, status: OperatorStatus, outdated: Outdated | None
     window = Window(max(segments[0].start, now - _TIMELINE_SECONDS), now)
     changes = list_changes(service.store, name, now, service.change_rules(), limit=_CHANGES)
     yield Section("History", draw_timeline(name, segments, changes, window), "states")
+    yield Section("Incidents", [make_incident_table(service.store.list_incidents(name)[:_INCIDENTS])], "incidents")
 
 
 def _earlier_reports(service: Service, row: ReportRow | None) -> Iterator[Section]:

@@ -1,0 +1,224 @@
+"""The cause of each incident, and the severity that the objective gives to findings."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from advisor.diagnosis.causes import write_seconds
+from advisor.diagnosis.engine import Diagnosis, get_role, is_cause, rule_for
+from advisor.diagnosis.findings import insufficient_data
+from advisor.diagnosis.rule import Role
+from advisor.model.finding import Confidence, Finding, FindingCode, Severity
+from advisor.model.formatting import format_instant, format_kind
+from advisor.model.incident import DelayOrigin, Incident
+from advisor.model.reason import Owner, Reason, ReasonKind
+from advisor.model.signal import Window, divide
+from advisor.model.signals import EpisodeKind
+from advisor.reasons.component import Stage
+from advisor.reasons.kinds import PAGES, get_owner
+
+if TYPE_CHECKING:
+    from advisor.signals.requests.measure import Measure
+
+_MAX_HOLDERS: Final = 8
+_HOLDER_FACTOR: Final = 4.0
+"""Each object that holds up the others takes this many times as long as the next busiest one."""
+_MET_TITLE: Final = "Requests are served within the objective"
+
+
+@dataclass(frozen=True, slots=True)
+class Explained:
+    """An incident with its cause: the finding, the diagnosis of its time, and the reason if the cause is stated."""
+
+    incident: Incident
+    finding: Finding
+    diagnosis: Diagnosis
+    reason: Reason | None = None
+
+
+def explain_incidents(
+    incidents: Sequence[Incident], diagnoses: Sequence[Diagnosis], reasons: Sequence[Reason]
+) -> list[Explained]:
+    """Return the incidents with their causes."""
+    return [_explain(_close_if_idle(incident, diagnoses), diagnoses, reasons) for incident in incidents]
+
+
+def _close_if_idle(incident: Incident, diagnoses: Sequence[Diagnosis]) -> Incident:
+    """End an incident without a calm time if no request waits, and the operator has been idle since."""
+    last = diagnoses[-1].case.episode
+    is_idle = last.kind is EpisodeKind.QUIET and not last.is_outage
+    is_later = _choose_diagnosis(incident, diagnoses) is not diagnoses[-1] and last.window.end > incident.last_late
+    if incident.until is None and not incident.waiting_count and is_idle and is_later:
+        return msgspec.structs.replace(incident, until=incident.last_late)
+    return incident
+
+
+def _explain(incident: Incident, diagnoses: Sequence[Diagnosis], reasons: Sequence[Reason]) -> Explained:
+    """Find the one cause of an incident: what is stated for its time, or else what the figures of its time prove."""
+    diagnosis = _choose_diagnosis(incident, diagnoses)
+    causes = [finding for finding in diagnosis.findings if _can_delay_requests(finding)]
+    earlier = [other for other in diagnoses if other.case.episode.window.end <= diagnosis.case.episode.window.start]
+    if earlier and causes and causes[0].code is FindingCode.WORKERS_SATURATED:
+        causes = [*_find_slower_server(diagnosis, earlier[-1]), *causes]
+    reason = next((reason for reason in reasons if _stops_requests(reason, incident)), None)
+    if reason is not None:
+        code = get_finding_code(reason)
+        finding = make_stated_finding(reason, next((found for found in causes if found.code is code), None))
+    elif causes:
+        finding = causes[0]
+    else:
+        finding = insufficient_data.leave_open(diagnosis.case, diagnosis.supported, diagnosis.open_causes)
+    is_open = finding.code is FindingCode.INSUFFICIENT_DATA
+    explained = msgspec.structs.replace(
+        incident,
+        cause=None if is_open else finding.code,
+        reason="" if reason is None else reason.meaning,
+        findings=tuple(dict.fromkeys(other.code for other in causes if other.code is not finding.code)),
+        holders=() if reason is not None else _list_holders(diagnosis, finding),
+    )
+    finding = msgspec.structs.replace(finding, severity=Severity.CRITICAL, until=incident.until)
+    return Explained(explained, finding, diagnosis, reason)
+
+
+def _choose_diagnosis(incident: Incident, diagnoses: Sequence[Diagnosis]) -> Diagnosis:
+    """Return the diagnosis of the episode that has most of an incident's time."""
+
+    def count_shared_seconds(diagnosis: Diagnosis) -> tuple[float, float]:
+        window = diagnosis.case.episode.window
+        return window.overlap(incident.since, incident.last_late), -abs(window.end - incident.last_late)
+
+    return max(diagnoses, key=count_shared_seconds)
+
+
+def _find_slower_server(during: Diagnosis, before: Diagnosis) -> list[Finding]:
+    """Return the finding of a slow API server if that, and not more load, is why the workers became busy.
+
+    Their busy time is the number of writes times the time of each, so the cause is the factor that rose more.
+    """
+    old, new = before.case, during.case
+    slowdown = divide(write_seconds(new), write_seconds(old))
+    growth = divide(*(case.signals.client.write_requests_per_second.value for case in (new, old)))
+    if slowdown is None or growth is None or slowdown <= growth:
+        return []
+    return [finding for finding in during.findings if finding.code is FindingCode.API_SERVER_SLOW]
+
+
+def _can_delay_requests(finding: Finding) -> bool:
+    return is_cause(finding) and not rule_for(finding.code).lists_unready_clusters
+
+
+def _stops_requests(reason: Reason, incident: Incident) -> bool:
+    """Whether a reason stopped the operator, or its writes, in most of an incident's time."""
+    stops_writes = PAGES[reason.kind].stage is Stage.REQUEST and get_owner(reason) is Owner.PLATFORM
+    if not (reason.is_operator or stops_writes):
+        return False
+    middle = format_instant((incident.since + incident.last_late) / 2.0)
+    return reason.first_seen <= middle and (reason.is_ongoing or reason.last_seen >= middle)
+
+
+def _list_holders(diagnosis: Diagnosis, cause: Finding) -> tuple[str, ...]:
+    """Return the few objects that take most of the time of the workers that the others wait for, if there are such."""
+    signals = diagnosis.case.signals
+    controller = signals.controller(cause.subject) or diagnosis.case.longest_waiting
+    if controller is None or not rule_for(cause.code).is_about_waits:
+        return ()
+    keys = [key for key in signals.keys if key.controller == controller.controller]
+    needed_seconds = diagnosis.case.thresholds.hot_key_share * controller.busy_worker_seconds.or_else(0.0)
+    for count in range(1, min(_MAX_HOLDERS, len(keys) - 1) + 1):
+        stand_out = keys[count - 1].busy_seconds >= _HOLDER_FACTOR * keys[count].busy_seconds
+        if stand_out and sum(key.busy_seconds for key in keys[:count]) >= needed_seconds:
+            return tuple(f"{format_kind(key.controller)} {key.namespace}/{key.name}" for key in keys[:count])
+    return ()
+
+
+def rate_by_objective(diagnosis: Diagnosis, measure: "Measure", incidents: Sequence[Explained]) -> Diagnosis:
+    """Return a diagnosis with the severities that the objective gives.
+
+    The cause of an incident is critical, and nothing else is. Without an incident, a wait is only information.
+    """
+    own = next((explained for explained in incidents if explained.diagnosis is diagnosis), None)
+    findings = [_limit_severity(finding, measure) for finding in diagnosis.findings]
+    if own is not None:
+        cause = msgspec.structs.replace(own.finding, is_stated=False)
+        others = [finding for finding in findings if finding.code is not cause.code and _agrees_with_delay(finding)]
+        others = [_end_with(own.incident, finding) for finding in others]
+        return replace(diagnosis, findings=(cause, *others))
+    is_met = measure.has_enough_data and not any(
+        _overlaps(explained.incident, diagnosis.case.episode.window) for explained in incidents
+    )
+    if not is_met:
+        return replace(diagnosis, findings=tuple(findings))
+    if diagnosis.is_undecided and diagnosis.case.shows_delay:
+        return Diagnosis(diagnosis.case, (_make_all_clear(), *findings[1:]))
+    return replace(diagnosis, findings=_settle_waits(findings))
+
+
+def _end_with(incident: Incident, finding: Finding) -> Finding:
+    is_its_effect = is_cause(finding) and rule_for(finding.code).is_about_waits
+    return msgspec.structs.replace(finding, until=incident.until) if is_its_effect else finding
+
+
+def _overlaps(incident: Incident, window: Window) -> bool:
+    return window.overlap(incident.since, incident.last_late) > 0.0
+
+
+def _agrees_with_delay(finding: Finding) -> bool:
+    return get_role(finding) is not Role.ALL_CLEAR and not finding.refuses
+
+
+def _limit_severity(finding: Finding, measure: "Measure") -> Finding:
+    """Lower a critical finding to a warning, unless it delays requests in a way that metrics cannot show."""
+    is_unmeasured = measure.delay.origin is DelayOrigin.METRICS and rule_for(finding.code).is_about_stuck_objects
+    if finding.severity is not Severity.CRITICAL or is_unmeasured:
+        return finding
+    return msgspec.structs.replace(finding, severity=Severity.WARNING)
+
+
+def _settle_waits(findings: Sequence[Finding]) -> tuple[Finding, ...]:
+    """Lower the findings about waits to information, after those that remain problems."""
+    waits = [finding for finding in findings if is_cause(finding) and rule_for(finding.code).is_about_waits]
+    if not waits:
+        return tuple(findings)
+    settled = [msgspec.structs.replace(finding, severity=Severity.INFO, next_steps=()) for finding in waits]
+    problems = [finding for finding in findings if finding not in waits and finding.severity is not Severity.INFO]
+    notes = [finding for finding in findings if finding.severity is Severity.INFO]
+    if not problems:
+        settled[0] = msgspec.structs.replace(settled[0], title=_MET_TITLE)
+    return (*problems, *settled, *notes)
+
+
+def _make_all_clear() -> Finding:
+    return Finding(
+        code=FindingCode.HEALTHY,
+        severity=Severity.INFO,
+        confidence=Confidence.MEDIUM,
+        title=_MET_TITLE,
+        summary="Objects wait in the queue at times, but not for long enough to make requests late.",
+        evidence=(),
+    )
+
+
+def get_finding_code(reason: Reason) -> FindingCode:
+    """Return the finding under which a reason is reported."""
+    if not reason.is_operator:
+        return PAGES[reason.kind].finding
+    return FindingCode.MEMORY_LIMITED if reason.kind is ReasonKind.OPERATOR_OOM_KILLED else FindingCode.OPERATOR_FAILS
+
+
+def make_stated_finding(reason: Reason, computed: Finding | None, severity: Severity = Severity.CRITICAL) -> Finding:
+    """Return the finding of a reason; it replaces the one that the figures gave."""
+    code = get_finding_code(reason)
+    return Finding(
+        code=code,
+        severity=severity,
+        confidence=Confidence.MEDIUM if reason.is_vague else Confidence.HIGH,
+        title=rule_for(code).title,
+        summary=f"{reason.summary}.",
+        evidence=computed.evidence if computed is not None and computed.until is None else (),
+        next_steps=(reason.fix, reason.next_step),
+        subject=reason.objects[0],
+        lost_seconds=0.0 if computed is None else computed.lost_seconds,
+        is_stated=True,
+    )

@@ -1,0 +1,99 @@
+"""Incidents and the operator delay in words, the same for reports, pages and notices."""
+
+from typing import Final
+
+from advisor.diagnosis.engine import rule_for
+from advisor.model.formatting import format_age, format_clock, format_instant, format_names, format_value
+from advisor.model.incident import Delay, DelayOrigin, Incident, RequestKind
+from advisor.model.signal import Unit
+
+_NOUNS: Final = {
+    RequestKind.RAYJOB: "RayJob",
+    RequestKind.RAYSERVICE: "RayService",
+    RequestKind.RAYCLUSTER: "RayCluster",
+    RequestKind.SCALE_UP: "scale-up",
+    RequestKind.DELETION: "deletion",
+}
+_MAX_NAMED: Final = 3
+
+
+def describe_incident(incident: Incident, now: float) -> str:
+    """Say when it was, who waited how long, why, and which objects held up the others."""
+    clock = format_clock(format_instant(incident.since), now)
+    if incident.until is None:
+        time = f"Since {clock} ({format_age(now - incident.since)}, ongoing)"
+    else:
+        time = f"At {clock}, for {format_age(incident.until - incident.since)} (over)"
+    return f"{time}, {describe_impact(incident)}: {describe_cause(incident)}.{_describe_holders(incident)}"
+
+
+def describe_impact(incident: Incident) -> str:
+    """Say who waited how long, as in "60 RayJobs waited 39 s for the operator"."""
+    verb = "have waited" if incident.until is None else "waited"
+    return f"{name_late_kinds(incident) or 'new requests'} {verb} {format_delay(incident)} for the operator"
+
+
+def name_late_kinds(incident: Incident) -> str:
+    """Count its late requests, as in "60 RayJobs and 2 scale-ups"; "" from metrics."""
+    if len(incident.kinds) > 2:
+        return _count(incident.request_count or 0, "request")
+    return " and ".join(_count(late.count, _NOUNS[late.kind]) for late in incident.kinds)
+
+
+def format_delay(incident: Incident) -> str:
+    """Return the usual delay of its late requests; from metrics, a range."""
+    low, high = format_age(incident.delay_seconds), format_age(incident.high_seconds or incident.delay_seconds)
+    return low if low == high else f"{low} to {high}"
+
+
+def describe_cause(incident: Incident) -> str:
+    """Return its cause as a part of a sentence."""
+    if incident.cause is None:
+        return "the cause is not proven"
+    rule = rule_for(incident.cause)
+    text = incident.reason or (incident.until is not None and rule.past_title) or rule.title
+    return text[0].lower() + text[1:] if text.partition(" ")[0].istitle() else text
+
+
+def describe_cost(incident: Incident) -> str:
+    """Say what it cost its users, as a sentence."""
+    longest = format_age(incident.longest_seconds)
+    if incident.total_seconds is None:
+        return f"The longest wait was at least {longest}."
+    return f"They waited {format_age(incident.total_seconds)} in all, the longest {longest}."
+
+
+def name_late_requests(incident: Incident) -> str:
+    """Name the objects that waited longest."""
+    named = incident.objects[:_MAX_NAMED]
+    rest = (incident.request_count or 0) - len(named)
+    waiting = f"; {incident.waiting_count:,} still waiting" if incident.waiting_count else ""
+    return ", ".join(named) + (f" and {rest:,} more" if rest > 0 else "") + waiting
+
+
+def describe_delay(delay: Delay) -> str:
+    """Say how well the objective was met in a whole observation."""
+    objective = delay.objective
+    limit = format_value(objective.delay_seconds, Unit.SECONDS)
+    share, wanted = _format_share(delay.met_ratio), f"The objective is {_format_share(objective.ratio)}."
+    if delay.origin is DelayOrigin.METRICS:
+        return f"The metrics show no delay above {limit} in {share} of the time. {wanted}"
+    requests = _count(delay.request_count or 0, "request")
+    median = format_value(delay.median_seconds or 0.0, Unit.SECONDS)
+    return f"{share} of {requests} waited at most {limit} for the operator (median {median}). {wanted}"
+
+
+def _describe_holders(incident: Incident) -> str:
+    if not incident.holders:
+        return ""
+    verb = "occupied" if incident.until is not None else "occupies" if len(incident.holders) == 1 else "occupy"
+    return f" {format_names(incident.holders, len(incident.holders))} {verb} the workers."
+
+
+def _count(count: int, noun: str) -> str:
+    return f"{count:,} {noun}{'' if count == 1 else 's'}"
+
+
+def _format_share(ratio: float) -> str:
+    """Round down, so that a missed objective never looks met."""
+    return f"{int(1000.0 * ratio + 1e-9) / 10.0:g}%"

@@ -1,0 +1,197 @@
+"""What a request would wait for the operator, from its metrics alone.
+
+No series counts requests, and means over all reconciles are mostly quick polls. So this assumes a request every few
+seconds, and asks what holds it up: the queues that it passes, creations that fail, or an operator that is down.
+"""
+
+import math
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from itertools import pairwise
+from typing import Final, NamedTuple
+
+from advisor.model.incident import Delay, DelayOrigin, Objective
+from advisor.model.signal import Window
+from advisor.signals.metrics.client import ClientSeries
+from advisor.signals.metrics.controllers import ControllerSeries
+from advisor.signals.requests.measure import CALM_SECONDS, MAX_BACKOFF_SECONDS, LateWait, Measure
+from advisor.signals.samples.curves import Gauge, get_usual_pause
+
+_REQUEST_PAUSE_SECONDS: Final = 5.0
+"""Time between two assumed requests. An ordinary hour in the lab's shifts has a turn of the operator every 8 s."""
+_FIRST_BACKOFF_SECONDS: Final = 0.005
+"""The pause after a key's first failure, which then doubles (kubernetes-sigs/controller-runtime,
+pkg/controller/controller.go)."""
+_MIN_OBSERVED_SECONDS: Final = 300.0
+"""KubeRay reconciles every RayCluster within this time, so a shorter observation can miss its regular load."""
+_CALM_SCRAPES: Final = 2
+
+
+class _Passes(NamedTuple):
+    """How often a new RayJob passes a controller's queue. Any request passes it at least once."""
+
+    until_pods: int
+    until_running: int
+
+
+_CLUSTER_PASSES: Final = _Passes(1, 2)
+_OWNER_PASSES: Final = _Passes(2, 3)
+"""A RayJob is initialised in one reconcile, gets its RayCluster in the next, and is submitted in a third
+(ray-project/kuberay, ray-operator/controllers/ray/rayjob_controller.go)."""
+_OWNERS: Final = ("rayjob", "rayservice")
+
+
+@dataclass(frozen=True, slots=True)
+class OperatorSeries:
+    """The series that the estimate needs; ``up`` counts the replicas that answered a scrape."""
+
+    controllers: Sequence[ControllerSeries]
+    client: ClientSeries
+    up: Gauge
+    object_counts: Sequence[Gauge]  # of each kind of Ray object
+    scrapes: Sequence[float]
+    is_kuberay: bool
+
+
+def estimate_delay(series: OperatorSeries, objective: Objective) -> Measure | None:
+    """Estimate the operator delay; None without the series of a work queue."""
+    scrapes = series.scrapes
+    if len(scrapes) < 2 or not any(len(controller.depth.times) for controller in series.controllers):
+        return None
+    now = max(scrapes[-1], *series.up.times[-1:], 0.0)
+    calm_seconds = max(CALM_SECONDS, _CALM_SCRAPES * get_usual_pause(scrapes))
+    stops = (*_find_failing_creations(series, objective, calm_seconds), *_find_downtimes(series.up, scrapes[0]))
+    late = [*_list_queue_waits(series, objective)]
+    late += [wait for stop in stops for wait in _list_blocked_waits(stop, now, objective)]
+    met_ratio = max(0.0, 1.0 - _sum_late_seconds(late) / (now - scrapes[0]))
+    return Measure(
+        Delay(objective=objective, origin=DelayOrigin.METRICS, met_ratio=met_ratio),
+        now,
+        late,
+        lambda start, end: (end - max(start, scrapes[0])) / _REQUEST_PAUSE_SECONDS,
+        has_enough_data=now - scrapes[0] >= _MIN_OBSERVED_SECONDS,
+        calm_seconds=calm_seconds,
+    )
+
+
+def _sum_late_seconds(late: Sequence[LateWait]) -> float:
+    """Return the time that at least one of the waits covers."""
+    total_seconds, reached = 0.0, -math.inf
+    for wait in sorted(late, key=lambda wait: wait.since):
+        total_seconds += max(0.0, wait.until - max(wait.since, reached))
+        reached = max(reached, wait.until)
+    return total_seconds
+
+
+def _list_queue_waits(series: OperatorSeries, objective: Objective) -> Iterator[LateWait]:
+    """Yield the intervals between scrapes in which a request would have been late for the queues."""
+    times, none = series.scrapes, [0.0] * (len(series.scrapes) - 1)
+    waits = {controller.name: controller.list_request_waits(times) for controller in series.controllers}
+    if series.is_kuberay:
+        cluster_waits, work = waits.get("raycluster", none), _list_creation_seconds(series, objective)
+        owner_waits = [max(row) for row in zip(none, *(waits.get(name, none) for name in _OWNERS), strict=True)]
+        cluster_passes = _CLUSTER_PASSES
+    else:  # nothing is known of its steps, so a request is one pass of the slowest queue
+        cluster_waits = [max(row) for row in zip(none, *waits.values(), strict=True)]
+        owner_waits, work, cluster_passes = none, none, _Passes(1, 1)
+    for (start, end), cluster, owner, work_seconds in zip(
+        pairwise(times), cluster_waits, owner_waits, work, strict=True
+    ):
+        seconds = cluster_passes.until_pods * cluster + _OWNER_PASSES.until_pods * owner + work_seconds
+        if seconds > objective.delay_seconds:
+            high = cluster_passes.until_running * cluster + _OWNER_PASSES.until_running * owner + work_seconds
+            known_seconds = max(cluster, owner, work_seconds)  # for how long the queue has certainly been like this
+            arrived = _count_arrivals(series, Window(end - known_seconds, end))
+            yield LateWait(
+                since=end - known_seconds,
+                until=end,
+                seconds=seconds,
+                allowed_seconds=objective.delay_seconds,
+                is_waiting=end == times[-1],
+                weight=arrived * min(1.0, (end - start) / known_seconds),  # later scrapes see the same requests
+                bounds=(cluster + owner + work_seconds, high),
+            )
+
+
+def _count_arrivals(series: OperatorSeries, window: Window) -> float:
+    """Return the requests of a time: the assumed ones, or the new Ray objects if a burst has brought more."""
+    # The counts may rise a little before the queues show their objects.
+    start = window.start - _REQUEST_PAUSE_SECONDS
+    created = ((count.get(window.end) or 0.0) - (count.get(start) or 0.0) for count in series.object_counts)
+    return max((window.seconds / _REQUEST_PAUSE_SECONDS, *created))
+
+
+def _list_creation_seconds(series: OperatorSeries, objective: Objective) -> list[float]:
+    """Return how long a RayCluster's reconcile took in each interval, less the allowance for what it has created."""
+    times = series.scrapes
+    controller = next((controller for controller in series.controllers if controller.name == "raycluster"), None)
+    if controller is None:
+        return [0.0] * (len(times) - 1)
+    seconds = []
+    rows = zip(times[1:], controller.longest.last_each(times), controller.active.last_each(times), strict=True)
+    for time, longest, workers in rows:
+        if not longest:
+            seconds.append(0.0)
+            continue
+        created = series.client.requests(Window(time - longest, time), lambda code, _: code == "201") or 0.0
+        seconds.append(max(0.0, longest - objective.seconds_per_pod * created / max(1.0, workers or 1.0)))
+    return seconds
+
+
+def _find_failing_creations(series: OperatorSeries, objective: Objective, calm_seconds: float) -> Iterator[Window]:
+    """Yield the times in which most creations failed at the API server, or did not reach it.
+
+    A refusal with 4xx is left out: it is as likely one team's quota as a fault of the platform. Back-off spreads the
+    retries ever wider, so a pause ends such a time only if a creation has succeeded.
+    """
+    times = series.scrapes
+    failed = series.client.list_creations(times, lambda code: code.startswith("5") or not code.isdigit())
+    if not any(failed):
+        return
+    succeeded = series.client.list_creations(times, lambda code: code.startswith("2"))
+    needed_failures = math.log2(objective.delay_seconds / _FIRST_BACKOFF_SECONDS)  # for one key to be late
+    first, last, count, has_succeeded = 0.0, 0.0, 0.0, False
+    for time, failures, successes in zip(times[1:], failed, succeeded, strict=True):
+        is_failing = failures > 0.0 and failures >= successes
+        has_succeeded = not is_failing and (has_succeeded or successes > 0.0)
+        is_over = time - last >= (calm_seconds if has_succeeded else MAX_BACKOFF_SECONDS)
+        if count and is_over:
+            yield from [Window(first, last)] if count >= needed_failures else []
+            count = 0.0
+        if is_failing:
+            first, last, count = first if count else time, time, count + failures
+    if count >= needed_failures:
+        yield Window(first, last if has_succeeded else times[-1])
+
+
+def _find_downtimes(up: Gauge, start: float) -> Iterator[Window]:
+    """Yield the times from the first to the last of consecutive scrapes that no replica answered."""
+    first = last = None
+    for time, answering in zip(*up.slice(Window(start, math.inf)), strict=True):
+        if not answering:
+            first, last = first or time, time
+        elif first is not None and last is not None:
+            yield Window(first, last)
+            first = None
+    if first is not None and last is not None:
+        yield Window(first, last)
+
+
+def _list_blocked_waits(stop: Window, now: float, objective: Objective) -> Iterator[LateWait]:
+    """Yield the waits of the requests that arrive while nothing is created; each lasts until that ends.
+
+    After failures, back-off can make it up to twice as long.
+    """
+    step_seconds = max(_REQUEST_PAUSE_SECONDS, min(CALM_SECONDS, stop.seconds / 100.0))
+    since = stop.start
+    while (seconds := stop.end - since) > objective.delay_seconds:
+        yield LateWait(
+            since=since,
+            until=stop.end,
+            seconds=seconds,
+            allowed_seconds=objective.delay_seconds,
+            is_waiting=stop.end == now,
+            weight=step_seconds / _REQUEST_PAUSE_SECONDS,
+            bounds=(seconds, seconds + min(seconds, MAX_BACKOFF_SECONDS)),
+        )
+        since += step_seconds

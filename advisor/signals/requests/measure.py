@@ -1,0 +1,179 @@
+"""The operator delay of an observation, and the incidents in it; the same rules for requests and for metrics."""
+
+import math
+from bisect import bisect_left, bisect_right
+from collections import Counter
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass
+from itertools import accumulate
+from operator import attrgetter
+from statistics import median
+from typing import Final, NamedTuple
+
+from advisor.model.incident import Delay, DelayOrigin, Incident, Objective, Request, RequestCount, RequestKind
+
+CALM_SECONDS: Final = 90.0
+"""An incident is over when no request has been late for this long. With four requests a minute, a pause of this length
+is chance in one case of 400, and the end is still announced within two minutes."""
+MAX_BACKOFF_SECONDS: Final = 1000.0
+"""The longest pause before a failed reconcile is tried again (kubernetes-sigs/controller-runtime,
+pkg/controller/controller.go)."""
+_RECENT_SECONDS: Final = 300.0
+"""The share of late requests is that of this time: the short window of the SRE workbook's fastest alert
+(sre.google/workbook/alerting-on-slos)."""
+_MIN_INCIDENT_SECONDS: Final = 60.0
+"""An incident costs this much waiting beyond the objective, or lasts this long. A restart of the operator, which waits
+15 s for its lease, does neither."""
+_MIN_LASTING_COUNT: Final = 5
+"""Late requests that make a lasting incident, however little each one is late."""
+_MAX_NAMED: Final = 5
+
+
+class LateWait(NamedTuple):
+    """A wait that missed the objective, in Unix seconds; from metrics it stands for ``weight`` assumed requests."""
+
+    since: float
+    until: float
+    seconds: float  # the operator delay, which for a request includes its other turn
+    allowed_seconds: float
+    is_waiting: bool
+    weight: float = 1.0
+    bounds: tuple[float, float] | None = None  # of a delay from metrics, in seconds
+    request: Request | None = None
+
+    @property
+    def late_at(self) -> float:
+        """When it became late."""
+        return min(self.until, self.since + self.allowed_seconds)
+
+
+@dataclass(frozen=True, slots=True)
+class Measure:
+    """The operator delay up to ``now``: its summary, the late waits, and how many requests began between two times."""
+
+    delay: Delay
+    now: float
+    late: Sequence[LateWait]
+    count_requests: Callable[[float, float], float]
+    has_enough_data: bool  # to say that the objective is met
+    calm_seconds: float = CALM_SECONDS
+
+    def find_incidents(self) -> tuple[Incident, ...]:
+        """Return the incidents in order of time, without their causes."""
+        groups = _group(self._select_counting(), self.calm_seconds)
+        return tuple(self._make_incident(group) for group in groups if _is_incident(group))
+
+    def _select_counting(self) -> list[LateWait]:
+        """Return the waits that became late while more were late than the objective allows, or shortly before."""
+        late = sorted(self.late, key=attrgetter("late_at"))
+        times, totals = [wait.late_at for wait in late], [0.0, *accumulate(wait.weight for wait in late)]
+
+        def is_missed(time: float) -> bool:
+            start = time - _RECENT_SECONDS
+            late_count = totals[bisect_right(times, time)] - totals[bisect_left(times, start)]
+            return late_count > (1.0 - self.delay.objective.ratio) * self.count_requests(start, time)
+
+        misses = [*filter(is_missed, times), math.inf]
+        return [wait for wait in late if misses[bisect_left(misses, wait.late_at)] - wait.late_at < self.calm_seconds]
+
+    def _make_incident(self, group: Sequence[LateWait]) -> Incident:
+        until, middle = max(wait.until for wait in group), _find_median(group)
+        by_delay = sorted(group, key=attrgetter("seconds"), reverse=True)
+        low, high = middle.bounds or (middle.seconds, None)
+        requests = [wait.request for wait in by_delay if wait.request is not None]
+        return Incident(
+            since=round(min(wait.since for wait in group), 3),
+            until=round(until, 3) if self.now - until >= self.calm_seconds else None,
+            last_late=round(until, 3),
+            delay_seconds=round(low, 3),
+            longest_seconds=round(by_delay[0].seconds, 3),
+            high_seconds=None if high is None else round(high, 3),
+            request_count=len(requests) or None,
+            total_seconds=round(sum(wait.seconds for wait in group), 3) if requests else None,
+            waiting_count=sum(wait.is_waiting for wait in group if wait.request is not None),
+            kinds=tuple(RequestCount(*pair) for pair in Counter(request.kind for request in requests).most_common()),
+            objects=tuple(dict.fromkeys(request.subject for request in requests))[:_MAX_NAMED],
+        )
+
+
+def _group(waits: Iterable[LateWait], calm_seconds: float) -> list[list[LateWait]]:
+    """Join waits, given in the order in which they became late, unless there is a calm time between them."""
+    groups: list[list[LateWait]] = []
+    reached = 0.0
+    for wait in waits:
+        if not groups or wait.late_at - reached >= calm_seconds:
+            groups.append([])
+        groups[-1].append(wait)
+        reached = max(reached, wait.until)
+    return groups
+
+
+def _is_incident(group: Sequence[LateWait]) -> bool:
+    """Whether late waits are more than one slow request or a short hiccup."""
+    count = sum(wait.weight for wait in group)
+    excess_seconds = sum(wait.weight * (wait.seconds - wait.allowed_seconds) for wait in group)
+    is_costly = count > 1.0 and excess_seconds >= _MIN_INCIDENT_SECONDS
+    is_lasting = count >= _MIN_LASTING_COUNT and group[-1].late_at - group[0].since >= _MIN_INCIDENT_SECONDS
+    return is_costly or is_lasting
+
+
+def _find_median(waits: Sequence[LateWait]) -> LateWait:
+    ordered = sorted(waits, key=attrgetter("seconds"))
+    totals = list(accumulate(wait.weight for wait in ordered))
+    return ordered[bisect_left(totals, totals[-1] / 2.0)]
+
+
+def measure_requests(requests: Iterable[Request], start: float, now: float, objective: Objective) -> Measure | None:
+    """Measure the delay of observed requests; None if none waited for the operator from ``start`` on.
+
+    Earlier requests only show when an incident began.
+    """
+    turns = [(request, _get_longest_turn(request, now)) for request in requests if request.list_turns(now)]
+    recent = [request for request, (_, end) in turns if end >= start]
+    if not recent:
+        return None
+    served: dict[RequestKind, list[float]] = {}
+    for request, (since, _) in sorted(turns, key=lambda pair: pair[1]):
+        if request.turns and not objective.is_late(request, now):
+            served.setdefault(request.kind, []).append(since)
+    late = [
+        _make_wait(request, now, objective, served.get(request.kind, ()))
+        for request, _ in turns
+        if objective.is_late(request, now)
+    ]
+    late_count = sum(objective.is_late(request, now) for request in recent)
+    delay = Delay(
+        objective=objective,
+        origin=DelayOrigin.REQUESTS,
+        met_ratio=1.0 - late_count / len(recent),
+        request_count=len(recent),
+        late_count=late_count,
+        median_seconds=round(median(request.get_delay_seconds(now) for request in recent), 3),
+    )
+    begins = sorted(since for _, (since, _) in turns)
+    return Measure(
+        delay,
+        now,
+        late,
+        lambda low, high: bisect_right(begins, high) - bisect_left(begins, low),
+        has_enough_data=len(recent) >= _MIN_LASTING_COUNT,
+    )
+
+
+def _get_longest_turn(request: Request, now: float) -> tuple[float, float]:
+    return max(request.list_turns(now), key=lambda turn: turn[1] - turn[0])
+
+
+def _make_wait(request: Request, now: float, objective: Objective, served: Sequence[float]) -> LateWait:
+    """Return the wait of a late request; ``served`` has the times at which others of its kind were served in time.
+
+    One that a whole back-off later has still not followed them is stuck for a reason of its own. It is then a blocked
+    object, and no longer keeps an incident open.
+    """
+    since, until = _get_longest_turn(request, now)
+    allowed_seconds = objective.get_allowed_seconds(request.pod_count)
+    is_waiting = request.waiting_since == since
+    following = bisect_right(served, since + allowed_seconds)
+    if following < len(served) and served[following] + MAX_BACKOFF_SECONDS < until:
+        until, is_waiting = served[following] + MAX_BACKOFF_SECONDS, False
+    return LateWait(since, until, request.get_delay_seconds(now), allowed_seconds, is_waiting, request=request)
