@@ -51,6 +51,7 @@ class Splitter:
         self._output = output
         self._command = Command()
         self._block: list[str] = []
+        self._context: list[str] = []  # the block, with the entries that its lines may continue
         self._pieces: list[str] = []
         self._is_after_entry = self._is_fenced = False
         self._text_bytes = 0
@@ -103,6 +104,7 @@ class Splitter:
             self._pieces.append(line)
             return
         if self._pieces:
+            self._context += [] if is_start else self._pieces
             yield self._end_entry()
         self._is_after_entry = is_start or (self._is_after_entry and not line.strip())
         if is_start:
@@ -119,6 +121,7 @@ class Splitter:
             self._output.note_topic(line)
         else:
             self._block.append(line if line.startswith(("{", "[")) else _shorten(line).rstrip())
+            self._context.append(self._block[-1])
             self._text_bytes += len(line) + 1
 
     def _note_logged_pod(self) -> None:
@@ -152,7 +155,8 @@ class Splitter:
         if self._pieces:
             yield self._end_entry()
         block, self._block = self._block, []
-        for entry in self._output.read_block(block, self._command):
+        context, self._context = self._context, []
+        for entry in self._output.read_block(block, self._command, context):
             yield normalise(entry) if isinstance(entry, str) else json.dumps(entry).encode()
 
 

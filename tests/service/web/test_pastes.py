@@ -1,4 +1,8 @@
 import json
+import os
+import signal
+import subprocess
+import sys
 import tempfile
 
 import pytest
@@ -11,6 +15,7 @@ from advisor.sources.forms import FileSpec
 from advisor.sources.specs import SourceSpec
 from tests.service.web.ray_objects import PASTE, make_chain, make_object_world
 from tests.service.web.running_service import World
+from tests.support import skip_unless_linux, until
 
 
 @pytest.fixture
@@ -80,6 +85,28 @@ def test_slow_analysis_is_killed_and_leaves_no_file_and_the_next_one_is_rate_lim
     assert "not finished" in late.text
     assert refused.status_code == 429
     assert int(refused.headers["Retry-After"]) > 0
+
+
+KILLED = {
+    "service": "import sys; from advisor.service.state.paste_runner import PasteRunner\n"
+    "text = sys.stdin.read()\nwhile True: PasteRunner(seconds=600).analyse('reader', text)",
+    "command": "import sys; from advisor.cli import main; main(['analyze', '-'])",
+}
+
+
+@pytest.mark.parametrize("program", KILLED)
+def test_paste_does_not_survive_a_kill(scratch, program):
+    skip_unless_linux()
+    command = [sys.executable, "-c", KILLED[program]]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, start_new_session=True) as process:
+        try:
+            process.stdin.write((f"{PASTE}\n" + "a line of no known form\n" * 15_000).encode())
+            if program == "service":  # the command goes on waiting for the end of its input
+                process.stdin.close()
+            until(lambda: any(names for _, _, names in os.walk(scratch)))
+        finally:
+            os.killpg(process.pid, signal.SIGKILL)
+    assert [path for path in scratch.rglob("*") if path.is_file() and not path.is_symlink()] == []
 
 
 def test_paste_from_another_site_is_forbidden():

@@ -58,6 +58,8 @@ def test_known_messages_stay():
 def test_password_may_be_a_word_a_number_or_a_sentence(value):
     assert mask_secrets(f"password: {value}\nuser: me") == "password: ***\nuser: me"
     assert mask_secrets(f"env_vars:\n  A: {value}\npip: []") == "env_vars:\n  A: ***\npip: []"
+    assert mask_secrets(f"env_vars:\n  config: {value}") == "env_vars:\n  config: ***"
+    assert mask_secrets(f"credentials:\n  pw: {value}\nuser: me") == "credentials:\n  pw: ***\nuser: me"
 
 
 @pytest.mark.parametrize("opening", ['env_vars = {"A": "b",', 'password="abc', "env_vars:", "Enter password:"])

@@ -63,8 +63,13 @@ class KubectlOutput:
         elif _ABOUT_OPERATOR.search(line):
             self._is_about_operator = True
 
-    def read_block(self, lines: Sequence[str], command: Command) -> Iterator[str | dict[str, Any]]:
-        """Read a block; yield the entries of a log that were printed as documents."""
+    def read_block(
+        self, lines: Sequence[str], command: Command, context: Sequence[str]
+    ) -> Iterator[str | dict[str, Any]]:
+        """Read a block; yield the entries of a log that were printed as documents.
+
+        ``context`` has the same lines, with the entries of the log that they follow.
+        """
         is_about_one = command.kind != "Event" and (command.name or command.verb == "describe")
         self._subject = ObjectId(command.kind if is_about_one else "", command.namespace, command.name)
         if command.verb == "logs":
@@ -102,7 +107,7 @@ class KubectlOutput:
                 first_event = len(self.events)
         self.objects += pod_rows.list_extra_heads(table)
         yield from self._read_structure(pending)
-        self._mask_other_lines(first_other, lines)
+        self._mask_other_lines(first_other, context)
         self.other_lines.append((BLOCK_END, self._subject))
         self.events[first_event:] = events.name_subject(self.events[first_event:])
 

@@ -9,6 +9,7 @@ from advisor.sources.text.masking.values import (
     LINE_END,
     OPENING,
     QUOTE,
+    REFERENCES,
     WORD_END,
     Found,
     Span,
@@ -25,16 +26,18 @@ _NAME_CHARACTERS: Final = "abcdefghijklmnopqrstuvwxyz0123456789_.-"
 _ASSIGNMENT: Final = re.compile(
     rf"(?:{QUOTE}\]?)?(?:[ \t]++(?:=>|:=|=(?!=)|:)[ \t]*+|(?:=>|:=|:(?!//|:))[ \t]*+|=(?!=))"
 )
-_NEXT_ARGUMENT: Final = re.compile(rf"(?:{QUOTE})?(?:,\s*+|[ \t]*+(?:\\++[ \t]*+)?[\r\n]\s*+(?:- )?|[ \t]++(?:- )?)")
+_NEXT_ARGUMENT: Final = re.compile(
+    rf"(?:{QUOTE})?(?:,\s*+|[ \t]*+(?:\\++[ \t]*+)?[\r\n]\s*+(?:- )?|[ \t]++(?:(?:-|\\++) ++)?)"
+)
 """What separates the words of a command: in a shell, in a JSON or Python list, or in a YAML list."""
 _NEXT_WORD: Final = re.compile(r"[ \t]++(?:(?:is|was|provided:|given:) )?")
-_NEXT_LINE: Final = re.compile(r"[\r\n]++[ \t]++(?:- )?(?![\w.-]{1,99}+:(?!\S))")
+_NEXT_LINE: Final = re.compile(r"[\r\n]++(?P<indent>[ \t]*+)(?:- )?(?P<key>[\w.-]{1,99}+:(?!\S))?")
 _VARIABLE_FOLLOWS: Final = re.compile(rf"\s++{VARIABLE}:")
 _PAIR: Final = re.compile(rf"{QUOTE}, ?(?=b?{QUOTE})")
 _AUTHENTICATION_SCHEME: Final = re.compile(r"(?i:bearer|basic|token|apikey|negotiate|digest) ++")
 _CONNECTION_VALUE: Final = re.compile(r"""[^;=\r\n"'{]{1,64}+(?=;)""")
 _COMMAND_END: Final = re.compile(r"[&|;<>#)\]}]|\Z")
-_SENTENCE_BEFORE: Final = re.compile(r"""[A-Za-z)] [\\"']{0,4}\Z""")
+_SENTENCE_BEFORE: Final = re.compile(r"[A-Za-z)] ")
 _PLAIN_WORD: Final = re.compile(
     r"""(?:[A-Za-z][a-z]{0,14}+(?:[-/'][a-z]{1,15}+){0,8}+|[A-Z]{2,5}+|\d{3}|x509)(?=[.,:;!?)]?(?:[\s\\"'`]|\Z))"""
 )
@@ -60,6 +63,7 @@ class _Name(NamedTuple):
     role: Role
     before: str
     end: int
+    is_quoted: bool
 
     @property
     def is_flag(self) -> bool:
@@ -74,8 +78,14 @@ class _Name(NamedTuple):
         return not self.before.strip(" \t-")
 
     @property
+    def indent(self) -> int:
+        return len(self.before) - len(self.before.lstrip(" \t-"))
+
+    @property
     def is_in_sentence(self) -> bool:
-        return _SENTENCE_BEFORE.search(self.before[-6:]) is not None
+        # A quote that does not end after the name begins a text of its own, such as a header.
+        before = self.before.rstrip("\\\"'") if self.is_quoted else self.before
+        return _SENTENCE_BEFORE.fullmatch(before[-2:]) is not None
 
 
 def find_named_values(text: str, lowered: str) -> Iterator[Span]:
@@ -88,7 +98,8 @@ def find_named_values(text: str, lowered: str) -> Iterator[Span]:
         name = text[start:position]
         if len(name) <= _MAX_LOOK_CHARACTERS and (role := get_role(name)):
             before = text[earliest:start].replace("\r", "\n").rpartition("\n")[2]
-            if found := _read_after(text, _Name(name, role, before, position)):
+            is_quoted = text.startswith(("\\", '"', "'"), position)
+            if found := _read_after(text, _Name(name, role, before, position, is_quoted)):
                 yield from found.spans
                 position = max(position, found.end)
 
@@ -107,17 +118,17 @@ def _read_after(text: str, name: _Name) -> Found | None:
 
 
 def _read_environment(text: str, name: _Name, assignment: re.Match[str] | None) -> Found | None:
-    indent = len(name.before) - len(name.before.lstrip(" \t-"))
-    is_rays = "var" in name.text.lower()
+    is_rays = "var" in name.text.lower()  # a mapping, where Kubernetes has a list of names and values
+    references = () if is_rays else REFERENCES
     if assignment is None:
         if text.startswith("({", name.end):  # Python's os.environ
             return read_collection(text, name.end)
         lacks_colon = is_rays and _VARIABLE_FOLLOWS.match(text, name.end)
-        return read_entries(text, name.end, indent, has_any_names=True) if lacks_colon else None
+        return read_entries(text, name.end, name.indent, references, has_any_names=True) if lacks_colon else None
     start = assignment.end()
     if OPENING.match(text, start) and not text.startswith(("(", "[Errno"), start):
-        return read_collection(text, start)
-    return read_entries(text, start, indent, has_any_names=is_rays and ":" in assignment[0])
+        return read_collection(text, start, references)
+    return read_entries(text, start, name.indent, references, has_any_names=is_rays and ":" in assignment[0])
 
 
 def _read_assigned(text: str, name: _Name, separator: str, start: int) -> Found | None:
@@ -127,22 +138,33 @@ def _read_assigned(text: str, name: _Name, separator: str, start: int) -> Found 
     is_count = name.role is not Role.PASSWORD and not name.is_variable and _SMALL_NUMBER.match(text, start)
     if is_part_of_path or is_count or _NO_SECRET.match(text, start):
         return None
-    if has_colon and (next_line := _NEXT_LINE.match(text, start)):
-        is_value = name.is_variable or not name.is_in_sentence or _looks_random(text, next_line.end())
-        return read_value(text, next_line.end(), LINE_END) if is_value else None
+    if has_colon and text.startswith(("\r", "\n"), start):
+        return _read_below(text, name, start)
     if scheme := _AUTHENTICATION_SCHEME.match(text, start):
         if "auth" in name.text.lower() and not _is_sentence(text, name, scheme.end()):
             return read_value(text, scheme.end())
     if has_colon and separator.endswith(" ") and _is_sentence(text, name, start):
         return None
     if text.startswith(("{", "[", "map["), start):
-        collection = read_collection(text, start)
+        collection = read_collection(text, start, REFERENCES)
         rest = read_value(text, collection.end) if text[collection.end : collection.end + 1].isalnum() else None
         return collection if rest is None else Found([(start, rest.end)], rest.end)
     if name.before.endswith(";") and (value := _CONNECTION_VALUE.match(text, start)):
         return Found([value.span()], value.end())
     has_blanks = has_colon and (name.begins_line or name.text.lower().endswith("cookie"))
     return read_value(text, start, LINE_END if has_blanks else WORD_END)
+
+
+def _read_below(text: str, name: _Name, start: int) -> Found | None:
+    """Read a value that begins in the next line: YAML, or a text that was wrapped."""
+    line = _NEXT_LINE.match(text, start)
+    if line is None:
+        return None
+    if line["key"]:
+        is_mapping = name.begins_line and len(line["indent"]) > name.indent
+        return read_entries(text, start, name.indent, REFERENCES, has_any_names=True) if is_mapping else None
+    is_yaml = bool(line["indent"]) and (name.is_variable or not name.is_in_sentence)
+    return read_value(text, line.end(), LINE_END) if is_yaml or _looks_random(text, line.end()) else None
 
 
 def _is_sentence(text: str, name: _Name, start: int) -> bool:
@@ -161,7 +183,8 @@ def _read_argument(text: str, name: _Name) -> Found | None:
     gap = _NEXT_ARGUMENT.match(text, name.end)
     if gap is None or name.role is Role.SCHEME:
         return None
-    is_prose = _SMALL_WORD.match(text, gap.end()) or gap[0].endswith("\n")
+    is_last_word = _ends_command(gap[0]) and not _looks_random(text, gap.end())
+    is_prose = is_last_word or _SMALL_WORD.match(text, gap.end())
     if is_prose or _is_flag(text, gap.end()) or _NO_SECRET.match(text, gap.end()):
         return None
     return read_value(text, gap.end())
@@ -179,7 +202,8 @@ def _read_next_word(text: str, name: _Name) -> Found | None:
     if candidate is None or (name.text.lower() == "secret" and candidate[1].islower()):  # the name of a Secret
         return None
     is_quoted = candidate.start(1) > gap.end()
-    is_password = name.role is Role.PASSWORD and (is_quoted or name.text == "requirepass")
+    has_digit = any(map(str.isdigit, candidate[1])) and "=" not in candidate[1]
+    is_password = name.role is Role.PASSWORD and (is_quoted or has_digit or name.text == "requirepass")
     is_bearer = name.text == "Bearer" and not _PLAIN_WORD.match(text, gap.end()) and "=" not in candidate[1].rstrip("=")
     return read_value(text, gap.end()) if is_password or is_bearer or _looks_random(text, gap.end()) else None
 
@@ -187,7 +211,7 @@ def _read_next_word(text: str, name: _Name) -> Found | None:
 def _read_login(text: str, name: _Name) -> Found | None:
     """Read the arguments of a command such as ``wandb login``, or of a call of ``login``."""
     if text.startswith("(", name.end):
-        return read_collection(text, name.end, references=())
+        return read_collection(text, name.end)
     if name.text != "login" or name.begins_line:
         return None
     spans: list[Span] = []
@@ -198,7 +222,8 @@ def _read_login(text: str, name: _Name) -> Found | None:
             break
         value = read_value(text, gap.end())
         is_flag = _is_flag(text, gap.end())
-        if not (is_flag or is_after_flag) and _PLAIN_WORD.match(text, gap.end()):
+        is_last = text.startswith((" &&", " |"), value.end)
+        if not (is_flag or is_after_flag or is_last) and _PLAIN_WORD.match(text, gap.end()):
             if not text.startswith(" -", value.end):  # a sentence: "login failed for ..."
                 break
         elif not is_flag:

@@ -17,7 +17,7 @@ class Role(enum.Enum):
     LOGIN = enum.auto()
 
 
-STEMS: Final = "pass|pwd|secret|token|key|cred|auth|cookie|sig|pat(?![a-z])|dsn|env|bearer|basic|login"
+STEMS: Final = "pass|pwd|secret|token|key|cred|auth|cookie|sig|pat(?![a-z])|dsn|env|bearer|basic|login|webhook"
 """Each name with a role has one of these in lower case, so other names need not be looked at."""
 VARIABLE: Final = r"[A-Z][A-Z0-9_]{1,99}+"
 """The usual name of an environment variable."""
@@ -34,7 +34,8 @@ _SECRET_WORDS: Final = frozenset(
 _ENCODINGS: Final = frozenset({"data", "value", "b", "base", "json", "hex", "str", "string"})
 """Last words that only say how a secret is written, as in client-key-data and KEY_B64."""
 _PROPERTIES: Final = frozenset(
-    {"name", "namespace", "ref", "file", "path", "dir", "url", "mode", "type", "enabled", "length", "limit", "ttl"}
+    {"name", "namespace", "ref", "file", "path", "dir", "url", "mode", "type", "enabled"}
+    | {"ids", "count", "size", "length", "limit", "ttl", "timeout", "seconds", "error"}
 )
 """Last words of a variable that says where or how a secret is used."""
 _PUBLIC: Final = frozenset({"topology", "label", "public", "pull", "existing", "cache", "partition", "sort", "no"})
@@ -58,10 +59,12 @@ def get_role(name: str) -> Role | None:
         words.pop()
     if len(words) > 1 and words[-2] in _PUBLIC:
         return None
-    if name.isupper() and words[-1] not in _PROPERTIES:
-        # Variables are often qualified at their end, as in API_KEY_PROD and AWS_ACCESS_KEY_ID.
-        plural = Role.SECRET if words[-1] in ("keys", "secrets") else None
-        return next(filter(None, map(_get_word_role, reversed(words))), plural)
+    if name.isupper() and (words[-1] in ("keys", "secrets", "webhook") or words[-2:] == ["webhook", "url"]):
+        return Role.SECRET
+    # Variables are often qualified at their end, as in API_KEY_PROD and hf_token_2nd.
+    is_variable = name.isupper() or ("_" in name and not {"token", "secret", "password"}.isdisjoint(words))
+    if is_variable and words[-1] not in _PROPERTIES:
+        return next(filter(None, map(_get_word_role, reversed(words))), None)
     return Role.SECRET if words[-2:] == ["key", "id"] else _get_word_role(words[-1])
 
 

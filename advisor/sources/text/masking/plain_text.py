@@ -15,10 +15,11 @@ from advisor.sources.text.masking.shapes import SIGNS, find_shapes
 from advisor.sources.text.masking.values import MASK, Span
 
 _MAX_CACHED_CHARACTERS: Final = 2048
-_SIGN: Final = re.compile(f"{STEMS}|{SIGNS}")
+_SIGN: Final = re.compile("|".join((STEMS, *map(re.escape, SIGNS))))
 _ESCAPED_LINE_END: Final = re.compile(r"\\{1,8}+n")
 _BLANK: Final = re.compile(r"(?:\x1b|\\{1,8}+(?:u001b|x1b))\[[\d;]{0,20}+m|\\{1,8}+(?:t|r(?= *+\r))")
 """Colours, and escaped tabs and carriage returns."""
+_ENCODED_QUOTE: Final = re.compile(r"&quot;|\\u0022")
 _DOUBLED_OPENING: Final = re.compile(r"""(?<![\w"'\\])(["'])\1(?=[\w-])""")
 _DOUBLED_CLOSING: Final = re.compile(r"""(?<=\w)(["'])\1(?=[,:\]}])""")
 """Quotes within a quoted text of YAML or CSV."""
@@ -32,7 +33,7 @@ def mask_secrets(text: str) -> str:
 @lru_cache(maxsize=256)
 def _mask_repeated(text: str) -> str:
     """Cached, as each change of an object repeats its messages, and each retry its error."""
-    return _mask(text)
+    return _mask(text) if may_have_secret(text) else text
 
 
 def _mask(text: str) -> str:
@@ -49,14 +50,12 @@ def mask_lines(lines: Sequence[str]) -> list[str]:
 
 
 def may_have_secret(text: str) -> bool:
-    """Whether a text needs a closer look; most do not."""
+    """Whether a text needs a closer look; for a short one, this is faster than `find_secrets`."""
     return _SIGN.search(text.lower()) is not None
 
 
 def find_secrets(text: str) -> list[Span]:
     """Return the secret parts in order, without overlaps."""
-    if not may_have_secret(text):
-        return []
     view = make_view(text)
     lowered = view.encode("ascii", "replace").lower().decode()  # str.lower changes the length of some texts
     merged: list[Span] = []
@@ -76,6 +75,8 @@ def make_view(text: str) -> str:
     if "\\" in text or "\x1b" in text:
         text = _ESCAPED_LINE_END.sub(lambda escape: "\r".rjust(len(escape[0])), text)
         text = _BLANK.sub(lambda blank: " " * len(blank[0]), text)
+    if "&quot;" in text or "\\u0022" in text:
+        text = _ENCODED_QUOTE.sub(lambda quote: '"'.rjust(len(quote[0]), "\\"), text)
     if "''" in text or '""' in text:
         text = _DOUBLED_CLOSING.sub(r"\1 ", _DOUBLED_OPENING.sub(r" \1", text))
     return text

@@ -45,13 +45,14 @@ _KEY: Final = re.compile(rf"(?:{QUOTE})?({_NAME})(?:{QUOTE})?[ \t]{{0,8}}+(?::(?
 _VARIABLE_ALONE: Final = re.compile(rf"{VARIABLE}(?:[ \t]++|(?![^\s,\]}})\\\"']))")
 _ASSIGNED: Final = re.compile(rf"{_NAME}=(?!=)")
 _BETWEEN_ENTRIES: Final = re.compile(rf"(?:{QUOTE}(?=[ \t]*+[\r\n]| {VARIABLE}:))?[\s,]*+")
+_COMMENT: Final = re.compile(rf"#[^\r\n]{{0,200}}?(?=[\r\n]| {VARIABLE}:)")
 _LIST_MARK: Final = re.compile(r"(?:[-#][ \t]++)?")
 _GOES_ON: Final = re.compile(
     rf"""[\r\n]++(?:[ \t]++(?!File "|Traceback |[\w.]{{0,99}}(?:Error|Exception)\b)|(?=[\\"'\]}})]|{VARIABLE}:))"""
 )
 """A line end within a collection. One that is never closed must not hide the rest of a log."""
 _END_OF_TEXT: Final = re.compile(rf"{_WRAPPED_ERROR}|{QUOTE}(?![^\s,:;)\]}}])|\Z")
-_REFERENCES: Final = frozenset({"name", "key", "secretname", "fieldpath", "apiversion", "optional", "valuefrom"})
+REFERENCES: Final = frozenset({"name", "key", "secretname", "fieldpath", "apiversion", "optional", "valuefrom"})
 """Fields of Kubernetes' EnvVar that say which variable it is, and where its value comes from."""
 _RUNTIME_ENV_FIELDS: Final = frozenset(
     {"pip", "uv", "conda", "working_dir", "py_modules", "py_executable", "excludes", "config", "container", "image_uri"}
@@ -79,13 +80,18 @@ def read_value(text: str, start: int, plain_end: re.Pattern[str] = WORD_END) -> 
         return _read_quoted(text, quote.end(), quote[1])
     if block := _BLOCK_SCALAR.match(text, start):
         return _read_block_scalar(text, block.end(), len(block[1]))
-    end = _find(plain_end, text, start)
+    end = _find_plain_end(plain_end, text, start)
     return Found([(start, start + len(text[start:end].rstrip(_PUNCTUATION)))], end)
 
 
-def _find(pattern: re.Pattern[str], text: str, start: int) -> int:
-    match = pattern.search(text, start)
-    return len(text) if match is None else match.start()
+def _find_plain_end(pattern: re.Pattern[str], text: str, start: int) -> int:
+    """Return the first end, other than a quote that the value itself has opened."""
+    for match in pattern.finditer(text, start):
+        mark = match[0][-1]
+        if mark not in "\"'`" or mark not in text[start : match.start()]:
+            return match.start()
+        start = match.end()
+    return len(text)
 
 
 def _read_quoted(text: str, start: int, quote: str) -> Found:
@@ -107,7 +113,7 @@ def _read_block_scalar(text: str, start: int, indent: int) -> Found:
     return Found([(start, end)], end)
 
 
-def read_collection(text: str, start: int, references: Collection[str] = _REFERENCES) -> Found:
+def read_collection(text: str, start: int, references: Collection[str] = ()) -> Found:
     """Read all values between brackets, as JSON, YAML, Python and Go print them; those of ``references`` stay."""
     spans: list[Span] = []
     position, depth, key = start, 0, ""
@@ -164,13 +170,14 @@ class _Entry(NamedTuple):
     is_variable: bool
 
 
-def read_entries(text: str, start: int, indent: int, *, has_any_names: bool) -> Found:
+def read_entries(text: str, start: int, indent: int, references: Collection[str], *, has_any_names: bool) -> Found:
     """Read the values of a YAML mapping or list whose key is indented by ``indent``, also if its lines were joined.
 
     Without ``has_any_names``, the first entry must look like a variable, since a sentence may end in "environment:".
+    The values of ``references`` stay; a mapping without any is Ray's, in which each key is a variable.
     """
-    entry = _find_entry(text, start)
-    is_block = entry.indent is not None
+    first = entry = _find_entry(text, _skip(_COMMENT, text, start))
+    is_block = first.indent is not None
     is_env_var = entry.key in ("name", "value") and (is_block or entry.is_list_item)
     if not (has_any_names or is_env_var or (entry.is_variable and entry.key)):
         return Found([], start)
@@ -178,17 +185,19 @@ def read_entries(text: str, start: int, indent: int, *, has_any_names: bool) -> 
         indent = 0
     spans: list[Span] = []
     position = start
-    while entry.key not in _RUNTIME_ENV_FIELDS and not _END_OF_TEXT.match(text, entry.start):
-        if entry.indent is None:
+    while not _END_OF_TEXT.match(text, entry.start):
+        if entry.key in _RUNTIME_ENV_FIELDS:
+            is_within = entry.indent is not None and entry.indent > indent and entry.indent >= (first.indent or 0)
+        elif entry.indent is None:
             is_within = is_block or entry.is_variable or bool(entry.key)
         else:
             # A slip of indentation may have put a variable anywhere.
-            has_slipped = entry.is_variable or (has_any_names and entry.indent == indent and entry.key.islower())
+            has_slipped = entry.is_variable or (not references and entry.indent == indent and entry.key.islower())
             is_within = entry.indent > indent or (entry.indent == indent and entry.is_list_item) or has_slipped
         if not is_within:
             break
-        value = _read_entry_value(text, entry.value_start)
-        spans += _select_secrets(text, entry.key, value.spans, _REFERENCES)
+        value = _read_entry_value(text, entry.value_start, references)
+        spans += _select_secrets(text, entry.key, value.spans, references)
         position = max(value.end, entry.start + 1)
         entry = _find_entry(text, position)
     return Found(spans, position)
@@ -209,9 +218,9 @@ def _find_entry(text: str, position: int) -> _Entry:
     )
 
 
-def _read_entry_value(text: str, start: int) -> Found:
+def _read_entry_value(text: str, start: int, references: Collection[str]) -> Found:
     if text.startswith(("{", "["), start):
-        return read_collection(text, start)
+        return read_collection(text, start, references)
     return Found([], start) if _REFERENCE.match(text, start) else read_value(text, start, LINE_END)
 
 
