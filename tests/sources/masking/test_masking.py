@@ -75,6 +75,13 @@ def test_log_keeps_its_other_fields(seed):
         assert json.loads(line)["after"] == "stays"
 
 
+@given(st.integers(0))
+def test_log_of_plain_text_has_no_secret(seed):
+    random = Random(seed)
+    lines = [line for form in FORMS for line in mask_file(plant(form, random).text.split("\n"))]
+    assert [line for line in lines if MARK in line] == []
+
+
 def test_fields_of_json_are_masked_by_their_keys():
     line = '{"a":1,"a":"env:","env":[{"name":"A","value":"b"}],"password":1234,"args":["--token","c","--qps","5"]}'
     masked = line.replace('"b"', '"***"').replace("1234", '"***"').replace('"c"', '"***"')

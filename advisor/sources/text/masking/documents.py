@@ -22,11 +22,11 @@ _QUOTING_FIELD: Final = re.compile(
 
 def mask_file(lines: Iterable[str]) -> Iterator[str]:
     """Mask the lines of a log: plain text, JSON, or JSON after a time or a message."""
-    for has_json, group in groupby(lines, key=lambda line: line.endswith("}") and '{"' in line):
+    for has_json, group in groupby(lines, key=lambda line: _find_fields(line) >= 0):
         if has_json:
             for line in group:
-                text, brace, fields = line.partition('{"')
-                yield mask_secrets(text) + mask_json(brace + fields)
+                start = _find_fields(line)
+                yield mask_secrets(line[:start]) + mask_json(line[start:])
         else:
             while block := list(islice(group, _MAX_LINES)):
                 yield from mask_lines(block)
@@ -56,6 +56,13 @@ def mask_result(document: bytes) -> bytes:
         return field[1] + _mask_string(field[2].decode(errors="surrogateescape")).encode(errors="surrogateescape")
 
     return _QUOTING_FIELD.sub(mask_field, document)
+
+
+def _find_fields(line: str) -> int:
+    """Return where the JSON of a log entry begins, or -1; JSON within a sentence needs the words before it."""
+    start = line.find('{"') if line.endswith("}") else -1
+    is_entry = start <= 0 or line[start - 1] == "\t" or line.startswith('{"level":', start)
+    return start if is_entry else -1
 
 
 def _blank_out(scalar: str) -> str:
