@@ -52,7 +52,7 @@ _REPEATED: Final = (
         "\x1b[",
     ),
     *("key=", "key ", "token", "token: a ", "token: {", "env:", "env:\n", "env: {", " login", "login(", "://", "://a:"),
-    *("unmarshal RuntimeEnvYAML: ", " AB: ", " A=", "auth:\n ", "'a' "),
+    *("unmarshal RuntimeEnvYAML: ", " AB: ", " A=", "auth:\n ", "'a' ", 'login,a"'),
     *("sk-", " sk-", " eyJ", "name: ", "{value: ", "echo ", " mysql", "{AB ", "-----BEGIN PRIVATE KEY-----", 'pwd=\\"'),
 )
 

@@ -109,6 +109,9 @@ def list_pastes(text, random):
         f"LAST SEEN   TYPE      REASON   OBJECT   MESSAGE\n2m   Warning   InvalidRayJobSpec   rayjob/demo   {text}\n",
         f"Name:  demo\nKind:  RayJob\nStatus:\n  Job Deployment Status:  ValidationFailed\n  Message:  {text}\n",
         make_log(text),
+        make_log_line(text).replace('"level":"error"', '"level":"info"').replace("Reconciler error", "Updated"),
+        json.dumps({"level": "info", "ts": ago(0), "msg": "Updated", "status": {"message": f"exceeded quota: {text}"}}),
+        json.dumps({"level": "info", "ts": ago(0), "msg": "Updated", "newMessage": text}),
         f"{ago(0)}\tERROR\tsetup\tproblem running manager\t{json.dumps({'error': text})}\n",
         f"E0131 10:00:00.000000       1 reflector.go:150] {text}\n",
     ]

@@ -69,9 +69,10 @@ def parse_lines(lines: Iterable[str]) -> list[LogLine]:
     """Parse and mask lines; one without a time has that of the line before."""
     parsed: list[LogLine] = []
     time, has_kubelet_times = None, False
-    for line in chain.from_iterable(map(split_line, lines)):
-        whole = mask_secrets(line) if len(line) > MAX_LINE_CHARACTERS else line  # a cut may part a value from its name
-        text = _CONTROL.sub("", cut_middle(whole, MAX_LINE_CHARACTERS)).rstrip()
+    # A long line is split and cut, which may part a value from its name.
+    whole = (mask_secrets(line) if len(line) > MAX_LINE_CHARACTERS else line for line in lines)
+    for line in chain.from_iterable(map(split_line, whole)):
+        text = _CONTROL.sub("", cut_middle(line, MAX_LINE_CHARACTERS)).rstrip()
         if container := _CONTAINER.match(text):
             text = text[container.end() :]
         if kubelet := _KUBELET.match(text):

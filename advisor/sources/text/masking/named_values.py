@@ -220,16 +220,15 @@ def _read_login(text: str, name: _Name) -> Found | None:
         gap = _NEXT_ARGUMENT.match(text, position)
         if gap is None or _COMMAND_END.match(text, gap.end()) or _ends_command(gap[0]):
             break
-        value = read_value(text, gap.end())
         is_flag = _is_flag(text, gap.end())
-        is_last = text.startswith((" &&", " |"), value.end)
-        if not (is_flag or is_after_flag or is_last) and _PLAIN_WORD.match(text, gap.end()):
-            if not text.startswith(" -", value.end):  # a sentence: "login failed for ..."
-                break
-        elif not is_flag:
-            spans += value.spans
-        else:
+        word = None if is_flag or is_after_flag else _PLAIN_WORD.match(text, gap.end())
+        if word and not text.startswith((" -", " &&", " |"), word.end()):  # a sentence: "login failed for ..."
+            break
+        value = read_value(text, gap.end())
+        if is_flag:
             spans += [(text.index("=", *span) + 1, span[1]) for span in value.spans if "=" in text[slice(*span)]]
+        else:
+            spans += value.spans
         position, is_after_flag = value.end, is_flag
         if text.endswith(";", 0, position):
             break

@@ -108,6 +108,11 @@ def test_secrets_are_masked(form, secret):
     assert line.endswith(" here")
 
 
+def test_end_of_a_long_line_is_masked_by_its_beginning():
+    line = f"env_vars: {{'A': '{'a' * 5000}', 'B': 'KeyError: b', 'C': 'hunter2'}}"
+    assert [parsed.text for parsed in parse_lines([line])] == ["env_vars: {'A': '***', 'B': '***', 'C': '***'}"]
+
+
 @given(
     st.lists(
         st.sampled_from([*TRACEBACK.split("\n"), CHECK, "OSError: " + "x " * 900, "ERROR: \x1b[2J\x07"]) | st.text()
