@@ -153,6 +153,7 @@ def find_explanation(kind: ReasonKind, statements: Iterable[Statement]) -> tuple
     return next(((statement, fix) for statement, fix in fixes if fix), None)
 
 
+@lru_cache(maxsize=1024)
 def find_quoted_message(text: str) -> Match | None:
     """Return the pattern of a message quoted in free text; a single word such as OOMKilled is not enough."""
     hit = _search(_LOG_KEY, "", _shorten(text))

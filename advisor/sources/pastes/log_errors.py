@@ -6,12 +6,15 @@ from datetime import UTC, datetime
 from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
+from msgspec import structs
+
 from advisor.knowledge.logs import ERROR_MESSAGE, RECONCILE_ID_FIELD
 from advisor.model.inputs.source_data import LogRecord, Subject
 from advisor.model.reason import ReasonKind, Statement, StatementSource
 from advisor.reasons.judge import Judge
-from advisor.reasons.matching import Match, explain_harmless, find_quoted_message, list_explained_kinds, match_statement
+from advisor.reasons.matching import Match, explain_harmless, list_explained_kinds, match_statement
 from advisor.sources.kubernetes.objects.statuses import cut_message
+from advisor.sources.logs.logged_states import LoggedStates, find_cause
 from advisor.sources.logs.operator_log import ERROR_LEVELS, as_text
 from advisor.sources.pastes.log_lines import KlogTime, read_fields
 from advisor.sources.pastes.loose_messages import sounds_like_error
@@ -30,9 +33,7 @@ _RECONCILE_START: Final = re.compile(r"reconciling (?:RayCluster|RayJob|RayServi
 _WAITING_STATES: Final = ("", "New", "Initializing")
 _FROM_PARSER: Final = frozenset({Subject.ERROR, Subject.FAILURE, Subject.LEADER_LOST})
 _SAME_RECONCILE_SECONDS: Final = 0.1
-_NO_STATEMENT: Final = re.compile(r"(?i:old|previous|last|current|stacktrace$|spec$|entrypoint$|msg$)")
-"""The beginnings of the names of fields that have an earlier state, the user's own text, or the message itself."""
-_MAX_FIELD_DEPTH: Final = 4
+_DELETED: Final = re.compile(r"(?:instance|resource) not found")
 _API_GROUP: Final = re.compile(r"\A[a-z0-9.-]{1,253}\Z")
 _STATING_FIELD: Final = re.compile(r"^(?!old).*(?:reason|message)$", re.IGNORECASE)
 
@@ -68,6 +69,7 @@ class LogErrors:
         self.harmless: dict[str, tuple[str, int]] = {}
         self.explaining: dict[ReasonKind, Statement] = {}
         self.groups: set[str] = set()  # the API groups of the controllers that name theirs
+        self._states = LoggedStates()
         self._tracker = tracker
         self._clock = LogClock()
         self._time = self._clock.seconds(datetime.fromtimestamp(reference, UTC).isoformat())
@@ -84,8 +86,7 @@ class LogErrors:
         """Yield all lines; those that cannot state a failure are not decoded."""
         for line in lines:
             is_plain = b'"reconcileID"' in line and b'"error"' not in line and line.startswith(b'{"level":"')
-            # Go wraps an error with a colon and a blank, which compact JSON has nowhere else.
-            is_plain = is_plain and (b": " not in line or line.count(b": ") == line.count(b'": '))
+            is_plain = is_plain and not self._states.may_change(line)
             start = line.find(b'"msg":"') + len('"msg":"')
             is_notable = not is_plain or _is_notable(line[start : line.find(b'"', start)])
             if is_notable or (self._stated and b"JobDeploymentStatus" in line):
@@ -93,6 +94,13 @@ class LogErrors:
             else:
                 self.entries += 1
             yield line
+
+    def judge_states(self) -> Judge:
+        """Return a judge of its own for the failures in the last logged status of each object."""
+        judge = Judge()
+        for record in self._states.list_failures():
+            judge.add_error(structs.replace(record, detail=cut_message(record.detail)))
+        return judge
 
     def add_record(self, record: LogRecord) -> None:
         """Add a record of the log's parser, which shows that a reconcile has followed an error."""
@@ -120,18 +128,18 @@ class LogErrors:
         statement = Statement(source=StatementSource.LOG, message=cut_message(text))
         level = _get_text(fields, "level").lower()
         match = match_statement(statement)
+        record = self._make_record(Subject.ERROR, key, reconcile_id, statement.message)
         if match is None or match.is_known:
             self.explaining = dict.fromkeys(list_explained_kinds(statement), statement) | self.explaining
         if match is None:
             self._count_harmless(explain_harmless(statement) or "", statement.message)
-        elif (level in ERROR_LEVELS and " " in text) or _is_failure(match, level, has_error=bool(error)):
-            self._add_error(self._make_record(Subject.ERROR, key, reconcile_id, statement.message), match)
-        elif (quoted := _find_known_failure(text, fields)) is not None:
-            self._add_error(self._make_record(Subject.ERROR, key, reconcile_id, cut_message(quoted[0])), quoted[1])
-        elif not match.is_known:
-            texts = (statement.message, *(value for name, value in fields.items() if _STATING_FIELD.search(name)))
-            alarming = next((value for value in map(as_text, texts) if " " in value and sounds_like_error(value)), "")
-            self.last_unknown = statement.message if error else alarming or self.last_unknown
+            if _DELETED.search(text):
+                self._states.forget(record)
+        elif (level in ERROR_LEVELS and " " in text) or _is_failure(record.detail, match, level, has_error=bool(error)):
+            self._add_error(record, match)
+        elif not self._states.add(record, fields) and not match.is_known:
+            unknown = statement.message if error else _find_alarming_text(statement.message, fields)
+            self.last_unknown = unknown or self.last_unknown
 
     def _count_harmless(self, meaning: str, text: str) -> None:
         first, count = self.harmless.get(meaning, (text, 0))
@@ -196,31 +204,15 @@ class LogErrors:
         return latest
 
 
-def _is_failure(match: Match, level: str, *, has_error: bool) -> bool:
+def _is_failure(text: str, match: Match, level: str, *, has_error: bool) -> bool:
     """Whether a line below error level states a failure."""
-    return match.is_known and (has_error or level == "warn" or match.is_logged_as_info)
+    return match.is_known and (has_error or level == "warn" or match.is_logged_as_info or bool(find_cause(text)))
 
 
-def _find_known_failure(text: str, fields: dict[str, Any]) -> tuple[str, Match] | None:
-    """Return the first known cause in a line below error level, be it in the message or in another field."""
-    for value in (text, *_list_values(fields, _MAX_FIELD_DEPTH)):
-        match = find_quoted_message(value) if " " in value else None
-        # A field may quote what a user's program was refused, which says nothing about the operator.
-        if match is not None and not (match.is_symptom or match.is_vague or (match.stops_operator and value != text)):
-            return value, match
-    return None
-
-
-def _list_values(tree: object, depth: int) -> Iterator[str]:
-    """Yield the texts in the fields of a line."""
-    if isinstance(tree, str):
-        yield as_text(tree)
-    elif depth and isinstance(tree, dict):
-        stating = (value for name, value in tree.items() if not _NO_STATEMENT.match(name))
-        yield from _list_values(list(stating), depth)
-    elif depth and isinstance(tree, list):
-        for item in tree:
-            yield from _list_values(item, depth - 1)
+def _find_alarming_text(message: str, fields: dict[str, Any]) -> str:
+    """Return the message, or a field for a reason or a message, if it sounds like an error; else ""."""
+    stated = (as_text(value) for name, value in fields.items() if _STATING_FIELD.search(name))
+    return next((text for text in (message, *stated) if " " in text and sounds_like_error(text)), "")
 
 
 def _shows_progress(fields: dict[str, Any], kind: ReasonKind) -> bool:

@@ -81,7 +81,7 @@ class _Harmless(NamedTuple):
     meaning: str
     first_text: str
     line_count: int
-    may_explain: bool  # a fault that the paste does not show
+    may_explain: bool  # whether they can be the cause of a fault that the paste does not show
 
 
 class PasteReader:
@@ -90,6 +90,7 @@ class PasteReader:
     def __init__(self) -> None:
         self._output = KubectlOutput()
         self._reasons: list[Reason] = []
+        self._state_reasons: list[Reason] = []  # from the statuses that the operator has logged
         self._ray_texts: list[RayText] = []
         self._notes: list[ReadNote] = []
         self._names: list[str] = []
@@ -134,7 +135,10 @@ class PasteReader:
         cuts = list(_describe_cuts(splitter.lines_left_out, count_unsearched_lines(others, output.containers)))
         if not (is_known or any(list_loose_messages(others, 0.0))):
             raise _make_refusal(path, others, cuts, has_text=any(map(bytes.strip, head)))
-        reasons = pasted.judge_log(tracker, errors.end, is_excerpt=errors.entries <= _MAX_EXCERPT_ENTRIES)
+        is_excerpt = errors.entries <= _MAX_EXCERPT_ENTRIES
+        reasons = pasted.judge_log(tracker, errors.end, is_excerpt=is_excerpt)
+        of_states = pasted.judge_log(errors.judge_states(), errors.end, is_excerpt=is_excerpt)
+        self._state_reasons += add_logged_times(of_states, is_dated=errors.has_dates)
         messages = [reader.problem, *_describe_other_errors(errors, reasons), *cuts]
         if is_other_program(self._last_lines[-1]):
             messages += [f"{_OTHER_PROGRAM}: {_quote(reason.message)}" for reason in reasons if reason.is_operator]
@@ -171,6 +175,8 @@ class PasteReader:
             pods = {view.subject.name for view in self._output.objects if view.subject.kind == "Pod"}
             loose = list(list_loose_messages(self._output.other_lines, snapshot.now, pods))
             reasons += _judge(PastedState(snapshot.now, changes=loose))
+        if pasted.lacks_cause(reason for reason in reasons if reason.is_ongoing or reason.has_failed):
+            reasons += self._state_reasons  # they only copy a part of what the objects and their logs state
         joined = tuple(pasted.add_logged_cause(reason, self._explaining) for reason in pasted.join_reasons(reasons))
         if not is_about_ray:
             joined = tuple(
@@ -273,7 +279,7 @@ def _describe_harmless(harmless: Sequence[_Harmless], reasons: Sequence[Reason])
 def _describe_other_errors(errors: LogErrors, reasons: Sequence[Reason]) -> Iterator[str]:
     if errors.last_error and not reasons:
         yield f"an error that did not last longer than in a healthy start: {_quote(errors.last_error)}"
-    if errors.last_unknown and all(reason.is_vague for reason in reasons):
+    if errors.last_unknown and all(reason.is_vague and reason.message != errors.last_unknown for reason in reasons):
         yield f"not understood, and not logged as an error: {_quote(errors.last_unknown)}"
 
 

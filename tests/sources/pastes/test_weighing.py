@@ -253,3 +253,23 @@ def test_group_of_a_controller_shows_another_operator(analyse):
 
 def test_slow_discovery_explains_a_failed_probe_that_names_no_pod():
     assert "discovery" in read(f"{DISCOVERY}\n\nLiveness probe failed: connection refused").reasons[0].fix
+
+
+@pytest.mark.parametrize(
+    ("later", "kinds"),
+    [
+        (entry(msg="reconcilePods", reconcileID="2"), ["quota-exceeded"]),
+        (entry(reconcileID="2", newStatus={"state": "ready"}), []),
+        (entry(msg="Read request instance not found error!", reconcileID="2"), []),
+    ],
+)
+def test_logged_status_holds_until_it_is_logged_without_the_failure(later, kinds):
+    lines = entry(newStatus={"reason": QUOTA}), later, entry(msg="reconcilePods", reconcileID="3")
+    assert [reason.kind for reason in read("\n".join(lines)).reasons if reason.is_ongoing] == kinds
+
+
+def test_logged_status_yields_to_what_the_pod_states():
+    copied = entry(newStatus={"message": "ray-head: back-off 20s restarting failed container=ray-head"})
+    row = "$ kubectl get pods -n team-a\ndemo-head-k2x9q  0/1  CrashLoopBackOff  5  9m"
+    (reason,) = read(copied, row, "$ kubectl logs demo-head-k2x9q -n team-a\nKeyError: 'a'").reasons
+    assert "KeyError" in reason.message
