@@ -83,10 +83,11 @@ def _export(folder: Path) -> None:
 @main.command("replay")
 @click.argument("folders", type=_FOLDER, nargs=-1, required=True)
 @click.option("--source", "sources", type=click.Choice(SOURCES), multiple=True, default=SOURCES, show_default=True)
-def replay_shifts(folders: tuple[Path, ...], sources: tuple[str, ...]) -> None:
+@click.option("--no-forecasts", is_flag=True, help="Simulate no other settings, which is much faster.")
+def replay_shifts(folders: tuple[Path, ...], sources: tuple[str, ...], *, no_forecasts: bool) -> None:
     """Replay shifts with this version of the product, into replay-SOURCE.jsonl in their FOLDERS."""
     for folder, source in itertools.product(folders, sources):
-        said = replay(read_shift(folder), folder / "inputs", source)
+        said = replay(read_shift(folder), folder / "inputs", source, has_forecasts=not no_forecasts)
         (folder / f"replay-{source}.jsonl").write_bytes(msgspec.json.Encoder().encode_lines(said))
 
 

@@ -11,8 +11,10 @@ import threading
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import ExitStack, closing
+from dataclasses import replace
+from functools import partial
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 from unittest import mock
 
 import httpx
@@ -20,6 +22,7 @@ import msgspec
 
 from advisor.service.configuration.settings import Config, load_config
 from advisor.service.scheduling import targets
+from advisor.service.scheduling.targets import AnalysisResult, AnalysisTask
 from advisor.service.server import Advisor
 from advisor.service.state.notices import Notice
 from tests.lab.scenario import OperatorSettings
@@ -51,9 +54,12 @@ class _ReplayedAdvisor(Advisor):
         self._said += [Said(now, notice.operator, "notice", msgspec.to_builtins(notice)) for notice in notices]
 
 
-def replay(shift: Shift, inputs: Path, source: str) -> list[Said]:
-    """Return what the service says about a shift from one source."""
+def replay(shift: Shift, inputs: Path, source: str, *, has_forecasts: bool = True) -> list[Said]:
+    """Return what the service says about a shift from one source; forecasts take most of the time."""
     with ExitStack() as stack:
+        stack.enter_context(
+            mock.patch.object(targets, "run_in_worker", partial(_run_here, has_forecasts=has_forecasts))
+        )
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="kuberay-shift-")))
         sidecar = None
         if source == "sidecar":
@@ -84,7 +90,7 @@ def _run_service(
         for now in _count_seconds(shift.start - INSTALL_SECONDS, installed):
             sidecar.advance(now)
     with ExitStack() as stack:
-        stack.enter_context(_analyse_in_thread(clock))
+        stack.enter_context(mock.patch.object(targets, "run_in_background", partial(_take_virtual_time, clock)))
         advisor = _ReplayedAdvisor(configure(rollouts.pop(0)[1]), clock, said)
         stack.callback(advisor.stop)
         stack.callback(clock.release)
@@ -109,18 +115,22 @@ def _count_seconds(since: float, until: float) -> Iterator[float]:
     return itertools.takewhile(lambda now: now < until, itertools.count(since))
 
 
-def _analyse_in_thread(clock: VirtualClock) -> Any:
-    """Run analyses without a process of their own, whose start would cost more than the rest of the replay."""
+def _run_here(
+    analyse: Callable[[AnalysisTask], AnalysisResult], task: AnalysisTask, _seconds: float, *, has_forecasts: bool
+) -> AnalysisResult:
+    """Analyse without a process of its own, whose start would cost more than the analysis."""
+    if not has_forecasts:
+        policy = msgspec.structs.replace(task.options.policy, most_simulated_pods=0.0)
+        task = replace(task, options=msgspec.structs.replace(task.options, policy=policy))
+    return analyse(task)
 
-    def run_in_background(work: Callable[[], Any], _name: str) -> Future[Any]:
-        future: Future[Any] = Future()
-        try:
-            future.set_result(work())
-        except Exception as error:  # noqa: BLE001 - raised where the result is read
-            future.set_exception(error)
-        clock.pause(threading.Event(), ANALYSIS_SECONDS)
-        return future
 
-    return mock.patch.multiple(
-        targets, run_in_background=run_in_background, run_in_worker=lambda function, task, _seconds: function(task)
-    )
+def _take_virtual_time(clock: VirtualClock, work: Callable[[], AnalysisResult], _name: str) -> Future[AnalysisResult]:
+    """Run an analysis in the calling thread, and return its outcome after `ANALYSIS_SECONDS`."""
+    future = Future[AnalysisResult]()
+    try:
+        future.set_result(work())
+    except Exception as error:  # noqa: BLE001 - raised where the result is read
+        future.set_exception(error)
+    clock.pause(threading.Event(), ANALYSIS_SECONDS)
+    return future
