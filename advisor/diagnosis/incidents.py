@@ -25,6 +25,8 @@ if TYPE_CHECKING:
 _MAX_HOLDERS: Final = 8
 _HOLDER_FACTOR: Final = 4.0
 """Each object that holds up the others takes this many times as long as the next busiest one."""
+_CIRCUMSTANCES: Final = (FindingCode.RESYNC_LOAD, FindingCode.SETTING_NOT_APPLIED)
+"""Findings that come with any rollout, and so are the cause only if there is no other."""
 _MET_TITLE: Final = "Requests are served within the objective"
 
 
@@ -58,7 +60,7 @@ def _close_if_idle(incident: Incident, diagnoses: Sequence[Diagnosis]) -> Incide
 def _explain(incident: Incident, diagnoses: Sequence[Diagnosis], reasons: Sequence[Reason]) -> Explained:
     """Find the one cause of an incident: what is stated for its time, or else what the figures of its time prove."""
     diagnosis = _choose_diagnosis(incident, diagnoses)
-    causes = [finding for finding in diagnosis.findings if _can_delay_requests(finding)]
+    causes = sorted(filter(_can_delay_requests, diagnosis.findings), key=lambda found: found.code in _CIRCUMSTANCES)
     earlier = [other for other in diagnoses if other.case.episode.window.end <= diagnosis.case.episode.window.start]
     if earlier and causes and causes[0].code is FindingCode.WORKERS_SATURATED:
         causes = [*_find_slower_server(diagnosis, earlier[-1]), *causes]

@@ -212,10 +212,10 @@ def _make_past(report: Report, changes: str) -> Iterator[Block]:
         worst = max(incidents, key=lambda incident: incident.total_seconds or incident.longest_seconds)
         more = f" Further incidents: {len(incidents) - 1}." if incidents[1:] else ""
         described = Paragraph(describe_incident(worst, report.data_until) + more)
-        yield Entry("Earlier", [described, advised], rank=_IMPORTANT)
+        yield Entry(_label_past(report, worst.since), [described, advised], rank=_IMPORTANT)
     elif periods:
-        is_earlier = report.state is None or format_instant(periods[0].episode.window.start) < report.state.since
-        yield Entry("Earlier" if is_earlier else "Also", [_describe_periods(report, periods), advised], rank=_IMPORTANT)
+        label = _label_past(report, periods[0].episode.window.start)
+        yield Entry(label, [_describe_periods(report, periods), advised], rank=_IMPORTANT)
     elif changes:
         yield Entry("Also", [Paragraph(f"For the operator itself, {changes}.")], rank=_IMPORTANT)
     leading = headline.get_leading_reason(report)  # of a paste, it may be over
@@ -223,6 +223,10 @@ def _make_past(report: Report, changes: str) -> Iterator[Block]:
     for reason in past[:1]:
         quoted = _quote_reason(reason, describe_time(reason, report))
         yield Entry("Earlier", [*quoted, *_list_lines([], len(past) - 1, "reasons that are over")], rank=_USEFUL)
+
+
+def _label_past(report: Report, start: float) -> str:
+    return "Earlier" if report.state is None or format_instant(start) < report.state.since else "Also"
 
 
 def _describe_periods(report: Report, periods: Sequence[EpisodeReport]) -> Paragraph:

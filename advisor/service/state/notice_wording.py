@@ -52,9 +52,11 @@ def describe_turn(report: Report, incident: Incident) -> NoticeText:
         reasons = tuple(filter(None, [get_leading_reason(report)]))
         return describe_problem(report, Problem(report.findings[0], Owner.PLATFORM, reasons))
     summary = f"{describe_incident(incident, report.data_until)} {describe_cost(incident)}"
-    if get_leading_incident(report) is not incident:
+    now = make_summary(report)
+    if now.state not in ("ok", "over"):
         return NoticeText(_join(summary, describe_end(report).summary), name_late_requests(incident))
-    return NoticeText(summary, name_late_requests(incident), make_summary(report).next_step)
+    next_step = now.next_step if get_leading_incident(report) is incident else ""
+    return NoticeText(summary, name_late_requests(incident), next_step)
 
 
 def describe_verdict(report: Report, change: Change) -> NoticeText:

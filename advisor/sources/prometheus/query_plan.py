@@ -147,7 +147,9 @@ class _Queries:
         self._names: dict[Scope, list[str]] = {scope: [] for scope in Scope}
         for name in sorted({*selection.names, *selection.aggregated}):
             undeclared = Scope.RAY_OBJECTS if name in selection.aggregated else Scope.PROCESS
-            self._names[SERIES[name].scope if name in SERIES else undeclared].append(name)
+            scope = SERIES[name].scope if name in SERIES else undeclared
+            # The result of a scrape has the labels of the scraped process.
+            self._names[Scope.PROCESS if scope is Scope.SCRAPE else scope].append(name)
 
     def plain(self) -> tuple[Query, ...]:
         """Return queries for the operator's counters and gauges."""

@@ -123,7 +123,7 @@ class TestOverARestart:
     def test_cooldown_survives_a_restart(self, tmp_path: Path) -> None:
         path = tmp_path / "history.db"
         fine = msgspec.structs.replace(saturated().findings[0], code=FindingCode.HEALTHY, severity=Severity.INFO)
-        healthy = msgspec.structs.replace(report("one"), findings=(fine,))
+        healthy = msgspec.structs.replace(report("one"), findings=(fine,), incidents=())
         with Store.open(path, now=NOW) as store:
             run = Run(store)
             run.sink.report("one", NOW, saturated())

@@ -78,7 +78,7 @@ def test_agents_read_that_a_burst_is_over(past_burst):
 def test_burst_is_notified_when_it_begins_and_ends(past_burst):
     new, resolved = past_burst[1]
     assert (new.kind, resolved.kind) == (NoticeKind.NEW, NoticeKind.RESOLVED)
-    assert "RayClusters wait" in new.summary
+    assert "requests have waited" in new.summary
     assert "--reconcile-concurrency" in new.next_step
     assert "next such load" in resolved.next_step
     assert new.link == resolved.link == "https://advisor.example/operators/prod/eu"
