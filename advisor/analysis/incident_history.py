@@ -39,6 +39,8 @@ def _continue(incident: Incident, known: Sequence[Incident]) -> Incident:
     earlier = next((other for other in known if _is_same(other, incident)), None)
     if earlier is None:
         return incident
+    if incident.cause is None:  # the samples that proved it may have left the window
+        incident = replace(incident, cause=earlier.cause, reason=earlier.reason, holders=earlier.holders)
     if incident.longest_seconds >= earlier.longest_seconds and _get_cost(incident) >= _get_cost(earlier):
         return replace(incident, since=earlier.since)
     # The window has lost its first part, so what is known of that is the better lower bound.

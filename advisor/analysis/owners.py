@@ -50,7 +50,7 @@ def list_problems(report: Report) -> Iterator[Problem]:
 def is_part_of_incident(report: Report, finding: Finding) -> bool:
     """Whether a finding is the cause of an incident, or follows from one: requests of every team were late."""
     return any(
-        finding.until == incident.until and finding.code in (incident.cause or _OPEN, *incident.findings)
+        finding.until == incident.until and finding.code in (incident.cause, _OPEN, *incident.findings)
         for incident in report.incidents
     )
 

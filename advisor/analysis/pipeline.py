@@ -25,9 +25,9 @@ from advisor.report.summary.headline import make_headline
 from advisor.signals.facts.facts_signals import FactsObservation
 from advisor.signals.objects.bug_signs import find_report_bugs
 from advisor.signals.operator_signals import OperatorSignals
+from advisor.signals.requests.measure import CALM_SECONDS, Measure
 
 if TYPE_CHECKING:
-    from advisor.signals.requests.measure import Measure
     from advisor.simulator.fitting.operating_point import OperatingPoint
 
 _CLUSTER_FIGURES = frozenset(
@@ -50,7 +50,8 @@ _TAIL_SECONDS = 1200.0
 """A finding that the figures have not shown for this long is over: a failed reconcile is retried within 1000 s."""
 _TAIL_SCRAPES = 10
 _MIN_SAMPLED_SECONDS = 300.0
-"""Of a long incident that is over, the samples must have this much; of a short one, half."""
+"""Of a long incident that is over, the samples must have this much; of a short one, half. It is also the
+usual time between two analyses."""
 _MARGIN_SECONDS = 600.0
 """Time for new nodes and their image pulls."""
 
@@ -180,7 +181,7 @@ def make_report(loaded: LoadedInput, options: Options) -> Report:
     """Make the report in three steps: signals of each episode, diagnosis, advice."""
     observed = loaded.observed
     measure = None if isinstance(observed, FactsObservation) else observed.measure_delay(options.objective)
-    incidents = _list_incidents(measure, loaded.info.window)
+    earlier, incidents = _divide_incidents(measure, loaded.info.window)
     cases, tail = _make_cases(observed, loaded.info.window, incidents, options)
     operator = Operator(loaded.args, loaded.placement, partial(_list_points, loaded, cases), Random)
     diagnoses, verdict, present = diagnose_observation(
@@ -220,11 +221,11 @@ def make_report(loaded: LoadedInput, options: Options) -> Report:
         profile=ProfileUsed(name=profile.name, title=profile.title, why=loaded.observed.choice.why),
         candidates=verdict.candidates if is_open else (),
         ask=verdict.questions if is_open else (),
-        reasons=tuple(sorted(loaded.reasons, key=lambda reason: reason is not present.reason)),
+        reasons=present.reasons,
         chains=loaded.chains,
         state=present.state,
         delay=None if measure is None else measure.delay,
-        incidents=present.incidents,
+        incidents=(*earlier, *present.incidents),
     )
     report = msgspec.structs.replace(report, known_bugs=find_report_bugs(report, loaded.signs, loaded.args))
     report = msgspec.structs.replace(report, verdict=make_headline(report))
@@ -235,14 +236,22 @@ def make_report(loaded: LoadedInput, options: Options) -> Report:
     return report
 
 
-def _list_incidents(measure: "Measure | None", whole: Window) -> list[Incident]:
-    """Return the incidents whose cause the samples can show; the objects' changes may go back further."""
+def _divide_incidents(measure: Measure | None, whole: Window) -> tuple[list[Incident], list[Incident]]:
+    """Return the incidents that have just ended before the observation, and those whose cause its samples can show.
 
-    def is_sampled(incident: Incident) -> bool:
+    The first are from before a rollout. A service that has announced one needs its end.
+    """
+    earlier, sampled = list[Incident](), list[Incident]()
+    for incident in () if measure is None else measure.find_incidents():
+        sampled_seconds = incident.last_late - whole.start
         needed_seconds = min(_MIN_SAMPLED_SECONDS, (incident.last_late - incident.since) / 2.0)
-        return incident.until is None or incident.last_late - whole.start >= needed_seconds
-
-    return [] if measure is None else list(filter(is_sampled, measure.find_incidents()))
+        is_waiting = incident.waiting_count > 0 or incident.last_late >= whole.end
+        goes_on = incident.until is None and (is_waiting or sampled_seconds >= CALM_SECONDS)
+        if goes_on or sampled_seconds >= needed_seconds:
+            sampled.append(incident)
+        elif whole.end - incident.last_late < _MIN_SAMPLED_SECONDS:
+            earlier.append(msgspec.structs.replace(incident, until=incident.last_late))
+    return earlier, sampled
 
 
 def _make_cases(

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
+from advisor.diagnosis.case import Case
 from advisor.diagnosis.causes import write_seconds
 from advisor.diagnosis.engine import Diagnosis, get_role, is_cause, rule_for
 from advisor.diagnosis.findings import insufficient_data
@@ -27,6 +28,7 @@ _HOLDER_FACTOR: Final = 4.0
 """Each object that holds up the others takes this many times as long as the next busiest one."""
 _CIRCUMSTANCES: Final = (FindingCode.RESYNC_LOAD, FindingCode.SETTING_NOT_APPLIED)
 """Findings that come with any rollout, and so are the cause only if there is no other."""
+_EXITS: Final = (ReasonKind.OPERATOR_OOM_KILLED, ReasonKind.OPERATOR_CRASHES)
 _MET_TITLE: Final = "Requests are served within the objective"
 
 
@@ -42,9 +44,22 @@ class Explained:
 
 def explain_incidents(
     incidents: Sequence[Incident], diagnoses: Sequence[Diagnosis], reasons: Sequence[Reason]
-) -> list[Explained]:
-    """Return the incidents with their causes."""
-    return [_explain(_close_if_idle(incident, diagnoses), diagnoses, reasons) for incident in incidents]
+) -> tuple[list[Explained], list[Reason]]:
+    """Return the incidents with their causes, and the reasons, of which one may have ended with its incident."""
+    explained, reasons = list[Explained](), list(reasons)
+    for incident in incidents:
+        explained.append(known := _explain(_close_if_idle(incident, diagnoses), diagnoses, reasons))
+        if known.reason is not None and _has_recovered(known, diagnoses[-1].case):
+            over = msgspec.structs.replace(known.reason, is_ongoing=False, last_seen=format_instant(incident.last_late))
+            reasons = [over if reason is known.reason else reason for reason in reasons]
+    return explained, sorted(reasons, key=lambda reason: not reason.is_ongoing)
+
+
+def _has_recovered(known: Explained, last: Case) -> bool:
+    """Whether an operator that had exited has served all requests, and has run since; its Pod still shows the exit."""
+    has_exited = known.reason is not None and known.reason.kind in _EXITS
+    has_run_since = last.signals.process.uptime_seconds.at_least(last.episode.window.end - known.incident.last_late)
+    return has_exited and known.incident.until is not None and has_run_since
 
 
 def _close_if_idle(incident: Incident, diagnoses: Sequence[Diagnosis]) -> Incident:

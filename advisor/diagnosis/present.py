@@ -50,6 +50,7 @@ class Present:
     overrules: bool = False
     is_all_clear: bool = False  # a paste states no failure, so no figure is asked for
     incidents: tuple[Incident, ...] = ()
+    reasons: tuple[Reason, ...] = ()  # all of them, in the order of a report
     by_episode: tuple[tuple[Finding, ...], ...] = ()  # the findings of each episode, as the objective rates them
 
 
@@ -68,7 +69,7 @@ def diagnose_observation(
     shorten waits that meet it.
     """
     diagnoses = [diagnose(case) for case in cases]
-    explained = explain_incidents(incidents, diagnoses, reasons)
+    explained, reasons = explain_incidents(incidents, diagnoses, reasons)
 
     def rate(diagnosis: Diagnosis) -> Diagnosis:
         return diagnosis if measure is None else rate_by_objective(diagnosis, measure, explained)
@@ -91,6 +92,7 @@ def diagnose_observation(
             findings=drop_settled_checks(present.findings),
             basis=next(diagnosis for diagnosis in diagnoses if diagnosis.case is present.basis.case),
             incidents=tuple(known.incident for known in explained),
+            reasons=tuple(sorted(reasons, key=lambda reason: reason is not present.reason)),
             by_episode=tuple(diagnosis.findings for diagnosis in rated),
         ),
     )

@@ -91,6 +91,7 @@ class Observations:
         if not self.scrapes and (digest.records or timeline.changes or setup.deployment) and setup.start and setup.end:
             # Without metrics, log and objects are still analysed for the recorded time.
             self.scrapes = sorted({setup.start, setup.end})
+        self._all_scrapes = self.scrapes
         self.usual_pause_seconds = self._instances.usual_pause()
         self.ended = setup.end
         self._exposed = self._compatible_releases()
@@ -106,16 +107,19 @@ class Observations:
         return Window(self.scrapes[0], self.scrapes[-1])
 
     def measure_delay(self, objective: Objective) -> Measure | None:
-        """Return the operator delay: of the requests if any were seen, else as the metrics show it."""
-        whole = self.whole()
-        if whole is None:
+        """Return the operator delay: of the requests if any were seen, else as the metrics show it.
+
+        It includes the time before a rollout, which may have ended an incident.
+        """
+        scrapes = self._all_scrapes
+        if self.whole() is None:
             return None
-        now = max(whole.end, self.ended or 0.0)
-        if (measured := measure_requests(self.requests, whole.start, now, objective)) is not None:
+        now = max(scrapes[-1], self.ended or 0.0)
+        if (measured := measure_requests(self.requests, scrapes[0], now, objective)) is not None:
             return measured
         up = self._instances.gauge(self._store.get("up"))
         counts, is_kuberay = self._demand.object_counts, self._profile.is_kuberay
-        series = OperatorSeries(self.controllers, self._client, up, counts, self.scrapes, is_kuberay)
+        series = OperatorSeries(self.controllers, self._client, up, counts, scrapes, is_kuberay)
         return estimate_delay(series, objective)
 
     def episodes(self, rules: CutRules, incidents: Sequence[Window] = ()) -> tuple[Episode, ...]:

@@ -85,10 +85,12 @@ def get_leading_reason(report: Report) -> Reason | None:
 def get_leading_incident(report: Report) -> Incident | None:
     """Return the incident that the first finding is the cause of, if it is."""
     first = report.findings[0]
-    for incident in report.incidents if first.severity is Severity.CRITICAL else ():
-        if (incident.until, incident.cause or FindingCode.INSUFFICIENT_DATA) == (first.until, first.code):
-            return incident
-    return None
+    if first.severity is not Severity.CRITICAL:
+        return None
+    # The service may know the cause from an earlier report, while this one's figures leave it open.
+    is_open = first.code is FindingCode.INSUFFICIENT_DATA
+    own = (incident for incident in report.incidents if is_open or incident.cause is first.code)
+    return next((incident for incident in own if incident.until == first.until), None)
 
 
 def has_only_bug(report: Report) -> bool:

@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-from advisor.analysis.owners import Problem
+from advisor.analysis.owners import Problem, get_platform_problem
 from advisor.diagnosis.engine import rule_for
 from advisor.model.incident import Incident
 from advisor.model.reason import Owner
@@ -52,10 +52,9 @@ def describe_turn(report: Report, incident: Incident) -> NoticeText:
         reasons = tuple(filter(None, [get_leading_reason(report)]))
         return describe_problem(report, Problem(report.findings[0], Owner.PLATFORM, reasons))
     summary = f"{describe_incident(incident, report.data_until)} {describe_cost(incident)}"
-    now = make_summary(report)
-    if now.state not in ("ok", "over"):
+    if get_platform_problem(report) is not None:
         return NoticeText(_join(summary, describe_end(report).summary), name_late_requests(incident))
-    next_step = now.next_step if get_leading_incident(report) is incident else ""
+    next_step = make_summary(report).next_step if get_leading_incident(report) is incident else ""
     return NoticeText(summary, name_late_requests(incident), next_step)
 
 

@@ -7,7 +7,6 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from itertools import accumulate
 from operator import attrgetter
-from statistics import median
 from typing import Final, NamedTuple
 
 from advisor.model.incident import Delay, DelayOrigin, Incident, Objective, Request, RequestCount, RequestKind
@@ -148,7 +147,7 @@ def measure_requests(requests: Iterable[Request], start: float, now: float, obje
         met_ratio=1.0 - late_count / len(recent),
         request_count=len(recent),
         late_count=late_count,
-        median_seconds=round(median(request.get_delay_seconds(now) for request in recent), 3),
+        median_seconds=round(sorted(request.get_delay_seconds(now) for request in recent)[len(recent) // 2], 3),
     )
     begins = sorted(since for _, (since, _) in turns)
     return Measure(

@@ -36,6 +36,19 @@ def test_interval_counts_from_start_to_start() -> None:
     assert (schedule.next_deadline(), schedule.take(59.9), schedule.take(60.0)) == (60.0, (), ("a",))
 
 
+def test_hurried_analysis_is_due_immediately_but_only_once() -> None:
+    schedule = make_schedule("a")
+    schedule.take(0.0)
+    schedule.hurry("a", 3.0)
+    schedule.ended("a", 5.0, is_ok=True)
+    schedule.released("a")
+    assert schedule.take(5.0) == ("a",)
+    schedule.ended("a", 8.0, is_ok=True)
+    assert get_due_time(schedule, "a") == 65.0
+    schedule.hurry("a", 20.0)
+    assert get_due_time(schedule, "a") == 20.0
+
+
 def test_overlong_analysis_is_due_immediately_without_catching_up() -> None:
     schedule = make_schedule("a", limit=1000.0)
     schedule.take(0.0)

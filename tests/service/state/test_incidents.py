@@ -85,6 +85,13 @@ def test_cause_that_is_found_later_sends_no_further_notice_but_stands_in_the_his
     assert [known["cause"] for known in watched.list_incidents()] == [SATURATED]
 
 
+def test_proven_cause_stays_when_its_samples_have_left_the_window():
+    watched = Watched()
+    watched.analyse(make_report(incident()), make_report(incident(last=80, is_over=True, cause=None)))
+    assert [known["cause"] for known in watched.list_incidents()] == [SATURATED]
+    assert "workers were busy" in watched.notices[1].summary
+
+
 def test_begin_and_cost_do_not_move_with_the_window():
     watched = Watched()
     watched.analyse(make_report(incident(last=600, count=50)), make_report(incident(since=300, last=900, count=30)))

@@ -91,6 +91,15 @@ def test_timeline_has_the_burst_between_times_that_were_ok(past_burst):
     assert (bars.count("critical"), bars.count("ok")) == (1, 2)
 
 
+def test_incident_that_a_rollout_ends_keeps_its_cause_and_its_whole_length():
+    fixed = replace(CALM, settings=OperatorSettings(concurrency=8), seconds=120.0)
+    world, notices = watch(CALM, replace(BURST, seconds=60.0), fixed, analysis_seconds=45.0)
+    (incident,) = world.store.list_incidents("prod/eu")
+    assert [notice.kind for notice in notices if notice.incident] == [NoticeKind.NEW, NoticeKind.RESOLVED]
+    assert incident.cause is FindingCode.WORKERS_SATURATED
+    assert incident.until == pytest.approx(NOW - 120.0, abs=15.0)
+
+
 def test_burst_between_two_analyses_is_notified_once_as_past():
     _, notices = watch(CALM, BURST, replace(CALM, seconds=400.0), analysis_seconds=150.0)
     assert [notice.kind for notice in notices] == [NoticeKind.PAST]

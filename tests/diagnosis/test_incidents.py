@@ -1,0 +1,130 @@
+"""The cause of an incident, and the severities that the objective gives."""
+
+import pytest
+from msgspec.structs import replace
+
+from advisor.diagnosis.present import diagnose_observation
+from advisor.model.finding import FindingCode, Severity
+from advisor.model.formatting import format_instant
+from advisor.model.incident import Delay, DelayOrigin, Incident, Objective
+from advisor.model.reason import Reason, ReasonKind
+from advisor.model.signal import Window
+from advisor.signals.requests.measure import Measure
+from tests.diagnosis import builders
+
+BEFORE, DURING, AFTER = Window(0.0, 100.0), Window(100.0, 200.0), Window(200.0, 300.0)
+ONGOING = Incident(since=110.0, until=None, last_late=200.0, delay_seconds=40.0, longest_seconds=60.0, waiting_count=3)
+OVER = replace(ONGOING, until=200.0, waiting_count=0)
+
+
+def calm(window, *parts):
+    return builders.case(builders.controller(workers=1.0, window=window), *parts, window=window)
+
+
+def busy(*parts, window=DURING, client=None):
+    controller = builders.saturated(window=window)
+    return builders.case(controller, client or builders.loaded_client(), *parts, window=window)
+
+
+def stated(kind, since=105.0, **changed):
+    reason = Reason(
+        kind=kind,
+        message="",
+        objects=("RayCluster team/a",),
+        object_count=1,
+        count=1,
+        first_seen=format_instant(since),
+        last_seen=format_instant(300.0),
+        next_step="",
+        fix="",
+        summary="RayCluster team/a is held up: it fails",
+        is_ongoing=True,
+    )
+    return replace(reason, **changed)
+
+
+def judge(cases, *incidents, reasons=(), has_enough_data=True):
+    delay = Delay(objective=Objective(), origin=DelayOrigin.REQUESTS, met_ratio=1.0)
+    measure = Measure(delay, cases[-1].episode.window.end, (), lambda *_: 0.0, has_enough_data)
+    return diagnose_observation(cases, None, reasons, measure=measure, incidents=incidents)[2]
+
+
+def rate(present):
+    return [(finding.code.value, finding.severity.value) for finding in present.findings]
+
+
+def test_cause_of_an_ongoing_incident_is_critical_and_dated_by_it():
+    present = judge([calm(BEFORE), busy()], ONGOING)
+    assert rate(present) == [("workers-saturated", "critical")]
+    assert (present.state.is_ongoing, present.state.since) == (True, format_instant(ONGOING.since))
+
+
+def test_incident_that_is_over_keeps_its_own_times():
+    state = judge([calm(BEFORE), busy(), calm(AFTER)], OVER).state
+    assert (state.is_ongoing, state.since, state.until) == (False, format_instant(110.0), format_instant(200.0))
+
+
+@pytest.mark.parametrize(("has_enough_data", "severity"), [(True, "info"), (False, "warning")])
+def test_wait_without_an_incident_is_never_critical(has_enough_data, severity):
+    assert rate(judge([busy()], has_enough_data=has_enough_data)) == [("workers-saturated", severity)]
+
+
+def test_incident_that_the_figures_do_not_explain_is_critical_with_an_open_cause():
+    present = judge([calm(BEFORE), calm(DURING)], ONGOING)
+    assert (rate(present), present.incidents[0].cause) == ([("insufficient-data", "critical")], None)
+
+
+def test_stated_failure_of_the_operators_writes_is_the_cause():
+    reasons = [stated(ReasonKind.IMAGE_PULL_FAILED), stated(ReasonKind.WEBHOOK_UNREACHABLE)]
+    present = judge([calm(BEFORE), busy()], ONGOING, reasons=reasons)
+    assert (present.incidents[0].cause, present.reasons[0]) == (FindingCode.ERROR_RETRIES, reasons[1])
+    assert present.incidents[0].findings == (FindingCode.WORKERS_SATURATED,)
+
+
+@pytest.mark.parametrize(
+    "reason",
+    [
+        stated(ReasonKind.QUOTA_EXCEEDED),
+        stated(ReasonKind.UNSCHEDULABLE),
+        stated(ReasonKind.WEBHOOK_UNREACHABLE, 190.0),
+    ],
+    ids=["one team's", "no write", "began late"],
+)
+def test_other_reasons_do_not_displace_the_cause(reason):
+    present = judge([calm(BEFORE), busy()], ONGOING, reasons=[reason])
+    assert (rate(present)[0], present.reason) == (("workers-saturated", "critical"), None)
+
+
+@pytest.mark.parametrize(("uptime_seconds", "is_ongoing"), [(110.0, False), (20.0, True)], ids=["runs", "exited again"])
+def test_exit_of_the_operator_ends_with_its_incident_unless_it_recurs(uptime_seconds, is_ongoing):
+    killed = stated(ReasonKind.OPERATOR_OOM_KILLED, is_operator=True)
+    after = calm(AFTER, builders.process(uptime_seconds=uptime_seconds))
+    present = judge([calm(BEFORE), calm(DURING), after], OVER, reasons=[killed])
+    assert present.incidents[0].cause is FindingCode.MEMORY_LIMITED
+    assert (present.state.is_ongoing, present.reasons[0].is_ongoing) == (is_ongoing, is_ongoing)
+    assert present.findings[0].severity is Severity.CRITICAL
+
+
+@pytest.mark.parametrize(
+    ("usual_seconds", "usual_per_second", "cause"),
+    [(0.02, 2.0, FindingCode.API_SERVER_SLOW), (0.3, 0.2, FindingCode.WORKERS_SATURATED)],
+    ids=["writes became slower", "writes became more"],
+)
+def test_cause_of_busy_workers_is_what_has_changed(usual_seconds, usual_per_second, cause):
+    def writes(seconds, per_second):
+        times = dict.fromkeys(("request_seconds_mean", "api_seconds_mean", "write_api_seconds_mean"), seconds)
+        rates = dict.fromkeys(("requests_per_second", "write_requests_per_second"), per_second)
+        return builders.client(**times, **rates, api_seconds=100.0 * seconds * per_second)
+
+    cases = [calm(BEFORE, writes(usual_seconds, usual_per_second)), busy(client=writes(0.5, 1.9))]
+    assert judge(cases, ONGOING).incidents[0].cause is cause
+
+
+@pytest.mark.parametrize(
+    ("seconds", "holders"),
+    [((30, 30, 2, 1), ("RayCluster team/c0", "RayCluster team/c1")), ((20, 20, 20, 20), ()), ((10, 1, 1, 1), ())],
+    ids=["two stand out", "all alike", "one stands out, but takes little"],
+)
+def test_few_objects_that_occupy_the_workers_are_named(seconds, holders):
+    keys = [builders.key(f"c{place}", busy / 100, 5, busy_seconds=busy) for place, busy in enumerate(seconds)]
+    assert judge([calm(BEFORE), busy(*keys)], ONGOING).incidents[0].holders == holders
