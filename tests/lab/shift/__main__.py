@@ -12,7 +12,7 @@ import msgspec
 from tests.lab.binaries import KUBERAY_RELEASES, BuildError, KubeRayRelease
 from tests.lab.processes import LabError
 from tests.lab.scenario import ScenarioError
-from tests.lab.shift.baseline import BASELINE, run_baseline
+from tests.lab.shift.baseline import BASELINES, run_baselines
 from tests.lab.shift.channels import SOURCES, Said, read_said
 from tests.lab.shift.driver import read_shift, run_shift
 from tests.lab.shift.exports import write_recording
@@ -95,16 +95,17 @@ def replay_shifts(folders: tuple[Path, ...], sources: tuple[str, ...], *, no_for
 @click.argument("folders", type=_FOLDER, nargs=-1, required=True)
 @_LIVE
 def score(folders: tuple[Path, ...], *, live: bool) -> None:
-    """Score shifts together against the driver's record, beside a baseline."""
+    """Score shifts together against the driver's record, beside two baselines."""
     scores: dict[str, list[Score]] = defaultdict(list)
     for folder in folders:
         shift = read_shift(folder)
         truth = find_truth(shift, folder / "inputs")
-        said = [*_read_statements(folder, is_live=live), *run_baseline(folder / "inputs")]
+        said = [*_read_statements(folder, is_live=live), *run_baselines(folder / "inputs")]
         speakers = {statement.source for statement in said}
         click.echo(f"{folder.name}: seed {shift.seed}, KubeRay {shift.settings[0][1].release}")
-        for source in (source for source in (*SOURCES, BASELINE) if source in speakers):
+        for source in (source for source in (*SOURCES, *BASELINES) if source in speakers):
             scores[source].append(score_source(shift, truth, source, said))
+        for source in (source for source in SOURCES if source in speakers):
             for line in format_details(shift, source, scores[source][-1]):
                 click.echo(f"  {line}")
     click.echo("\n".join(("", *format_table(scores))))

@@ -1,20 +1,20 @@
-"""A simple rule to compare the product with: the mean queue wait of the last five minutes is above the objective.
+"""Simple rules to compare the product with: the mean queue wait of the last five minutes is above a limit.
 
-It reads what Prometheus has, blames the workers, and gives the highest mean as the delay.
+They read what Prometheus has, blame the workers, and give the highest mean as the delay.
 """
 
 import re
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any, Final
 
 from tests.lab.shift.channels import Said
 from tests.lab.shift.exports import thin_scrapes
 from tests.lab.shift.monitoring import PROMETHEUS_SECONDS
-from tests.lab.shift.truth import OBJECTIVE_SECONDS
 
-BASELINE: Final = "baseline"
+BASELINES: Final = {"mean wait > 10 s": 10.0, "mean wait > 1 s": 1.0}
+"""The objective itself, and a limit that allows for the many reconciles of one request and for quick polls."""
 _WINDOW_SCRAPES: Final = 300 // PROMETHEUS_SECONDS
 _WAITS: Final = re.compile(
     r'^workqueue_queue_duration_seconds_(sum|count)\{controller="(\w+)".*\} (\S+)$', re.MULTILINE
@@ -44,12 +44,18 @@ def _add_up(increases: deque[_Counters], key: tuple[str, str]) -> float:
     return sum(increase.get(key, 0.0) for increase in increases)
 
 
-def run_baseline(inputs: Path) -> Iterator[Said]:
-    """Yield what the rule says, in the form of the service."""
+def run_baselines(inputs: Path) -> Iterator[Said]:
+    """Yield what the rules say, in the form of the service."""
+    means = list(_read_mean_waits(inputs))
+    for name, limit_seconds in BASELINES.items():
+        yield from _run_rule(name, limit_seconds, means)
+
+
+def _run_rule(name: str, limit_seconds: float, means: Iterable[tuple[float, float]]) -> Iterator[Said]:
     incidents: list[dict[str, Any]] = []
     was_firing = False
-    for time, mean in _read_mean_waits(inputs):
-        is_firing = mean > OBJECTIVE_SECONDS
+    for time, mean in means:
+        is_firing = mean > limit_seconds
         if is_firing and not was_firing:
             incidents.append({"since": time, "until": None, "cause": "workers-saturated", "delay_seconds": mean})
         if is_firing:
@@ -57,7 +63,7 @@ def run_baseline(inputs: Path) -> Iterator[Said]:
         elif was_firing:
             incidents[-1]["until"] = time
         if is_firing != was_firing:
-            yield Said(time, BASELINE, "notice", {"kind": "new" if is_firing else "resolved", "owner": "platform"})
-        yield Said(time, BASELINE, "state", {"platform_state": "critical" if is_firing else "ok"})
-        yield Said(time, BASELINE, "incidents", {"incidents": [dict(incident) for incident in incidents]})
+            yield Said(time, name, "notice", {"kind": "new" if is_firing else "resolved", "owner": "platform"})
+        yield Said(time, name, "state", {"platform_state": "critical" if is_firing else "ok"})
+        yield Said(time, name, "incidents", {"incidents": [dict(incident) for incident in incidents]})
         was_firing = is_firing

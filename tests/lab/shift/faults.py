@@ -20,6 +20,8 @@ _RECOVERY_SECONDS: Final = 270.0
 _LONGEST_FAULT_SECONDS: Final = 210.0
 _OVERLAP_SHARE: Final = 0.3
 _ROLLOUT_EVERY_SECONDS: Final = 1800.0
+_SCALE_DOWN_SECONDS: Final = 225.0
+"""From the end of the largest scale-up to the last step of its scale-down."""
 HOT_KEY: Final = "hot-key"
 
 
@@ -30,6 +32,8 @@ class Fault(NamedTuple):
     causes: tuple[str, ...]
     aftermath_seconds: float = 0.0
     """How long after its end the operator may still wait for a retry, or be rolled out again."""
+    undoing_seconds: float = 0.0
+    """How long after its end the driver keeps one cluster busy, which the product may rightly warn of."""
 
 
 def _draw_end(plan: Plan, since: float) -> float:
@@ -133,7 +137,7 @@ FAULTS: Final = {
     "hanging-dashboards": Fault(_hang_dashboards, ("external-call-slow",)),
     "dead-webhook": Fault(_kill_webhook, ("error-retries",), _AFTERMATH_SECONDS),
     "large-sweep": Fault(_submit_large_sweep, ("workers-saturated",)),
-    "large-scale-up": Fault(_scale_up_far, ("hot-key", "workers-saturated")),
+    "large-scale-up": Fault(_scale_up_far, ("hot-key", "workers-saturated"), undoing_seconds=_SCALE_DOWN_SECONDS),
     "throttled-client": Fault(_throttle_client, ("client-throttled",), _AFTERMATH_SECONDS),
     "cpu-limit": Fault(_limit_cpu, ("cpu-limited",)),
     "slow-api-server": Fault(_slow_down_writes, ("api-server-slow",)),

@@ -19,6 +19,7 @@ _FAILED_SHARE: Final = 0.16
 """As in the Helios trace (InternLM/AcmeTrace, data/cluster_summary.csv), whose median job runs for 206 s."""
 _RUN_LOG_MEAN: Final = 5.3
 _MAX_RUN_SECONDS: Final = 1800
+ROLLOUT: Final = "rollout"
 
 
 class Platform(NamedTuple):
@@ -92,4 +93,4 @@ class Plan:
 
     def roll_out(self, seconds: float, settings: OperatorSettings) -> None:
         self.at(seconds, lambda platform: platform.infrastructure.roll_out(settings))
-        self.happenings.append(Happening("rollout", seconds, seconds))
+        self.happenings.append(Happening(ROLLOUT, seconds, seconds))

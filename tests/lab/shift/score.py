@@ -8,6 +8,7 @@ from typing import Any, Final, Literal
 
 from tests.lab.shift.channels import Said
 from tests.lab.shift.driver import Shift
+from tests.lab.shift.faults import FAULTS
 from tests.lab.shift.truth import TrueIncident, Truth
 
 _SIDECAR_LIMIT_SECONDS: Final = 120.0
@@ -129,7 +130,8 @@ def _measure_healthy_time(shift: Shift, truth: Truth, limit: float, states: Sequ
     A fault that delays nobody may be a warning, and the end of either may show as late as its notice.
     """
     faults = [happening for happening in shift.happenings if happening.causes]
-    troubles = [(one.since, one.until) for one in faults] + [(one.since, one.until) for one in truth.incidents]
+    troubles = [(fault.since, fault.until + FAULTS[fault.name].undoing_seconds) for fault in faults]
+    troubles += [(incident.since, incident.until) for incident in truth.incidents]
     healthy = ok = 0.0
     for state, following in itertools.pairwise(states):
         is_troubled = any(since <= state.time <= until + limit for since, until in troubles)

@@ -88,3 +88,9 @@ def test_three_late_requests_after_a_large_quick_sweep_are_no_incident() -> None
     late, sweep = [(1000.0, 15.0)] * 3, [(900.0, 2.0)] * 20
     assert len(find_incidents(_make_requests(*late), [])) == 1
     assert find_incidents(_make_requests(*sweep, *late), []) == []
+
+
+@pytest.mark.parametrize(("seconds", "count"), [(17.0, 0), (60.0, 1)])
+def test_rollout_is_an_incident_only_if_it_outlasts_the_handover(seconds: float, count: int) -> None:
+    requests = _make_requests(*[(1001.0, seconds)] * 5)
+    assert len(find_incidents(requests, [Happening("rollout", 1000, 1000)])) == count

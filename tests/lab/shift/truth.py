@@ -16,9 +16,9 @@ import msgspec
 from tests.lab.shift.driver import Shift
 from tests.lab.shift.faults import HOT_KEY
 from tests.lab.shift.inputs import EXISTING, Watched, read_scrapes, read_watches
-from tests.lab.shift.plan import Happening
+from tests.lab.shift.plan import ROLLOUT, Happening
 
-OBJECTIVE_SECONDS: Final = 10.0
+_OBJECTIVE_SECONDS: Final = 10.0
 _SECONDS_PER_POD: Final = 0.1
 _LATE_SHARE: Final = 0.05
 _JUDGED_SECONDS: Final = 600.0
@@ -27,6 +27,8 @@ _MIN_LATE_REQUESTS: Final = 3
 """More than 5 % of the 50 requests of ten ordinary minutes; it decides where the record is shorter or quieter."""
 _PAUSE_SECONDS: Final = 120.0
 """Late requests that are less far apart belong to one period; about ten ordinary requests arrive in that time."""
+_HANDOVER_SECONDS: Final = 30.0
+"""After a rollout, the new operator waits 15 s for the old one's lease, and then fills its caches."""
 _RECONCILES: Final = re.compile(r'^controller_runtime_reconcile_total\{controller="(\w+)".*\} (\S+)$', re.MULTILINE)
 _PROCESS_START: Final = re.compile(r"^process_start_time_seconds (\S+)$", re.MULTILINE)
 _RAY_KINDS: Final = ("RayJob", "RayService", "RayCluster")
@@ -63,7 +65,7 @@ class Request(msgspec.Struct):
 
     @property
     def is_late(self) -> bool:
-        return self.delay_seconds > OBJECTIVE_SECONDS + _SECONDS_PER_POD * self.pod_count
+        return self.delay_seconds > _OBJECTIVE_SECONDS + _SECONDS_PER_POD * self.pod_count
 
     @property
     def is_waiting(self) -> bool:
@@ -193,12 +195,15 @@ def list_requests(events: Iterable[Watched], end: float) -> list[Request]:
 
 
 def find_incidents(requests: Sequence[Request], happenings: Sequence[Happening]) -> list[TrueIncident]:
-    """Return the periods in which more than 5 % of the requests were late."""
+    """Return the periods in which more than 5 % of the requests were late, except a rollout's handover."""
     incidents = []
     for period, late in _group_late_requests(requests):
         judged_since = min(period.since, period.until - _JUDGED_SECONDS)
         judged = sum(judged_since <= request.turns[0].since <= period.until for request in requests)
         if len(late) < _MIN_LATE_REQUESTS or len(late) <= _LATE_SHARE * judged:
+            continue
+        rollouts = (happening.since for happening in happenings if happening.name == ROLLOUT)
+        if any(time <= period.since and period.until <= time + _HANDOVER_SECONDS for time in rollouts):
             continue
         faults = [one for one in happenings if one.causes and one.since <= period.until and period.since <= one.until]
         # Beside another fault, the hot key is not what delays the requests.
@@ -216,7 +221,7 @@ def _group_late_requests(requests: Sequence[Request]) -> Iterator[tuple[Turn, li
         (turn, request)
         for request in requests
         for turn in request.turns
-        if request.is_late and turn.until - turn.since > OBJECTIVE_SECONDS / 2.0
+        if request.is_late and turn.until - turn.since > _OBJECTIVE_SECONDS / 2.0
     ]
     groups: list[tuple[Turn, dict[int, Request]]] = []
     for turn, request in sorted(waits, key=lambda wait: wait[0].since):
