@@ -1,0 +1,36 @@
+"""The service meets the bars in a recorded shift of a real operator, replayed in virtual time.
+
+The shift takes 20 minutes: a rollout lowers the rate limit before a sweep, and later a webhook is down.
+"""
+
+from typing import Final
+
+import pytest
+
+from tests.lab.shift.driver import read_shift
+from tests.lab.shift.replay import replay
+from tests.lab.shift.score import score_source
+from tests.lab.shift.table import BARS, format_details
+from tests.lab.shift.truth import Truth, find_truth
+from tests.support import ROOT
+
+pytestmark = pytest.mark.slow
+_FOLDER: Final = ROOT / "tests" / "data" / "shift"
+
+
+@pytest.fixture(scope="module")
+def truth() -> Truth:
+    return find_truth(read_shift(_FOLDER), _FOLDER / "inputs")
+
+
+def _check_bars(truth: Truth, source: str) -> None:
+    shift = read_shift(_FOLDER)
+    score = score_source(shift, truth, source, replay(shift, _FOLDER / "inputs", source, has_forecasts=False))
+    assert [incident.truth.faults for incident in score.incidents] == [["throttled-client"], ["dead-webhook"]]
+    results = {bar.measure: bar.judge(source, [score]) for bar in BARS}
+    missed = {measure: result.text for measure, result in results.items() if result.is_met is False}
+    assert missed == {}, "\n".join(format_details(shift, source, score))
+
+
+def test_sidecar_meets_the_bars(truth: Truth) -> None:
+    _check_bars(truth, "sidecar")
