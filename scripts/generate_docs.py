@@ -24,7 +24,13 @@ from advisor.knowledge.profiles import PROFILES
 from advisor.reasons.kinds import PAGES
 from advisor.reasons.matching import list_patterns
 from advisor.report.documents.reference_text import profile_row, render_finding_page
-from advisor.report.rendering.json_report import comparison_schema, fleet_schema, report_schema, why_schema
+from advisor.report.rendering.json_report import (
+    check_schema,
+    comparison_schema,
+    fleet_schema,
+    report_schema,
+    why_schema,
+)
 from advisor.sidecar.export.metric_families import EXPOSED, Exposed, Section
 from scripts import conformance, diagrams, licences, stories
 from scripts.dashboards import page as dashboards
@@ -76,6 +82,7 @@ def pages() -> Iterator[tuple[str, str]]:
     yield "advisor/schemas/comparison-v1.schema.json", json.dumps(comparison_schema(), indent=1) + "\n"
     yield "advisor/schemas/fleet-v1.schema.json", json.dumps(fleet_schema(), indent=1) + "\n"
     yield "advisor/schemas/why-v1.schema.json", json.dumps(why_schema(), indent=1) + "\n"
+    yield "advisor/schemas/check-v1.schema.json", json.dumps(check_schema(), indent=1) + "\n"
     yield "advisor/schemas/whatif-v1.schema.json", json.dumps(whatif_schema(), indent=1) + "\n"
 
 

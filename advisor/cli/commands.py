@@ -15,6 +15,7 @@ from advisor.errors import nearest
 _MODULES = {
     "analyze": "advisor.cli.analyzing.analyze",
     "backtest": "advisor.cli.forecasting.backtest",
+    "check": "advisor.cli.check",
     "compare": "advisor.cli.analyzing.compare",
     "completion": "advisor.cli.reference",
     "demo": "advisor.cli.serving.demo",
@@ -99,7 +100,7 @@ class _Commands(click.Group):
 def cli() -> None:
     """Find what holds a KubeRay operator back, and what to set.
 
-    Exit codes: 0 done; 1 --fail-on, --fail-on-worse, --check or gate failed; 2 invalid usage; 3 input cannot be read or
-    output cannot be written; 4 nothing to analyse; 70 fault of this program; 130 interrupted; 141 output pipe closed;
-    143 terminated.
+    Exit codes: 0 done; 1 --fail-on, --fail-on-worse, --check, check or gate failed; 2 invalid usage; 3 input cannot be
+    read or output cannot be written; 4 nothing to analyse; 70 fault of this program; 130 interrupted; 141 output pipe
+    closed; 143 terminated.
     """

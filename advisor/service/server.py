@@ -23,6 +23,7 @@ from advisor.errors import OutputError
 from advisor.service.configuration.settings import Config, WhatIfSettings
 from advisor.service.scheduling.incident_checks import IncidentChecks
 from advisor.service.scheduling.scheduler import Scheduler
+from advisor.service.scheduling.sidecar_checks import SidecarChecks
 from advisor.service.scheduling.targets import AnalysisContext, OperatorTarget, WatchPlan, make_watch_plan
 from advisor.service.state.history import SampleHistory, StoreSink, load_sent_notices
 from advisor.service.state.lost_operators import LostOperators
@@ -69,6 +70,7 @@ class Advisor:
         self.sink = StoreSink(self.store, self._notifier, self._notify)
         self._scheduler = Scheduler(config.schedule, self.sink, random.random, self._clock)
         self._checks = IncidentChecks(self.sink, self._scheduler.cancel, self._scheduler.hurry)
+        self._sidecar_checks = SidecarChecks()
         self._history = SampleHistory(self.store)
         self._whatifs = _whatifs(config.whatif)
         self._kinds: dict[str, str] = {}
@@ -87,6 +89,7 @@ class Advisor:
             whatif_runner=self._whatifs,
             change_rules=lambda: self.sink.changes.rules,
             scrapes=lambda: tuple(scrape.state for scrape in self._watched.scrapes),
+            sidecar_checks=self._sidecar_checks.get,
         )
         self.objects = service.objects
         self._lost = LostOperators(service)
@@ -149,6 +152,7 @@ class Advisor:
         self._scraping = until = threading.Event()
         for scrape in plan.scrapes:
             threading.Thread(target=scrape.run, args=(until,), name=scrape.name, daemon=True).start()
+        self._sidecar_checks.start(config.operators, until)
 
     def stop(self) -> None:
         """Stop everything within a few seconds."""

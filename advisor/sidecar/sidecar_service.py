@@ -1,13 +1,15 @@
 """Creates and connects the sidecar's components."""
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable
 from dataclasses import replace
 from functools import partial
 
+from advisor.model.results.checks import Check
 from advisor.sidecar.embedded.embedded_operator import EmbeddedSettings, ObjectWatcher
 from advisor.sidecar.embedded.reason_watcher import ReasonWatcher
 from advisor.sidecar.export.collected_data import CollectedData
+from advisor.sidecar.export.input_checks import check_log, check_metrics, check_objects
 from advisor.sidecar.export.metrics_collector import SidecarCollector, SidecarView
 from advisor.sidecar.export.server import ServedData, Server
 from advisor.sidecar.log.file_follower import FileFollower, StreamFollower, stdin_chunks
@@ -84,7 +86,7 @@ class Sidecar:
             is_alive=lambda: self._life.is_alive and self._log_missing_seconds() <= _LOG_PATIENCE_SECONDS,
             is_ready=lambda: self._log_missing_seconds() == 0.0,
             problem=self._explain_missing_log,
-            list_unreadable=lambda: list(self._explain_unreadable_inputs()),
+            list_checks=self._list_checks,
             led_at=lambda: self._scraper.led_at,
             list_requests=lambda since: self._data.requests.list_recent(self._life.clock.wall(), since),
         )
@@ -92,13 +94,15 @@ class Sidecar:
     def _get_outage_time(self) -> float | None:
         return self._life.clock.wall() if self._scraper.error else None
 
-    def _explain_unreadable_inputs(self) -> Iterator[str]:
-        if self._scraper.error or not self._scraper.ok:
-            yield f"cannot scrape the operator at {self._scraper.url}: {self._scraper.error or 'no response yet'}"
-        if problem := self._explain_missing_log() if self._pod_log is None else self._pod_log.problem:
-            yield f"cannot read the operator's log: {problem}"
-        if self._object_watcher is not None and (kinds := sorted(KINDS.keys() - self._synced_kinds())):
-            yield f"cannot list {', '.join(kinds)}: check the CRDs and RBAC rules; the sidecar's log has the error"
+    def _list_checks(self) -> list[Check]:
+        scrape_error = self._scraper.error or ("" if self._scraper.ok else "no response yet")
+        log_problem = self._explain_missing_log() if self._pod_log is None else self._pod_log.problem
+        unlisted = sorted(KINDS.keys() - self._synced_kinds())
+        return [
+            check_metrics(self._scraper.url, scrape_error),
+            check_log(None if self._log is None else log_problem, is_file=self._pod_log is None),
+            check_objects(None if self._object_watcher is None else unlisted),
+        ]
 
     def _log_missing_seconds(self) -> float:
         """Return how long the log has been unreadable; 0 only while it is readable."""

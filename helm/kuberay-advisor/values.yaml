@@ -537,9 +537,13 @@ monitoring:
   # Release name of kube-prometheus-stack. It enables serviceMonitor, prometheusRule with the essential alerts, dashboards, and a
   # ServiceMonitor for KubeRay's operator, all with the labels that this release selects. The values below override it.
   kubePrometheusStack: ""
-  # Whether to create a ServiceMonitor for KubeRay's operator, whose own chart has none by default: true, false or auto. auto creates one if
-  # kubePrometheusStack is set and none exists. Argo CD cannot look that up, so set false there if KubeRay's chart has
-  # metrics.serviceMonitor enabled.
+  # The platform's own monitoring, instead of kubePrometheusStack: openshift (monitoring for user-defined projects) or google (Managed
+  # Service for Prometheus). It enables monitors and the essential alerts, in that platform's kinds. The chart must be in the operator's
+  # namespace.
+  platform: ""
+  # Whether to create a monitor for KubeRay's operator, whose own chart has none by default: true, false or auto. With kubePrometheusStack
+  # or platform, auto creates one unless another covers the operator and has the labels of this chart's monitors. Argo CD cannot look that
+  # up, and a user may not be allowed to list monitors: set true or false then. `kuberay-advisor check` says which.
   operatorMonitor: auto
 
 # A ServiceMonitor for each enabled component. It needs Prometheus Operator, and excludes podMonitor.

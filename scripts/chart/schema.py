@@ -18,7 +18,7 @@ NOT_IN_VALUES: Final = ("enabled",)
 """Top-level keys that the chart does not use itself: parent charts disable it with ``enabled``."""
 _PARTIAL: Final = frozenset({"config", "resources", "strategy"})
 """Mappings in which keys are optional."""
-_OPTIONAL: Final = frozenset({"rayLogs", "useProxy"})
+_OPTIONAL: Final = frozenset({"platform", "rayLogs", "useProxy"})
 """Keys that the templates do without, since `helm upgrade --reuse-values` of an earlier release lacks them."""
 
 
@@ -267,7 +267,9 @@ def _top() -> dict[str, Shape]:
             storageClassName=_PERSISTENCE["storageClass"],
             accessMode=_PERSISTENCE["accessModes"]["items"],
         ),
-        "monitoring": section(kubePrometheusStack=TEXT, operatorMonitor=SWITCH),
+        "monitoring": section(
+            kubePrometheusStack=TEXT, platform=choice("", "openshift", "google"), operatorMonitor=SWITCH
+        ),
         "serviceMonitor": section(**{**_MONITOR, "enabled": SWITCH}, bearerTokenFile=TEXT, targetLabels=TEXTS),
         "podMonitor": section(**_MONITOR, podTargetLabels=TEXTS),
         "prometheusRule": _rules(),

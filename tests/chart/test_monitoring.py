@@ -234,3 +234,37 @@ def test_watcher_series_are_relabelled_to_the_operators_namespace(helm: Helm) ->
         for manifest in same
         if manifest["kind"] == "ServiceMonitor"
     )
+
+
+def test_pod_monitors_cover_the_operator_under_its_usual_job(helm: Helm) -> None:
+    manifests = helm.rendered({STACK: "prom", "podMonitor.enabled": True})
+    monitor = named(manifests, "PodMonitor", "advisor-kuberay-advisor-operator")
+    (endpoint,) = monitor["spec"]["podMetricsEndpoints"]
+    assert monitor["metadata"]["labels"]["release"] == "prom"
+    assert (endpoint["port"], endpoint["honorLabels"]) == ("http", True)
+    assert endpoint["relabelings"] == [{"action": "replace", "targetLabel": "job", "replacement": "kuberay-operator"}]
+
+
+def test_google_gets_its_own_kinds_with_jobs_that_the_rules_tell_apart(helm: Helm) -> None:
+    """A PodMonitoring's name is its job, and Google's CRD has only these fields of a rule."""
+    manifests = helm.rendered({"monitoring.platform": "google", "serve.login.existingSecret": "login"})
+    assert not [manifest for manifest in manifests if manifest["apiVersion"].startswith("monitoring.coreos.com")]
+    monitors = {manifest["metadata"]["name"]: manifest for manifest in manifests if manifest["kind"] == "PodMonitoring"}
+    assert [("kuberay-operator" in job, "kuberay-advisor" in job) for job in sorted(monitors)] == [
+        (False, True),
+        (False, True),
+        (True, False),
+    ]
+    (endpoint,) = monitors["advisor-kuberay-advisor"]["spec"]["endpoints"]
+    assert endpoint["authorization"]["credentials"] == {"secret": {"name": "login", "key": "token"}}
+    rules = [rule for group in named(manifests, "ClusterRules")["spec"]["groups"] for rule in group["rules"]]
+    assert {key for rule in rules for key in rule} == {"record", "alert", "expr", "for", "labels", "annotations"}
+    # Google refuses a rule that sets or selects the labels by which it scopes rules.
+    assert not any("cluster" in rule.get("labels", {}) or re.search(r"\bcluster[=!]", rule["expr"]) for rule in rules)
+
+
+@pytest.mark.parametrize("platform", ["openshift", "google"])
+def test_platform_that_overwrites_the_namespace_needs_the_operators(helm: Helm, platform: str) -> None:
+    assert "operator's namespace kuberay" in helm.refused(
+        {"monitoring.platform": platform, "operator.namespace": "kuberay"}
+    )

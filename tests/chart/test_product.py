@@ -3,6 +3,7 @@
 import re
 import subprocess
 import sys
+import threading
 import tomllib
 from pathlib import Path
 from typing import Any, Final
@@ -13,10 +14,15 @@ import pytest
 from advisor.cli.commands import cli
 from advisor.cli.serving.sidecar import _settings
 from advisor.model.incident import Objective
+from advisor.service.configuration.operators import OperatorSpec
 from advisor.service.configuration.settings import Config, load_config
+from advisor.service.scheduling.sidecar_checks import SidecarChecks
+from advisor.service.state.service_state import Service
 from advisor.sidecar.settings import Settings
+from advisor.sources.specs import SidecarSpec
 from tests.chart.helm import SETS, Helm, Manifest, named
 from tests.ports import free_port
+from tests.service.web.running_service import World, make_app, target
 from tests.sidecar.test_sidecar_service import operator, sidecar
 from tests.sidecar.test_sidecar_service import value as get_sample
 from tests.support import run, until
@@ -237,6 +243,8 @@ def test_helm_test_pod_checks_service_and_watcher(helm: Helm) -> None:
         "http://advisor-kuberay-advisor-watcher.ray.svc:8090/v1/check",
     ]
     assert pod["metadata"]["annotations"]["helm.sh/hook"] == "test"
+    # Helm 3 would delete the Pod of a passing test before it reads --logs.
+    assert "hook-succeeded" not in pod["metadata"]["annotations"]["helm.sh/hook-delete-policy"]
     # With this label, no Service selects the test Pod.
     assert pod["metadata"]["labels"]["app.kubernetes.io/component"] == "test"
 
@@ -260,3 +268,20 @@ def test_helm_test_passes_with_operator(helm):
     with operator() as metrics, sidecar("--operator-metrics", metrics, "--no-watch") as (address, _):
         until(lambda: get_sample(address, "kuberay_advisor_sidecar_scrapes_total", outcome="ok"))
         assert run_helm_test(helm, address).returncode == 0
+
+
+def test_data_page_shows_the_check_that_fails_helm_test(helm, tmp_path):
+    missing = f"http://127.0.0.1:{free_port()}/metrics"
+    with sidecar("--operator-metrics", missing, "--no-watch") as (address, _):
+        until(lambda: get_sample(address, "kuberay_advisor_sidecar_scrapes_total", outcome="failed"))
+        checks, stop = SidecarChecks(), threading.Event()
+        checks.start([OperatorSpec(name="kuberay", sidecar=SidecarSpec(url=address))], stop)
+        until(lambda: checks.get("kuberay"))
+        stop.set()
+        printed = run_helm_test(helm, address).stderr
+    world = World()
+    service = Service(world.store, lambda: [target("kuberay")], lambda: world.now, sidecar_checks=checks.get)
+    page = make_app(service, world.access).test_client().get("/data").text
+    (failed,) = [check for check in checks.get("kuberay") if check.outcome == "failed"]
+    assert f"{failed.text} {failed.fix}" in printed
+    assert f"{failed.text} {failed.fix}" in page

@@ -19,7 +19,7 @@ _SERVER_MANAGED: Final = frozenset({"events", "leases", "ipaddresses"})
 """Resources that the API server writes continuously, or creates and deletes with each Service."""
 _WAIT_SECONDS: Final = 30.0
 _FOREIGN: Final = {
-    "monitoring.coreos.com": ("ServiceMonitor", "PodMonitor", "PrometheusRule"),
+    "monitoring.coreos.com": ("ServiceMonitor", "PodMonitor", "PrometheusRule", "Prometheus"),
     "gateway.networking.k8s.io": ("HTTPRoute",),
 }
 
@@ -47,7 +47,7 @@ def foreign_definitions() -> Manifests:
     found = []
     for group, kinds in _FOREIGN.items():
         for kind in kinds:
-            plural = f"{kind.lower()}s"
+            plural = f"{kind.lower()}{'es' if kind.endswith('s') else 's'}"
             schema = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
             version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": schema}}
             names = {"kind": kind, "plural": plural, "singular": kind.lower(), "listKind": f"{kind}List"}

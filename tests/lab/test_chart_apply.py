@@ -1,5 +1,7 @@
 """The chart's manifests on a real API server; skipped if the lab is not built."""
 
+import json
+import shlex
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
@@ -8,14 +10,17 @@ from typing import Any, Final
 import pytest
 import yaml
 
+from tests.chart.checked_cluster import make_stack, read_kuberay
+from tests.chart.helm import named
 from tests.lab.api_only import API_ONLY, ApiOnly
 from tests.lab.binaries import toolbox
 from tests.lab.control_plane import OPERATOR_NAMESPACE
 from tests.lab.manifests import CHART, Objects, foreign_definitions, modes, read_all, rendered
 from tests.lab.processes import wait_until
-from tests.support import HANG_SECONDS
+from tests.support import HANG_SECONDS, ROOT, run
 
 _MISSING: Final = toolbox().missing((*API_ONLY, "helm"))
+_STACK: Final = "monitoring.kubePrometheusStack"
 _VOLATILE_FIELDS: Final = frozenset({"resourceVersion", "managedFields"})
 pytestmark = [
     pytest.mark.release,
@@ -80,29 +85,63 @@ class TestEachMode:
             objects.remove(manifests)
         assert objects.everything() == before
 
-    def test_operator_monitor_is_rendered_only_if_kuberay_has_none(
-        self, plane: ApiOnly, objects: Objects, foreign_kinds: None
+    @pytest.mark.parametrize(
+        ("namespace", "labels", "value", "is_rendered"),
+        [
+            (OPERATOR_NAMESPACE, {}, "podMonitor.enabled=false", True),
+            (OPERATOR_NAMESPACE, {"release": "prom"}, "serviceMonitor.namespace=default", False),
+            (OPERATOR_NAMESPACE, {"release": "prom"}, "podMonitor.enabled=true", False),
+            ("default", {"release": "prom"}, "podMonitor.enabled=false", False),
+        ],
+        ids=["not selected", "ours elsewhere", "PodMonitors", "theirs elsewhere"],
+    )
+    def test_operator_monitor_is_rendered_unless_a_selected_one_exists(
+        self, plane, objects, foreign_kinds, namespace, labels, value, is_rendered
     ) -> None:
-        def monitors() -> set[str]:
-            command = [toolbox().path("helm"), "install", "advisor", CHART, f"--namespace={OPERATOR_NAMESPACE}"]
-            more = ["--dry-run=server", "--set=monitoring.kubePrometheusStack=prom", f"--kubeconfig={plane.kubeconfig}"]
-            done = subprocess.run([*command, *more], capture_output=True, text=True, check=False)
-            assert done.returncode == 0, done.stderr
-            made = done.stdout.partition("MANIFEST:\n")[2].partition("\nNOTES:\n")[0]
-            return {manifest["metadata"]["name"] for manifest in read_all(made) if manifest["kind"] == "ServiceMonitor"}
-
-        own = "advisor-kuberay-advisor-operator"
-        assert own in monitors()
-        theirs = {
-            "apiVersion": "monitoring.coreos.com/v1",
-            "kind": "ServiceMonitor",
-            "metadata": {"name": "kuberay-operator", "namespace": OPERATOR_NAMESPACE},
-        }
-        objects.apply([theirs])
+        theirs = _place(read_kuberay("Deployment", "Service", "ServiceMonitor"))
+        monitor = named(tuple(theirs), "ServiceMonitor")
+        monitor["metadata"] |= {"namespace": namespace, "labels": labels}
+        monitor["spec"]["namespaceSelector"] = {"matchNames": [OPERATOR_NAMESPACE]}
+        objects.apply(theirs)
         try:
-            assert own not in monitors()
+            output = _helm(plane, "install", "advisor", CHART, "--dry-run=server", f"--set={_STACK}=prom,{value}")
         finally:
-            objects.remove([theirs])
+            objects.remove(theirs)
+        made = read_all(output.partition("MANIFEST:\n")[2].partition("\nNOTES:\n")[0])
+        assert any(manifest["metadata"]["name"].endswith("advisor-operator") for manifest in made) == is_rendered
+
+    def test_check_names_a_wrong_stack_and_its_command_mends_it(self, plane, objects, foreign_kinds, capsys) -> None:
+        def check_rules() -> dict[str, str]:
+            run("check", "--output=json", f"--kubeconfig={plane.kubeconfig}")
+            checks = {check["link"]: check for check in json.loads(capsys.readouterr().out)["checks"]}
+            return checks.get("rules", checks["release"])
+
+        def follow(check: dict[str, str], *more: str) -> None:
+            assert check["outcome"] == "failed"
+            _helm(plane, *shlex.split(check["command"])[1:], *more)
+
+        around = _place([*read_kuberay("Deployment", "Service"), named(tuple(make_stack()), "Prometheus")])
+        objects.apply(around)
+        try:
+            follow(check_rules(), f"--set-string={_STACK}=wrong,image.registry=registry.example.com")
+            follow(check_rules())
+            # No Prometheus runs here that could confirm it.
+            assert check_rules()["outcome"] == "not-checked"
+        finally:
+            _helm(plane, "uninstall", "kuberay-advisor", "--ignore-not-found")
+            objects.remove(around)
+
+
+def _place(manifests: list[dict[str, Any]]) -> list[dict[str, Any]]:
+    return [manifest | {"metadata": manifest["metadata"] | {"namespace": OPERATOR_NAMESPACE}} for manifest in manifests]
+
+
+def _helm(plane: ApiOnly, *arguments: str | Path) -> str:
+    where = (f"--namespace={OPERATOR_NAMESPACE}", f"--kubeconfig={plane.kubeconfig}")
+    command = [toolbox().path("helm"), *arguments, *where]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
+    return done.stdout
 
 
 def test_default_values_need_no_crds(objects: Objects) -> None:

@@ -144,6 +144,7 @@ class TestHealth:
                 503,
                 200,
                 200,
+                200,
                 404,
                 200,
                 200,
@@ -233,6 +234,7 @@ class TestRecording:
             "installer": None,
             "container_index": None,
             "command_length": None,
+            "has_sidecar": None,
             "has_live_log": False,
             "scrape_interval_seconds": 5.0,
         }

@@ -19,7 +19,7 @@ from prometheus_client.parser import text_string_to_metric_families
 from advisor.analysis import analyse
 from advisor.signals.samples.series_names import SELECTION
 from advisor.sources.net.endpoint import ScrapeAccess
-from advisor.sources.recordings.sidecar import SidecarSource
+from advisor.sources.recordings.sidecar import SidecarSource, parse_sidecar_url, read_checks
 from advisor.sources.recordings.sidecar import parse_sidecar_url as parsed
 from tests.ports import free_port
 from tests.served import get
@@ -238,8 +238,10 @@ def test_check_names_unreadable_inputs_until_operator_appears(tmp_path):
         with sidecar(*options) as (address, _):
             until(lambda: value(address, "kuberay_advisor_sidecar_scrapes_total", outcome="ok"))
             port = int(address.rpartition(":")[2])
-            until(lambda: all(text in get(port, "/v1/check")[1] for text in ("no running Pod", "list RayJob:")))
+            until(lambda: all(text in get(port, "/v1/check")[1] for text in ("no running Pod", "listed: RayJob.")))
             assert (get(port, "/v1/check")[0], get(port, "/readyz")[0]) == (503, 200)
+            outcomes = {check.link: check.outcome for check in read_checks(parse_sidecar_url(address), ScrapeAccess())}
+            assert outcomes == {"metrics": "ok", "log": "failed", "rbac": "failed"}
             api.refuse = lambda _: None
             api.put(raw("Pod", "operator-0", labels={"app": "operator"}) | {"status": {"phase": "Running"}})
             until(lambda: get(port, "/v1/check")[0] == 200)

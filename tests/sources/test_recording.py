@@ -206,6 +206,7 @@ class TestSetup:
             "installer",
             "container_index",
             "command_length",
+            "has_sidecar",
         }
 
     @pytest.mark.parametrize(

@@ -193,6 +193,7 @@ def _make_placement(setup: Setup) -> Placement:
         installer=setup.installer,
         container_index=setup.container_index or 0,
         command_length=setup.command_length,
+        has_sidecar=bool(setup.has_sidecar),
     )
 
 

@@ -30,6 +30,11 @@ from advisor.model.inputs.placement import UNKNOWN_PLACEMENT, Installer, Placeme
 _MEBIBYTE = 1024.0**2
 _WORDS = {"concurrency": "reconcile workers", "qps": "QPS", "burst": "Burst"}
 _PLAIN_NAME = re.compile(r"(?!(?:y|n|yes|no|on|off|true|false|null)$)[a-z][a-z0-9.-]*")
+_KEEP_SIDECAR = (
+    "# helm upgrade removes the injected sidecar, also with --reuse-values. To keep it, pass again:\n"
+    "# --post-renderer kuberay-advisor-inject --post-renderer-args=--image=IMAGE (docs/install.md#inject-the-sidecar)\n"
+)
+"""Helm stores a release's values, but not its post-renderer. As a comment, this stays with the values in every form."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,11 +106,11 @@ def _name_charts(changes: Mapping[str, float], args: tuple[str, ...]) -> str:
     return f"{first.series} or newer; older charts ignore all but resources"
 
 
-def render_upgrade_patches(advice: Advice) -> tuple[Patch, ...]:
+def render_upgrade_patches(advice: Advice, placement: Placement = UNKNOWN_PLACEMENT) -> tuple[Patch, ...]:
     """Return the chart's values for after the upgrade; the present arguments say nothing about those of then."""
     chart = f"{FIRST_CHART_WITH_VALUES.series} or newer, with the upgrade"
     changes = _advised_changes(advice.after_upgrade())
-    patches = _kuberay_patches(changes, FIRST_CHART_WITH_VALUES, chart, (), UNKNOWN_PLACEMENT)
+    patches = _kuberay_patches(changes, FIRST_CHART_WITH_VALUES, chart, (), placement)
     return tuple(replace(patch, is_preferred=False) for patch in patches if patch.kind == "helm-values")
 
 
@@ -142,7 +147,7 @@ def _kuberay_patches(
     if limits:
         lines += ["resources:", "  limits:", *(f"    {name}: {text}" for name, text in limits)]
     if lines:
-        text = "".join(f"{line}\n" for line in lines)
+        text = "".join(f"{line}\n" for line in lines) + (_KEEP_SIDECAR if placement.has_sidecar else "")
         title, is_whole = f"values for the kuberay-operator chart {chart}", all(name in paths for name, _ in settings)
         yield Patch(kind="helm-values", title=title, text=text, is_preferred=is_whole)
     if settings and configured:

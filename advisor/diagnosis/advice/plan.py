@@ -79,7 +79,7 @@ def plan_changes(
     advice, predictions = _predict(_keep_cheap_workers(advice, basis, policy), basis, simulated)
     advice = _explain(advice, predictions, loads, runs)
     advice = with_patches(advice, basis, operator.args, operator.placement)
-    advice, predictions = advise_upgrade(advice, predictions, basis, policy)
+    advice, predictions = advise_upgrade(advice, predictions, basis, policy, operator.placement)
     return replace(advice, risk=describe_risk(advice, basis.case, predictions)), predictions
 
 

@@ -15,6 +15,7 @@ from advisor.diagnosis.causes import flag_reaches
 from advisor.diagnosis.engine import Diagnosis
 from advisor.knowledge.versions import VERSIONS, KubeRayVersion, find_controller, find_qps_upgrade
 from advisor.model.advice import Advice, Direction, KnobAdvice, Prediction, Upgrade
+from advisor.model.inputs.placement import Placement
 from advisor.model.inputs.policy import Policy
 
 _CRDS = "apply the CRDs of the new release first; helm upgrade does not update them"
@@ -33,7 +34,7 @@ def assume_upgrade(advice: Advice, basis: Diagnosis) -> Advice:
 
 
 def advise_upgrade(
-    advice: Advice, predictions: tuple[Prediction, ...], basis: Diagnosis, policy: Policy
+    advice: Advice, predictions: tuple[Prediction, ...], basis: Diagnosis, policy: Policy, placement: Placement
 ) -> tuple[Advice, tuple[Prediction, ...]]:
     """Return advice and predictions, with an upgrade in place of the values that the release cannot set."""
     if (target := _find_qps_target(advice, basis)) is not None:
@@ -43,7 +44,8 @@ def advise_upgrade(
         predictions = predict(basis, advice.after_upgrade())
     else:
         return advice, predictions
-    return replace(advice, actions=(*advice.actions, _CRDS), patches=render_upgrade_patches(advice)), predictions
+    patches = render_upgrade_patches(advice, placement)
+    return replace(advice, actions=(*advice.actions, _CRDS), patches=patches), predictions
 
 
 def _find_qps_target(advice: Advice, basis: Diagnosis) -> KubeRayVersion | None:

@@ -18,6 +18,7 @@ class Placement:
     installer: Installer | None = None
     container_index: int = 0  # among the Pod's containers
     command_length: int | None = None  # words of the command line that are in ``command``; the rest is ``args``
+    has_sidecar: bool = False  # the advisor's, injected into the operator's Pod
 
 
 UNKNOWN_PLACEMENT: Final = Placement()

@@ -237,6 +237,7 @@ class Setup(msgspec.Struct, frozen=True, kw_only=True):
     has_live_log: bool = False
     container_index: int | None = None
     command_length: int | None = None  # words of ``args`` that are the container's ``command``
+    has_sidecar: bool | None = None  # True if the advisor's sidecar was seen in its Pod
 
     @property
     def is_stated(self) -> bool:

@@ -4,6 +4,7 @@ import msgspec
 
 from advisor.model.chain import ChainReport
 from advisor.model.report import Report
+from advisor.model.results.checks import CheckReport
 from advisor.model.results.comparison import Comparison
 from advisor.model.results.fleet import SCHEMA, Fleet
 
@@ -40,6 +41,11 @@ def format_json(value: object) -> str:
 def why_schema() -> dict[str, object]:
     """Return the JSON Schema of the answers of ``why``."""
     return make_schema("kuberay-advisor/why/v1", ChainReport)
+
+
+def check_schema() -> dict[str, object]:
+    """Return the JSON Schema of the results of ``check``."""
+    return make_schema("kuberay-advisor/check/v1", CheckReport)
 
 
 def comparison_schema() -> dict[str, object]:

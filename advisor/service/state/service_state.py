@@ -9,6 +9,7 @@ import msgspec
 from advisor.analysis.comparing.setting_changes import ChangeRules
 from advisor.analysis.whatif.runner import WhatIfRunner
 from advisor.model.report import Report
+from advisor.model.results.checks import Check
 from advisor.model.results.fleet import FleetFailure
 from advisor.service.state.load_history import LoadHistory
 from advisor.service.state.object_index import ObjectIndex
@@ -103,6 +104,7 @@ class Service:
     whatif_runner: WhatIfRunner | None = None
     change_rules: Callable[[], ChangeRules] = ChangeRules
     scrapes: Callable[[], Sequence[ScrapeState]] = tuple
+    sidecar_checks: Callable[[str], Sequence[Check]] = lambda _: ()
     objects: ObjectIndex = field(default_factory=ObjectIndex)
     pastes: PasteRunner = field(default_factory=PasteRunner)
     loads: LoadHistory = field(init=False, repr=False, compare=False)

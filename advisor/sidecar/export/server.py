@@ -5,6 +5,7 @@
 ``/healthz``                      200 unless the process hangs or its log file has long been missing
 ``/readyz``                       200 unless its log file is missing
 ``/v1/check``                     200 if it can read the operator's metrics, log and objects
+``/v1/checks``                    the same checks with their fixes, as JSON
 ``/v1/leader``                    when it last saw its operator lead, as JSON
 ``/requests?since=UNIX``          requests to the operator that are open or have finished since, as JSON
 ``/v1/recording/metrics.om``      history of scrapes as OpenMetrics with timestamps
@@ -28,9 +29,11 @@ from prometheus_client.registry import Collector
 
 from advisor.errors import OutputError
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, Series, Setup
+from advisor.model.results.checks import Check, Outcome
 from advisor.sources.metrics.openmetrics_writer import OPENMETRICS_TYPE, series_lines
 from advisor.sources.net.http_server import PLAIN_TYPE, Answer, BoundedServer, Request
 from advisor.sources.recordings.sidecar import (
+    CHECKS,
     JSON_LINES,
     JSON_OBJECT,
     LEADER,
@@ -70,8 +73,8 @@ class ServedData:
     is_ready: Callable[[], bool]
     problem: Callable[[], str] = str
     """Why it is not alive or not ready; "" where that is not known."""
-    list_unreadable: Callable[[], Sequence[str]] = tuple
-    """A sentence for each input that cannot be read."""
+    list_checks: Callable[[], Sequence[Check]] = tuple
+    """Whether each input can be read."""
     list_requests: Callable[[float], RecentRequests | None] = lambda _since: None
     """The requests to the operator since a Unix time; None while they are not measured."""
     led_at: Callable[[], float | None] = lambda: None
@@ -97,9 +100,8 @@ class Server:
             "/metrics": self._metrics,
             "/healthz": _make_health_answer(data.is_alive, data.problem),
             "/readyz": _make_health_answer(data.is_ready, data.problem),
-            "/v1/check": _make_health_answer(
-                lambda: not data.list_unreadable(), lambda: "\n".join(data.list_unreadable())
-            ),
+            "/v1/check": _make_health_answer(lambda: not self._describe_failures(), self._describe_failures),
+            CHECKS: lambda request: request.send(msgspec.json.encode(data.list_checks()) + b"\n", JSON_OBJECT),
             LEADER: lambda request: request.send(msgspec.json.encode(Leadership(data.led_at())) + b"\n", JSON_OBJECT),
             REQUESTS: self._requests,
             RECORDING + METRICS: self._make_recording_answer(
@@ -123,6 +125,10 @@ class Server:
     def run(self, stop: threading.Event) -> None:
         """Serve until ``stop`` is set."""
         self._server.serve(stop)
+
+    def _describe_failures(self) -> str:
+        failed = (check for check in self._data.list_checks() if check.outcome is Outcome.FAILED)
+        return "\n".join(f"{check.link}: {check.text} {check.fix}" for check in failed)
 
     def _index(self, request: Request) -> None:
         paths = "".join(f"{path}\n" for path in self._server.answers)

@@ -1,11 +1,13 @@
 """The fields that are read from a Deployment, and expansion of variables in its arguments."""
 
 import re
+from collections.abc import Mapping
 from functools import partial
 from typing import Final
 
 import msgspec
 
+from advisor.manifests.inject.options import SIDECAR_NAME
 from advisor.manifests.quantity import parse_kubernetes_quantity
 from advisor.model.inputs.placement import Installer
 from advisor.sources.kubernetes.api.client import KubeClient
@@ -20,55 +22,57 @@ _PORT: Final = re.compile(r".*:(\d+)")
 _METRICS_PORT_NAMES: Final = ("metrics", "http-metrics", "http-prom", "monitoring")
 
 
-class _Struct(msgspec.Struct, rename="camel", frozen=True):
+class ObjectPart(msgspec.Struct, rename="camel", frozen=True):
     """A part of a Kubernetes object."""
 
 
-class _Metadata(_Struct, frozen=True):
+class Metadata(ObjectPart, frozen=True):
+    """The metadata of any object."""
+
     name: str = ""
     namespace: str = ""
     labels: dict[str, str] | None = None
     annotations: dict[str, str] | None = None
 
 
-class _Port(_Struct, frozen=True):
+class _Port(ObjectPart, frozen=True):
     container_port: int
     name: str = ""
 
 
-class _VolumeMount(_Struct, frozen=True):
+class _VolumeMount(ObjectPart, frozen=True):
     name: str
     mount_path: str
     sub_path: str | None = None
 
 
-class _Resources(_Struct, frozen=True):
+class _Resources(ObjectPart, frozen=True):
     limits: dict[str, str | float] | None = None
 
 
-class _Reference(_Struct, frozen=True):
+class _Reference(ObjectPart, frozen=True):
     name: str = ""
     key: str = ""
     field_path: str = ""
 
 
-class _ValueSource(_Struct, frozen=True):
+class _ValueSource(ObjectPart, frozen=True):
     field_ref: _Reference = _Reference()
     config_map_key_ref: _Reference | None = None
 
 
-class _Variable(_Struct, frozen=True):
+class _Variable(ObjectPart, frozen=True):
     name: str
     value: str = ""
     value_from: _ValueSource | None = None
 
 
-class _VariableSource(_Struct, frozen=True):
+class _VariableSource(ObjectPart, frozen=True):
     prefix: str = ""
     config_map_ref: _Reference | None = None
 
 
-class Container(_Struct, frozen=True):
+class Container(ObjectPart, frozen=True):
     """A container of a Pod template."""
 
     name: str = ""
@@ -101,43 +105,67 @@ class Container(_Struct, frozen=True):
         return next((named[name] for name in _METRICS_PORT_NAMES if name in named), None)
 
 
-class _KeyToPath(_Struct, frozen=True):
+class _KeyToPath(ObjectPart, frozen=True):
     key: str
     path: str
 
 
-class _ConfigMapVolume(_Struct, frozen=True):
+class _ConfigMapVolume(ObjectPart, frozen=True):
     name: str = ""
     items: tuple[_KeyToPath, ...] | None = None
 
 
-class _Volume(_Struct, frozen=True):
+class _Volume(ObjectPart, frozen=True):
     name: str
     config_map: _ConfigMapVolume | None = None
 
 
-class _PodSpec(_Struct, frozen=True):
+class _PodSpec(ObjectPart, frozen=True):
     containers: tuple[Container, ...] = ()
+    init_containers: tuple[Container, ...] | None = None
     volumes: tuple[_Volume, ...] | None = None
     node_name: str = ""
 
 
-class Pod(_Struct, frozen=True):
+class Pod(ObjectPart, frozen=True):
     """A Pod or a Pod template."""
 
-    metadata: _Metadata = _Metadata()
+    metadata: Metadata = Metadata()
     spec: _PodSpec = _PodSpec()
 
+    @property
+    def all_containers(self) -> tuple[Container, ...]:
+        """Its containers, then its init containers, among which native sidecars are."""
+        return (*self.spec.containers, *(self.spec.init_containers or ()))
 
-class _Requirement(_Struct, frozen=True):
+    @property
+    def has_sidecar(self) -> bool:
+        """Whether the advisor's sidecar is injected."""
+        return any(container.name == SIDECAR_NAME for container in self.all_containers)
+
+
+class _Requirement(ObjectPart, frozen=True):
     key: str
     operator: str
     values: tuple[str, ...] | None = None
 
+    def matches(self, labels: Mapping[str, str]) -> bool:
+        """Return whether labels meet it; NotIn also holds without the label (apimachinery, pkg/labels/selector.go)."""
+        if self.operator in ("Exists", "DoesNotExist"):
+            return (self.key in labels) == (self.operator == "Exists")
+        return (labels.get(self.key) in (self.values or ())) == (self.operator == "In")
 
-class _Selector(_Struct, frozen=True):
+
+class Selector(ObjectPart, frozen=True):
+    """A label selector; an empty one matches everything."""
+
     match_labels: dict[str, str] | None = None
     match_expressions: tuple[_Requirement, ...] | None = None
+
+    def matches(self, labels: Mapping[str, str]) -> bool:
+        """Return whether it selects an object with these labels."""
+        has_labels = (self.match_labels or {}).items() <= labels.items()
+        return has_labels and all(term.matches(labels) for term in self.match_expressions or ())
 
     def format(self) -> str:
         """Return the selector as a list request takes it."""
@@ -149,25 +177,25 @@ class _Selector(_Struct, frozen=True):
         return ",".join(terms)
 
 
-class _DeploymentSpec(_Struct, frozen=True):
+class _DeploymentSpec(ObjectPart, frozen=True):
     replicas: int = 1
-    selector: _Selector = _Selector()
+    selector: Selector = Selector()
     template: Pod = Pod()
 
 
-class _Condition(_Struct, frozen=True):
+class _Condition(ObjectPart, frozen=True):
     type: str = ""
     message: str = ""
 
 
-class _DeploymentStatus(_Struct, frozen=True):
+class _DeploymentStatus(ObjectPart, frozen=True):
     conditions: tuple[_Condition, ...] | None = None
 
 
-class Deployment(_Struct, frozen=True):
+class Deployment(ObjectPart, frozen=True):
     """A Deployment."""
 
-    metadata: _Metadata = _Metadata()
+    metadata: Metadata = Metadata()
     spec: _DeploymentSpec = _DeploymentSpec()
     status: _DeploymentStatus = _DeploymentStatus()
 
@@ -193,7 +221,7 @@ class Deployment(_Struct, frozen=True):
         return next((condition.message for condition in conditions if condition.type == "ReplicaFailure"), "")
 
 
-class _ConfigMap(_Struct, frozen=True):
+class _ConfigMap(ObjectPart, frozen=True):
     data: dict[str, str] | None = None
 
 

@@ -145,6 +145,7 @@ class LiveRecording:
             installer=setup.installer,
             container_index=setup.container_index,
             command_length=setup.command_length,
+            has_sidecar=setup.has_sidecar,
         )
 
     def run(self, take: _Take) -> ScrapeSummary:

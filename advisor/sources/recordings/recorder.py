@@ -22,7 +22,7 @@ from advisor.sources.text.masking import mask_file, mask_json
 from advisor.sources.text.text_stream import LineReader
 
 _METRICS, _LOG, _OBJECTS, _SETUP = "metrics.om.gz", "operator.log.gz", "objects.jsonl.gz", "setup.json"
-_OPTIONAL_KEYS = ("profile", "configuration", "installer", "container_index", "command_length")
+_OPTIONAL_KEYS = ("profile", "configuration", "installer", "container_index", "command_length", "has_sidecar")
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,6 +42,7 @@ class RecordingDetails:
     installer: Installer | None = None
     container_index: int | None = None
     command_length: int | None = None
+    has_sidecar: bool | None = None
 
     def fill(self, others: Self) -> Self:
         """Return these details, with empty fields taken from ``others``."""

@@ -19,6 +19,7 @@ import msgspec
 from advisor.errors import InputFormatError, InputNotFoundError
 from advisor.model.incident import Request
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, ReadNote, Selection, SeriesStore, Setup
+from advisor.model.results.checks import Check
 from advisor.sources.net.endpoint import OPENMETRICS, Endpoint, ScrapeAccess, ScrapeFailedError, fetch
 from advisor.sources.net.http_url import HttpUrl
 from advisor.sources.recordings.recording import RecordingSource
@@ -34,6 +35,8 @@ REQUESTS: Final = "/requests"
 """Path of `RecentRequests`."""
 LEADER: Final = "/v1/leader"
 """Path of `Leadership`."""
+CHECKS: Final = "/v1/checks"
+"""Path of a list of `Check`."""
 JSON_LINES: Final = "application/x-ndjson"
 JSON_OBJECT: Final = "application/json"
 _OPTIONAL_FILES: Final = {LOG: JSON_LINES, OBJECTS: JSON_LINES, SETUP: JSON_OBJECT}
@@ -136,6 +139,16 @@ def read_requests(sidecar: Endpoint, access: ScrapeAccess, since: float = 0.0) -
         hint = "check that this is the address of a sidecar, and that it is not of a newer release"
         raise InputFormatError("the answer is no list of requests", where=endpoint.url, hint=hint)
     return recent
+
+
+def read_checks(sidecar: Endpoint, access: ScrapeAccess) -> list[Check]:
+    """Return a sidecar's checks of its inputs; none if it does not answer, or is of an older release."""
+    endpoint, body = replace(find_leader(sidecar, access), path=f"{sidecar.path}{CHECKS}"), bytearray()
+    try:
+        fetch(endpoint, access, _REQUESTS_TIMEOUT_SECONDS, body.extend, (JSON_OBJECT,))
+    except ScrapeFailedError:
+        return []
+    return decode_json(bytes(body), list[Check]) or []
 
 
 def _make_read_error(endpoint: Endpoint, error: ScrapeFailedError) -> InputNotFoundError:

@@ -18,7 +18,7 @@ spec:
           # The name of kube-prometheus-stack's release; remove `monitoring` if you have none.
           kubePrometheusStack: monitoring
           # Argo CD renders without the cluster, so the chart cannot see whether the operator has a ServiceMonitor.
-          # Set false if KubeRay's chart creates one.
+          # Set false if Prometheus scrapes it already; `kuberay-advisor check` says so.
           operatorMonitor: true
   destination:
     server: https://kubernetes.default.svc

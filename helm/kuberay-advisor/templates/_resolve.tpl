@@ -1,6 +1,6 @@
 {{/*
-Copies aliases, and the defaults that monitoring.kubePrometheusStack implies, to their places in .Values. Each template includes it
-first; it is idempotent. Renders nothing.
+Copies aliases, and the defaults that monitoring.kubePrometheusStack and monitoring.platform imply, to their places in .Values. Each
+template includes it first; it is idempotent. Renders nothing.
 */}}
 {{- define "kuberay-advisor.resolve" -}}
 {{- $values := .Values }}
@@ -36,12 +36,14 @@ first; it is idempotent. Renders nothing.
 {{- $_ := set $persistence "accessModes" (list .) }}
 {{- end }}
 {{- $stack := $values.monitoring.kubePrometheusStack }}
+{{- $isWanted := not (empty (or $stack $values.monitoring.platform)) }}
+{{- $isGoogle := eq (toString $values.monitoring.platform) "google" }}
+{{- /* With other monitors everything would be scraped twice, and only the stack is known to have a Grafana. */}}
+{{- $implied := dict "serviceMonitor" (and $isWanted (not $isGoogle) (not $values.podMonitor.enabled)) "prometheusRule" $isWanted "dashboards" (not (empty $stack)) }}
 {{- range $name := list "serviceMonitor" "podMonitor" "prometheusRule" "dashboards" }}
 {{- $part := index $values $name }}
 {{- if eq (toString $part.enabled) "auto" }}
-{{- /* With PodMonitors everything would be scraped twice. */}}
-{{- $isScraped := and (eq $name "serviceMonitor") $values.podMonitor.enabled }}
-{{- $_ := set $part "enabled" (and (not (empty $stack)) (not $isScraped)) }}
+{{- $_ := set $part "enabled" (index $implied $name) }}
 {{- end }}
 {{- if ne $name "dashboards" }}
 {{- $_ := set $part "labels" (mustMerge (dict) $part.labels $part.additionalLabels) }}
@@ -51,7 +53,14 @@ first; it is idempotent. Renders nothing.
 {{- end }}
 {{- end }}
 {{- if eq $values.prometheusRule.set "auto" }}
-{{- $_ := set $values.prometheusRule "set" (ternary "all" "essential" (empty $stack)) }}
+{{- $_ := set $values.prometheusRule "set" (ternary "essential" "all" $isWanted) }}
+{{- end }}
+{{- if $isGoogle }}
+{{- /* Google's rules have no keep_firing_for: prometheus-engine, pkg/operator/apis/monitoring/v1/rules_types.go. */}}
+{{- $_ := set $values.prometheusRule "keepFiring" false }}
+{{- if eq $values.nativeHistograms "auto" }}
+{{- $_ := set $values "nativeHistograms" "never" }}
+{{- end }}
 {{- end }}
 {{- end }}
 
@@ -65,22 +74,4 @@ first; it is idempotent. Renders nothing.
 {{- printf "https://%s" (first $serve.httpRoute.hostnames) }}
 {{- end }}
 {{- end }}
-{{- end }}
-
-{{/*
-"true" where KubeRay's operator gets a ServiceMonitor from this chart: where one is asked for, and with monitoring.kubePrometheusStack unless KubeRay's
-own chart has made one. Only Helm on a cluster can see that.
-*/}}
-{{- define "kuberay-advisor.monitorsOperator" -}}
-{{- $asked := toString .Values.monitoring.operatorMonitor }}
-{{- if eq $asked "auto" }}
-{{- if and .Values.monitoring.kubePrometheusStack .Values.serviceMonitor.enabled }}
-{{- $namespace := include "kuberay-advisor.operatorNamespace" . }}
-{{- /* Look up only where Helm needs access to monitors anyway: a refused lookup fails the installation. */}}
-{{- $isSeen := has .Values.serviceMonitor.namespace (list "" $namespace) }}
-{{- if not $isSeen }}true
-{{- else if not (lookup "monitoring.coreos.com/v1" "ServiceMonitor" $namespace .Values.operator.name) }}true
-{{- end }}
-{{- end }}
-{{- else if eq $asked "true" }}true{{ end }}
 {{- end }}

@@ -8,11 +8,18 @@
 {{- $all := include "kuberay-advisor.histograms" (list $ ($.Files.Get "files/rules.yaml")) | fromYaml }}
 {{- $isEssential := eq .set "essential" }}
 {{- $address := include "kuberay-advisor.address" $ }}
+{{- if eq (toString $.Values.monitoring.platform) "google" }}
+apiVersion: monitoring.googleapis.com/v1
+kind: ClusterRules
+metadata:
+  name: {{ include "kuberay-advisor.foreignName" (list $ "rules") }}
+{{- else }}
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
   name: {{ $fullname }}
   namespace: {{ default (include "kuberay-advisor.namespace" $) .namespace }}
+{{- end }}
   {{- include "kuberay-advisor.monitorMetadata" (dict "root" $ "component" "" "values" .) | nindent 2 }}
 spec:
   groups:

@@ -32,24 +32,3 @@ spec:
 {{- end }}
 {{- end }}
 {{- end }}
-{{- if include "kuberay-advisor.monitorsOperator" . }}
-{{- /* As KubeRay's own chart makes it. Its series about objects have a label namespace of their own. */}}
-{{- $namespace := include "kuberay-advisor.operatorNamespace" . }}
-{{- $values := mustMerge (dict "scheme" "http" "honorLabels" true) (pick .Values.serviceMonitor "interval" "scrapeTimeout" "relabelings" "metricRelabelings") }}
----
-apiVersion: monitoring.coreos.com/v1
-kind: ServiceMonitor
-metadata:
-  name: {{ include "kuberay-advisor.suffixed" (list . "operator") }}
-  namespace: {{ default $namespace .Values.serviceMonitor.namespace }}
-  {{- include "kuberay-advisor.monitorMetadata" (dict "root" . "component" "" "values" .Values.serviceMonitor) | nindent 2 }}
-spec:
-  namespaceSelector:
-    matchNames:
-      - {{ $namespace }}
-  selector:
-    matchLabels:
-      {{- include "kuberay-advisor.operatorLabels" . | nindent 6 }}
-  endpoints:
-    {{- include "kuberay-advisor.endpoint" (dict "root" . "values" $values "part" (dict "portField" "targetPort" "port" "http")) | nindent 4 }}
-{{- end }}

@@ -10,6 +10,19 @@
 {{- if and .Values.serviceMonitor.enabled .Values.podMonitor.enabled }}
 {{- fail "serviceMonitor.enabled and podMonitor.enabled: everything would be scraped twice; enable one" }}
 {{- end }}
+{{- with .Values.monitoring.platform }}
+{{- if $.Values.monitoring.kubePrometheusStack }}
+{{- fail "monitoring.platform and monitoring.kubePrometheusStack name two monitoring systems; set one" }}
+{{- end }}
+{{- $operators := include "kuberay-advisor.operatorNamespace" $ }}
+{{- $places := list (include "kuberay-advisor.namespace" $) $.Values.serviceMonitor.namespace $.Values.podMonitor.namespace $.Values.prometheusRule.namespace }}
+{{- if without (compact $places) $operators }}
+{{- fail (printf "monitoring.platform=%s overwrites the label namespace, by which rules join series: install the chart, its monitors and its rules in the operator's namespace %s" . $operators) }}
+{{- end }}
+{{- if and (eq . "google") (or $.Values.serviceMonitor.enabled $.Values.podMonitor.enabled) }}
+{{- fail "monitoring.platform=google has monitors of its own kind; leave serviceMonitor.enabled and podMonitor.enabled unset" }}
+{{- end }}
+{{- end }}
 {{- if and .Values.serviceMonitor.bearerTokenFile .Values.serviceMonitor.authorization }}
 {{- fail "serviceMonitor.bearerTokenFile and serviceMonitor.authorization: Prometheus takes one of them" }}
 {{- end }}

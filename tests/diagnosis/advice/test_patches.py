@@ -357,3 +357,11 @@ def test_patches_use_found_names(name):
     resources = yaml.safe_load(made["deployment-resources"].text)
     assert resources["metadata"]["name"] == resources["spec"]["template"]["spec"]["containers"][0]["name"] == name
     assert [patch["target"]["name"] for patch in yaml.safe_load(made["kustomize"].text)["patches"]] == [name, name]
+
+
+def test_helm_values_say_how_to_keep_an_injected_sidecar() -> None:
+    plain = render_patches(ALL, "1.7.0", COMMAND)
+    injected = render_patches(ALL, "1.7.0", COMMAND, Placement(has_sidecar=True))
+    assert ["--post-renderer" in patches[0].text for patches in (plain, injected)] == [False, True]
+    assert yaml.safe_load(injected[0].text) == yaml.safe_load(plain[0].text)
+    assert injected[1:] == plain[1:]

@@ -615,6 +615,34 @@ metadata:
 spec:
   # as test_monitoring.py says
 ---
+# Source: kuberay-advisor/templates/operator-monitor.yaml
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+metadata:
+  name: advisor-kuberay-advisor-operator
+  namespace: ray
+  labels:
+    app.kubernetes.io/instance: advisor
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: kuberay-advisor
+    app.kubernetes.io/part-of: kuberay-advisor
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: kuberay-advisor-0.1.0
+    release: monitoring
+    tier: tools
+spec:
+  namespaceSelector:
+    matchNames:
+      - ray
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: kuberay-operator
+  endpoints:
+    - targetPort: http
+      path: /metrics
+      scheme: http
+      honorLabels: true
+---
 # Source: kuberay-advisor/templates/servicemonitor.yaml
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
@@ -675,34 +703,6 @@ spec:
       path: /metrics
       scheme: http
 ---
-# Source: kuberay-advisor/templates/servicemonitor.yaml
-apiVersion: monitoring.coreos.com/v1
-kind: ServiceMonitor
-metadata:
-  name: advisor-kuberay-advisor-operator
-  namespace: ray
-  labels:
-    app.kubernetes.io/instance: advisor
-    app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/name: kuberay-advisor
-    app.kubernetes.io/part-of: kuberay-advisor
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: kuberay-advisor-0.1.0
-    release: monitoring
-    tier: tools
-spec:
-  namespaceSelector:
-    matchNames:
-      - ray
-  selector:
-    matchLabels:
-      app.kubernetes.io/name: kuberay-operator
-  endpoints:
-    - targetPort: http
-      path: /metrics
-      scheme: http
-      honorLabels: true
----
 # Source: kuberay-advisor/templates/tests/connection.yaml
 apiVersion: v1
 kind: Pod
@@ -719,7 +719,7 @@ metadata:
     helm.sh/chart: kuberay-advisor-0.1.0
   annotations:
     helm.sh/hook: test
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-delete-policy: before-hook-creation
 spec:
   restartPolicy: Never
   automountServiceAccountToken: false
@@ -753,7 +753,7 @@ spec:
           while (problems := list(filter(None, map(check, sys.argv[1:])))) and time.monotonic() < deadline:
               time.sleep(2)
           if problems:
-              sys.exit("\n".join([*problems, "If KubeRay runs elsewhere, set operator.namespace, operator.name and operator.selectorLabels."]))
+              sys.exit("\n".join([*problems, "kuberay-advisor check also sees the operator, monitors and rules, and prints a fix for each."]))
           print("ok:", *sys.argv[1:])
         - http://advisor-kuberay-advisor.ray.svc:8095/healthz
         - http://advisor-kuberay-advisor-watcher.ray.svc:8090/v1/check

@@ -452,7 +452,7 @@ metadata:
     helm.sh/chart: kuberay-advisor-0.1.0
   annotations:
     helm.sh/hook: test
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-delete-policy: before-hook-creation
 spec:
   restartPolicy: Never
   automountServiceAccountToken: false
@@ -486,7 +486,7 @@ spec:
           while (problems := list(filter(None, map(check, sys.argv[1:])))) and time.monotonic() < deadline:
               time.sleep(2)
           if problems:
-              sys.exit("\n".join([*problems, "If KubeRay runs elsewhere, set operator.namespace, operator.name and operator.selectorLabels."]))
+              sys.exit("\n".join([*problems, "kuberay-advisor check also sees the operator, monitors and rules, and prints a fix for each."]))
           print("ok:", *sys.argv[1:])
         - http://tuning.tools.svc:80/healthz
         - http://tuning-sidecar.ray-system.svc:9090/v1/check

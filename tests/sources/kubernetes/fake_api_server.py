@@ -15,11 +15,19 @@ from urllib.parse import parse_qs, urlsplit
 from wsproto.events import BytesMessage
 
 from advisor.sources.kubernetes.api.client import ClientSettings, KubeClient, connect
+from advisor.sources.kubernetes.installation import monitors, prometheus
+from advisor.sources.kubernetes.installation.objects import LEASES, NAMESPACES
 from advisor.sources.kubernetes.kinds import CONFIG_MAPS, DEPLOYMENTS, KINDS, PULL_EVENTS, WORKLOADS
 from tests.sources.kubernetes.port_forward_server import DATA, ERROR, accept_port_forward
 
 TOKEN: Final = "a-made-up-token"
-_KINDS: Final = {kind.name: kind for kind in (*KINDS.values(), DEPLOYMENTS, CONFIG_MAPS, PULL_EVENTS, *WORKLOADS)}
+_CHECKED_KINDS: Final = (
+    *(LEASES, NAMESPACES, monitors.SERVICE_MONITORS, monitors.POD_MONITORS, monitors.POD_MONITORINGS),
+    *(prometheus.PROMETHEUSES, prometheus.THANOS_RULERS, prometheus.PROMETHEUS_RULES, prometheus.CLUSTER_RULES),
+)
+_KINDS: Final = {
+    kind.name: kind for kind in (*KINDS.values(), DEPLOYMENTS, CONFIG_MAPS, PULL_EVENTS, *WORKLOADS, *_CHECKED_KINDS)
+}
 _PLURALS: Final = {kind.plural: kind for kind in _KINDS.values()}
 GONE: Final = (
     b'{"type": "ERROR", "object": {"kind": "Status", "code": 410, "message": "too old resource version",'
@@ -326,7 +334,7 @@ class _Handler(BaseHTTPRequestHandler):
     def _route(self, request: ReceivedRequest) -> None:
         api = self.server.api
         *_, last = parts = request.path.strip("/").split("/")
-        namespace = parts[parts.index("namespaces") + 1] if "namespaces" in parts else ""
+        namespace = parts[parts.index("namespaces") + 1] if "namespaces" in parts[:-1] else ""
         if request.path in api.proxied:
             self._whole(200, api.proxied[request.path](), {})
         elif request.path == "/metrics":

@@ -5,7 +5,7 @@ import pytest
 
 from advisor.errors import NothingToAnalyseError
 from advisor.sources.kubernetes.api.reader import KubeError
-from advisor.sources.kubernetes.deployment import Deployment, read_config_map
+from advisor.sources.kubernetes.deployment import Deployment, Selector, read_config_map
 from advisor.sources.kubernetes.operators import find_operator, read_again
 from tests.sources.kubernetes.fake_api_server import ApiServer, connected, raw, served
 from tests.sources.kubernetes.operator_cluster import install_operator
@@ -55,3 +55,17 @@ def test_missing_operator_names_all_searched_namespaces(api, client):
     api.refuse = lambda request: None if "/team-a/" in request.path or "/default/" in request.path else 403
     with pytest.raises(NothingToAnalyseError, match="namespaces team-a, default: no Deployment"):
         find_operator(client, own_namespace="team-a")
+
+
+def test_injected_sidecar_is_seen(api, client):
+    install_operator(api, initContainers=[{"name": "kuberay-advisor-sidecar"}])
+    assert find_operator(client).setup.has_sidecar
+
+
+@pytest.mark.parametrize(
+    ("operator", "matches"),
+    [("In", [1, 0, 0]), ("NotIn", [0, 1, 1]), ("Exists", [1, 1, 0]), ("DoesNotExist", [0, 0, 1])],
+)
+def test_selector_matches_labels_as_kubernetes_does(operator, matches):
+    selector = msgspec.convert({"matchExpressions": [{"key": "app", "operator": operator, "values": ["a"]}]}, Selector)
+    assert [selector.matches(labels) for labels in ({"app": "a"}, {"app": "b"}, {})] == matches

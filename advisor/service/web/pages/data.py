@@ -7,6 +7,7 @@ from flask import url_for
 
 from advisor.model.formatting import UNKNOWN, format_age
 from advisor.model.report import Report
+from advisor.model.results.checks import Check, Link, Outcome
 from advisor.report.document_model import (
     Block,
     Bullets,
@@ -20,6 +21,7 @@ from advisor.report.document_model import (
     Span,
     Table,
 )
+from advisor.report.documents.checks import make_outcome_span
 from advisor.report.report_wording import group_missing_figures
 from advisor.service.state.service_state import RunState, Service
 from advisor.service.store.records import OperatorStatus
@@ -47,9 +49,37 @@ def make_view(service: Service) -> View:
     )
     size_bytes = service.store.size_bytes()
     size = Paragraph(f"The history database has {size_bytes / 1e6:.1f} MB.")
-    sections = [Section("Sources", [*notes, table], "sources"), Section("History", [size], "history")]
-    data = {"problem": problem, "size_bytes": size_bytes, "troubles": issues, "sources": targets}
+    checks = {target.name: [*service.sidecar_checks(target.name), _check_analyses(target)] for target in targets}
+    sections = [
+        Section("Sources", [*notes, table], "sources"),
+        Section("Checks", _render_checks(checks), "checks"),
+        Section("History", [size], "history"),
+    ]
+    data = {"problem": problem, "size_bytes": size_bytes, "troubles": issues, "sources": targets, "checks": checks}
     return View(title="Data", headline=headline, sections=sections, data=data)
+
+
+def _check_analyses(state: RunState) -> Check:
+    """Check that the service gets reports from a source; ``kuberay-advisor check`` shows the same line."""
+    if state.failures and (failure := state.last_failure) is not None:
+        fix = failure.hint or "The service's log has the details."
+        return Check(Link.SERVICE, Outcome.FAILED, f"The last analysis of {state.name} failed: {failure.error}", fix)
+    if state.last_success is None:
+        return Check(Link.SERVICE, Outcome.NOT_CHECKED, f"The first analysis of {state.name} has not ended yet.")
+    return Check(Link.SERVICE, Outcome.OK, f"The service analyses {state.name}.")
+
+
+def _render_checks(checks: dict[str, list[Check]]) -> list[Block]:
+    """Return the checks that show more than the table of sources does: those of watchers and sidecars."""
+    rows: list[Row] = [
+        (Span(name, "name"), check.link.value, make_outcome_span(check), f"{check.text} {check.fix}")
+        for name, listed in checks.items()
+        for check in listed
+        if check.link is not Link.SERVICE
+    ]
+    command = Span("kuberay-advisor check", "code")
+    note = Paragraph(("The service cannot see monitors, rules or dashboards. ", command, " checks those, too."))
+    return [Table("Checks", ("operator", "link", "result", "details"), rows), note]
 
 
 def _source_row(service: Service, state: RunState, now: float) -> list[Line]:

@@ -35,6 +35,7 @@ def read_operator_process(body: bytes | msgspec.Raw) -> OperatorProcess | None:
             container=container.name,
             container_index=containers.index(container),
             command_length=len(command),
+            has_sidecar=pod.has_sidecar or None,
         ),
         limits=container.parse_limits(),
     )

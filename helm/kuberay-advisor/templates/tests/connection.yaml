@@ -11,7 +11,8 @@ kind: Pod
 metadata:
   name: {{ include "kuberay-advisor.suffixed" (list . "test") }}
   namespace: {{ include "kuberay-advisor.namespace" . }}
-  {{- include "kuberay-advisor.metadata" (dict "root" . "component" "test" "annotations" (dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded")) | nindent 2 }}
+  {{- /* The Pod stays until the next test: Helm 3 reads --logs only after it has applied hook-succeeded. */}}
+  {{- include "kuberay-advisor.metadata" (dict "root" . "component" "test" "annotations" (dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation")) | nindent 2 }}
 spec:
   restartPolicy: Never
   automountServiceAccountToken: false
@@ -42,7 +43,7 @@ spec:
           while (problems := list(filter(None, map(check, sys.argv[1:])))) and time.monotonic() < deadline:
               time.sleep(2)
           if problems:
-              sys.exit("\n".join([*problems, "If KubeRay runs elsewhere, set operator.namespace, operator.name and operator.selectorLabels."]))
+              sys.exit("\n".join([*problems, "kuberay-advisor check also sees the operator, monitors and rules, and prints a fix for each."]))
           print("ok:", *sys.argv[1:])
         {{- toYaml $urls | nindent 8 }}
       terminationMessagePolicy: FallbackToLogsOnError

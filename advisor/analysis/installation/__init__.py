@@ -1,0 +1,1 @@
+"""Checks of an installation, from the operator to alerts and dashboards."""

@@ -1,0 +1,53 @@
+"""The helm and kubectl commands that checks suggest; this program never runs them."""
+
+import json
+import shlex
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Final
+
+from advisor.analysis.installation.release import Release
+from advisor.sources.kubernetes.api.client import ClientSettings
+
+Values = Mapping[str, str | bool | list[str] | dict[str, str]]
+"""Values of the chart by path."""
+_CHART: Final = "helm/kuberay-advisor"
+"""In a checkout, since no chart is published."""
+
+
+@dataclass(frozen=True, slots=True)
+class Commands:
+    """Writes commands for the cluster that was checked."""
+
+    client: ClientSettings
+
+    def install(self, namespace: str, values: Values) -> str:
+        """Return the command that installs the chart."""
+        return self._helm(("install", "kuberay-advisor", _CHART, "--namespace", namespace), values)
+
+    def upgrade(self, release: Release, values: Values) -> str:
+        """Return the command that changes values of a release."""
+        return self._helm(("upgrade", release.name, _CHART, "--namespace", release.namespace, "--reuse-values"), values)
+
+    def kubectl(self, namespace: str, *words: str) -> str:
+        """Return a kubectl command in a namespace."""
+        return shlex.join(("kubectl", *self._select_cluster("--context"), "--namespace", namespace, *words))
+
+    def _helm(self, words: tuple[str, ...], values: Values) -> str:
+        options = [word for path, value in values.items() for word in _format_value(path, value)]
+        return shlex.join(("helm", *words, *self._select_cluster("--kube-context"), *options))
+
+    def _select_cluster(self, context_option: str) -> list[str]:
+        options = {"--kubeconfig": self.client.kubeconfig, context_option: self.client.context}
+        return [f"{option}={value}" for option, value in options.items() if value]
+
+
+def _format_value(path: str, value: str | bool | list[str] | dict[str, str]) -> list[str]:
+    """Return the options that set a value; --set-json would be shorter, but needs Helm 3.10."""
+    if isinstance(value, bool):
+        return ["--set", f"{path}={json.dumps(value)}"]
+    if isinstance(value, dict):
+        escaped = {key.replace(".", "\\."): text for key, text in value.items()}
+        return [word for key, text in escaped.items() for word in _format_value(f"{path}.{key}", text)]
+    text = value if isinstance(value, str) else f"{{{','.join(value)}}}"
+    return ["--set-string", f"{path}={text}"]

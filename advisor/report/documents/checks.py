@@ -1,0 +1,40 @@
+"""The checks of an installation as a document."""
+
+from typing import Final
+
+from advisor.model.results.checks import Check, CheckReport, Outcome
+from advisor.report.document_model import Code, Document, Entry, Headline, Paragraph, Section, Span
+
+_LABELS: Final = {Outcome.OK: "ok", Outcome.FAILED: "FAILED", Outcome.NOT_CHECKED: "not checked", Outcome.OFF: "off"}
+_TONES: Final = {Outcome.OK: "info", Outcome.FAILED: "critical", Outcome.NOT_CHECKED: "warning"}
+
+
+def make_outcome_span(check: Check) -> Span:
+    """Return the outcome of a check as a coloured word."""
+    return Span(_LABELS[check.outcome], "strong", _TONES.get(check.outcome, ""))
+
+
+def make_check_document(report: CheckReport) -> Document:
+    """Build a line for each check, with its fix below it."""
+    entries = [
+        Entry(
+            make_outcome_span(check),
+            [
+                Paragraph((Span(f"{check.link}: ", "strong"), check.text)),
+                Paragraph(check.fix),
+                Code(check.command, "sh"),
+            ],
+        )
+        for check in report.checks
+    ]
+    return Document(_make_headline(report), [Section("", entries)])
+
+
+def _make_headline(report: CheckReport) -> Headline:
+    failed, unchecked = report.count(Outcome.FAILED), report.count(Outcome.NOT_CHECKED)
+    counts = f"Checks: {failed} failed, {report.count(Outcome.OK)} ok, {unchecked} not checked."
+    if failed:
+        return Headline(f"{counts} Begin with the first failure.", "critical", badge="not working")
+    if unchecked:
+        return Headline(counts, "warning", badge="unconfirmed")
+    return Headline(counts, "info", badge="all working")

@@ -1,0 +1,40 @@
+"""What a watcher or sidecar reports about its inputs; ``check``, ``helm test`` and the service show it."""
+
+from collections.abc import Sequence
+
+from advisor.model.results.checks import Check, Link, Outcome
+
+
+def check_metrics(url: str, error: str) -> Check:
+    """Check the last scrape of the operator; ``error`` is "" if it succeeded."""
+    if not error:
+        return Check(Link.METRICS, Outcome.OK, f"The operator's metrics are read from {url}.")
+    fix = "Check that the operator runs and that no NetworkPolicy blocks this port; operator.metricsUrl sets another."
+    return Check(Link.METRICS, Outcome.FAILED, f"The operator cannot be scraped at {url}: {error}.", fix)
+
+
+def check_log(problem: str | None, *, is_file: bool) -> Check:
+    """Check the operator's log; ``problem`` is "" if it is read, and None if it is not wanted."""
+    if problem is None:
+        return Check(Link.LOG, Outcome.OFF, "The operator's log is not read, so load by key and errors are unknown.")
+    if not problem:
+        return Check(Link.LOG, Outcome.OK, "The operator's log is read.")
+    fix = (
+        "Enable the log file with logging.baseDir and logging.fileName of KubeRay's chart."
+        if is_file
+        else "Check operator.namespace and operator.selectorLabels; rbac.create=true grants get on pods/log."
+    )
+    return Check(Link.LOG, Outcome.FAILED, f"The operator's log cannot be read: {problem.rstrip('.')}.", fix)
+
+
+def check_objects(unlisted: Sequence[str] | None) -> Check:
+    """Check the kinds that could not be listed; None if no objects are watched."""
+    if unlisted is None:
+        return Check(Link.RBAC, Outcome.OFF, "Ray objects are not watched, so waits and reasons are unknown.")
+    if not unlisted:
+        return Check(Link.RBAC, Outcome.OK, "Ray objects and their Pods, Services and Jobs are watched.")
+    fix = (
+        "Install KubeRay's CRDs, and grant list and watch with rbac.create=true, or sidecar.rbac.create=true for a "
+        "sidecar. Its log has the error."
+    )
+    return Check(Link.RBAC, Outcome.FAILED, f"These kinds cannot be listed: {', '.join(unlisted)}.", fix)

@@ -1,0 +1,2 @@
+# OpenShift's monitoring for user-defined projects.
+monitoring: {platform: openshift}
