@@ -139,8 +139,15 @@ def list_histograms_with_buckets(found: dict[str, float]) -> set[str]:
     return {key.partition("_bucket{")[0] for key in found if "_bucket{" in key and 'le="+Inf"' not in key}
 
 
+def test_default_limit_drops_nothing_of_the_worst_case() -> None:
+    found = collect_series(worst_case())
+    assert found["kuberay_advisor_sidecar_series_dropped"] == 0
+    busy = [key for key in found if key.startswith("kuberay_advisor_key_busy_seconds_total")]
+    assert len(busy) == 20 + len(KUBERAY)
+
+
 def test_worst_case_keeps_every_family_and_most_keys_in_500_series() -> None:
-    found, whole = collect_series(worst_case()), collect_series(worst_case(), 10_000)
+    found, whole = collect_series(worst_case(), 500), collect_series(worst_case(), 10_000)
     assert len(found) <= 500
     assert {key.partition("{")[0] for key in found} == {key.partition("{")[0] for key in whole}
     assert len([key for key in found if key.startswith("kuberay_advisor_key_busy_seconds_total")]) >= 18 + len(KUBERAY)

@@ -49,7 +49,7 @@ _GRACE_SECONDS: Final = 5.0
 """Allowance for the start and end of a worker process."""
 _RETRY_SECONDS: Final = 30.0
 """Pause after a failed analysis that puts no load on a Prometheus or an API server."""
-_MAX_SIDECAR_SAMPLES: Final = 500
+_MAX_SIDECAR_SAMPLES: Final = 750
 """Samples stored per scrape; the default series limit of a sidecar."""
 
 
