@@ -121,7 +121,8 @@ def _settings() -> str:
     parts = [
         "# Settings of an analysis",
         (
-            "Every threshold is a setting with a default and its reason. Change one with "
+            "These settings of an analysis each have a default and its reason; the service can change only the "
+            "objective. Change one with "
             "`--set SECTION.NAME=VALUE`, for example `--set thresholds.wait_target_seconds=10`."
         ),
     ]

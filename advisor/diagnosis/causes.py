@@ -327,8 +327,13 @@ def stuck_workers(controller: ControllerSignals) -> float:
     busy, rate = controller.busy_workers_mean.value, controller.reconciles_per_second.value
     longest, work = controller.longest_running_seconds, controller.work_seconds_mean.value
     if not rate:
-        held = busy or 0.0 if rate == 0.0 else 0.0
-        return max(1.0, held) if longest.at_least(STUCK_SECONDS) else held
+        # If it is known that no reconcile ends, all busy workers are stuck; an unknown rate says nothing.
+        stuck = 0.0
+        if rate == 0.0 and busy:
+            stuck = busy
+        if longest.at_least(STUCK_SECONDS):
+            return max(1.0, stuck)
+        return stuck
     if not busy:
         return 0.0
     unexplained = max(0.0, busy - rate * work) if work else 1.0

@@ -18,6 +18,7 @@ from tests.support import FAST_GO, ROOT, find_tool, skip_unless_linux, until
 
 WORKFLOW = ROOT / ".github" / "workflows" / "release.yaml"
 PULL_REQUESTS = WORKFLOW.with_name("test.yaml")
+WEEKLY = WORKFLOW.with_name("weekly.yaml")
 JOB = ROOT / "helm" / "gitops" / "pull-request" / "github-actions.yaml"
 LOGIN = "releaser:$2b$04$VpmSEGbQw1sYhfjChOz7XeVFuo8QF3/oCcwa21EbcTHngFPChrp2a"  # the password is "secret"
 MAKE = "make --silent --old-file tools"
@@ -80,7 +81,7 @@ def save_image(folder: Path, architecture: str) -> None:
             archive.add(path, path.name)
 
 
-@pytest.mark.parametrize("path", [WORKFLOW, PULL_REQUESTS, JOB], ids=lambda path: path.name)
+@pytest.mark.parametrize("path", [WORKFLOW, PULL_REQUESTS, WEEKLY, JOB], ids=lambda path: path.name)
 def test_workflow_passes_actionlint_and_pins_its_actions(path: Path) -> None:
     subprocess.run([find_tool("actionlint"), "-shellcheck", find_tool("shellcheck"), path], check=True)
     assert re.findall(r"uses: (?!\S+@[0-9a-f]{40} # v).*", path.read_text()) == []

@@ -4,8 +4,6 @@ An observation seldom shows what the API server can handle. So a smaller value m
 and not much with a fast one, which makes the highest demands on the operator.
 """
 
-from bisect import bisect_left
-from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from advisor.diagnosis.advice.capacity import SETTINGS, Server, Sizing, is_small_gain, list_round_values
@@ -25,20 +23,14 @@ def search_settings(load: "SimulatedLoad", lowest: Sizing, highest: Sizing, poli
     """Return the smallest settings within bounds; one is above its lowest value only if that would cost something."""
     chosen, accepted = highest, [highest]
 
-    def is_enough(name: str, value: float) -> bool:
-        # Beyond the server's capacity more workers do worse, so the best may be any of those accepted so far.
-        sizing = chosen.with_value(name, value)
-        is_close = all(
-            _get_regret(load, sizing, accepted, server, policy) <= factor * _SETTING_FACTORS[name]
-            for server, factor in _SERVER_FACTORS.items()
-        )
-        accepted.extend([sizing] * is_close)
-        return is_close
-
     for name in SETTINGS:
         low, high = lowest.get(name), highest.get(name)
         values = [low, *list_round_values(name, low, high), high]
-        index = bisect_left(values, True, hi=len(values) - 1, key=partial(is_enough, name)) if low < high else 0
+        index = 0
+        if low < high:
+            candidates = [chosen.with_value(name, value) for value in values]
+            index, close = _find_smallest(load, candidates, accepted, _SETTING_FACTORS[name], policy)
+            accepted += close
         if name == "concurrency" and 0 < index < len(values) - 1:
             # Workers that are nearly always busy leave no room for a load that grows.
             index += load.needs_headroom(chosen.with_value(name, values[index]), policy.target_utilisation)
@@ -47,6 +39,29 @@ def search_settings(load: "SimulatedLoad", lowest: Sizing, highest: Sizing, poli
         return chosen
     before, *others = (sum(load.list_waits(sizing, Server.FAST)) for sizing in (lowest, *accepted))
     return lowest if is_small_gain(before, min(others), policy) else chosen
+
+
+def _find_smallest(
+    load: "SimulatedLoad", candidates: list[Sizing], accepted: list[Sizing], allowance: float, policy: Policy
+) -> tuple[int, list[Sizing]]:
+    """Bisect rising candidates for the first that is close to the best; the last one is taken to be.
+
+    Beyond the server's capacity more workers do worse, so each close candidate joins those that may be the best.
+    Returns the index, and the candidates that were found to be close.
+    """
+    low, high, close = 0, len(candidates) - 1, list[Sizing]()
+    while low < high:
+        middle = (low + high) // 2
+        is_close = all(
+            _get_regret(load, candidates[middle], [*accepted, *close], server, policy) <= factor * allowance
+            for server, factor in _SERVER_FACTORS.items()
+        )
+        if is_close:
+            close.append(candidates[middle])
+            high = middle
+        else:
+            low = middle + 1
+    return low, close
 
 
 def _get_regret(load: "SimulatedLoad", sizing: Sizing, others: list[Sizing], server: Server, policy: Policy) -> float:
