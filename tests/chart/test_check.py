@@ -340,3 +340,9 @@ def test_text_has_the_fix_and_no_control_characters(install, check, form):
     text = check(cluster, code=1, form=form)
     assert "--reuse-values --set monitoring.operatorMonitor=false" in text
     assert "\x1b" not in text
+
+
+def test_text_shows_one_command_for_one_fault(install, check):
+    cluster = install(BROKEN["wrong name of the stack"].values)
+    select_nothing(cluster)
+    assert check(cluster, code=1, form="text").count("helm upgrade") == 1

@@ -3,7 +3,7 @@
 from typing import Final
 
 from advisor.model.results.checks import Check, CheckReport, Outcome
-from advisor.report.document_model import Code, Document, Entry, Headline, Paragraph, Section, Span
+from advisor.report.document_model import Block, Code, Document, Entry, Headline, Paragraph, Section, Span
 
 _LABELS: Final = {Outcome.OK: "ok", Outcome.FAILED: "FAILED", Outcome.NOT_CHECKED: "not checked", Outcome.OFF: "off"}
 _TONES: Final = {Outcome.OK: "info", Outcome.FAILED: "critical", Outcome.NOT_CHECKED: "warning"}
@@ -15,18 +15,16 @@ def make_outcome_span(check: Check) -> Span:
 
 
 def make_check_document(report: CheckReport) -> Document:
-    """Build a line for each check, with its fix below it."""
-    entries = [
-        Entry(
-            make_outcome_span(check),
-            [
-                Paragraph((Span(f"{check.link}: ", "strong"), check.text)),
-                Paragraph(check.fix),
-                Code(check.command, "sh"),
-            ],
-        )
-        for check in report.checks
-    ]
+    """Build a line for each check, with its fix below it. One fault often breaks several links, so no fix repeats."""
+    entries, shown = [], set()
+    for check in report.checks:
+        blocks: list[Block] = [Paragraph((Span(f"{check.link}: ", "strong"), check.text))]
+        if (check.command or check.fix) not in shown:
+            blocks += [Paragraph(check.fix), Code(check.command, "sh")]
+        elif check.fix:
+            blocks.append(Paragraph("The same fix as above.", is_note=True))
+        shown.add(check.command or check.fix)
+        entries.append(Entry(make_outcome_span(check), blocks))
     return Document(_make_headline(report), [Section("", entries)])
 
 
