@@ -34,6 +34,20 @@ route:
       repeat_interval: 4d
 inhibit_rules:
   - source_matchers:
+      - alertname="KubeRayRequestsLate"
+    target_matchers:
+      - alertname=~"KubeRayQueueStuck|KubeRayErrorStorm"
+    equal:
+      - cluster
+      - namespace
+  - source_matchers:
+      - alertname="KubeRayOperatorDown"
+    target_matchers:
+      - alertname=~"KubeRayWorkersSaturated|KubeRayBacklogGrowing|KubeRayQueueStuck|KubeRayOneReconcileTakesLong|KubeRayLowPriorityStarved|KubeRayClientThrottled|KubeRaySlowWritesOfUnknownCause|KubeRayAPIServerSlow|KubeRayAPIServerOverloaded|KubeRayExternalCallsSlow|KubeRayReconcilesFail|KubeRayErrorStorm|KubeRayWriteConflicts|KubeRayOperatorCPUThrottled|KubeRayOperatorAbsent|KubeRayOperatorMetricsMissing|KubeRayNoLeader"
+    equal:
+      - cluster
+      - namespace
+  - source_matchers:
       - alertname="KubeRayWorkersSaturated"
     target_matchers:
       - alertname=~"KubeRayBacklogGrowing|KubeRaySpecNotHandled|KubeRayOperatorDelaysStarts"
@@ -125,13 +139,6 @@ inhibit_rules:
       - cluster
       - namespace
   - source_matchers:
-      - alertname="KubeRayOperatorDown"
-    target_matchers:
-      - alertname=~"KubeRayWorkersSaturated|KubeRayBacklogGrowing|KubeRayQueueStuck|KubeRayOneReconcileTakesLong|KubeRayLowPriorityStarved|KubeRayClientThrottled|KubeRaySlowWritesOfUnknownCause|KubeRayAPIServerSlow|KubeRayAPIServerOverloaded|KubeRayExternalCallsSlow|KubeRayReconcilesFail|KubeRayErrorStorm|KubeRayWriteConflicts|KubeRayOperatorCPUThrottled|KubeRayOperatorAbsent|KubeRayOperatorMetricsMissing|KubeRayNoLeader"
-    equal:
-      - cluster
-      - namespace
-  - source_matchers:
       - alertname="KubeRayNoLeader"
     target_matchers:
       - alertname=~"KubeRayWorkersSaturated|KubeRayBacklogGrowing|KubeRayQueueStuck|KubeRayOneReconcileTakesLong|KubeRayLowPriorityStarved|KubeRayClientThrottled|KubeRaySlowWritesOfUnknownCause|KubeRayAPIServerSlow|KubeRayAPIServerOverloaded|KubeRayExternalCallsSlow|KubeRayReconcilesFail|KubeRayErrorStorm|KubeRayWriteConflicts|KubeRayLowPriorityWaits|KubeRaySpecNotHandled|KubeRayOperatorDelaysStarts"
@@ -154,12 +161,19 @@ inhibit_rules:
   - source_matchers:
       - alertname="KubeRayAdvisorDown"
     target_matchers:
-      - alertname=~"KubeRayAdvisorAnalysisFails|KubeRayAdvisorScrapeFails|KubeRayAdvisorReportOld|KubeRaySidecarBehind|KubeRaySidecarPartFails"
+      - alertname=~"KubeRayAdvisorAnalysisFails|KubeRayAdvisorScrapeFails|KubeRayAdvisorBlind|KubeRayAdvisorReportOld|KubeRaySidecarBehind|KubeRaySidecarPartFails"
     equal:
       - cluster
       - namespace
   - source_matchers:
       - alertname="KubeRayAdvisorAnalysisFails"
+    target_matchers:
+      - alertname=~"KubeRayAdvisorReportOld"
+    equal:
+      - cluster
+      - namespace
+  - source_matchers:
+      - alertname="KubeRayAdvisorBlind"
     target_matchers:
       - alertname=~"KubeRayAdvisorReportOld"
     equal:

@@ -163,6 +163,124 @@ spec:
           expr: container:kuberay_operator_cpu_used:ratio5m
         - record: container:memory_used:ratio
           expr: container:kuberay_operator_memory_used:ratio
+    - name: kuberay-advisor.alerts.symptoms
+      interval: 1m
+      rules:
+        - record: controller:workqueue_backlog_before_requests:sum
+          expr: |-
+            clamp_min(
+              sum by (cluster, namespace, job, controller) (workqueue_depth{job=~".*kuberay-operator.*",priority!="-100"} unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info)
+              - sum by (cluster, namespace, job, controller) (controller_runtime_active_workers{job=~".*kuberay-operator.*"} unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info),
+              0
+            )
+        - record: controller:workqueue_drain_seconds:mean2m
+          expr: |-
+            (
+            (controller:workqueue_backlog_before_requests:sum > 0) * (
+            sum by (cluster, namespace, job, controller) ((increase(workqueue_work_duration_seconds_sum{job=~".*kuberay-operator.*"}[2m]) or histogram_sum(increase(workqueue_work_duration_seconds{job=~".*kuberay-operator.*"}[2m]))) unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info)
+            / (sum by (cluster, namespace, job, controller) ((increase(workqueue_work_duration_seconds_count{job=~".*kuberay-operator.*"}[2m]) or histogram_count(increase(workqueue_work_duration_seconds{job=~".*kuberay-operator.*"}[2m]))) unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info) > 0)
+            or 0 * controller:workqueue_backlog_before_requests:sum + 120
+            )
+            + sum by (cluster, namespace, job, controller) (workqueue_unfinished_work_seconds{job=~".*kuberay-operator.*"} unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info)
+            ) / (max by (cluster, namespace, job, controller) (controller_runtime_max_concurrent_reconciles{job=~".*kuberay-operator.*"} unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info) > 0)
+        - record: controller:workqueue_queue_duration_seconds:mean2m
+          expr: |-
+            sum by (cluster, namespace, job, controller) ((increase(workqueue_queue_duration_seconds_sum{job=~".*kuberay-operator.*"}[2m]) or histogram_sum(increase(workqueue_queue_duration_seconds{job=~".*kuberay-operator.*"}[2m]))) unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info)
+            / (sum by (cluster, namespace, job, controller) ((increase(workqueue_queue_duration_seconds_count{job=~".*kuberay-operator.*"}[2m]) or histogram_count(increase(workqueue_queue_duration_seconds{job=~".*kuberay-operator.*"}[2m]))) unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info) > 0)
+            and controller:workqueue_backlog_before_requests:sum > 0
+            unless sum by (cluster, namespace, job, controller) (max_over_time(workqueue_depth{job=~".*kuberay-operator.*",priority="-100"}[2m]) unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info) > 0
+        - record: controller:workqueue_request_wait_seconds:max
+          expr: |-
+            controller:workqueue_queue_duration_seconds:mean2m > controller:workqueue_drain_seconds:mean2m
+            or controller:workqueue_drain_seconds:mean2m
+            or 0 * max by (cluster, namespace, job, controller) (controller_runtime_max_concurrent_reconciles{job=~".*kuberay-operator.*"} unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info)
+        - record: operator:raycluster_excess_work_seconds:mean2m
+          expr: |-
+            clamp_min(
+              sum by (cluster, namespace, job) ((increase(workqueue_work_duration_seconds_sum{job=~".*kuberay-operator.*",controller="raycluster"}[2m]) or histogram_sum(increase(workqueue_work_duration_seconds{job=~".*kuberay-operator.*",controller="raycluster"}[2m]))) unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info)
+              - 0.1 * (sum by (cluster, namespace, job) (increase(rest_client_requests_total{job=~".*kuberay-operator.*",method="POST",code="201"}[2m])) or 0 * max by (cluster, namespace, job) (controller:workqueue_request_wait_seconds:max)),
+              0
+            ) / (sum by (cluster, namespace, job) ((increase(workqueue_work_duration_seconds_count{job=~".*kuberay-operator.*",controller="raycluster"}[2m]) or histogram_count(increase(workqueue_work_duration_seconds{job=~".*kuberay-operator.*",controller="raycluster"}[2m]))) unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info) > 0)
+        - record: operator:kuberay_delay_seconds:estimate
+          expr: |-
+            (max by (cluster, namespace, job) (controller:workqueue_request_wait_seconds:max{controller="raycluster"}) or 0 * max by (cluster, namespace, job) (controller:workqueue_request_wait_seconds:max))
+            + 2 * (max by (cluster, namespace, job) (controller:workqueue_request_wait_seconds:max{controller=~"rayjob|rayservice"}) or 0 * max by (cluster, namespace, job) (controller:workqueue_request_wait_seconds:max))
+            + (operator:raycluster_excess_work_seconds:mean2m or 0 * max by (cluster, namespace, job) (controller:workqueue_request_wait_seconds:max))
+        - record: operator:rest_client_failed_creations:ratio2m
+          expr: |-
+            (sum by (cluster, namespace, job) (increase(rest_client_requests_total{job=~".*kuberay-operator.*",method="POST",code=~"5..|<error>"}[2m])) or 0 * max by (cluster, namespace, job) (controller:workqueue_request_wait_seconds:max))
+            / (sum by (cluster, namespace, job) (increase(rest_client_requests_total{job=~".*kuberay-operator.*",method="POST"}[2m])) > 0)
+        - record: sidecar:kuberay_advisor_late_requests:increase5m
+          expr: |-
+            sum by (cluster, namespace, instance) (kuberay_advisor_late_waiting_requests) > sum by (cluster, namespace, instance) (increase(kuberay_advisor_late_requests_total[5m]))
+            and sum by (cluster, namespace, instance) (increase(kuberay_advisor_late_requests_total[20m])) > 0
+            or floor(sum by (cluster, namespace, instance) (increase(kuberay_advisor_late_requests_total[5m])))
+        - record: namespace:kuberay_advisor_requests_late:bool
+          expr: |-
+            max by (cluster, namespace) (
+              (sidecar:kuberay_advisor_late_requests:increase5m >= bool 2)
+              * (sidecar:kuberay_advisor_late_requests:increase5m > bool (1 - 0.95) * (
+                sum by (cluster, namespace, instance) (increase(kuberay_advisor_operator_delay_seconds_count{kind!=""}[5m]) or histogram_count(increase(kuberay_advisor_operator_delay_seconds{kind!=""}[5m])))
+                + sum by (cluster, namespace, instance) (kuberay_advisor_waiting_requests)
+              ))
+              * (sum by (cluster, namespace, instance) (kuberay_advisor_late_waiting_requests) > bool 0)
+            )
+        - record: namespace:kuberay_advisor_late_waiting_requests:max
+          expr: max by (cluster, namespace) (sum by (cluster, namespace, instance) (kuberay_advisor_late_waiting_requests))
+        - record: operator:kuberay_down:bool
+          expr: |-
+            1 - (max by (cluster, namespace, job) (up{job=~".*kuberay-operator.*"}) == 0)
+            or 1 - max by (cluster, namespace, job) (leader_election_master_status{job=~".*kuberay-operator.*"})
+            or 1 - max by (cluster, namespace, job) (up{job=~".*kuberay-operator.*"})
+            or (
+            group by (cluster, namespace, job) (present_over_time(up{job=~".*kuberay-operator.*"}[6h]))
+            unless group by (cluster, namespace, job) (up{job=~".*kuberay-operator.*"})
+            unless on (cluster, namespace) group by (cluster, namespace) (up{job=~".*kuberay-operator.*"})
+            )
+        - record: operator:kuberay_requests_fail:bool
+          expr: |-
+            (last_over_time(operator:rest_client_failed_creations:ratio2m[20m]) > bool 0.5) == 1
+            or (sum by (cluster, namespace, job) (increase(controller_runtime_reconcile_errors_total{job=~".*kuberay-operator.*"}[15m]) unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info) >= bool 20) == 1 unless sum by (cluster, namespace, job) (increase(controller_runtime_reconcile_total{job=~".*kuberay-operator.*",result!="error"}[5m]) unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info) > 0
+            or 0 * operator:kuberay_down:bool
+        - record: operator:kuberay_requests_late:bool
+          expr: |-
+            (1 - operator:kuberay_down:bool) * (
+              (max_over_time(operator:kuberay_down:bool[3m]) == 0) + on (cluster, namespace) group_left () (namespace:kuberay_advisor_requests_late:bool == 1)
+              or ((operator:kuberay_requests_fail:bool == 1 or (operator:kuberay_delay_seconds:estimate > bool 10) == 1)
+                unless on (cluster, namespace) namespace:kuberay_advisor_late_waiting_requests:max < 2)
+              or 0 * operator:kuberay_down:bool
+            )
+        - alert: KubeRayRequestsLate
+          expr: |-
+            (
+              60 * sum_over_time(operator:kuberay_requests_late:bool[5m]) >= 240
+              or 60 * sum_over_time(operator:kuberay_requests_late:bool[5m]) >= 180 and operator:kuberay_requests_fail:bool == 1
+              or 60 * sum_over_time(operator:kuberay_requests_late:bool[1h]) >= 600
+                and 60 * sum_over_time(operator:kuberay_requests_late:bool[1h]) >= 6 * (1 - 0.95) * 3600
+            )
+            and operator:kuberay_requests_late:bool == 1
+          for: 0s
+          keep_firing_for: 5m
+          labels:
+            severity: critical
+          annotations:
+            summary: Requests wait for the operator longer than the objective allows, or fail.
+            description: '{{ $labels.job }} in {{ $labels.namespace }}: new RayJobs, RayServices, RayClusters, scale-ups and deletions have recently been late for {{ $value | humanizeDuration }}. Running clusters keep running. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            runbook: 'First open the operator''s page in the advisor, or run `kubectl kuberay-advisor analyze`: it names the cause of the incident, the objects that wait, and the next step. If writes failed, the message of the API server or webhook is quoted there. After such an outage, objects can wait up to 1000 s for their next retry; the report says how to end that sooner.'
+            runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
+        - alert: KubeRayOperatorDown
+          expr: |-
+            60 * sum_over_time(operator:kuberay_down:bool[30m]) >= 180
+            and operator:kuberay_down:bool == 1
+          for: 0s
+          keep_firing_for: 10m
+          labels:
+            severity: critical
+          annotations:
+            summary: The operator is down, crashes repeatedly, or has no leader.
+            description: '{{ $labels.job }} in {{ $labels.namespace }}: for {{ $value | humanizeDuration }} of the last half hour, no replica answered scrapes and held the lease. RayClusters keep running, but nothing is created, scaled or repaired.'
+            runbook: 'First look at its Pods and its lease: `kubectl --namespace {{ $labels.namespace }} get deployments,pods,leases`. `kubectl kuberay-advisor analyze` quotes why its container exits or its Pod does not start. If a Pod runs and holds the lease, Prometheus cannot reach it: see the error on its page of targets.'
+            runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
     - name: kuberay-advisor.alerts.queue
       interval: 1m
       rules:
@@ -190,11 +308,13 @@ spec:
             and container:kuberay_operator_cpu_used:ratio5m >= 0.8
             )
           for: 10m
+          keep_firing_for: 15m
           labels:
             severity: warning
           annotations:
             summary: All workers are busy and keys wait.
-            description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: at least {{ $value | humanize }} keys wait for a worker, and no other bottleneck was found. Raise --reconcile-concurrency, with the QPS and CPU that it needs.'
+            description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: at least {{ $value | humanize }} keys wait for a worker. Finding workers-saturated: All reconcile workers are busy. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            runbook: The operator's page in the advisor shows where the workers' time goes. If another cause fires too, such as a slow API server, the recommendation already weighs both.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayBacklogGrowing
           expr: |-
@@ -202,20 +322,24 @@ spec:
             >= 5
             and controller:workqueue_growth:rate10m >= 0.05 * controller:workqueue_handed_out:rate5m
           for: 15m
+          keep_firing_for: 15m
           labels:
             severity: warning
           annotations:
             summary: Keys arrive faster than they are reconciled.
-            description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: a new key waits about {{ $value | humanizeDuration }}, and the queue grows. See the other alerts, or the operator''s page in the advisor, for what keeps the workers busy.'
+            description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: a new key waits about {{ $value | humanizeDuration }}, and the queue grows. Finding workers-saturated: All reconcile workers are busy. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            runbook: The page Keys in the advisor shows which namespaces and objects bring the load, and whether it is a burst or lasts.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayQueueStuck
           expr: controller:workqueue_depth:sum >= 1 and controller:workqueue_handed_out:rate5m == 0
           for: 15m
+          keep_firing_for: 15m
           labels:
             severity: critical
           annotations:
             summary: Keys are ready, but no worker takes them.
-            description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanize }} keys are ready and no worker has taken one for 15 minutes. Workers hang in calls without a timeout, or one key occupies all of them. First save the operator''s log, which names the last objects; then delete its Pod, so that it starts again.'
+            description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanize }} keys are ready, and no worker has taken one for 15 minutes. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            runbook: First save the operator's log, whose last lines name the objects that the workers hang on. A restart frees the workers, but only until they reach those objects again.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayOneReconcileTakesLong
           expr: |-
@@ -225,11 +349,13 @@ spec:
             and controller:workqueue_busy_workers:rate5m <= 1.5
             and sum by (cluster, namespace, job, controller) (max_over_time(workqueue_depth{job=~".*kuberay-operator.*"}[5m]) unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info) >= 1
           for: 10m
+          keep_firing_for: 15m
           labels:
             severity: warning
           annotations:
             summary: Single reconciles are slow, and only one worker is busy.
-            description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: a reconcile took {{ $value | humanizeDuration }} while one worker was busy. More workers do not help, since one key takes the time. The advisor''s sidecar names the key.'
+            description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: a reconcile took {{ $value | humanizeDuration }} while one worker was busy. Finding hot-key: One object takes most of the operator''s time. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            runbook: The page Keys in the advisor names the object. Without a sidecar, look for a RayCluster that is being scaled by hundreds of Pods.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayLowPriorityStarved
           expr: |-
@@ -238,11 +364,13 @@ spec:
             and sum by (cluster, namespace, job, controller) (avg_over_time(workqueue_depth{job=~".*kuberay-operator.*",priority="0"}[10m]) unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info)
             >= 1
           for: 10m
+          keep_firing_for: 15m
           labels:
             severity: warning
           annotations:
             summary: Keys of low priority are never reconciled.
-            description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanize }} keys of low priority stay ready, because keys of priority 0 keep arriving. The wait histogram counts them only after they leave the queue.'
+            description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanize }} keys of low priority stay ready, because keys of priority 0 keep arriving. Finding priority-starvation: Low-priority objects are never reconciled. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            runbook: The page Priorities in the advisor shows since when. Do not trust the wait histogram, which counts these keys only after they leave the queue.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
     - name: kuberay-advisor.alerts.client
       interval: 1m
@@ -262,11 +390,13 @@ spec:
             and container:kuberay_operator_cpu_used:ratio5m >= 0.8
             )
           for: 10m
+          keep_firing_for: 15m
           labels:
             severity: warning
           annotations:
             summary: Workers wait for the operator's own rate limiter.
-            description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanizePercentage }} of busy worker time is spent waiting for --qps and --burst. Raise these, not the number of workers.'
+            description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanizePercentage }} of busy worker time is spent waiting for --qps and --burst. Finding client-throttled: The operator''s own rate limit (QPS) delays its requests. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            runbook: Check whether a rollout has changed these flags; the page Changes in the advisor lists them. The dashboard Client and API shows which requests wait.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRaySlowWritesOfUnknownCause
           expr: |-
@@ -282,11 +412,13 @@ spec:
             and on (cluster, namespace, job) sum by (cluster, namespace, job) (increase(controller_runtime_reconcile_errors_total{job=~".*kuberay-operator.*"}[15m]) unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info) >= 5
             )
           for: 10m
+          keep_firing_for: 15m
           labels:
             severity: warning
           annotations:
             summary: Writes are slow, because of the client's rate limiter or the API server.
-            description: '{{ $labels.job }} in {{ $labels.namespace }}: a write takes {{ $value | humanizeDuration }} of worker time. This KubeRay release exposes neither request times nor limiter waits. Compare the rate of created Pods with --qps, or look for throttling lines in the log, before you change a setting.'
+            description: '{{ $labels.job }} in {{ $labels.namespace }}: a write takes {{ $value | humanizeDuration }} of worker time. This KubeRay release exposes neither request times nor limiter waits. Finding insufficient-data: Too little was observed.'
+            runbook: Compare the rate of created Pods with --qps, and look for throttling lines in the operator's log. Either points to the limiter, and otherwise it is the API server.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayAPIServerSlow
           expr: |-
@@ -298,22 +430,26 @@ spec:
             and container:kuberay_operator_cpu_used:ratio5m >= 0.8
             )
           for: 10m
+          keep_firing_for: 15m
           labels:
             severity: warning
           annotations:
             summary: The API server is slow, and workers wait for it.
-            description: '{{ $labels.job }} in {{ $labels.namespace }}: a write takes {{ $value | humanizeDuration }} at the API server, without limiter wait. Check the API server, its webhooks and etcd. Do not raise workers or QPS.'
+            description: '{{ $labels.job }} in {{ $labels.namespace }}: a write takes {{ $value | humanizeDuration }} at the API server, without limiter wait. Finding api-server-slow: The API server is slow or sheds load. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            runbook: Look at the API server's `apiserver_admission_webhook_admission_duration_seconds` and `etcd_request_duration_seconds`, to see whether a webhook or etcd takes the time.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayAPIServerOverloaded
           expr: |-
             operator:rest_client_too_many_requests:ratio5m >= 0.05
             and on (cluster, namespace, job) sum by (cluster, namespace, job) (increase(rest_client_requests_total{job=~".*kuberay-operator.*",code="429"}[10m])) >= 5
           for: 10m
+          keep_firing_for: 15m
           labels:
             severity: warning
           annotations:
             summary: The API server rejects the operator's requests with status 429.
-            description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanizePercentage }} of the responses have status 429, and workers wait before they retry. Check API Priority and Fairness. Do not raise workers or QPS.'
+            description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanizePercentage }} of the responses have status 429, and workers wait before they retry. Finding api-server-slow: The API server is slow or sheds load. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            runbook: The API server's `apiserver_flowcontrol_rejected_requests_total` names the flow schema and priority level that reject them.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayExternalCallsSlow
           expr: |-
@@ -326,22 +462,26 @@ spec:
             and container:kuberay_operator_cpu_used:ratio5m >= 0.8
             )
           for: 10m
+          keep_firing_for: 15m
           labels:
             severity: warning
           annotations:
             summary: Workers wait for slow Ray dashboards.
-            description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanize }} workers are busy with neither requests nor CPU work. They wait for Ray dashboards, which no metric shows. Find the Ray heads that respond slowly.'
+            description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanize }} workers are busy with neither requests nor CPU work. Finding external-call-slow: Reconciles wait for slow external calls. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            runbook: The page Keys in the advisor names the RayJobs and RayServices that occupy the workers. Check whether their head Pods respond.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayReconcilesFail
           expr: |-
             operator:controller_runtime_reconcile_failures:ratio15m >= 0.2
             and on (cluster, namespace, job) sum by (cluster, namespace, job) (increase(controller_runtime_reconcile_errors_total{job=~".*kuberay-operator.*"}[15m]) unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info) >= 5
           for: 10m
+          keep_firing_for: 15m
           labels:
             severity: warning
           annotations:
             summary: Reconciles fail and are retried.
-            description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanizePercentage }} of the reconciles fail, not counting conflicts. No gauge counts keys that wait for a retry. Look for the most frequent error in the log: a quota, a webhook, a missing permission.'
+            description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanizePercentage }} of the reconciles fail, not counting conflicts. Finding error-retries: Reconciles fail and are retried. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            runbook: '`kubectl kuberay-advisor analyze` groups the errors by reason, such as a quota, a webhook or a missing permission, and says whose each one is.'
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayErrorStorm
           expr: |-
@@ -349,22 +489,26 @@ spec:
             and on (cluster, namespace, job) sum by (cluster, namespace, job) (increase(controller_runtime_reconcile_errors_total{job=~".*kuberay-operator.*"}[15m]) unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info) >= 5
             unless on (cluster, namespace, job) sum by (cluster, namespace, job) (increase(controller_runtime_reconcile_total{job=~".*kuberay-operator.*",result!="error"}[10m]) unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info) > 0
           for: 10m
+          keep_firing_for: 15m
           labels:
             severity: critical
           annotations:
             summary: Every reconcile fails.
-            description: '{{ $labels.job }} in {{ $labels.namespace }}: for ten minutes no reconcile has succeeded. First find the most frequent error in the log, and fix its cause: a permission, a webhook, the API server.'
+            description: '{{ $labels.job }} in {{ $labels.namespace }}: for ten minutes no reconcile has succeeded. Finding error-retries: Reconciles fail and are retried. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            runbook: First find the most frequent error in the operator's log. What fails every object is usually a permission, a webhook or the API server.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayWriteConflicts
           expr: |-
             operator:rest_client_conflicts:ratio15m >= 0.1
             and on (cluster, namespace, job) sum by (cluster, namespace, job) (increase(rest_client_requests_total{job=~".*kuberay-operator.*",code="409",method=~"PUT|PATCH"}[15m])) >= 5
           for: 10m
+          keep_firing_for: 15m
           labels:
             severity: warning
           annotations:
             summary: Updates fail because the object has changed.
-            description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanizePercentage }} of its updates conflict, and their reconciles run again. Either the operator reads its own stale cache, or another client writes; the advisor''s sidecar names it.'
+            description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanizePercentage }} of its updates conflict, and their reconciles run again. Finding write-conflicts: Updates are refused because the object changed. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            runbook: The page Keys in the advisor names the other client that writes to these objects. If there is none, the operator reads its own stale cache.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayClustersNotProvisioned
           expr: |-
@@ -376,10 +520,11 @@ spec:
             unless on (cluster, job) sum by (cluster, job) (increase(controller_runtime_reconcile_errors_total{job=~".*kuberay-operator.*"}[15m]) unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info) >= 5
           for: 5m
           labels:
-            severity: warning
+            severity: info
           annotations:
             summary: RayClusters are not ready although the operator is idle.
-            description: '{{ $labels.job }}: {{ $value }} RayClusters have not become ready within 15 minutes, and the operator is idle without errors. Their Pods wait for nodes, images or quota, or do not exist.'
+            description: '{{ $labels.job }}: {{ $value }} RayClusters have not become ready within 15 minutes, and the operator is idle without errors. They may only be suspended. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            runbook: '`kubectl kuberay-advisor why --namespace NAMESPACE` says of each object whether it is suspended, queued or held up.'
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
     - name: kuberay-advisor.alerts.process
       interval: 1m
@@ -390,31 +535,37 @@ spec:
             and container:kuberay_operator_cpu_used:ratio5m >= 0.8
             and on (cluster, namespace) operator:workqueue_busy_workers:rate5m >= 0.5
           for: 5m
+          keep_firing_for: 15m
           labels:
             severity: warning
           annotations:
             summary: The CPU limit throttles the operator.
-            description: '{{ $labels.pod }} in {{ $labels.namespace }}: throttled in {{ $value | humanizePercentage }} of the CPU periods while it uses its whole limit. This makes all reconciles and requests slow. Raise or remove the CPU limit first.'
+            description: '{{ $labels.pod }} in {{ $labels.namespace }}: throttled in {{ $value | humanizePercentage }} of the CPU periods while it uses its whole limit. Finding cpu-limited: The CPU limit throttles the operator. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            runbook: Look at this cause before others, since it also makes requests and reconciles look slow. `kubectl --namespace {{ $labels.namespace }} describe pod {{ $labels.pod }}` shows the limit.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayOperatorMemoryNearLimit
           expr: container:kuberay_operator_memory_used:ratio >= 0.9
           for: 15m
+          keep_firing_for: 15m
           labels:
             severity: warning
           annotations:
             summary: The operator is close to its memory limit.
-            description: '{{ $labels.pod }} in {{ $labels.namespace }}: its working set is {{ $value | humanizePercentage }} of the memory limit. If it is killed, it lists and reconciles all objects again. Raise the limit.'
+            description: '{{ $labels.pod }} in {{ $labels.namespace }}: its working set is {{ $value | humanizePercentage }} of the memory limit. Finding memory-limited: The operator runs into its memory limit. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            runbook: Check whether it grows with the number of Pods and Ray objects, finished RayJobs included, or grows by itself.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayOperatorOOMKilled
           expr: |-
             sum by (cluster, namespace, pod, container) (increase(kube_pod_container_status_restarts_total{container="kuberay-operator"}[1h])) > 0
             and on (cluster, namespace, pod, container) max by (cluster, namespace, pod, container) (kube_pod_container_status_last_terminated_reason{container="kuberay-operator",reason="OOMKilled"}) == 1
           for: 1m
+          keep_firing_for: 15m
           labels:
             severity: critical
           annotations:
             summary: The operator was killed because of its memory limit.
-            description: '{{ $labels.pod }} in {{ $labels.namespace }}: restarted {{ $value | humanize }} times within an hour, the last time because it exceeded its memory limit. First raise the limit: the next start needs as much.'
+            description: '{{ $labels.pod }} in {{ $labels.namespace }}: restarted {{ $value | humanize }} times within an hour, the last time because it exceeded its memory limit. Finding memory-limited: The operator runs into its memory limit. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            runbook: 'First check whether it runs now: `kubectl --namespace {{ $labels.namespace }} get pod {{ $labels.pod }}`. The next start needs as much memory, since it lists all objects again.'
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayOperatorRestarted
           expr: sum by (cluster, namespace, job) (changes(process_start_time_seconds{job=~".*kuberay-operator.*"}[15m])) > 0
@@ -423,83 +574,81 @@ spec:
             severity: info
           annotations:
             summary: The operator restarted.
-            description: '{{ $labels.job }} in {{ $labels.namespace }}: its process started within the last 15 minutes. It then reconciles each object once, from KubeRay 1.7 on at low priority, so a long but shrinking queue is normal.'
+            description: '{{ $labels.job }} in {{ $labels.namespace }}: its process started within the last 15 minutes. Finding resync-load: The initial list is being processed. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            runbook: A long but shrinking queue is normal now. If this was no rollout, `kubectl --namespace {{ $labels.namespace }} describe pods` shows why the container exited.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayOperatorRestartsOften
           expr: sum by (cluster, namespace, job) (changes(process_start_time_seconds{job=~".*kuberay-operator.*"}[1h])) >= 3
           for: 1m
+          keep_firing_for: 15m
           labels:
             severity: warning
           annotations:
             summary: The operator restarts repeatedly.
-            description: '{{ $labels.job }} in {{ $labels.namespace }}: started {{ $value }} times within an hour. Possible causes are a slow /metrics (its probes have a timeout of 1 s), a lost lease, and the memory limit.'
+            description: '{{ $labels.job }} in {{ $labels.namespace }}: started {{ $value }} times within an hour. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            runbook: '`kubectl --namespace {{ $labels.namespace }} describe pods` shows the last exit. Usual reasons are the memory limit, a lost lease, and a slow /metrics, whose probes have a timeout of 1 s.'
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
     - name: kuberay-advisor.alerts.leader
       interval: 1m
       rules:
-        - alert: KubeRayOperatorDown
-          expr: |-
-            max by (cluster, namespace, job) (up{job=~".*kuberay-operator.*"}) == 0
-            or (
-            group by (cluster, namespace, job) (present_over_time(up{job=~".*kuberay-operator.*"}[6h]))
-            unless group by (cluster, namespace, job) (up{job=~".*kuberay-operator.*"})
-            unless on (cluster, namespace) group by (cluster, namespace) (up{job=~".*kuberay-operator.*"})
-            )
-          for: 5m
-          labels:
-            severity: critical
-          annotations:
-            summary: The operator is down or not responding.
-            description: '{{ $labels.job }} in {{ $labels.namespace }}: for five minutes no replica has answered a scrape, or there is none. RayClusters keep running, but nothing is created, scaled or repaired. First look at its Pods: `kubectl --namespace {{ $labels.namespace }} get deployments,pods`, then at the events and the log of the one that should run.'
-            runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayOperatorAbsent
           expr: |-
             group by (cluster, namespace, job) (present_over_time(up{job=~".*kuberay-operator.*"}[6h]))
             unless group by (cluster, namespace, job) (up{job=~".*kuberay-operator.*"})
           for: 10m
+          keep_firing_for: 15m
           labels:
             severity: warning
           annotations:
             summary: An operator is no longer scraped.
-            description: '{{ $labels.job }} in {{ $labels.namespace }}: it was a target within the last six hours but has disappeared. It was removed, or no ServiceMonitor selects it. Without its metrics no other alert can fire.'
+            description: '{{ $labels.job }} in {{ $labels.namespace }}: it was a target within the last six hours but has disappeared. Finding metrics-missing: Series are missing.'
+            runbook: Check whether it was removed or renamed, or whether a ServiceMonitor no longer selects it. The alert ends six hours after the last scrape.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayNoOperatorScraped
           expr: absent(present_over_time(up{job=~".*kuberay-operator.*"}[6h]))
           for: 10m
+          keep_firing_for: 15m
           labels:
             severity: warning
           annotations:
             summary: No KubeRay operator is scraped.
-            description: No target has a job that matches KubeRay operators. Install a ServiceMonitor, or set the job in the rules. Until then no other alert can fire.
+            description: 'No target has a job that matches KubeRay operators, so no alert about one can fire. Finding metrics-missing: Series are missing.'
+            runbook: Look for the operator on Prometheus' page of targets. If it is missing, no ServiceMonitor selects it. If its job has another name, set the chart's prometheusRule.operatorJob.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayOperatorMetricsMissing
           expr: |-
             max by (cluster, namespace, job) (leader_election_master_status{job=~".*kuberay-operator.*"}) == 1
             unless on (cluster, namespace, job) controller:controller_runtime_workers:max
           for: 10m
+          keep_firing_for: 15m
           labels:
             severity: warning
           annotations:
             summary: The leading operator has no controller metrics.
-            description: '{{ $labels.job }} in {{ $labels.namespace }}: it leads, but controller_runtime_max_concurrent_reconciles is missing. Relabelling drops it, or its controllers have not started. Alerts on its queue cannot fire.'
+            description: '{{ $labels.job }} in {{ $labels.namespace }}: it leads, but controller_runtime_max_concurrent_reconciles is missing, so alerts on its queue cannot fire. Finding metrics-missing: Series are missing.'
+            runbook: Read the operator's /metrics. If the series is there, metric relabelling drops it. If not, the log says why its controllers have not started.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayNoLeader
           expr: max by (cluster, namespace, job) (leader_election_master_status{job=~".*kuberay-operator.*"}) == 0
           for: 5m
+          keep_firing_for: 15m
           labels:
             severity: critical
           annotations:
             summary: No scraped replica of the operator is the leader.
-            description: '{{ $labels.job }} in {{ $labels.namespace }}: all scraped replicas are standbys. Nothing is reconciled, or the leader is not scraped. First see who holds the lease: `kubectl --namespace {{ $labels.namespace }} get leases`. If that Pod is gone or hangs, delete it.'
+            description: '{{ $labels.job }} in {{ $labels.namespace }}: all scraped replicas are standbys. Nothing is reconciled, or the leader is not scraped. Finding not-leader: The scraped replica is a standby. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            runbook: 'First see who holds the lease: `kubectl --namespace {{ $labels.namespace }} get leases`. If that Pod hangs, delete it; if it works, Prometheus does not scrape it.'
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayLeaderFlapping
           expr: sum by (cluster, namespace, job) (changes(leader_election_master_status{job=~".*kuberay-operator.*"}[1h])) >= 4
           for: 1m
+          keep_firing_for: 15m
           labels:
             severity: warning
           annotations:
             summary: The leader changes repeatedly.
-            description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value }} changes within an hour. Each lost lease restarts the process, which lists all objects again. The API server is slow or not reachable, or the operator lacks CPU to renew its lease.'
+            description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value }} changes of the leader''s status within an hour. Finding not-leader: The scraped replica is a standby. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            runbook: 'The last lines of the former leader''s log say why it could not renew its lease: a slow or unreachable API server, or too little CPU.'
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
     - name: kuberay-advisor.alerts.keys
       interval: 1m
@@ -507,32 +656,43 @@ spec:
         - alert: KubeRayHotKey
           expr: max by (cluster, namespace, job, controller, object_namespace, object_name, writer) (kuberay_advisor_hot_key) == 1
           for: 10m
+          keep_firing_for: 15m
           labels:
             severity: warning
           annotations:
             summary: One object keeps a worker of the operator busy.
-            description: '{{ $labels.controller }}: {{ $labels.object_namespace }}/{{ $labels.object_name }} keeps a worker busy{{ if $labels.writer }}; most writes to it come from {{ $labels.writer }}{{ end }}. More workers do not help. Find out why it is reconciled so often or takes so long.'
+            description: '{{ $labels.controller }}: {{ $labels.object_namespace }}/{{ $labels.object_name }} keeps a worker busy{{ if $labels.writer }}; most writes to it come from {{ $labels.writer }}{{ end }}. Finding hot-key: One object takes most of the operator''s time. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            runbook: The page Keys in the advisor shows whether its reconciles are frequent or long, and who writes to it.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayLowPriorityWaits
           expr: max by (cluster, namespace, job, controller, priority) (kuberay_advisor_oldest_ready_age_seconds{priority=~"-.+"}) >= 300
           for: 10m
+          keep_firing_for: 15m
           labels:
             severity: warning
           annotations:
             summary: A key of low priority has waited for more than a resync period.
-            description: '{{ $labels.controller }}: the oldest key of priority {{ $labels.priority }} has been ready for {{ $value | humanizeDuration }}. The operator''s own metrics show its wait only after it leaves the queue.'
+            description: '{{ $labels.controller }}: the oldest key of priority {{ $labels.priority }} has been ready for {{ $value | humanizeDuration }}. Finding priority-starvation: Low-priority objects are never reconciled. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            runbook: The page Priorities in the advisor shows how many keys wait, and what overtakes them.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayExpectationBlocked
           expr: sum by (cluster, namespace, job, controller, reason) (kuberay_advisor_expectation_blocked_keys) >= 1
           for: 10m
+          keep_firing_for: 15m
           labels:
             severity: warning
           annotations:
             summary: RayClusters are not scaled, because the operator waits for Pods.
-            description: '{{ $labels.controller }}: {{ $value }} RayClusters are skipped ({{ $labels.reason }}) while the operator looks idle and healthy. Find Pods that stay Terminating or were never created.'
+            description: '{{ $labels.controller }}: {{ $value }} RayClusters are skipped ({{ $labels.reason }}) while the operator looks idle and healthy. Finding cache-lag: Worker groups are skipped until the operator''s cache catches up. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            runbook: Look for Pods that stay Terminating or were never created. `kubectl kuberay-advisor analyze` names the RayClusters.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayObjectsBlocked
-          expr: max by (cluster, namespace, job, kind, reason) (kuberay_advisor_blocked_objects{reason!="queued"}) >= 1
+          expr: |-
+            max by (cluster, namespace, job, kind, reason) (
+              kuberay_advisor_blocked_objects{kind="Operator"}
+              or kuberay_advisor_blocked_objects{reason!="queued"}
+                unless on (cluster, reason) kuberay_advisor_namespace_blocked_objects >= 1
+            ) >= 1
           for: 10m
           labels:
             severity: warning
@@ -573,6 +733,7 @@ spec:
               {{- else if eq $labels.reason "autoscaler-fails" }}Ray's autoscaler fails, so it neither adds nor removes workers. Correct what the error names, or restart the autoscaler's container.
               {{- else if eq $labels.reason "other" }}An error of no known kind is reported. The message was not understood, so no fix is known; the command shows what else is stated.
               {{- end }}
+            runbook: The annotation next_step has the usual fix for this reason. While the advisor's service reports a reason of Ray objects, KubeRayNamespaceObjectsBlocked fires instead.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayNamespaceObjectsBlocked
           expr: |-
@@ -584,7 +745,8 @@ spec:
             severity: warning
           annotations:
             summary: Ray objects of a namespace are held up for a reason that Kubernetes states.
-            description: 'Ray objects held up in {{ $labels.namespace }}: {{ $value }}; reason: {{ $labels.reason }}; owner: {{ $labels.owner }}. `kubectl kuberay-advisor why --namespace {{ $labels.namespace }}` shows each with its message and its fix.'
+            description: 'Ray objects held up in {{ $labels.namespace }}: {{ $value }}; reason: {{ $labels.reason }}; owner: {{ $labels.owner }}.'
+            runbook: '`kubectl kuberay-advisor why --namespace {{ $labels.namespace }}` shows each object with its message and its fix. With the owner workload, the fix is that of the namespace''s team.'
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRaySpecNotHandled
           expr: max by (cluster, namespace, job, controller) (kuberay_advisor_generation_lag_seconds) >= 600
@@ -594,6 +756,7 @@ spec:
           annotations:
             summary: A changed spec has not been reconciled.
             description: '{{ $labels.controller }}: the oldest changed spec has waited for {{ $value | humanizeDuration }}, twice the operator''s longest interval between reconciles.'
+            runbook: Compare metadata.generation and status.observedGeneration of the Ray objects to find it. `kubectl kuberay-advisor why` says what it waits for.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayOperatorDelaysStarts
           expr: |-
@@ -605,19 +768,26 @@ spec:
             severity: warning
           annotations:
             summary: The operator itself delays the start of RayClusters.
-            description: 'New RayClusters waited {{ $value | humanizeDuration }} for the operator in {{ $labels.namespace }}: its queue, the creation of Pods and the last status write. The advisor''s report names the cause.'
+            description: 'New RayClusters waited {{ $value | humanizeDuration }} for the operator in {{ $labels.namespace }}: its queue, the creation of Pods and the last status write.'
+            runbook: The operator's page in the advisor shows the phases of a start, and names the cause.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
     - name: kuberay-advisor.alerts.advisor
       interval: 1m
       rules:
         - alert: KubeRayAdvisorDown
-          expr: max by (cluster, namespace, job) (up{job=~".*kuberay-advisor.*"}) == 0
+          expr: |-
+            max by (cluster, namespace, job) (up{job=~".*kuberay-advisor.*"}) == 0
+            or (
+            group by (cluster, namespace, job) (present_over_time(up{job=~".*kuberay-advisor.*"}[6h]))
+            unless group by (cluster, namespace, job) (up{job=~".*kuberay-advisor.*"})
+            )
           for: 10m
           labels:
             severity: warning
           annotations:
             summary: All scrapes of the advisor fail.
-            description: '{{ $labels.job }} in {{ $labels.namespace }} is down. The operator is not affected.'
+            description: '{{ $labels.job }} in {{ $labels.namespace }} does not answer, or is no longer a target. The operator is not affected.'
+            runbook: 'Look at its Pods: `kubectl --namespace {{ $labels.namespace }} get pods`. If you have removed it, the alert ends six hours after the last scrape.'
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayAdvisorAnalysisFails
           expr: max by (cluster, namespace, job, operator, source) (kuberay_advisor_analysis_failures_in_a_row) >= 3
@@ -626,7 +796,8 @@ spec:
             severity: warning
           annotations:
             summary: The advisor cannot analyse an operator.
-            description: '{{ $labels.operator }}: the last {{ $value }} analyses from {{ $labels.source }} failed. The operator''s page and the service''s log have the error. The last report stays available.'
+            description: '{{ $labels.operator }}: the last {{ $value }} analyses from {{ $labels.source }} failed. The last report stays available.'
+            runbook: The page Data in the advisor and the service's log have the error of the analysis.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayAdvisorScrapeFails
           expr: max by (cluster, namespace, job, operator, url) (kuberay_advisor_scrape_failures_in_a_row) >= 3
@@ -635,7 +806,22 @@ spec:
             severity: warning
           annotations:
             summary: The advisor gets no data from an operator.
-            description: '{{ $labels.operator }}: the last {{ $value }} scrapes of {{ $labels.url }} failed. The operator''s current state is unknown. Its page and the service''s log have the error.'
+            description: '{{ $labels.operator }}: the last {{ $value }} scrapes of {{ $labels.url }} failed. The operator''s current state is unknown.'
+            runbook: The page Data in the advisor has the error of the scrape. Check that the target runs, and that no NetworkPolicy keeps the service from it.
+            runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
+        - alert: KubeRayAdvisorBlind
+          expr: |-
+            max by (cluster, namespace, job, operator) (kuberay_advisor_operator_state{state="unknown"}) == 1
+            unless on (cluster, namespace, job, operator) (
+              kuberay_advisor_analysis_failures_in_a_row >= 3 or kuberay_advisor_scrape_failures_in_a_row >= 3
+            )
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: The advisor does not know an operator's state.
+            description: '{{ $labels.operator }}: the advisor has no report or only old data, so it notices no incident.'
+            runbook: The page Data in the advisor shows how old the data of each source are. Check that the source still receives the operator's metrics.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayAdvisorReportOld
           expr: time() - max by (cluster, namespace, job, operator) (kuberay_advisor_analysis_last_success_timestamp_seconds) >= 7200
@@ -645,6 +831,7 @@ spec:
           annotations:
             summary: The advisor's last report on an operator is old.
             description: '{{ $labels.operator }}: the last analysis was {{ $value | humanizeDuration }} ago. Its page and metrics show the state at that time.'
+            runbook: The page Data in the advisor shows when the next analysis is due, and why the last ones gave no report.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRaySidecarBehind
           expr: max by (cluster, namespace, job) (kuberay_advisor_sidecar_log_lag_seconds) >= 60
@@ -653,7 +840,8 @@ spec:
             severity: info
           annotations:
             summary: The sidecar is falling behind the operator's log.
-            description: '{{ $labels.job }} in {{ $labels.namespace }} is {{ $value | humanizeDuration }} behind, because its CPU budget is too small for this log. Its metrics about keys are delayed but complete.'
+            description: '{{ $labels.job }} in {{ $labels.namespace }} is {{ $value | humanizeDuration }} behind. Its metrics about keys are delayed but complete.'
+            runbook: Its CPU budget is too small for this log. Check the operator's log level, and the sidecar's --cpu-budget.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRaySidecarPartFails
           expr: sum by (cluster, namespace, job, component) (increase(kuberay_advisor_sidecar_component_failures_total[1h])) >= 3
@@ -662,7 +850,8 @@ spec:
             severity: warning
           annotations:
             summary: A component of the sidecar fails repeatedly.
-            description: '{{ $labels.component }} of {{ $labels.job }} in {{ $labels.namespace }} failed {{ $value | humanize }} times within an hour. The sidecar''s log has the error; usually a permission is missing.'
+            description: '{{ $labels.component }} of {{ $labels.job }} in {{ $labels.namespace }} failed {{ $value | humanize }} times within an hour.'
+            runbook: The sidecar's log has the error; usually a permission is missing.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
     - name: kuberay-advisor.alerts.advice
       interval: 1m
@@ -674,14 +863,17 @@ spec:
             severity: info
           annotations:
             summary: Advice has been open for three days.
-            description: '{{ $labels.operator }}: the advisor has recommended changing {{ $labels.setting }} for three days. The operator''s page has the patch and its expected effect. Silence this alert if you decided against it.'
+            description: '{{ $labels.operator }}: the advisor has recommended changing {{ $labels.setting }} for three days.'
+            runbook: The operator's page in the advisor has the patch and its expected effect. Silence this alert if you decided against it.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayAdvisorFinding
           expr: max by (cluster, namespace, job, operator, code) (kuberay_advisor_finding{code=~"contention|metrics-misread|queue-limiter-bound|queue-not-served|setting-not-applied",severity=~"critical|warning"}) == 1
           for: 30m
+          keep_firing_for: 15m
           labels:
             severity: warning
           annotations:
             summary: The advisor has an ongoing finding that no single metric shows.
-            description: '{{ $labels.operator }}: {{ $labels.code }}. `kuberay-advisor explain {{ $labels.code }}` and the operator''s page say what it means and what to do.'
+            description: '{{ $labels.operator }}: {{ $labels.code }}. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            runbook: '`kuberay-advisor explain {{ $labels.code }}` says what it means, and the operator''s page in the advisor has the evidence.'
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html

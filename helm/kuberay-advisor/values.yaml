@@ -74,7 +74,8 @@ serve:
   # How often the service stores the watcher's or sidecar's metrics by key and priority; 1s to 10m.
   sidecarInterval: 15s
   # Tables of the service's TOML configuration (objective, schedule, store, whatif, notify, login, defaults), and a list of additional
-  # operators; see docs/service.md. The watcher gets the same objective. The chart sets listen and store.path, and rejects them here.
+  # operators; see docs/service.md. The watcher and the alerts get the same objective. The chart sets listen and store.path, and rejects
+  # them here.
   config: {}
 
   # A Prometheus, Thanos, Mimir or VictoriaMetrics to read from, in addition to the watcher or instead of it.
@@ -645,14 +646,16 @@ prometheusRule:
   annotations: {}
   # Evaluation interval.
   interval: 1m
+  # Whether alerts use keep_firing_for, so that they do not flap. Prometheus before 2.42 rejects it.
+  keepFiring: true
   # Regular expression that matches the scrape jobs of operators.
   operatorJob: .*kuberay-operator.*
   # Name of the operator's container.
   operatorContainer: kuberay-operator
   # Regular expression that matches the scrape jobs of the advisor's service and sidecar; derived from the release's name if empty.
   advisorJob: ""
-  # Base URL of the pages in docs/, for runbook_url. Defaults to the service's pages if it has an Ingress or HTTPRoute, otherwise to
-  # KubeRay's guide.
+  # Base URL of the pages in docs/, for runbook_url. Defaults to the service's pages: at its Ingress or HTTPRoute, otherwise at its
+  # address in the cluster.
   runbooks: ""
   # Names of alerts to omit.
   disabledAlerts: []

@@ -18,11 +18,19 @@ from scripts.chart.schema import schema
 from scripts.rules import ALERT_GROUPS, ALERTS, RECORDING_GROUPS
 from scripts.rules.recording import FORMER_NAMES
 from scripts.rules.rendering import GUIDE, Settings, dump, plain
+from scripts.rules.symptoms import OF_NAMESPACE
 from scripts.writing import write_files
 
 _ROOT: Final = Path(__file__).resolve().parents[2]
 _PLACEHOLDERS: Final = Settings(
-    job="@OPERATOR_JOB@", container="@OPERATOR_CONTAINER@", advisor_job="@ADVISOR_JOB@", runbooks="@RUNBOOKS@"
+    job="@OPERATOR_JOB@",
+    container="@OPERATOR_CONTAINER@",
+    advisor_job="@ADVISOR_JOB@",
+    runbooks="@RUNBOOKS@",
+    delay_seconds="@DELAY@",
+    seconds_per_pod="@PER_POD@",
+    ratio="@RATIO@",
+    interval_seconds="@INTERVAL@",
 )
 _HEAD: Final = "# Written by `make chart` from scripts/rules; change those. The template replaces each @NAME@.\n"
 _PLACE: Final = re.compile(r"(<!-- values -->\n).*(?=<!-- end of values -->)", re.DOTALL)
@@ -45,8 +53,15 @@ def _rules() -> str:
     interval = f"    interval: {_PLACEHOLDERS.interval}\n"
     assert body.count(interval) == len(groups)
     severities = {name: alert.essential.value for name, alert in ALERTS.items() if alert.essential is not None}
-    essential = {"guide": GUIDE, "essential": severities, "onlyInAll": [FORMER_NAMES]}
-    return _HEAD + dump(essential) + body.replace(interval, "")
+    usual = Settings()
+    head = {
+        "guide": GUIDE,
+        "essential": severities,
+        "onlyInAll": [FORMER_NAMES],
+        "ofNamespace": list(OF_NAMESPACE),
+        "objective": {"delay": f"{usual.delay_seconds}s", "seconds_per_pod": usual.seconds_per_pod, "ratio": usual.ratio},
+    }
+    return _HEAD + dump(head) + body.replace(interval, "")
 
 
 def main(arguments: Sequence[str] | None = None) -> int:

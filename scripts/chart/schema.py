@@ -376,6 +376,7 @@ def _rules() -> Shape:
         additionalLabels=TEXT_MAP,
         annotations=TEXT_MAP,
         interval=text(r"^([0-9]+(ms|s|m|h|d|w|y))+$"),
+        keepFiring=BOOLEAN,
         operatorJob=_MATCHER_TEXT,
         operatorContainer=_MATCHER_TEXT,
         advisorJob=text(r'^[^"\\\n]*$'),

@@ -5,11 +5,16 @@ from types import MappingProxyType
 from typing import Final
 
 from advisor.model.finding import FindingCode
-from scripts.rules import advisor_alerts, operator_alerts, process_alerts, recording
+from scripts.rules import advisor_alerts, operator_alerts, process_alerts, recording, symptoms
 from scripts.rules.model import Alert, Group
 
 RECORDING_GROUPS: Final[tuple[Group, ...]] = recording.GROUPS
-ALERT_GROUPS: Final[tuple[Group, ...]] = (*operator_alerts.GROUPS, *process_alerts.GROUPS, *advisor_alerts.GROUPS)
+ALERT_GROUPS: Final[tuple[Group, ...]] = (
+    symptoms.GROUP,
+    *operator_alerts.GROUPS,
+    *process_alerts.GROUPS,
+    *advisor_alerts.GROUPS,
+)
 ALERTS: Final[Mapping[str, Alert]] = MappingProxyType(
     {rule.name: rule for group in ALERT_GROUPS for rule in group.rules if isinstance(rule, Alert)}
 )

@@ -5,6 +5,7 @@ import sys
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+from advisor.sources.text.log_time import parse_duration
 from scripts.rules import ALERT_GROUPS, RECORDING_GROUPS
 from scripts.rules.rendering import Settings, example, manifest, plain
 from scripts.writing import write_files
@@ -33,6 +34,10 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument("--interval", default=usual.interval, help="from one evaluation to the next")
     parser.add_argument("--scale", type=float, default=usual.scale, help="so many seconds become one, for short runs")
     parser.add_argument("--classic-histograms", action="store_true", help="for stores without histogram_sum")
+    parser.add_argument("--no-keep-firing", action="store_true", help="for Prometheus before 2.42; alerts can flap")
+    parser.add_argument("--objective-delay", type=parse_duration, default=usual.delay_seconds + "s", help="such as 30s")
+    parser.add_argument("--objective-per-pod", type=float, default=usual.seconds_per_pod, help="seconds for each Pod")
+    parser.add_argument("--objective-ratio", type=float, default=usual.ratio, help="share that has to be in time")
     options = parser.parse_args(arguments)
     settings = Settings(
         options.job,
@@ -42,6 +47,10 @@ def main(arguments: Sequence[str] | None = None) -> int:
         options.interval,
         options.scale,
         reads_native=not options.classic_histograms,
+        keeps_firing=not options.no_keep_firing,
+        delay_seconds=f"{options.objective_delay:g}",
+        seconds_per_pod=f"{options.objective_per_pod:g}",
+        ratio=f"{options.objective_ratio:g}",
     )
     stale = write_files(files(settings), options.out, check=options.check)
     for name in stale:

@@ -9,7 +9,7 @@ from advisor.model.start import OPERATOR_PHASES
 from advisor.reasons.kinds import PAGES
 from scripts.rules import operator_alerts, process_alerts
 from scripts.rules.model import WHO, Alert, Group
-from scripts.rules.recording import CONTROLLER, LIMITS, OPERATOR
+from scripts.rules.recording import CONTROLLER, LIMITS, OPERATOR, select_gone
 
 _SERVICE: Final = "cluster, namespace, job, operator"
 
@@ -22,8 +22,11 @@ _KEYS: Final = (
         summary="One object keeps a worker of the operator busy.",
         description=(
             "{{ $labels.controller }}: {{ $labels.object_namespace }}/{{ $labels.object_name }} keeps a worker "
-            "busy{{ if $labels.writer }}; most writes to it come from {{ $labels.writer }}{{ end }}. More workers "
-            "do not help. Find out why it is reconciled so often or takes so long."
+            "busy{{ if $labels.writer }}; most writes to it come from {{ $labels.writer }}{{ end }}."
+        ),
+        runbook=(
+            "The page Keys in the advisor shows whether its reconciles are frequent or long, and who writes to "
+            "it."
         ),
         labels=("cluster", "namespace", "job", "controller", "object_namespace", "object_name", "writer"),
         findings=(FindingCode.HOT_KEY,),
@@ -41,10 +44,10 @@ _KEYS: Final = (
         severity=Severity.WARNING,
         summary="A key of low priority has waited for more than a resync period.",
         description=(
-            "{{ $labels.controller }}: the oldest key of priority {{ $labels.priority }} has been ready for "
-            "{{ $value | humanizeDuration }}. The operator's own metrics show its wait only after it leaves the "
-            "queue."
+            "{{ $labels.controller }}: the oldest key of priority {{ $labels.priority }} has been ready for {{ "
+            "$value | humanizeDuration }}."
         ),
+        runbook="The page Priorities in the advisor shows how many keys wait, and what overtakes them.",
         labels=("cluster", "namespace", "job", "controller", "priority"),
         findings=(FindingCode.PRIORITY_STARVATION,),
         need="sidecar",
@@ -58,7 +61,11 @@ _KEYS: Final = (
         summary="RayClusters are not scaled, because the operator waits for Pods.",
         description=(
             "{{ $labels.controller }}: {{ $value }} RayClusters are skipped ({{ $labels.reason }}) while the "
-            "operator looks idle and healthy. Find Pods that stay Terminating or were never created."
+            "operator looks idle and healthy."
+        ),
+        runbook=(
+            "Look for Pods that stay Terminating or were never created. `kubectl kuberay-advisor analyze` names "
+            "the RayClusters."
         ),
         labels=("cluster", "namespace", "job", "controller", "reason"),
         findings=(FindingCode.CACHE_LAG,),
@@ -68,7 +75,12 @@ _KEYS: Final = (
         name="KubeRayObjectsBlocked",
         # Waiting in Kueue's queue is intended. Each replica of the operator has a sidecar, and all see every object.
         expr=(
-            f'max by ({OPERATOR}, kind, reason) (kuberay_advisor_blocked_objects{{reason!="{ReasonKind.QUEUED}"}}) >= 1'
+            f"max by ({OPERATOR}, kind, reason) (\n"
+            f'  kuberay_advisor_blocked_objects{{kind="{OPERATOR_KIND}"}}\n'
+            f'  or kuberay_advisor_blocked_objects{{reason!="{ReasonKind.QUEUED}"}}\n'
+            # The service knows namespace and owner, so its alert reaches those who can fix the reason.
+            "    unless on (cluster, reason) kuberay_advisor_namespace_blocked_objects >= 1\n"
+            ") >= 1"
         ),
         hold="10m",
         severity=Severity.WARNING,
@@ -78,6 +90,10 @@ _KEYS: Final = (
             "{{ $labels.kind }}s held up: {{ $value }}{{ end }}; reason: {{ $labels.reason }}. "
             "`kubectl kuberay-advisor analyze` and the operator's page in the service show the objects, the message "
             "and the command to run next."
+        ),
+        runbook=(
+            "The annotation next_step has the usual fix for this reason. While the advisor's service reports a "
+            "reason of Ray objects, KubeRayNamespaceObjectsBlocked fires instead."
         ),
         labels=("cluster", "namespace", "job", "kind", "reason"),
         need="sidecar",
@@ -101,11 +117,15 @@ _KEYS: Final = (
         summary="Ray objects of a namespace are held up for a reason that Kubernetes states.",
         description=(
             "Ray objects held up in {{ $labels.namespace }}: {{ $value }}; reason: {{ $labels.reason }}; owner: "
-            "{{ $labels.owner }}. `kubectl kuberay-advisor why --namespace {{ $labels.namespace }}` shows each with "
-            "its message and its fix."
+            "{{ $labels.owner }}."
+        ),
+        runbook=(
+            "`kubectl kuberay-advisor why --namespace {{ $labels.namespace }}` shows each object with its message"
+            " and its fix. With the owner workload, the fix is that of the namespace's team."
         ),
         labels=("cluster", "namespace", "job", "operator", "reason", "owner"),
         need="service",
+        essential=Severity.WARNING,
     ),
     Alert(
         name="KubeRaySpecNotHandled",
@@ -116,6 +136,10 @@ _KEYS: Final = (
         description=(
             "{{ $labels.controller }}: the oldest changed spec has waited for {{ $value | humanizeDuration }}, "
             "twice the operator's longest interval between reconciles."
+        ),
+        runbook=(
+            "Compare metadata.generation and status.observedGeneration of the Ray objects to find it. `kubectl "
+            "kuberay-advisor why` says what it waits for."
         ),
         labels=("cluster", "namespace", "job", "controller"),
         need="sidecar",
@@ -142,8 +166,9 @@ _KEYS: Final = (
         summary="The operator itself delays the start of RayClusters.",
         description=(
             "New RayClusters waited {{ $value | humanizeDuration }} for the operator in {{ $labels.namespace }}: "
-            "its queue, the creation of Pods and the last status write. The advisor's report names the cause."
+            "its queue, the creation of Pods and the last status write."
         ),
+        runbook="The operator's page in the advisor shows the phases of a start, and names the cause.",
         labels=("cluster", "namespace", "job"),
         need="sidecar",
         inhibited_by=(
@@ -158,13 +183,18 @@ _KEYS: Final = (
 _HEALTH: Final = (
     Alert(
         name="KubeRayAdvisorDown",
-        expr="max by (cluster, namespace, job) (up{$advisor}) == 0",
+        expr=f"max by ({OPERATOR}) (up{{$advisor}}) == 0\nor (\n{select_gone('$advisor')}\n)",
         hold="10m",
         severity=Severity.WARNING,
         summary="All scrapes of the advisor fail.",
-        description=f"{WHO} is down. The operator is not affected.",
+        description=f"{WHO} does not answer, or is no longer a target. The operator is not affected.",
+        runbook=(
+            "Look at its Pods: `kubectl --namespace {{ $labels.namespace }} get pods`. If you have removed it, "
+            "the alert ends six hours after the last scrape."
+        ),
         labels=("cluster", "namespace", "job"),
         need="service",
+        essential=Severity.WARNING,
     ),
     Alert(
         name="KubeRayAdvisorAnalysisFails",
@@ -173,12 +203,14 @@ _HEALTH: Final = (
         severity=Severity.WARNING,
         summary="The advisor cannot analyse an operator.",
         description=(
-            "{{ $labels.operator }}: the last {{ $value }} analyses from {{ $labels.source }} failed. The "
-            "operator's page and the service's log have the error. The last report stays available."
+            "{{ $labels.operator }}: the last {{ $value }} analyses from {{ $labels.source }} failed. The last "
+            "report stays available."
         ),
+        runbook="The page Data in the advisor and the service's log have the error of the analysis.",
         labels=("cluster", "namespace", "job", "operator", "source"),
         need="service",
         inhibited_by=("KubeRayAdvisorDown",),
+        essential=Severity.WARNING,
     ),
     Alert(
         name="KubeRayAdvisorScrapeFails",
@@ -188,11 +220,38 @@ _HEALTH: Final = (
         summary="The advisor gets no data from an operator.",
         description=(
             "{{ $labels.operator }}: the last {{ $value }} scrapes of {{ $labels.url }} failed. The operator's "
-            "current state is unknown. Its page and the service's log have the error."
+            "current state is unknown."
+        ),
+        runbook=(
+            "The page Data in the advisor has the error of the scrape. Check that the target runs, and that no "
+            "NetworkPolicy keeps the service from it."
         ),
         labels=("cluster", "namespace", "job", "operator", "url"),
         need="service",
         inhibited_by=("KubeRayAdvisorDown",),
+        essential=Severity.WARNING,
+    ),
+    Alert(
+        name="KubeRayAdvisorBlind",
+        expr=(
+            f'max by ({_SERVICE}) (kuberay_advisor_operator_state{{state="unknown"}}) == 1\n'
+            # The two alerts above say the same, and why.
+            f"unless on ({_SERVICE}) (\n"
+            "  kuberay_advisor_analysis_failures_in_a_row >= 3 or kuberay_advisor_scrape_failures_in_a_row >= 3\n"
+            ")"
+        ),
+        hold="15m",
+        severity=Severity.WARNING,
+        summary="The advisor does not know an operator's state.",
+        description="{{ $labels.operator }}: the advisor has no report or only old data, so it notices no incident.",
+        runbook=(
+            "The page Data in the advisor shows how old the data of each source are. Check that the source still "
+            "receives the operator's metrics."
+        ),
+        labels=("cluster", "namespace", "job", "operator"),
+        need="service",
+        inhibited_by=("KubeRayAdvisorDown",),
+        essential=Severity.WARNING,
     ),
     Alert(
         name="KubeRayAdvisorReportOld",
@@ -207,9 +266,13 @@ _HEALTH: Final = (
             "{{ $labels.operator }}: the last analysis was {{ $value | humanizeDuration }} ago. Its page and "
             "metrics show the state at that time."
         ),
+        runbook=(
+            "The page Data in the advisor shows when the next analysis is due, and why the last ones gave no "
+            "report."
+        ),
         labels=("cluster", "namespace", "job", "operator"),
         need="service",
-        inhibited_by=("KubeRayAdvisorDown", "KubeRayAdvisorAnalysisFails"),
+        inhibited_by=("KubeRayAdvisorDown", "KubeRayAdvisorAnalysisFails", "KubeRayAdvisorBlind"),
     ),
     Alert(
         name="KubeRaySidecarBehind",
@@ -218,8 +281,11 @@ _HEALTH: Final = (
         severity=Severity.INFO,
         summary="The sidecar is falling behind the operator's log.",
         description=(
-            f"{WHO} is {{{{ $value | humanizeDuration }}}} behind, because its CPU budget is too small for this "
-            "log. Its metrics about keys are delayed but complete."
+            f"{WHO} is {{{{ $value | humanizeDuration }}}} behind. Its metrics about keys are delayed but complete."
+        ),
+        runbook=(
+            "Its CPU budget is too small for this log. Check the operator's log level, and the sidecar's "
+            "--cpu-budget."
         ),
         labels=("cluster", "namespace", "job"),
         need="sidecar",
@@ -234,13 +300,12 @@ _HEALTH: Final = (
         hold="5m",
         severity=Severity.WARNING,
         summary="A component of the sidecar fails repeatedly.",
-        description=(
-            f"{{{{ $labels.component }}}} of {WHO} failed {{{{ $value | humanize }}}} times within an hour. The "
-            "sidecar's log has the error; usually a permission is missing."
-        ),
+        description=f"{{{{ $labels.component }}}} of {WHO} failed {{{{ $value | humanize }}}} times within an hour.",
+        runbook="The sidecar's log has the error; usually a permission is missing.",
         labels=("cluster", "namespace", "job", "component"),
         need="sidecar",
         inhibited_by=("KubeRayAdvisorDown",),
+        essential=Severity.WARNING,
     ),
 )
 
@@ -252,8 +317,11 @@ _ADVICE: Final = (
         severity=Severity.INFO,
         summary="Advice has been open for three days.",
         description=(
-            "{{ $labels.operator }}: the advisor has recommended changing {{ $labels.setting }} for three days. The "
-            "operator's page has the patch and its expected effect. Silence this alert if you decided against it."
+            "{{ $labels.operator }}: the advisor has recommended changing {{ $labels.setting }} for three days."
+        ),
+        runbook=(
+            "The operator's page in the advisor has the patch and its expected effect. Silence this alert if you "
+            "decided against it."
         ),
         labels=("cluster", "namespace", "job", "operator", "setting"),
         need="service",
@@ -278,10 +346,11 @@ _FINDING: Final = Alert(
     hold="30m",
     severity=Severity.WARNING,
     summary="The advisor has an ongoing finding that no single metric shows.",
-    description=(
-        "{{ $labels.operator }}: {{ $labels.code }}. `kuberay-advisor explain {{ $labels.code }}` and the "
-        "operator's page say what it means and what to do."
-    ),
+        description="{{ $labels.operator }}: {{ $labels.code }}.",
+        runbook=(
+            "`kuberay-advisor explain {{ $labels.code }}` says what it means, and the operator's page in the "
+            "advisor has the evidence."
+        ),
     labels=("cluster", "namespace", "job", "operator", "code"),
     findings=_UNCOVERED,
     need="service",

@@ -23,6 +23,8 @@ NEEDS: Final[Mapping[Need, str]] = MappingProxyType(
 """Sources of metrics that an alert can need, with their descriptions."""
 WHO: Final = "{{ $labels.job }} in {{ $labels.namespace }}"
 """How the text of an alert names the operator."""
+REQUESTS_LATE: Final = "KubeRayRequestsLate"
+OPERATOR_DOWN: Final = "KubeRayOperatorDown"
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,10 +50,12 @@ class Alert:
         name: its name, which begins with KubeRay.
         expr: PromQL with placeholders.
         hold: how long the condition must be true, such as ``10m``.
+        keep_firing: how long it outlasts its condition; see `get_keep_firing` for the default.
         severity: critical for immediate action, warning for the same day, info for later.
         summary: a sentence without values.
-        description: a text with labels and value as templates; the finding's page says what to do.
-        findings: findings with the same cause; the page of the first is the runbook. Empty for alerts on the advisor.
+        description: what was measured, with labels and value as templates. The finding's meaning is added to it.
+        runbook: where to look first. Which setting to change is left to the service's recommendation.
+        findings: findings with the same cause. Empty for symptoms, and for alerts on the advisor.
         labels: the alert's labels, without the severity.
         need: source of its metrics.
         inhibited_by: alerts that explain it, so that one cause sends one page.
@@ -65,12 +69,19 @@ class Alert:
     severity: Severity
     summary: str
     description: str
+    runbook: str
     labels: tuple[str, ...]
+    keep_firing: str = ""
     findings: tuple[FindingCode, ...] = ()
     need: Need = "operator"
     inhibited_by: tuple[str, ...] = ()
     essential: Severity | None = None
     next_steps: tuple[tuple[str, str], ...] = ()
+
+    def get_keep_firing(self) -> str:
+        """Return how long it outlasts its condition, or "". A cause comes and goes with the load, and is one ticket."""
+        is_cause = bool(self.findings) and self.severity is not Severity.INFO
+        return self.keep_firing or ("15m" if is_cause else "")
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,8 +90,8 @@ class Group:
 
     Attributes:
         name: its name.
-        rules: the recording rules or the alerts.
+        rules: its recording rules and alerts.
     """
 
     name: str
-    rules: tuple[Record, ...] | tuple[Alert, ...]
+    rules: tuple[Record | Alert, ...]

@@ -3,7 +3,7 @@
 from typing import Final
 
 from advisor.model.finding import FindingCode, Severity
-from scripts.rules.model import WHO, Alert, Group
+from scripts.rules.model import OPERATOR_DOWN, REQUESTS_LATE, WHO, Alert, Group
 from scripts.rules.recording import (
     CONTROLLER,
     CPU_BOUND,
@@ -37,7 +37,7 @@ def _unless(condition: str) -> str:
     return f"unless on ({OPERATOR}) (\n{condition}\n)"
 
 
-_DOWN: Final = ("KubeRayOperatorDown", "KubeRayNoLeader")
+_DOWN: Final = (OPERATOR_DOWN, "KubeRayNoLeader")
 _THROTTLED: Final = "KubeRayOperatorCPUThrottled"
 _SERVER: Final = ("KubeRayAPIServerSlow", "KubeRayAPIServerOverloaded")
 _WORKERS_HELD_UP: Final = (
@@ -66,9 +66,10 @@ _QUEUE: Final = (
         hold="10m",
         severity=Severity.WARNING,
         summary="All workers are busy and keys wait.",
-        description=(
-            f"{_OF}: at least {{{{ $value | humanize }}}} keys wait for a worker, and no other bottleneck was found."
-            " Raise --reconcile-concurrency, with the QPS and CPU that it needs."
+        description=f"{_OF}: at least {{{{ $value | humanize }}}} keys wait for a worker.",
+        runbook=(
+            "The operator's page in the advisor shows where the workers' time goes. If another cause fires too, "
+            "such as a slow API server, the recommendation already weighs both."
         ),
         labels=_CONTROLLER,
         findings=(FindingCode.WORKERS_SATURATED,),
@@ -85,9 +86,10 @@ _QUEUE: Final = (
         hold="15m",
         severity=Severity.WARNING,
         summary="Keys arrive faster than they are reconciled.",
-        description=(
-            f"{_OF}: a new key waits about {{{{ $value | humanizeDuration }}}}, and the queue grows. See the other "
-            "alerts, or the operator's page in the advisor, for what keeps the workers busy."
+        description=f"{_OF}: a new key waits about {{{{ $value | humanizeDuration }}}}, and the queue grows.",
+        runbook=(
+            "The page Keys in the advisor shows which namespaces and objects bring the load, and whether it is a "
+            "burst or lasts."
         ),
         labels=_CONTROLLER,
         findings=(FindingCode.WORKERS_SATURATED,),
@@ -100,14 +102,16 @@ _QUEUE: Final = (
         severity=Severity.CRITICAL,
         summary="Keys are ready, but no worker takes them.",
         description=(
-            f"{_OF}: {{{{ $value | humanize }}}} keys are ready and no worker has taken one for 15 minutes. Workers "
-            "hang in calls without a timeout, or one key occupies all of them. First save the operator's log, which "
-            "names the last objects; then delete its Pod, so that it starts again."
+            f"{_OF}: {{{{ $value | humanize }}}} keys are ready, and no worker has taken one for 15 minutes."
+        ),
+        runbook=(
+            "First save the operator's log, whose last lines name the objects that the workers hang on. A restart"
+            " frees the workers, but only until they reach those objects again."
         ),
         labels=_CONTROLLER,
         findings=(FindingCode.HOT_KEY, FindingCode.EXTERNAL_CALL_SLOW),
-        inhibited_by=_DOWN,
-        essential=Severity.CRITICAL,
+        inhibited_by=(*_DOWN, REQUESTS_LATE),
+        essential=Severity.WARNING,
     ),
     Alert(
         name="KubeRayOneReconcileTakesLong",
@@ -121,9 +125,10 @@ _QUEUE: Final = (
         hold="10m",
         severity=Severity.WARNING,
         summary="Single reconciles are slow, and only one worker is busy.",
-        description=(
-            f"{_OF}: a reconcile took {{{{ $value | humanizeDuration }}}} while one worker was busy. More workers do"
-            " not help, since one key takes the time. The advisor's sidecar names the key."
+        description=f"{_OF}: a reconcile took {{{{ $value | humanizeDuration }}}} while one worker was busy.",
+        runbook=(
+            "The page Keys in the advisor names the object. Without a sidecar, look for a RayCluster that is "
+            "being scaled by hundreds of Pods."
         ),
         labels=_CONTROLLER,
         findings=(FindingCode.HOT_KEY,),
@@ -142,7 +147,11 @@ _QUEUE: Final = (
         summary="Keys of low priority are never reconciled.",
         description=(
             f"{_OF}: {{{{ $value | humanize }}}} keys of low priority stay ready, because keys of priority 0 keep "
-            "arriving. The wait histogram counts them only after they leave the queue."
+            "arriving."
+        ),
+        runbook=(
+            "The page Priorities in the advisor shows since when. Do not trust the wait histogram, which counts "
+            "these keys only after they leave the queue."
         ),
         labels=_CONTROLLER,
         findings=(FindingCode.PRIORITY_STARVATION,),
@@ -159,8 +168,11 @@ _CLIENT: Final = (
         severity=Severity.WARNING,
         summary="Workers wait for the operator's own rate limiter.",
         description=(
-            f"{WHO}: {{{{ $value | humanizePercentage }}}} of busy worker time is spent waiting for --qps and "
-            "--burst. Raise these, not the number of workers."
+            f"{WHO}: {{{{ $value | humanizePercentage }}}} of busy worker time is spent waiting for --qps and --burst."
+        ),
+        runbook=(
+            "Check whether a rollout has changed these flags; the page Changes in the advisor lists them. The "
+            "dashboard Client and API shows which requests wait."
         ),
         labels=OPERATOR_LABELS,
         findings=(FindingCode.CLIENT_THROTTLED,),
@@ -183,9 +195,12 @@ _CLIENT: Final = (
         severity=Severity.WARNING,
         summary="Writes are slow, because of the client's rate limiter or the API server.",
         description=(
-            f"{WHO}: a write takes {{{{ $value | humanizeDuration }}}} of worker time. This KubeRay release exposes"
-            " neither request times nor limiter waits. Compare the rate of created Pods with --qps, or look for "
-            "throttling lines in the log, before you change a setting."
+            f"{WHO}: a write takes {{{{ $value | humanizeDuration }}}} of worker time. This KubeRay release exposes "
+            "neither request times nor limiter waits."
+        ),
+        runbook=(
+            "Compare the rate of created Pods with --qps, and look for throttling lines in the operator's log. "
+            "Either points to the limiter, and otherwise it is the API server."
         ),
         labels=OPERATOR_LABELS,
         findings=(FindingCode.INSUFFICIENT_DATA,),
@@ -198,8 +213,11 @@ _CLIENT: Final = (
         severity=Severity.WARNING,
         summary="The API server is slow, and workers wait for it.",
         description=(
-            f"{WHO}: a write takes {{{{ $value | humanizeDuration }}}} at the API server, without limiter wait. "
-            "Check the API server, its webhooks and etcd. Do not raise workers or QPS."
+            f"{WHO}: a write takes {{{{ $value | humanizeDuration }}}} at the API server, without limiter wait."
+        ),
+        runbook=(
+            "Look at the API server's `apiserver_admission_webhook_admission_duration_seconds` and "
+            "`etcd_request_duration_seconds`, to see whether a webhook or etcd takes the time."
         ),
         labels=OPERATOR_LABELS,
         findings=(FindingCode.API_SERVER_SLOW,),
@@ -214,12 +232,17 @@ _CLIENT: Final = (
         severity=Severity.WARNING,
         summary="The API server rejects the operator's requests with status 429.",
         description=(
-            f"{WHO}: {{{{ $value | humanizePercentage }}}} of the responses have status 429, and workers wait "
-            "before they retry. Check API Priority and Fairness. Do not raise workers or QPS."
+            f"{WHO}: {{{{ $value | humanizePercentage }}}} of the responses have status 429, and workers wait before "
+            "they retry."
+        ),
+        runbook=(
+            "The API server's `apiserver_flowcontrol_rejected_requests_total` names the flow schema and priority "
+            "level that reject them."
         ),
         labels=OPERATOR_LABELS,
         findings=(FindingCode.API_SERVER_SLOW,),
         inhibited_by=_DOWN,
+        essential=Severity.WARNING,
     ),
     Alert(
         name="KubeRayExternalCallsSlow",
@@ -227,9 +250,10 @@ _CLIENT: Final = (
         hold="10m",
         severity=Severity.WARNING,
         summary="Workers wait for slow Ray dashboards.",
-        description=(
-            f"{WHO}: {{{{ $value | humanize }}}} workers are busy with neither requests nor CPU work. They wait for"
-            " Ray dashboards, which no metric shows. Find the Ray heads that respond slowly."
+        description=f"{WHO}: {{{{ $value | humanize }}}} workers are busy with neither requests nor CPU work.",
+        runbook=(
+            "The page Keys in the advisor names the RayJobs and RayServices that occupy the workers. Check "
+            "whether their head Pods respond."
         ),
         labels=OPERATOR_LABELS,
         findings=(FindingCode.EXTERNAL_CALL_SLOW,),
@@ -241,10 +265,10 @@ _CLIENT: Final = (
         hold="10m",
         severity=Severity.WARNING,
         summary="Reconciles fail and are retried.",
-        description=(
-            f"{WHO}: {{{{ $value | humanizePercentage }}}} of the reconciles fail, not counting conflicts. No gauge "
-            "counts keys that wait for a retry. Look for the most frequent error in the log: a quota, a webhook, a "
-            "missing permission."
+        description=f"{WHO}: {{{{ $value | humanizePercentage }}}} of the reconciles fail, not counting conflicts.",
+        runbook=(
+            "`kubectl kuberay-advisor analyze` groups the errors by reason, such as a quota, a webhook or a "
+            "missing permission, and says whose each one is."
         ),
         labels=OPERATOR_LABELS,
         findings=(FindingCode.ERROR_RETRIES,),
@@ -263,13 +287,14 @@ _CLIENT: Final = (
         hold="10m",
         severity=Severity.CRITICAL,
         summary="Every reconcile fails.",
-        description=(
-            f"{WHO}: for ten minutes no reconcile has succeeded. First find the most frequent error in the log, and "
-            "fix its cause: a permission, a webhook, the API server."
+        description=f"{WHO}: for ten minutes no reconcile has succeeded.",
+        runbook=(
+            "First find the most frequent error in the operator's log. What fails every object is usually a "
+            "permission, a webhook or the API server."
         ),
         labels=OPERATOR_LABELS,
         findings=(FindingCode.ERROR_RETRIES,),
-        inhibited_by=_DOWN,
+        inhibited_by=(*_DOWN, REQUESTS_LATE),
     ),
     Alert(
         name="KubeRayWriteConflicts",
@@ -284,7 +309,10 @@ _CLIENT: Final = (
         summary="Updates fail because the object has changed.",
         description=(
             f"{WHO}: {{{{ $value | humanizePercentage }}}} of its updates conflict, and their reconciles run again."
-            " Either the operator reads its own stale cache, or another client writes; the advisor's sidecar names it."
+        ),
+        runbook=(
+            "The page Keys in the advisor names the other client that writes to these objects. If there is none, "
+            "the operator reads its own stale cache."
         ),
         labels=OPERATOR_LABELS,
         findings=(FindingCode.WRITE_CONFLICTS,),
@@ -303,17 +331,21 @@ _CLIENT: Final = (
             f"(increase(controller_runtime_reconcile_errors_total{{$client}}[15m])) >= {LIMITS.fewest_errors}"
         ),
         hold="5m",
-        severity=Severity.WARNING,
+        # A suspended RayCluster has the same series as a stuck one.
+        severity=Severity.INFO,
         summary="RayClusters are not ready although the operator is idle.",
         description=(
-            "{{ $labels.job }}: {{ $value }} RayClusters have not become ready within 15 minutes, and the operator "
-            "is idle without errors. Their Pods wait for nodes, images or quota, or do not exist."
+            "{{ $labels.job }}: {{ $value }} RayClusters have not become ready within 15 minutes, and the "
+            "operator is idle without errors. They may only be suspended."
+        ),
+        runbook=(
+            "`kubectl kuberay-advisor why --namespace NAMESPACE` says of each object whether it is suspended, "
+            "queued or held up."
         ),
         labels=("cluster", "job"),
         findings=(FindingCode.BOTTLENECK_ELSEWHERE, FindingCode.CACHE_LAG),
         need="operator 1.4",
         inhibited_by=("KubeRayExpectationBlocked",),
-        essential=Severity.WARNING,
     ),
 )
 

@@ -3,15 +3,10 @@
 from typing import Final
 
 from advisor.model.finding import FindingCode, Severity
-from scripts.rules.model import WHO, Alert, Group
-from scripts.rules.recording import CONTAINER, CPU_BOUND, LIMITS, OPERATOR, OPERATOR_LABELS, WORKING
+from scripts.rules.model import OPERATOR_DOWN, WHO, Alert, Group
+from scripts.rules.recording import CONTAINER, CPU_BOUND, LIMITS, OPERATOR, OPERATOR_LABELS, WORKING, select_gone
 
 _CONTAINER: Final = tuple(CONTAINER.split(", "))
-_DOWN: Final = "KubeRayOperatorDown"
-_GONE: Final = (
-    f"group by ({OPERATOR}) (present_over_time(up{{$client}}[6h]))\nunless group by ({OPERATOR}) (up{{$client}})"
-)
-"""An operator that was a scrape target within the last hours, but is not now."""
 
 _PROCESS: Final = (
     Alert(
@@ -22,13 +17,16 @@ _PROCESS: Final = (
         summary="The CPU limit throttles the operator.",
         description=(
             "{{ $labels.pod }} in {{ $labels.namespace }}: throttled in {{ $value | humanizePercentage }} of the "
-            "CPU periods while it uses its whole limit. This makes all reconciles and requests slow. Raise or "
-            "remove the CPU limit first."
+            "CPU periods while it uses its whole limit."
+        ),
+        runbook=(
+            "Look at this cause before others, since it also makes requests and reconciles look slow. `kubectl "
+            "--namespace {{ $labels.namespace }} describe pod {{ $labels.pod }}` shows the limit."
         ),
         labels=_CONTAINER,
         findings=(FindingCode.CPU_LIMITED,),
         need="cadvisor",
-        inhibited_by=(_DOWN,),
+        inhibited_by=(OPERATOR_DOWN,),
         essential=Severity.WARNING,
     ),
     Alert(
@@ -38,8 +36,12 @@ _PROCESS: Final = (
         severity=Severity.WARNING,
         summary="The operator is close to its memory limit.",
         description=(
-            "{{ $labels.pod }} in {{ $labels.namespace }}: its working set is {{ $value | humanizePercentage }} of "
-            "the memory limit. If it is killed, it lists and reconciles all objects again. Raise the limit."
+            "{{ $labels.pod }} in {{ $labels.namespace }}: its working set is {{ $value | humanizePercentage }} "
+            "of the memory limit."
+        ),
+        runbook=(
+            "Check whether it grows with the number of Pods and Ray objects, finished RayJobs included, or grows "
+            "by itself."
         ),
         labels=_CONTAINER,
         findings=(FindingCode.MEMORY_LIMITED,),
@@ -57,8 +59,12 @@ _PROCESS: Final = (
         severity=Severity.CRITICAL,
         summary="The operator was killed because of its memory limit.",
         description=(
-            "{{ $labels.pod }} in {{ $labels.namespace }}: restarted {{ $value | humanize }} times within an hour, "
-            "the last time because it exceeded its memory limit. First raise the limit: the next start needs as much."
+            "{{ $labels.pod }} in {{ $labels.namespace }}: restarted {{ $value | humanize }} times within an "
+            "hour, the last time because it exceeded its memory limit."
+        ),
+        runbook=(
+            "First check whether it runs now: `kubectl --namespace {{ $labels.namespace }} get pod {{ $labels.pod"
+            " }}`. The next start needs as much memory, since it lists all objects again."
         ),
         labels=_CONTAINER,
         findings=(FindingCode.MEMORY_LIMITED,),
@@ -71,9 +77,10 @@ _PROCESS: Final = (
         hold="1m",
         severity=Severity.INFO,
         summary="The operator restarted.",
-        description=(
-            f"{WHO}: its process started within the last 15 minutes. It then reconciles each object once, from "
-            "KubeRay 1.7 on at low priority, so a long but shrinking queue is normal."
+        description=f"{WHO}: its process started within the last 15 minutes.",
+        runbook=(
+            "A long but shrinking queue is normal now. If this was no rollout, `kubectl --namespace {{ "
+            "$labels.namespace }} describe pods` shows why the container exited."
         ),
         labels=OPERATOR_LABELS,
         findings=(FindingCode.RESYNC_LOAD,),
@@ -85,9 +92,10 @@ _PROCESS: Final = (
         hold="1m",
         severity=Severity.WARNING,
         summary="The operator restarts repeatedly.",
-        description=(
-            f"{WHO}: started {{{{ $value }}}} times within an hour. Possible causes are a slow /metrics (its probes"
-            " have a timeout of 1 s), a lost lease, and the memory limit."
+        description=f"{WHO}: started {{{{ $value }}}} times within an hour.",
+        runbook=(
+            "`kubectl --namespace {{ $labels.namespace }} describe pods` shows the last exit. Usual reasons are "
+            "the memory limit, a lost lease, and a slow /metrics, whose probes have a timeout of 1 s."
         ),
         labels=OPERATOR_LABELS,
         findings=(FindingCode.RESYNC_LOAD, FindingCode.OPERATOR_FAILS),
@@ -97,39 +105,19 @@ _PROCESS: Final = (
 
 _LEADER: Final = (
     Alert(
-        name="KubeRayOperatorDown",
-        # An operator that is scaled to zero or Pending has no scrape target. Another job in its namespace is the
-        # same operator under another name.
-        expr=(
-            f"max by ({OPERATOR}) (up{{$client}}) == 0\n"
-            f"or (\n{_GONE}\nunless on (cluster, namespace) group by (cluster, namespace) (up{{$client}})\n)"
-        ),
-        hold="5m",
-        severity=Severity.CRITICAL,
-        summary="The operator is down or not responding.",
-        description=(
-            f"{WHO}: for five minutes no replica has answered a scrape, or there is none. RayClusters keep running, "
-            "but nothing is created, scaled or repaired. First look at its Pods: `kubectl --namespace "
-            "{{ $labels.namespace }} get deployments,pods`, then at the events and the log of the one that "
-            "should run."
-        ),
-        labels=OPERATOR_LABELS,
-        findings=(FindingCode.METRICS_MISSING,),
-        essential=Severity.CRITICAL,
-    ),
-    Alert(
         name="KubeRayOperatorAbsent",
-        expr=_GONE,
+        expr=select_gone("$client"),
         hold="10m",
         severity=Severity.WARNING,
         summary="An operator is no longer scraped.",
-        description=(
-            f"{WHO}: it was a target within the last six hours but has disappeared. It was removed, or no "
-            "ServiceMonitor selects it. Without its metrics no other alert can fire."
+        description=f"{WHO}: it was a target within the last six hours but has disappeared.",
+        runbook=(
+            "Check whether it was removed or renamed, or whether a ServiceMonitor no longer selects it. The alert"
+            " ends six hours after the last scrape."
         ),
         labels=OPERATOR_LABELS,
         findings=(FindingCode.METRICS_MISSING,),
-        inhibited_by=(_DOWN,),
+        inhibited_by=(OPERATOR_DOWN,),
     ),
     Alert(
         name="KubeRayNoOperatorScraped",
@@ -138,9 +126,10 @@ _LEADER: Final = (
         hold="10m",
         severity=Severity.WARNING,
         summary="No KubeRay operator is scraped.",
-        description=(
-            "No target has a job that matches KubeRay operators. Install a ServiceMonitor, or set the job in the "
-            "rules. Until then no other alert can fire."
+        description="No target has a job that matches KubeRay operators, so no alert about one can fire.",
+        runbook=(
+            "Look for the operator on Prometheus' page of targets. If it is missing, no ServiceMonitor selects "
+            "it. If its job has another name, set the chart's prometheusRule.operatorJob."
         ),
         labels=(),
         findings=(FindingCode.METRICS_MISSING,),
@@ -156,12 +145,17 @@ _LEADER: Final = (
         severity=Severity.WARNING,
         summary="The leading operator has no controller metrics.",
         description=(
-            f"{WHO}: it leads, but controller_runtime_max_concurrent_reconciles is missing. Relabelling drops it, "
-            "or its controllers have not started. Alerts on its queue cannot fire."
+            f"{WHO}: it leads, but controller_runtime_max_concurrent_reconciles is missing, so alerts on its queue"
+            " cannot fire."
+        ),
+        runbook=(
+            "Read the operator's /metrics. If the series is there, metric relabelling drops it. If not, the log "
+            "says why its controllers have not started."
         ),
         labels=OPERATOR_LABELS,
         findings=(FindingCode.METRICS_MISSING,),
-        inhibited_by=(_DOWN,),
+        inhibited_by=(OPERATOR_DOWN,),
+        essential=Severity.WARNING,
     ),
     Alert(
         name="KubeRayNoLeader",
@@ -170,14 +164,16 @@ _LEADER: Final = (
         severity=Severity.CRITICAL,
         summary="No scraped replica of the operator is the leader.",
         description=(
-            f"{WHO}: all scraped replicas are standbys. Nothing is reconciled, or the leader is not scraped. First "
-            "see who holds the lease: `kubectl --namespace {{ $labels.namespace }} get leases`. If that Pod is gone or "
-            "hangs, delete it."
+            f"{WHO}: all scraped replicas are standbys. Nothing is reconciled, or the leader is not scraped."
+        ),
+        runbook=(
+            "First see who holds the lease: `kubectl --namespace {{ $labels.namespace }} get leases`. If that Pod"
+            " hangs, delete it; if it works, Prometheus does not scrape it."
         ),
         labels=OPERATOR_LABELS,
         findings=(FindingCode.NOT_LEADER,),
-        inhibited_by=(_DOWN,),
-        essential=Severity.CRITICAL,
+        inhibited_by=(OPERATOR_DOWN,),
+        essential=Severity.WARNING,
     ),
     Alert(
         name="KubeRayLeaderFlapping",
@@ -186,9 +182,10 @@ _LEADER: Final = (
         hold="1m",
         severity=Severity.WARNING,
         summary="The leader changes repeatedly.",
-        description=(
-            f"{WHO}: {{{{ $value }}}} changes within an hour. Each lost lease restarts the process, which lists all"
-            " objects again. The API server is slow or not reachable, or the operator lacks CPU to renew its lease."
+        description=f"{WHO}: {{{{ $value }}}} changes of the leader's status within an hour.",
+        runbook=(
+            "The last lines of the former leader's log say why it could not renew its lease: a slow or "
+            "unreachable API server, or too little CPU."
         ),
         labels=OPERATOR_LABELS,
         findings=(FindingCode.NOT_LEADER,),

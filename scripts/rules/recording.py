@@ -5,8 +5,8 @@ Levels: ``controller`` keeps cluster, namespace, job and controller; ``operator`
 container. Except at the level ``instance``, instances and priorities are summed: a standby has no queue
 metrics, and the classic queue has one empty priority. Absent metrics stay absent.
 
-An alert that recommends more workers excludes all causes that more workers would not fix, as `advisor.diagnosis.causes`
-does; thresholds are those of the findings.
+The alert on busy workers excludes the causes that keep them busy, as `advisor.diagnosis.causes` does; thresholds are
+those of the findings.
 """
 
 from typing import Final
@@ -91,6 +91,14 @@ EXTERNAL: Final = (
     f"{_ON} operator:external_callers_busy_workers:rate5m >= {LIMITS.idle_workers:g}"
 )
 """Controllers that call dashboards are busy, and neither requests nor CPU time explain it."""
+
+
+def select_gone(matchers: str) -> str:
+    """Return the jobs that were scrape targets within the last hours, but are not now."""
+    return (
+        f"group by ({OPERATOR}) (present_over_time(up{{{matchers}}}[6h]))\n"
+        f"unless group by ({OPERATOR}) (up{{{matchers}}})"
+    )
 
 
 def _busy(matchers: str, by: str) -> str:

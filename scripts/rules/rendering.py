@@ -1,8 +1,8 @@
 """Renders rules as YAML: rule files, a PrometheusRule, and an example configuration of Alertmanager.
 
 Placeholders in an expression: ``$client`` and ``$container`` are matchers for the operator's metrics;
-``$seconds(5m)`` is a number of seconds. A time scale shortens these, ranges and offsets, for tests with short
-recordings.
+``$seconds(5m)`` is a number of seconds, and ``$interval`` that between two evaluations. ``$delay``, ``$per_pod`` and
+``$ratio`` are the objective. A time scale shortens seconds, ranges and offsets, for tests with short recordings.
 """
 
 import re
@@ -12,10 +12,14 @@ from typing import Any, Final
 
 import yaml
 
+from advisor.diagnosis.findings import RULES
+from advisor.diagnosis.rule import Role
+from advisor.model.incident import Objective
+from advisor.sources.text.log_time import parse_duration
 from scripts.embedded_controllers import EMBEDDED_RECORD, exclude_embedded
 from scripts.histograms import read_both_forms
 from scripts.rules import ALERTS
-from scripts.rules.model import Alert, Group, Record
+from scripts.rules.model import REQUESTS_LATE, Alert, Group, Record
 
 _UNITS: Final = {"s": 1.0, "m": 60.0, "h": 3600.0, "d": 86400.0}
 _RANGE: Final = re.compile(r"\[(\d+[smhd])\]")
@@ -31,7 +35,13 @@ _EXAMPLE_HEAD: Final = """\
 # repeat_interval has no effect.
 """
 GUIDE: Final = "https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html"
-"""KubeRay's public guide: the runbook where the advisor's pages are not served."""
+"""KubeRay's public guide: the link where no runbooks are served. The annotation ``runbook`` has their text."""
+_FINDINGS: Final = {rule.code: rule for rule in RULES}
+_RECOMMENDATION: Final = (
+    "Whether a setting should change, and to what, is on the operator's page in the advisor and in its metric "
+    "kuberay_advisor_recommended."
+)
+_OBJECTIVE: Final = Objective()
 _WITHOUT_NAMESPACE: Final = frozenset({"KubeRayClustersNotProvisioned", "KubeRayNoOperatorScraped"})
 
 
@@ -47,6 +57,11 @@ class Settings:
         interval: evaluation interval, before the time scale.
         scale: divisor of all durations.
         reads_native: whether to query native histograms too; not every store has functions for them.
+        keeps_firing: whether to use ``keep_firing_for``, which Prometheus has from 2.42 on.
+        delay_seconds: the objective's delay. Like the next two, it is text, since the chart's is a placeholder.
+        seconds_per_pod: the objective's allowance for each Pod.
+        ratio: the objective's share of the requests that have to be in time.
+        interval_seconds: a placeholder for ``$interval``; by default it follows from ``interval``.
     """
 
     job: str = ".*kuberay-operator.*"
@@ -56,10 +71,15 @@ class Settings:
     interval: str = "1m"
     scale: float = 1.0
     reads_native: bool = True
+    keeps_firing: bool = True
+    delay_seconds: str = f"{_OBJECTIVE.delay_seconds:g}"
+    seconds_per_pod: str = f"{_OBJECTIVE.seconds_per_pod:g}"
+    ratio: str = f"{_OBJECTIVE.ratio:g}"
+    interval_seconds: str = ""
 
     def duration(self, text: str) -> str:
         """Return a duration in the time scale, at least one millisecond."""
-        if self.scale == 1.0:
+        if self.scale == 1.0 or not seconds(text):
             return text
         return f"{max(1, round(1000 * seconds(text) / self.scale))}ms"
 
@@ -73,12 +93,16 @@ def expression(expr: str, settings: Settings) -> str:
     """Replace the placeholders of an expression."""
     if settings.reads_native:
         expr = read_both_forms(expr)
-    for name, matchers in (
+    for name, value in (
         ("$client", f'job=~"{settings.job}"'),
         ("$container", f'container="{settings.container}"'),
         ("$advisor", f'job=~"{settings.advisor_job}"'),
+        ("$delay", settings.delay_seconds),
+        ("$per_pod", settings.seconds_per_pod),
+        ("$ratio", settings.ratio),
+        ("$interval", settings.interval_seconds or f"{parse_duration(settings.interval) / settings.scale:g}"),
     ):
-        expr = expr.replace(name, matchers)
+        expr = expr.replace(name, value)
     expr = _RANGE.sub(lambda match: f"[{settings.duration(match[1])}]", expr)
     expr = _OFFSET.sub(lambda match: f"offset {settings.duration(match[1])}", expr)
     return _SECONDS.sub(lambda match: f"{seconds(match[1]) / settings.scale:g}", expr).strip()
@@ -90,14 +114,16 @@ def render_query(rule: Record | Alert, settings: Settings) -> str:
 
 
 def runbook(alert: Alert, settings: Settings) -> str:
-    """Return the URL of an alert's page; a template where the finding is a label."""
-    if settings.runbooks == GUIDE:
-        return GUIDE
-    if "code" in alert.labels:
-        return f"{settings.runbooks}/findings/{{{{ $labels.code }}}}.md"
-    if alert.findings:
-        return f"{settings.runbooks}/findings/{alert.findings[0].value}.md"
-    return f"{settings.runbooks}/alerts.md#{alert.name.lower()}"
+    """Return the URL of an alert's runbook."""
+    return GUIDE if settings.runbooks == GUIDE else f"{settings.runbooks}/alerts.md#{alert.name.lower()}"
+
+
+def describe(alert: Alert) -> str:
+    """Return what was measured, the title of the finding that it proves, and where the advice is."""
+    rules = [_FINDINGS[code] for code in alert.findings]
+    titles = [f"Finding {rule.code.value}: {rule.title}." for rule in rules if len(rules) == 1]
+    is_about_settings = alert.name == REQUESTS_LATE or any(rule.role is Role.CAUSE for rule in rules)
+    return " ".join((alert.description, *titles, *([_RECOMMENDATION] if is_about_settings else [])))
 
 
 def _render_next_steps(alert: Alert) -> str:
@@ -110,15 +136,18 @@ def _rule(rule: Record | Alert, settings: Settings) -> dict[str, Any]:
     expr = render_query(rule, settings)
     if isinstance(rule, Record):
         return {"record": rule.name, "expr": expr}
+    keep_firing = rule.get_keep_firing() if settings.keeps_firing else ""
     return {
         "alert": rule.name,
         "expr": expr,
         "for": settings.duration(rule.hold),
+        **({"keep_firing_for": settings.duration(keep_firing)} if keep_firing else {}),
         "labels": {"severity": rule.severity.value},
         "annotations": {
             "summary": rule.summary,
-            "description": rule.description,
+            "description": describe(rule),
             **({"next_step": _render_next_steps(rule)} if rule.next_steps else {}),
+            "runbook": rule.runbook,
             "runbook_url": runbook(rule, settings),
         },
     }

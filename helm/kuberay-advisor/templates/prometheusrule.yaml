@@ -8,6 +8,17 @@
 {{- $all := include "kuberay-advisor.histograms" (list $ ($.Files.Get "files/rules.yaml")) | fromYaml }}
 {{- $isEssential := eq .set "essential" }}
 {{- $address := include "kuberay-advisor.address" $ }}
+{{- $namespace := include "kuberay-advisor.namespace" $ }}
+{{- $operatorNamespace := include "kuberay-advisor.operatorNamespace" $ }}
+{{- if and $.Values.serve.enabled (not $address) }}
+{{- $address = printf "http://%s.%s.svc:%v" (include "kuberay-advisor.componentName" (list $ "service")) $namespace $.Values.serve.service.port }}
+{{- end }}
+{{- $objective := dig "objective" dict $.Values.serve.config }}
+{{- $placeholders := dict "@OPERATOR_JOB@" .operatorJob "@OPERATOR_CONTAINER@" .operatorContainer "@ADVISOR_JOB@" $advisorJob }}
+{{- $_ := set $placeholders "@INTERVAL@" (include "kuberay-advisor.seconds" (list "prometheusRule.interval" .interval)) }}
+{{- $_ := set $placeholders "@DELAY@" (include "kuberay-advisor.seconds" (list "serve.config.objective.delay" (dig "delay" $all.objective.delay $objective))) }}
+{{- $_ := set $placeholders "@PER_POD@" (dig "seconds_per_pod" $all.objective.seconds_per_pod $objective | float64 | toString) }}
+{{- $_ := set $placeholders "@RATIO@" (dig "ratio" $all.objective.ratio $objective | float64 | toString) }}
 {{- if eq (toString $.Values.monitoring.platform) "google" }}
 apiVersion: monitoring.googleapis.com/v1
 kind: ClusterRules
@@ -31,7 +42,14 @@ spec:
     {{- $own := index $values.alerts $name | default dict }}
     {{- $isWanted := and (not (has $name $values.disabledAlerts)) (or (not $name) (not $isEssential) (hasKey $all.essential $name)) }}
     {{- if hasKey $own "enabled" | ternary $own.enabled $isWanted }}
-    {{- $expr := $rule.expr | replace "@OPERATOR_JOB@" $values.operatorJob | replace "@OPERATOR_CONTAINER@" $values.operatorContainer | replace "@ADVISOR_JOB@" $advisorJob }}
+    {{- $expr := $rule.expr }}
+    {{- range $placeholder, $value := $placeholders }}
+    {{- $expr = replace $placeholder $value $expr }}
+    {{- end }}
+    {{- if and (has $rule.record $all.ofNamespace) $.Values.watcher.enabled (ne $namespace $operatorNamespace) }}
+    {{- /* The watcher's series have its own namespace, and are about the operator in another. */}}
+    {{- $expr = printf "max by (cluster, namespace) (label_replace(\n%s,\n\"namespace\", %q, \"namespace\", %q))" $expr $operatorNamespace $namespace }}
+    {{- end }}
     {{- $_ := set $rule "expr" $expr }}
     {{- if $name }}
     {{- $_ := set $rule "labels" (mustMergeOverwrite (dict) $values.alertLabels $rule.labels) }}
@@ -44,12 +62,14 @@ spec:
     {{- with $own.for }}
     {{- $_ := set $rule "for" . }}
     {{- end }}
+    {{- if not $values.keepFiring }}
+    {{- $_ := unset $rule "keep_firing_for" }}
+    {{- end }}
     {{- $page := $rule.annotations.runbook_url }}
     {{- if $values.runbooks }}
     {{- $page = replace "@RUNBOOKS@" (trimSuffix "/" $values.runbooks) $page }}
     {{- else if $address }}
-    {{- /* The service has a page for each finding; its first one shows the operators. */}}
-    {{- $page = regexReplaceAll "alerts[.]md#.*$" ($page | replace "@RUNBOOKS@" $address | trimSuffix ".md") "" }}
+    {{- $page = printf "%s/alerts/%s" $address $name }}
     {{- else }}
     {{- $page = $all.guide }}
     {{- end }}

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Final, NoReturn
 
 import msgspec
+from prometheus_client.samples import Sample
 
 from advisor.sidecar.embedded.replay_operator import ReplayOperator
 from advisor.sidecar.export.collected_data import CollectedData
@@ -151,10 +152,14 @@ class ReplayedSidecar:
     def count_reconciles(self) -> Counter[str]:
         """Return the reconciles that its metrics count, by controller."""
         counts = Counter[str]()
-        for sample in (sample for family in self._registry.collect() for sample in family.samples):
+        for sample in self.list_samples():
             if sample.name == "kuberay_advisor_reconcile_total":
                 counts[sample.labels["controller"]] += round(sample.value)
         return counts
+
+    def list_samples(self) -> list[Sample]:
+        """Return what a scrape of its metrics would have now."""
+        return [sample for family in self._registry.collect() for sample in family.samples]
 
     def _get_outage_time(self) -> float | None:
         return self._now if self._is_scrape_failing else None
