@@ -250,6 +250,7 @@ SHIFT_ARGS ?=
 shift: $(SEEDS:%=lab-recordings/shift-%/truth.json) ## run drawn shifts in real time and score the product (SEEDS="1 2 3" with -j3, MINUTES, RELEASE)
 	$(LAB).shift replay $(^D)
 	$(LAB).shift score $(^D)
+	$(LAB).shift pages $(^D)
 
 lab-recordings/shift-%/truth.json: | .venv-test/.stamp
 	$(LAB).shift run $(@D) --seed $* --minutes $(MINUTES) --release $(RELEASE) $(SHIFT_ARGS)

@@ -59,7 +59,11 @@ def _rules() -> str:
         "essential": severities,
         "onlyInAll": [FORMER_NAMES],
         "ofNamespace": list(OF_NAMESPACE),
-        "objective": {"delay": f"{usual.delay_seconds}s", "seconds_per_pod": usual.seconds_per_pod, "ratio": usual.ratio},
+        "objective": {
+            "delay": f"{usual.delay_seconds}s",
+            "seconds_per_pod": usual.seconds_per_pod,
+            "ratio": usual.ratio,
+        },
     }
     return _HEAD + dump(head) + body.replace(interval, "")
 

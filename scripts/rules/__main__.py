@@ -7,10 +7,11 @@ from pathlib import Path
 
 from advisor.sources.text.log_time import parse_duration
 from scripts.rules import ALERT_GROUPS, RECORDING_GROUPS
-from scripts.rules.rendering import Settings, example, manifest, plain
+from scripts.rules.rendering import Settings, example, format_runbooks, manifest, plain
 from scripts.writing import write_files
 
 _ROOT = Path(__file__).resolve().parents[2]
+_RUNBOOKS = "advisor/service/web/pages/parts/runbooks.json"
 
 
 def files(settings: Settings) -> Iterator[tuple[str, str]]:
@@ -53,6 +54,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
         ratio=f"{options.objective_ratio:g}",
     )
     stale = write_files(files(settings), options.out, check=options.check)
+    if options.out == _ROOT / "rules":
+        stale += write_files([(_RUNBOOKS, format_runbooks())], _ROOT, check=options.check)
     for name in stale:
         sys.stderr.write(f"{name}: {'stale, run make rules' if options.check else 'written'}\n")
     return 1 if options.check and stale else 0

@@ -25,8 +25,7 @@ _KEYS: Final = (
             "busy{{ if $labels.writer }}; most writes to it come from {{ $labels.writer }}{{ end }}."
         ),
         runbook=(
-            "The page Keys in the advisor shows whether its reconciles are frequent or long, and who writes to "
-            "it."
+            "The page Keys in the advisor shows whether its reconciles are frequent or long, and who writes to it."
         ),
         labels=("cluster", "namespace", "job", "controller", "object_namespace", "object_name", "writer"),
         findings=(FindingCode.HOT_KEY,),
@@ -267,8 +266,7 @@ _HEALTH: Final = (
             "metrics show the state at that time."
         ),
         runbook=(
-            "The page Data in the advisor shows when the next analysis is due, and why the last ones gave no "
-            "report."
+            "The page Data in the advisor shows when the next analysis is due, and why the last ones gave no report."
         ),
         labels=("cluster", "namespace", "job", "operator"),
         need="service",
@@ -284,8 +282,7 @@ _HEALTH: Final = (
             f"{WHO} is {{{{ $value | humanizeDuration }}}} behind. Its metrics about keys are delayed but complete."
         ),
         runbook=(
-            "Its CPU budget is too small for this log. Check the operator's log level, and the sidecar's "
-            "--cpu-budget."
+            "Its CPU budget is too small for this log. Check the operator's log level, and the sidecar's --cpu-budget."
         ),
         labels=("cluster", "namespace", "job"),
         need="sidecar",
@@ -346,11 +343,11 @@ _FINDING: Final = Alert(
     hold="30m",
     severity=Severity.WARNING,
     summary="The advisor has an ongoing finding that no single metric shows.",
-        description="{{ $labels.operator }}: {{ $labels.code }}.",
-        runbook=(
-            "`kuberay-advisor explain {{ $labels.code }}` says what it means, and the operator's page in the "
-            "advisor has the evidence."
-        ),
+    description="{{ $labels.operator }}: {{ $labels.code }}.",
+    runbook=(
+        "`kuberay-advisor explain {{ $labels.code }}` says what it means, and the operator's page in the "
+        "advisor has the evidence."
+    ),
     labels=("cluster", "namespace", "job", "operator", "code"),
     findings=_UNCOVERED,
     need="service",

@@ -80,8 +80,8 @@ class Alert:
 
     def get_keep_firing(self) -> str:
         """Return how long it outlasts its condition, or "". A cause comes and goes with the load, and is one ticket."""
-        is_cause = bool(self.findings) and self.severity is not Severity.INFO
-        return self.keep_firing or ("15m" if is_cause else "")
+        is_cause = bool(self.findings) and FindingCode.METRICS_MISSING not in self.findings
+        return self.keep_firing or ("15m" if is_cause and self.severity is not Severity.INFO else "")
 
 
 @dataclass(frozen=True, slots=True)

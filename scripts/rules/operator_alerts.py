@@ -101,9 +101,7 @@ _QUEUE: Final = (
         hold="15m",
         severity=Severity.CRITICAL,
         summary="Keys are ready, but no worker takes them.",
-        description=(
-            f"{_OF}: {{{{ $value | humanize }}}} keys are ready, and no worker has taken one for 15 minutes."
-        ),
+        description=(f"{_OF}: {{{{ $value | humanize }}}} keys are ready, and no worker has taken one for 15 minutes."),
         runbook=(
             "First save the operator's log, whose last lines name the objects that the workers hang on. A restart"
             " frees the workers, but only until they reach those objects again."

@@ -4,11 +4,12 @@ from pathlib import Path
 from typing import Final
 
 from advisor.diagnosis.findings import RULES
-from scripts.rules import ALERT_GROUPS, ALERTS, RECORDING_GROUPS, alerts_of
+from scripts.rules import ALERT_GROUPS, ALERTS, RECORDING_GROUPS, alerts_of, symptoms
 from scripts.rules.model import NEEDS, Alert, Record
-from scripts.rules.rendering import GUIDE, Settings, runbook
+from scripts.rules.rendering import GUIDE, Settings, describe, fill_names
 
-_SETTINGS: Final = Settings(runbooks=".")
+_SETTINGS: Final = Settings()
+_PAGING: Final = Path(__file__).with_name("paging.md")
 _REPLAY: Final = Path(__file__).with_name("replay.md")
 
 _HEAD: Final = f"""\
@@ -24,18 +25,23 @@ alerts need the recording rules |
 | [`prometheusrule.yaml`](../rules/prometheusrule.yaml) | both as a PrometheusRule for Prometheus Operator. It usually \
 selects by label (`release: ...`); add that label |
 | [`alertmanager-example.yaml`](../rules/alertmanager-example.yaml) | one notification for each operator, and \
-inhibition, so that one cause sends one page |
+inhibitions for those who install all alerts |
 
-`make rules` writes them and this page from `scripts/rules`. Alerts and findings have the same thresholds, those of
-[the settings](settings.md).
+`make rules` writes them and this page from `scripts/rules`. The alerts that page follow
+[the objective](incidents.md); those about causes have the findings' thresholds, from [the settings](settings.md).
 
 ## Requirements
 
 - Operators are found by their scrape job, `{_SETTINGS.job}`; its container is `{_SETTINGS.container}`, and the
   advisor's jobs are `{_SETTINGS.advisor_job}`. To change these, run
   `python -m scripts.rules --job REGEX --container NAME --advisor-job REGEX`.
-- `--runbooks BASE` is the URL of this folder; alerts link to pages below it. Without it they link to
-  [KubeRay's own guide]({GUIDE}). The Helm chart can link to the service's pages.
+- The chart takes the objective from `serve.config.objective`. For the files, pass `--objective-delay`,
+  `--objective-per-pod` and `--objective-ratio`.
+- Each alert has its runbook in the annotation `runbook`. With the chart, `runbook_url` leads to the same text in the
+  service. For the files, `--runbooks BASE` is the URL of this folder; without it they link to
+  [KubeRay's own guide]({GUIDE}).
+- Alerts use `keep_firing_for`, which Prometheus has from 2.42 on. For an older one pass `--no-keep-firing`, or set the
+  chart's `prometheusRule.keepFiring` to false; alerts can then flap.
 - The operator's own metrics are sufficient. Alerts that need more say so, and never fire without it. KubeRay before 1.7
   exposes neither request times nor limiter waits; `KubeRaySlowWritesOfUnknownCause` then covers both causes.
 - Classic and native histograms (`scrape_native_histograms`) both work, and count once if Prometheus stores both. This
@@ -46,15 +52,17 @@ inhibition, so that one cause sends one page |
 
 ## Essential alerts
 
-The chart installs these with `prometheusRule.set: essential`. The critical ones are meant to page someone, and their
-texts name the first step.
+The chart installs these with `prometheusRule.set: essential`. They need no routes or inhibitions. Two are critical,
+and [page on symptoms](#what-pages). The warnings name a cause, reach the team whose objects are blocked, or say that
+the advisor is blind. No alert recommends a setting: two causes can fire together, and only the service weighs them.
 
 | alert | severity | fires when |
 | --- | --- | --- |
 {{essential}}
-The other alerts help to distinguish causes. The chart's `prometheusRule.alerts` sets severity and
-`for` of each.
+The other alerts help to distinguish causes. In the set `all`, four causes are critical too, so use it with the
+example's inhibitions. The chart's `prometheusRule.alerts` sets severity and `for` of each.
 
+{{paging}}
 ## Findings and their alerts
 
 An alert covers a finding that metrics alone can prove. The analysis also uses log and objects.
@@ -73,10 +81,11 @@ Alertmanager.
 
 def page() -> str:
     """Return the text of docs/alerts.md."""
-    records = [rule for group in RECORDING_GROUPS for rule in group.rules if isinstance(rule, Record)]
-    levels = {"instance": 3, "controller": 3, "operator": 1, "container": 1}
+    records = [rule for group in (*RECORDING_GROUPS, *ALERT_GROUPS) for rule in group.rules if isinstance(rule, Record)]
+    levels = {"instance": 3, "controller": 3, "operator": 1, "container": 1, "namespace": 1, "sidecar": 1}
     series = sum(levels[record.name.partition(":")[0]] for record in records)
     head = _HEAD.replace("{series}", f"{series}").replace("{essential}", _essential())
+    head = head.replace("{paging}", _PAGING.read_text(encoding="utf-8"))
     parts = [head, *_findings(), _BETWEEN]
     for group in ALERT_GROUPS:
         parts += [_alert(rule) for rule in group.rules if isinstance(rule, Alert)]
@@ -106,18 +115,22 @@ def _findings() -> list[str]:
 def _alert(alert: Alert) -> str:
     findings = ", ".join(f"[`{code.value}`](findings/{code.value}.md)" for code in alert.findings)
     muted = ", ".join(f"`{name}`" for name in alert.inhibited_by if name in ALERTS) or "nothing"
-    link = f"\n\nIts link: `{runbook(alert, _SETTINGS)}`." if "code" in alert.labels else ""
+    hold = "as [described above](#what-pages)" if alert in symptoms.GROUP.rules else f"after {alert.hold}"
+    keep_firing = alert.get_keep_firing()
+    ending = keep_firing and f" It ends {keep_firing} after its condition."
     steps = "".join(f"\n| `{reason}` | {step} |" for reason, step in alert.next_steps)
     table = steps and f"\n\n| reason | annotation `next_step` |\n| --- | --- |{steps}"
     return f"""
 ### {alert.name}
 
-**{alert.summary}** {alert.severity.value}, after {alert.hold}.
+**{alert.summary}** {alert.severity.value}, {hold}.{ending}
 
-{alert.description}
+{describe(alert)}
+
+**Runbook.** {fill_names(alert.runbook)}
 
 - finding: {findings if alert.findings else "none"}
 - needs: {NEEDS[alert.need]}
 - labels: {", ".join(f"`{name}`" for name in alert.labels) or "none"}
-- muted by: {muted}{link}{table}
+- muted by: {muted}{table}
 """

@@ -163,9 +163,7 @@ _LEADER: Final = (
         hold="5m",
         severity=Severity.CRITICAL,
         summary="No scraped replica of the operator is the leader.",
-        description=(
-            f"{WHO}: all scraped replicas are standbys. Nothing is reconciled, or the leader is not scraped."
-        ),
+        description=(f"{WHO}: all scraped replicas are standbys. Nothing is reconciled, or the leader is not scraped."),
         runbook=(
             "First see who holds the lease: `kubectl --namespace {{ $labels.namespace }} get leases`. If that Pod"
             " hangs, delete it; if it works, Prometheus does not scrape it."

@@ -5,6 +5,7 @@ Placeholders in an expression: ``$client`` and ``$container`` are matchers for t
 ``$ratio`` are the objective. A time scale shortens seconds, ranges and offsets, for tests with short recordings.
 """
 
+import json
 import re
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
@@ -124,6 +125,20 @@ def describe(alert: Alert) -> str:
     titles = [f"Finding {rule.code.value}: {rule.title}." for rule in rules if len(rules) == 1]
     is_about_settings = alert.name == REQUESTS_LATE or any(rule.role is Role.CAUSE for rule in rules)
     return " ".join((alert.description, *titles, *([_RECOMMENDATION] if is_about_settings else [])))
+
+
+def fill_names(template: str) -> str:
+    """Return a runbook for readers who have no alert at hand, with a capital name for each label."""
+    return re.sub(r"\{\{ \$labels\.(\w+) \}\}", lambda match: match[1].upper(), template)
+
+
+def format_runbooks() -> str:
+    """Return the runbooks as JSON, for the service's pages."""
+    runbooks = {
+        name: {"summary": alert.summary, "steps": fill_names(alert.runbook), "findings": alert.findings}
+        for name, alert in ALERTS.items()
+    }
+    return json.dumps(runbooks, indent=1) + "\n"
 
 
 def _render_next_steps(alert: Alert) -> str:

@@ -10,7 +10,7 @@ from typing import Final
 from advisor.knowledge.defaults import PRIORITY_INITIAL_LIST
 from advisor.model.finding import Severity
 from scripts.rules.model import OPERATOR_DOWN, REQUESTS_LATE, WHO, Alert, Group, Record
-from scripts.rules.recording import CONTROLLER, OPERATOR, OPERATOR_LABELS, select_gone
+from scripts.rules.recording import CONTROLLER, LIMITS, OPERATOR, OPERATOR_LABELS, select_gone
 
 _NAMESPACE: Final = "cluster, namespace"
 _SIDECAR: Final = "cluster, namespace, instance"
@@ -20,8 +20,11 @@ _MIN_LATE_REQUESTS: Final = 2
 """One late request is no incident (docs/incidents.md)."""
 _MIN_FAILURES: Final = 20
 """More than one key can have in 15 minutes, since its back-off doubles from 5 ms."""
+_MIN_REFUSALS: Final = 11
+"""Failures in a row that make one key wait 10 s. Fewer are retried before anybody notices."""
 _BACKOFF: Final = "20m"
-"""Covers the longest pause before a retry, 1000 s (kubernetes-sigs/controller-runtime, pkg/controller/controller.go)."""
+"""Covers the longest pause before a retry, 1000 s (kubernetes-sigs/controller-runtime,
+pkg/controller/controller.go)."""
 _SLOW_BURN_RATE: Final = 6
 """The SRE workbook's second page: the error budget is spent six times as fast as the objective allows."""
 
@@ -30,8 +33,8 @@ def _count(series: str, window: str, by: str = OPERATOR) -> str:
     return f"sum by ({by}) (increase({series}[{window}]))"
 
 
-def _count_creations(codes: str) -> str:
-    return _count(f'rest_client_requests_total{{$client,method="POST"{codes}}}', "2m")
+def _count_creations(codes: str, window: str = "2m") -> str:
+    return _count(f'rest_client_requests_total{{$client,method="POST"{codes}}}', window)
 
 
 def _average(histogram: str) -> str:
@@ -51,7 +54,7 @@ _CLUSTER_WORK: Final = 'workqueue_work_duration_seconds_%s{$client,controller="r
 _OWNER_WAIT: Final = f'{_WAIT}{{controller=~"rayjob|rayservice"}}'
 _ZERO: Final = f"0 * max by ({OPERATOR}) ({_WAIT})"
 _CREATED: Final = _count_creations(',code="201"')
-_REFUSED: Final = _count_creations(',code=~"5..|<error>"')
+_REFUSALS: Final = ',code=~"5..|<error>"'
 
 _ESTIMATE: Final = (
     Record(
@@ -107,7 +110,7 @@ _ESTIMATE: Final = (
     ),
     Record(
         _CREATIONS,
-        f"({_REFUSED} or {_ZERO})\n/ ({_count_creations('')} > 0)",
+        f"({_count_creations(_REFUSALS)} or {_ZERO})\n/ ({_count_creations('')} > 0)",
         "Share of the creations that got status 5xx or no answer; absent while none is tried.",
     ),
 )
@@ -116,6 +119,7 @@ _NEWLY_LATE: Final = "kuberay_advisor_late_requests_total"
 _FINISHED: Final = 'kuberay_advisor_operator_delay_seconds_count{kind!=""}'
 _LATE_WAITING: Final = f"sum by ({_SIDECAR}) (kuberay_advisor_late_waiting_requests)"
 _LATE_COUNT: Final = "sidecar:kuberay_advisor_late_requests:increase5m"
+_JUST_LATE: Final = f"count by ({_SIDECAR}) ({_NEWLY_LATE} > {_NEWLY_LATE} offset 1m)"
 _OBSERVED: Final = "namespace:kuberay_advisor_requests_late:bool"
 _LATE_NOW: Final = "namespace:kuberay_advisor_late_waiting_requests:max"
 _DOWN: Final = "operator:kuberay_down:bool"
@@ -143,9 +147,10 @@ _REQUESTS: Final = (
         f"    {_count(_FINISHED, '5m', _SIDECAR)}\n"
         f"    + sum by ({_SIDECAR}) (kuberay_advisor_waiting_requests)\n"
         "  ))\n"
-        f"  * ({_LATE_WAITING} > bool 0)\n"
+        # Requests that are only a little late are served before a scrape sees them wait.
+        f"  * ({_LATE_WAITING} + ({_JUST_LATE} or 0 * {_LATE_COUNT}) > bool 0)\n"
         ")",
-        "1 if a sidecar sees a late request now, and more were late in five minutes than the objective allows.",
+        "1 if a request was late in the last minute, and more in the last five than the objective allows.",
     ),
     Record(_LATE_NOW, f"max by ({_NAMESPACE}) ({_LATE_WAITING})", "Late requests that still wait."),
 )
@@ -167,12 +172,15 @@ _STATES: Final = (
     ),
     Record(
         _FAILING,
-        # Back-off spreads the retries ever wider, so the last attempts count until there are new ones.
-        f"(last_over_time({_CREATIONS}[{_BACKOFF}]) > bool 0.5) == 1\n"
+        # While no Pod can be created, Services, RayClusters and Events still can, so failures need not be the majority.
+        f"({_CREATIONS} >= bool {LIMITS.error_ratio:g}) == 1\n"
+        f"and {_count_creations(_REFUSALS, '5m')} >= {_MIN_REFUSALS}\n"
+        # Back-off spreads the retries ever wider, so attempts that all failed count until there are new ones.
+        f"or last_over_time({_CREATIONS}[{_BACKOFF}]) == 1\n"
         # Every RayCluster is reconciled within five minutes, so one team's quota leaves successes.
         f"or ({_FAILED} >= bool {_MIN_FAILURES}) == 1 unless {_SUCCEEDED} > 0\n"
         f"or 0 * {_DOWN}",
-        "1 if most of the latest creations have failed, or every reconcile of five minutes.",
+        "1 if many of the latest creations have failed, or every reconcile of five minutes.",
     ),
     Record(
         _LATE,

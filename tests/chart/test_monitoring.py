@@ -9,8 +9,8 @@ import promql_parser
 import pytest
 
 from scripts.dashboards.build import flat_panels
-from scripts.rules import ALERT_GROUPS, ALERTS, RECORDING_GROUPS
-from scripts.rules.rendering import GUIDE, Settings, plain
+from scripts.rules import ALERT_GROUPS, ALERTS, RECORDING_GROUPS, symptoms
+from scripts.rules.rendering import Settings, plain
 from tests.chart.helm import Helm, Manifest, named, parsed
 from tests.rules.replaying import parse_groups
 from tests.service.web.running_service import World
@@ -23,7 +23,8 @@ def generate_groups(settings: Settings) -> Any:
 
 
 def test_default_rules_equal_the_committed_ones(helm: Helm) -> None:
-    rule = named(helm.rendered({"prometheusRule.enabled": True}), "PrometheusRule")
+    """Without the service there is no page to link to, as for the files."""
+    rule = named(helm.rendered({"prometheusRule.enabled": True, "serve.enabled": False}), "PrometheusRule")
     (committed,) = parsed((ROOT / "rules" / "prometheusrule.yaml").read_text(encoding="utf-8"))
     assert rule["spec"] == committed["spec"]
 
@@ -119,17 +120,19 @@ def test_links_lead_to_the_service(helm: Helm, values: dict[str, object], addres
     manifests = helm.rendered({STACK: "prom", "prometheusRule.set": "all", **values})
     service = World().client()
     for alert in index_alerts(manifests).values():
-        page = alert["annotations"]["runbook_url"].replace("{{ $labels.code }}", "contention")
-        assert page.startswith(f"{address}/")
+        page = alert["annotations"]["runbook_url"]
+        assert page == f"{address}/alerts/{alert['alert']}"
         assert service.get(page.removeprefix(address)).status_code == 200
     boards = [manifest for manifest in manifests if "grafana_dashboard" in manifest["metadata"]["labels"]]
     assert all(f'"query": "{address}"' in text for board in boards for text in board["data"].values())
 
 
-def test_links_without_an_address_lead_to_the_public_guide(helm: Helm) -> None:
+def test_links_without_an_address_lead_to_the_service_or_the_public_guide(helm: Helm) -> None:
     manifests = helm.rendered({STACK: "prom"})
-    links = {alert["annotations"]["runbook_url"] for alert in index_alerts(manifests).values()}
-    assert links == {GUIDE}
+    for name, alert in index_alerts(manifests).items():
+        assert re.fullmatch(
+            rf"http://kuberay-advisor\.[\w-]+\.svc:\d+/alerts/{name}", alert["annotations"]["runbook_url"]
+        )
     text = json.dumps(
         [manifest["data"] for manifest in manifests if "grafana_dashboard" in manifest["metadata"]["labels"]]
     )
@@ -181,12 +184,32 @@ def test_native_histogram_functions_follow_store_and_value(
 def test_disabling_all_alerts_leaves_only_recording_groups(helm: Helm) -> None:
     values = {"prometheusRule.enabled": True, "prometheusRule.disabledAlerts": sorted(ALERTS)}
     rule = named(helm.rendered(values), "PrometheusRule")
-    assert [group["name"] for group in rule["spec"]["groups"]] == [group.name for group in RECORDING_GROUPS]
+    names = [group.name for group in (*RECORDING_GROUPS, symptoms.GROUP)]
+    assert [group["name"] for group in rule["spec"]["groups"]] == names
+    assert not any("alert" in entry for group in rule["spec"]["groups"] for entry in group["rules"])
+
+
+@pytest.mark.parametrize(("delay", "seconds"), [("1m30s", "90"), ("2 minutes", "120"), ("1500ms", "1.5")])
+def test_rules_follow_the_objective(helm: Helm, delay: str, seconds: str) -> None:
+    objective = {"delay": delay, "seconds_per_pod": 0, "ratio": 0.99}
+    values = {"enabled": True, "keepFiring": False, "runbooks": "https://docs.test"}
+    rule = named(helm.rendered({"prometheusRule": values, "serve.config.objective": objective}), "PrometheusRule")
+    settings = Settings(
+        runbooks="https://docs.test", keeps_firing=False, delay_seconds=seconds, seconds_per_pod="0", ratio="0.99"
+    )
+    assert rule["spec"]["groups"] == generate_groups(settings)
+
+
+def test_watcher_is_matched_with_an_operator_in_another_namespace(helm: Helm) -> None:
+    rule = named(helm.rendered({"prometheusRule.enabled": True, "operator.namespace": "ray"}), "PrometheusRule")
+    rules = [entry for group in rule["spec"]["groups"] for entry in group["rules"]]
+    moved = {entry.get("record") for entry in rules if '"namespace", "ray", "namespace"' in entry["expr"]}
+    assert moved == set(symptoms.OF_NAMESPACE)
 
 
 def test_rules_match_the_job_of_a_renamed_release(helm: Helm) -> None:
     """A ServiceMonitor's job is the name of its Service."""
-    values = {"prometheusRule.enabled": True, "fullnameOverride": "tuning"}
+    values = {"prometheusRule.enabled": True, "fullnameOverride": "tuning", "serve.enabled": False}
     rule = named(helm.rendered(values), "PrometheusRule")
     assert rule["spec"]["groups"] == generate_groups(Settings(advisor_job=".*tuning.*"))
 

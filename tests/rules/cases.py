@@ -211,7 +211,7 @@ CASES: Final[Mapping[str, Case]] = {
     "KubeRayOperatorRestartsOften": Case(
         {"process_start_time_seconds": "100+0x59 200+0x9 300+0x9 400+0x39 400+0x69"}, fires=23
     ),
-    "KubeRayOperatorDown": Case({"up": (1, 0)}, fires=6),
+    "KubeRayOperatorDown": Case({"up": (1, 0)}, fires=3),
     "KubeRayOperatorAbsent": Case({"up": (1, None)}, fires=16),
     "KubeRayOperatorMetricsMissing": Case({_LEADER: (1, 1), _MAX: (1, None)}, fires=16, optional=frozenset({_MAX})),
     "KubeRayNoLeader": Case({_LEADER: (1, 0)}, fires=6),
@@ -259,6 +259,7 @@ CASES: Final[Mapping[str, Case]] = {
     "KubeRayAdvisorScrapeFails": Case(
         {'kuberay_advisor_scrape_failures_in_a_row{operator="one",url="http://one:8080/metrics"}': (2, 3)}, fires=6
     ),
+    "KubeRayAdvisorBlind": Case({'kuberay_advisor_operator_state{operator="one",state="unknown"}': (0, 1)}, fires=16),
     "KubeRayAdvisorReportOld": Case(
         {'kuberay_advisor_analysis_last_success_timestamp_seconds{operator="one"}': ("0+60x59 -4000+0x59 7200+60x69")},
         fires=16,

@@ -31,10 +31,10 @@ _TABLE: Final = ROOT / "scripts" / "rules" / "replay.md"
 _HEAD: Final = """\
 ## Replay on recordings
 
-A real Prometheus evaluated the rules over recordings of the real operator. These last between 15 s and two minutes, so
-all windows and `for` durations were divided by sixty; thresholds are unchanged. Back-off, resyncs and KubeRay's own
-timeouts were not shortened, so rare events are missing. The sidecar's metrics were computed from each recording's log
-and objects. Alerts are listed in the order in which they fired:
+A real Prometheus evaluated the alerts about causes over recordings of the real operator. These last between 15 s and
+two minutes, so all windows and `for` durations were divided by sixty; thresholds are unchanged. Back-off, resyncs and
+KubeRay's own timeouts were not shortened, so rare events are missing. The sidecar's metrics were computed from each
+recording's log and objects. Alerts are listed in the order in which they fired:
 
 | recording | expected | fires |
 | --- | --- | --- |

@@ -12,9 +12,10 @@ from typing import Any, Final
 import httpx
 import yaml
 
+from scripts.rules import symptoms
 from tests.prometheusserver.server import CLIENT
 
-RECORDED: Final = re.compile(r"\b(?:instance|controller|operator|container):[a-z0-9_]+:[a-z0-9_]+\b")
+RECORDED: Final = re.compile(r"\b(?:instance|controller|operator|container|namespace|sidecar):[a-z0-9_]+:[a-z0-9_]+\b")
 _MS: Final = re.compile(r"(\d+)(ms|s|m|h|d)")
 _UNITS: Final = {"ms": 0.001, "s": 1.0, "m": 60.0, "h": 3600.0, "d": 86400.0}
 
@@ -37,12 +38,13 @@ class Rules:
 
     @classmethod
     def of(cls, recording: str, alerts: str) -> "Rules":
-        """Parse the texts of the two rule files."""
+        """Parse the two rule files. The symptoms read the history of their records, so `firings` evaluates those."""
         records = {rule["record"]: rule["expr"] for group in parse_groups(recording) for rule in group["rules"]}
         return cls(
             {
                 rule["alert"]: (inlined(rule["expr"], records), duration(rule["for"]))
                 for group in parse_groups(alerts)
+                if group["name"] != symptoms.GROUP.name
                 for rule in group["rules"]
             },
             duration(parse_groups(alerts)[0]["interval"]),

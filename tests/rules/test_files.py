@@ -14,7 +14,7 @@ from advisor.model.finding import Severity
 from scripts.rules import ALERTS, alerts_of
 from scripts.rules.__main__ import main
 from scripts.rules.model import Alert
-from scripts.rules.rendering import Settings, expression, runbook, seconds
+from scripts.rules.rendering import Settings, describe, expression, runbook, seconds
 from tests.prometheusserver.tools import find_or_leave_out
 from tests.support import ROOT
 
@@ -49,7 +49,7 @@ def test_promtool_accepts_rules_at_any_scale_and_job(tmp_path: Path, scale: str)
     text = files[1].read_text(encoding="utf-8")
     assert 'job=~"a|b"' in text
     assert ".*kuberay-operator" not in text
-    assert "https://docs.test/x/findings/hot-key.md" in text
+    assert "https://docs.test/x/alerts.md#kuberayhotkey" in text
 
 
 def test_classic_histograms_option_avoids_native_functions(tmp_path: Path) -> None:
@@ -85,15 +85,28 @@ def test_each_finding_has_an_alert_or_a_reason(rule: Any) -> None:
 @pytest.mark.parametrize("alert", ALERTS.values(), ids=lambda alert: alert.name)
 def test_runbook_links_lead_to_existing_pages(alert: Alert) -> None:
     page, _, place = runbook(alert, Settings(runbooks="docs")).partition("#")
-    for code in alert.findings or ("",):
-        path = page.replace("{{ $labels.code }}", code)
-        text = (ROOT / path).read_text(encoding="utf-8")
-        assert not place or f"\n### {alert.name}\n" in text
+    assert place == alert.name.lower()
+    assert f"\n### {alert.name}\n" in (ROOT / page).read_text(encoding="utf-8")
+
+
+def test_each_alert_has_its_own_runbook_and_none_recommends_a_setting() -> None:
+    assert len({alert.runbook for alert in ALERTS.values()}) == len(ALERTS)
+    for alert in ALERTS.values():
+        assert not re.search(r"(?i)\b(raise|lower|more workers)\b", f"{describe(alert)} {alert.runbook}"), alert.name
+    assert "kuberay_advisor_recommended" in describe(ALERTS["KubeRayWorkersSaturated"])
+
+
+def test_objective_options_reach_the_rules(tmp_path: Path) -> None:
+    options = ["--objective-delay", "2m", "--objective-per-pod", "0.25", "--objective-ratio", "0.99"]
+    assert main(["--out", str(tmp_path), "--interval", "30s", "--no-keep-firing", *options]) == 0
+    text = (tmp_path / "alerts.yaml").read_text(encoding="utf-8")
+    assert all(part in text for part in ("> bool 120)", "- 0.25 * ", "(1 - 0.99)", "30 * sum_over_time"))
+    assert "keep_firing_for" not in text
 
 
 def test_alert_thresholds_match_the_diagnosis() -> None:
     limits = Thresholds()
-    alerts = {rule["alert"]: rule["expr"] for group in loaded("alerts.yaml")["groups"] for rule in group["rules"]}
+    alerts = {rule.get("alert"): rule["expr"] for group in loaded("alerts.yaml")["groups"] for rule in group["rules"]}
     assert f">= {limits.limiter_share:g}\n" in alerts["KubeRayClientThrottled"]
     assert f"ratio15m >= {limits.conflict_ratio:g}\n" in alerts["KubeRayWriteConflicts"]
     assert f"mean5m >= {limits.slow_write_seconds:g}\n" in alerts["KubeRayAPIServerSlow"]
@@ -107,14 +120,14 @@ def test_critical_alerts_are_few_quick_and_name_a_first_step() -> None:
         "KubeRayOperatorDown",
         "KubeRayOperatorOOMKilled",
         "KubeRayQueueStuck",
+        "KubeRayRequestsLate",
     }
     assert all(seconds(ALERTS[name].hold) <= seconds("15m") for name in critical)
-    assert all(re.search(r"\bFirst\b", ALERTS[name].description) for name in critical)
+    assert all(re.search(r"\bFirst\b", ALERTS[name].runbook) for name in critical)
 
 
-def test_essential_set_has_thirteen_alerts_and_three_critical() -> None:
+def test_essential_set_pages_only_on_symptoms() -> None:
     essential = {name: alert.essential for name, alert in ALERTS.items() if alert.essential is not None}
-    assert len(essential) == 13
     critical = {name for name, severity in essential.items() if severity is Severity.CRITICAL}
-    assert critical == {"KubeRayOperatorDown", "KubeRayNoLeader", "KubeRayQueueStuck"}
+    assert critical == {"KubeRayOperatorDown", "KubeRayRequestsLate"}
     assert Severity.INFO not in essential.values()

@@ -11,14 +11,14 @@ import pytest
 from advisor.model.finding import Severity
 from scripts.rules import ALERTS
 from scripts.rules.recording import RECORDS
-from scripts.rules.rendering import GUIDE, seconds
+from scripts.rules.rendering import GUIDE, describe, seconds
 from tests.prometheusserver.tools import Tool, find_or_leave_out
 from tests.rules.cases import BAD, CASES, END, Case, labelled, values, without
 from tests.rules.replaying import RECORDED, parse_groups
 from tests.support import ROOT
 
 RULES: Final = ROOT / "rules"
-TESTED_SEPARATELY: Final = {"KubeRayNoOperatorScraped", "KubeRayAdviceOpen"}
+TESTED_SEPARATELY: Final = {"KubeRayNoOperatorScraped", "KubeRayAdviceOpen", "KubeRayRequestsLate"}
 
 
 @pytest.fixture(scope="module")
@@ -127,7 +127,7 @@ def test_stopped_operator_pages_once(tool: Tool, tmp_path: Path, gone: str) -> N
             {"expr": page, "eval_time": f"{minute}m", "exp_samples": found}
             for minute, found in ((60, []), (70, down_samples))
         ),
-        {"expr": page, "eval_time": "130m", "exp_samples": []},
+        {"expr": page, "eval_time": "131m", "exp_samples": []},
         expect_alert("KubeRayNoOperatorScraped", "", 100, fires=False),
     ]
     rules = ["KubeRayNoOperatorScraped", *(name for name in ALERTS if ALERTS[name].severity is Severity.CRITICAL)]
@@ -247,13 +247,14 @@ def test_annotations_render_labels_values_and_runbook(tool: Tool, tmp_path: Path
                                 "exp_annotations": {
                                     "summary": memory.summary,
                                     "description": fill_template(
-                                        memory.description,
+                                        describe(memory),
                                         {
                                             "$labels.pod": "operator-0",
                                             "$labels.namespace": "ns",
                                             "$value | humanizePercentage": "92%",
                                         },
                                     ),
+                                    "runbook": memory.runbook,
                                     "runbook_url": GUIDE,
                                 },
                             }
@@ -275,8 +276,9 @@ def test_annotations_render_labels_values_and_runbook(tool: Tool, tmp_path: Path
                                 "exp_annotations": {
                                     "summary": advisor.summary,
                                     "description": fill_template(
-                                        advisor.description, {"$labels.operator": "one", "$labels.code": "contention"}
+                                        describe(advisor), {"$labels.operator": "one", "$labels.code": "contention"}
                                     ),
+                                    "runbook": fill_template(advisor.runbook, {"$labels.code": "contention"}),
                                     "runbook_url": GUIDE,
                                 },
                             }

@@ -11,7 +11,7 @@ import pytest
 
 from advisor.model.finding import Severity
 from scripts.embedded_controllers import EMBEDDED_RECORD
-from scripts.rules import ALERT_GROUPS, ALERTS, RECORDING_GROUPS
+from scripts.rules import ALERT_GROUPS, ALERTS, RECORDING_GROUPS, symptoms
 from scripts.rules.model import Alert, Record
 from scripts.rules.rendering import Settings, render_query, seconds
 from tests.rules.queries import TARGET, is_a, known, lookup_family, walk
@@ -26,6 +26,8 @@ LEVELS: Final = {
     "controller": ("cluster", "namespace", "job", "controller"),
     "operator": ("cluster", "namespace", "job"),
     "container": ("cluster", "namespace", "pod", "container"),
+    "namespace": ("cluster", "namespace"),
+    "sidecar": ("cluster", "namespace", "instance"),
 }
 COUNTER_FUNCTIONS: Final = {"rate", "increase"}
 GAUGE_FUNCTIONS: Final = {"delta", "changes", "max_over_time", "min_over_time", "avg_over_time", "present_over_time"}
@@ -34,6 +36,11 @@ GAUGE_FUNCTIONS: Final = {"delta", "changes", "max_over_time", "min_over_time", 
 @cache
 def nodes(rule: Record | Alert) -> tuple[tuple[Any, tuple[Any, ...]], ...]:
     return tuple(walk(promql.parse(render_query(rule, Settings()))))
+
+
+def _is_filtered_by(parent: Any, node: Any) -> bool:
+    is_unless = is_a(parent, promql.BinaryExpr) and str(parent.op) == "unless"
+    return is_unless and parent.modifier.matching is not None and str(parent.rhs) == str(node)
 
 
 def rules(kind: type = object) -> pytest.MarkDecorator:
@@ -46,8 +53,11 @@ def rules(kind: type = object) -> pytest.MarkDecorator:
 def test_record_name_matches_its_aggregation_level(rule: Record) -> None:
     assert RECORDED.fullmatch(rule.name)
     level = LEVELS[rule.name.partition(":")[0]]
-    for node, _ in nodes(rule):
-        if is_a(node, promql.AggregateExpr):
+    for node, above in nodes(rule):
+        is_inner = any(is_a(ancestor, promql.AggregateExpr) for ancestor in above)
+        # The side of a set operation that is matched on some labels gives the result none of its own.
+        is_filter = any(_is_filtered_by(ancestor, node) for ancestor in above)
+        if is_a(node, promql.AggregateExpr) and not is_inner and not is_filter:
             assert tuple(node.modifier.labels) == level
 
 
@@ -60,7 +70,7 @@ def test_series_exist_with_their_labels(rule: Record | Alert) -> None:
         assert node.name is not None
         if node.name in recorded:
             # Replay inlines recorded series as expressions, which cannot take matchers or ranges.
-            assert node.matchers.matchers == []
+            assert node.matchers.matchers == [] or rule in symptoms.GROUP.rules
             assert node.offset is None
             continue
         labels = lookup_family(node.name, FAMILIES).labels | TARGET
@@ -88,15 +98,20 @@ def test_selectors_match_only_the_operators_series(rule: Record | Alert) -> None
 def test_functions_and_ranges_fit_the_metric_type(rule: Record | Alert) -> None:
     for node, above in nodes(rule):
         if is_a(node, promql.MatrixSelector):
-            assert node.range >= timedelta(minutes=5)
+            # A page has to come within five minutes, so its windows hold only two scrapes at one a minute.
+            assert node.range >= timedelta(minutes=2 if rule in symptoms.GROUP.rules else 5)
             function = above[-1].func.name
+            if RECORDED.fullmatch(node.vector_selector.name):
+                assert function.endswith("_over_time")
+                continue
             kind = lookup_family(node.vector_selector.name, FAMILIES).type
             assert function in (COUNTER_FUNCTIONS if kind in {"counter", "histogram"} else GAUGE_FUNCTIONS), function
             if kind == "histogram":
                 assert above[-2].func.name.startswith("histogram_")
         elif is_a(node, promql.VectorSelector) and not RECORDED.fullmatch(node.name):
             is_ranged = any(is_a(ancestor, promql.MatrixSelector) for ancestor in above)
-            assert is_ranged or lookup_family(node.name, FAMILIES).type == "gauge", node.name
+            is_compared_with_past = f"{node.name} > {node.name} offset" in rule.expr
+            assert is_ranged or is_compared_with_past or lookup_family(node.name, FAMILIES).type == "gauge", node.name
 
 
 @rules()
@@ -173,9 +188,9 @@ def test_every_alert_has_a_comparison_or_absence_check(rule: Alert) -> None:
 @rules(Alert)
 def test_alerts_have_name_hold_severity_and_sentences(rule: Alert) -> None:
     assert re.fullmatch(r"KubeRay[A-Z][A-Za-z0-9]+", rule.name)
-    assert seconds(rule.hold) >= seconds("1m")
+    assert seconds(rule.hold) >= seconds("1m") or "sum_over_time" in rule.expr
     assert isinstance(rule.severity, Severity)
-    for text in (rule.summary, rule.description):
+    for text in (rule.summary, rule.description, rule.runbook):
         assert text.endswith(".")
         assert "  " not in text
     assert rule.summary[0].isupper()
@@ -184,7 +199,7 @@ def test_alerts_have_name_hold_severity_and_sentences(rule: Alert) -> None:
 
 @rules(Alert)
 def test_templates_use_only_available_labels_and_functions(rule: Alert) -> None:
-    used = set(re.findall(r"\$labels\.(\w+)", rule.description))
+    used = set(re.findall(r"\$labels\.(\w+)", rule.description + rule.runbook))
     assert used <= set(rule.labels)
     functions = set(re.findall(r"\| (\w+)", rule.description))
     assert functions <= {"humanize", "humanizePercentage", "humanizeDuration"}

@@ -242,7 +242,7 @@ groups:
               sum by (cluster, namespace, instance) (increase(kuberay_advisor_operator_delay_seconds_count{kind!=""}[5m]) or histogram_count(increase(kuberay_advisor_operator_delay_seconds{kind!=""}[5m])))
               + sum by (cluster, namespace, instance) (kuberay_advisor_waiting_requests)
             ))
-            * (sum by (cluster, namespace, instance) (kuberay_advisor_late_waiting_requests) > bool 0)
+            * (sum by (cluster, namespace, instance) (kuberay_advisor_late_waiting_requests) + (count by (cluster, namespace, instance) (kuberay_advisor_late_requests_total > kuberay_advisor_late_requests_total offset 1m) or 0 * sidecar:kuberay_advisor_late_requests:increase5m) > bool 0)
           )
       - record: namespace:kuberay_advisor_late_waiting_requests:max
         expr: max by (cluster, namespace) (sum by (cluster, namespace, instance) (kuberay_advisor_late_waiting_requests))
@@ -258,7 +258,9 @@ groups:
           )
       - record: operator:kuberay_requests_fail:bool
         expr: |-
-          (last_over_time(operator:rest_client_failed_creations:ratio2m[20m]) > bool 0.5) == 1
+          (operator:rest_client_failed_creations:ratio2m >= bool 0.2) == 1
+          and sum by (cluster, namespace, job) (increase(rest_client_requests_total{job=~"@OPERATOR_JOB@",method="POST",code=~"5..|<error>"}[5m])) >= 11
+          or last_over_time(operator:rest_client_failed_creations:ratio2m[20m]) == 1
           or (sum by (cluster, namespace, job) (increase(controller_runtime_reconcile_errors_total{job=~"@OPERATOR_JOB@"}[15m]) unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info) >= bool 20) == 1 unless sum by (cluster, namespace, job) (increase(controller_runtime_reconcile_total{job=~"@OPERATOR_JOB@",result!="error"}[5m]) unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info) > 0
           or 0 * operator:kuberay_down:bool
       - record: operator:kuberay_requests_late:bool

@@ -18,6 +18,7 @@ from tests.lab.shift.driver import read_shift, run_shift
 from tests.lab.shift.exports import write_recording
 from tests.lab.shift.faults import FAULTS, draw_plan
 from tests.lab.shift.monitoring import PROGRAMS
+from tests.lab.shift.paging import PageScore, format_page_details, format_page_table, replay_pages, score_pages
 from tests.lab.shift.replay import replay
 from tests.lab.shift.score import Score, score_source
 from tests.lab.shift.table import format_details, format_table
@@ -109,6 +110,22 @@ def score(folders: tuple[Path, ...], *, live: bool) -> None:
             for line in format_details(shift, source, scores[source][-1]):
                 click.echo(f"  {line}")
     click.echo("\n".join(("", *format_table(scores))))
+
+
+@main.command()
+@click.argument("folders", type=_FOLDER, nargs=-1, required=True)
+def pages(folders: tuple[Path, ...]) -> None:
+    """Evaluate this version's essential alerts over shifts, and score their pages beside a baseline."""
+    scores: dict[str, list[PageScore]] = defaultdict(list)
+    for folder in folders:
+        shift = read_shift(folder)
+        incidents = find_truth(shift, folder / "inputs").incidents
+        click.echo(f"{folder.name}: seed {shift.seed}, KubeRay {shift.settings[0][1].release}")
+        for source, own in replay_pages(shift, folder / "inputs").items():
+            scores[source].append(score_pages(incidents, own))
+            for line in format_page_details(shift, source, scores[source][-1]):
+                click.echo(f"  {line}")
+    click.echo("\n".join(("", *format_page_table(scores))))
 
 
 @main.command()

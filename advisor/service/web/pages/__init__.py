@@ -12,6 +12,7 @@ from advisor.service.state.service_state import Service
 from advisor.service.web.objects import listing, object_page
 from advisor.service.web.page_layout import View, find_asset, render_view
 from advisor.service.web.pages import about, changes, compare, data, findings, fleet, keys, operator, priorities, whatif
+from advisor.service.web.pages.parts import runbook
 from advisor.service.web.pages.parts.fleet_rows import FleetRows
 
 
@@ -29,6 +30,7 @@ def create_pages(service: Service) -> Blueprint:
         "compare": ("/compare", compare.make_view),
         "findings": ("/findings", findings.make_list_view),
         "finding": ("/findings/<code>", findings.make_view),
+        "alert": ("/alerts/<alert>", runbook.make_view),
         "data": ("/data", data.make_view),
         "operator_data": ("/data/<path:name>", data.make_operator_view),
         "about": ("/about", about.make_view),

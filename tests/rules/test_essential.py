@@ -1,0 +1,185 @@
+"""The essential set alone, beside other controllers: one page for each incident, and none otherwise."""
+
+from collections import Counter
+from collections.abc import Callable, Iterable
+from itertools import accumulate
+from typing import Final
+
+import pytest
+
+from scripts.rules import ALERT_GROUPS, ALERTS, RECORDING_GROUPS
+from scripts.rules.model import OPERATOR_DOWN, REQUESTS_LATE
+from scripts.rules.rendering import Settings, plain
+from tests.prometheusserver.tools import find_or_leave_out
+from tests.rules.firings import Episode, list_episodes
+from tests.rules.replaying import parse_groups
+
+MINUTES: Final = 60
+BEGIN: Final = 10
+Level = Callable[[int], float]
+Series = dict[str, list[float]]
+_QUEUE: Final = 'controller="raycluster"'
+_KIND: Final = 'job="kuberay-advisor-watcher",kind="rayjob"'
+
+
+def constant(value: float) -> Level:
+    return lambda _minute: value
+
+
+def during(minutes: int, value: float, usual: float = 0.0, period: int = MINUTES) -> Level:
+    """Return a level that has a value for some minutes of each period, from `BEGIN` on."""
+    return lambda minute: value if minute >= BEGIN and (minute - BEGIN) % period < minutes else usual
+
+
+def gauge(level: Level) -> list[float]:
+    return [level(minute) for minute in range(MINUTES + 1)]
+
+
+def counter(per_minute: Level) -> list[float]:
+    return list(accumulate(gauge(per_minute)))
+
+
+NONE: Final = constant(0)
+ONE: Final = constant(1)
+
+
+def operator(depth: Level = NONE, up: Level = ONE, leader: Level = ONE, priority: int = 0) -> Series:
+    """Return an operator with one worker, whose reconciles take a second while keys wait."""
+    return {
+        "up{}": gauge(up),
+        "leader_election_master_status{}": gauge(leader),
+        f'workqueue_depth{{{_QUEUE},priority="{priority}"}}': gauge(depth),
+        f"workqueue_unfinished_work_seconds{{{_QUEUE}}}": gauge(NONE),
+        f"controller_runtime_max_concurrent_reconciles{{{_QUEUE}}}": gauge(ONE),
+        f"controller_runtime_active_workers{{{_QUEUE}}}": gauge(lambda minute: min(1, depth(minute))),
+        f"workqueue_work_duration_seconds_sum{{{_QUEUE}}}": counter(lambda minute: 60 if depth(minute) else 1),
+        f"workqueue_work_duration_seconds_count{{{_QUEUE}}}": counter(constant(60)),
+        f"workqueue_queue_duration_seconds_sum{{{_QUEUE}}}": counter(lambda minute: 60 * depth(minute)),
+        f"workqueue_queue_duration_seconds_count{{{_QUEUE}}}": counter(constant(60)),
+    }
+
+
+def creations(code: int, refused: Level, created: Level) -> Series:
+    return {
+        f'rest_client_requests_total{{method="POST",code="{code}"}}': counter(refused),
+        'rest_client_requests_total{method="POST",code="201"}': counter(created),
+    }
+
+
+def reconciles(failed: Level, succeeded: Level) -> Series:
+    return {
+        f"controller_runtime_reconcile_errors_total{{{_QUEUE}}}": counter(failed),
+        f'controller_runtime_reconcile_total{{{_QUEUE},result="error"}}': counter(failed),
+        f'controller_runtime_reconcile_total{{{_QUEUE},result="success"}}': counter(succeeded),
+    }
+
+
+def sidecar(late: Level, newly_late: Level, finished: Level = NONE) -> Series:
+    return {
+        f"kuberay_advisor_late_waiting_requests{{{_KIND}}}": gauge(late),
+        f"kuberay_advisor_waiting_requests{{{_KIND}}}": gauge(late),
+        f"kuberay_advisor_late_requests_total{{{_KIND}}}": counter(newly_late),
+        f"kuberay_advisor_operator_delay_seconds_count{{{_KIND}}}": counter(finished),
+    }
+
+
+_WRONG_IMAGE: Final = {f'kuberay_advisor_blocked_objects{{{_KIND},reason="image-pull-failed"}}': gauge(ONE)}
+_SERVICE: Final = 'job="kuberay-advisor",operator="one"'
+_OF_TEAM: Final = f'{_SERVICE},object_namespace="team-a",reason="image-pull-failed",owner="workload"'
+_UNKNOWN: Final = {f'kuberay_advisor_operator_state{{{_SERVICE},state="unknown"}}': gauge(ONE)}
+_UNREADY: Final = {'kuberay_cluster_condition_provisioned{name="a",condition="false"}': gauge(ONE)}
+_FOREIGN: Final = {
+    name.replace("{", f'{{job="{job}",').replace("raycluster", controller): values
+    for job, controller in (("kueue", "workload"), ("apiserver", "crd"))
+    for name, values in (operator(constant(500), up=NONE) | reconciles(constant(60), NONE)).items()
+}
+_LATE, _DOWN = [REQUESTS_LATE], [OPERATOR_DOWN]
+_SATURATED: Final = [REQUESTS_LATE, "KubeRayWorkersSaturated"]
+CASES: Final[dict[str, tuple[Series, list[str]]]] = {
+    "healthy beside failing neighbours": (operator() | _FOREIGN, []),
+    "suspended cluster": (operator() | _UNREADY, []),
+    "short sweep": (operator(during(3, 300)), []),
+    "initial list": (operator(during(8, 300), priority=-100), []),
+    "restart": (operator(up=during(1, 0, 1), leader=during(2, 0, 1)), []),
+    "lasting backlog": (operator(during(30, 300)), _SATURATED),
+    "waves": (operator(during(14, 300, period=15)), _SATURATED),
+    "short waves": (operator(during(2, 300, period=4)), _LATE),
+    "creations fail, then back off": (operator() | creations(500, during(2, 50), during(20, 0, 5)), _LATE),
+    "single failures at night": (operator() | creations(500, *[during(1, 1, period=2)] * 2), []),
+    "a moment of failures": (operator() | creations(500, during(1, 50), constant(5)), []),
+    "one team's quota": (
+        operator() | creations(403, during(40, 2), NONE) | reconciles(during(40, 2), constant(20)),
+        [],
+    ),
+    "no right to anything": (
+        operator() | reconciles(during(50, 60), during(50, 0, 5)),
+        [*_LATE, "KubeRayReconcilesFail"],
+    ),
+    "down": (operator(up=during(20, 0, 1)), _DOWN),
+    "crash loop": (operator(up=during(6, 0, 1, period=8)), _DOWN),
+    "slow crash loop": (operator(up=during(1, 0, 1, period=9)), _DOWN),
+    "no leader": (operator(leader=during(20, 0, 1)), [*_DOWN, "KubeRayNoLeader"]),
+    "crash loop with a sidecar": (
+        operator(up=during(6, 0, 1, period=8)) | sidecar(during(50, 9), during(50, 3)),
+        _DOWN,
+    ),
+    "only the sidecar sees late requests": (operator() | sidecar(during(15, 4), during(1, 4)), _LATE),
+    "late, but served between scrapes": (operator() | sidecar(NONE, during(15, 4), constant(4)), _LATE),
+    "only Pods are refused": (operator() | creations(500, during(5, 10), constant(20)), _LATE),
+    "one slow request at night": (operator() | sidecar(during(40, 1), during(1, 1)), []),
+    "few late among many": (operator() | sidecar(during(40, 2), during(40, 1), constant(100)), []),
+    "a backlog that delays nobody": (operator(during(8, 300)) | sidecar(NONE, NONE), []),
+    "wrong image": (
+        operator() | _UNREADY | _WRONG_IMAGE | {f"kuberay_advisor_namespace_blocked_objects{{{_OF_TEAM}}}": gauge(ONE)},
+        ["KubeRayNamespaceObjectsBlocked"],
+    ),
+    "wrong image without the service": (operator() | _WRONG_IMAGE, ["KubeRayObjectsBlocked"]),
+    "old data": (operator() | _UNKNOWN, ["KubeRayAdvisorBlind"]),
+    "failing analyses": (
+        operator() | _UNKNOWN | {f"kuberay_advisor_analysis_failures_in_a_row{{{_SERVICE}}}": gauge(constant(5))},
+        ["KubeRayAdvisorAnalysisFails"],
+    ),
+}
+
+
+def evaluate(cases: Iterable[str], settings: Settings) -> list[Episode]:
+    """Evaluate the essential set over the cases, each in a cluster of its name."""
+    groups = parse_groups(plain((*RECORDING_GROUPS, *ALERT_GROUPS), settings))
+    for group in groups:
+        group["rules"] = [rule for rule in group["rules"] if "record" in rule or ALERTS[rule["alert"]].essential]
+    series = {}
+    for case in cases:
+        for name, values in CASES[case][0].items():
+            job = "" if "job=" in name else 'job="kuberay-operator",'
+            target = f'{{cluster="{case}",namespace="kuberay",instance="a",{job}'
+            series[name.replace("{", target)] = " ".join(map(str, values))
+    return list_episodes(find_or_leave_out("system"), groups, series, "1m", MINUTES)
+
+
+@pytest.fixture(scope="module")
+def episodes() -> list[Episode]:
+    return evaluate(CASES, Settings())
+
+
+@pytest.mark.parametrize("case", CASES)
+def test_case_fires_its_alerts_once(episodes: list[Episode], case: str) -> None:
+    fired = Counter(episode.labels["alertname"] for episode in episodes if episode.labels.get("cluster") == case)
+    assert fired == Counter(CASES[case][1])
+
+
+@pytest.mark.parametrize(
+    ("case", "minutes", "clear_minutes"),
+    [("lasting backlog", 30, 5), ("down", 20, 10), ("only the sidecar sees late requests", 15, 5)],
+)
+def test_page_comes_within_five_minutes_and_ends(
+    episodes: list[Episode], case: str, minutes: int, clear_minutes: int
+) -> None:
+    own = (episode for episode in episodes if episode.labels.get("cluster") == case)
+    (page,) = (episode for episode in own if episode.labels["alertname"] in {REQUESTS_LATE, OPERATOR_DOWN})
+    assert page.since_minute < BEGIN + 4
+    assert page.until_minute == BEGIN + minutes + clear_minutes
+
+
+def test_waits_within_a_longer_objective_do_not_page() -> None:
+    episodes = evaluate(["lasting backlog"], Settings(delay_seconds="600"))
+    assert [episode.labels["alertname"] for episode in episodes] == ["KubeRayWorkersSaturated"]
