@@ -435,7 +435,6 @@ groups:
           group by (cluster, namespace, job) (present_over_time(up{job=~".*kuberay-operator.*"}[6h]))
           unless group by (cluster, namespace, job) (up{job=~".*kuberay-operator.*"})
         for: 10m
-        keep_firing_for: 15m
         labels:
           severity: warning
         annotations:
@@ -446,7 +445,6 @@ groups:
       - alert: KubeRayNoOperatorScraped
         expr: absent(present_over_time(up{job=~".*kuberay-operator.*"}[6h]))
         for: 10m
-        keep_firing_for: 15m
         labels:
           severity: warning
         annotations:
@@ -459,7 +457,6 @@ groups:
           max by (cluster, namespace, job) (leader_election_master_status{job=~".*kuberay-operator.*"}) == 1
           unless on (cluster, namespace, job) controller:controller_runtime_workers:max
         for: 10m
-        keep_firing_for: 15m
         labels:
           severity: warning
         annotations:

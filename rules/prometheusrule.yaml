@@ -598,7 +598,6 @@ spec:
             group by (cluster, namespace, job) (present_over_time(up{job=~".*kuberay-operator.*"}[6h]))
             unless group by (cluster, namespace, job) (up{job=~".*kuberay-operator.*"})
           for: 10m
-          keep_firing_for: 15m
           labels:
             severity: warning
           annotations:
@@ -609,7 +608,6 @@ spec:
         - alert: KubeRayNoOperatorScraped
           expr: absent(present_over_time(up{job=~".*kuberay-operator.*"}[6h]))
           for: 10m
-          keep_firing_for: 15m
           labels:
             severity: warning
           annotations:
@@ -622,7 +620,6 @@ spec:
             max by (cluster, namespace, job) (leader_election_master_status{job=~".*kuberay-operator.*"}) == 1
             unless on (cluster, namespace, job) controller:controller_runtime_workers:max
           for: 10m
-          keep_firing_for: 15m
           labels:
             severity: warning
           annotations:

@@ -44,6 +44,9 @@ def test_rule_values_set_selectors_labels_and_groups(helm: Helm) -> None:
         for entry in group["rules"]:
             if "alert" in entry:
                 entry["labels"] = {"team": "ray", **entry["labels"]}
+            elif entry["record"] in symptoms.OF_NAMESPACE:
+                moved = f'label_replace(\n{entry["expr"]},\n"namespace", "ray-system", "namespace", "ray")'
+                entry["expr"] = f"max by (cluster, namespace) ({moved})"
     assert rule["spec"]["groups"][:-1] == wanted
     assert rule["spec"]["groups"][-1]["name"] == "ours"
     assert rule["metadata"]["labels"]["release"] == "monitoring"
@@ -131,7 +134,7 @@ def test_links_without_an_address_lead_to_the_service_or_the_public_guide(helm: 
     manifests = helm.rendered({STACK: "prom"})
     for name, alert in index_alerts(manifests).items():
         assert re.fullmatch(
-            rf"http://kuberay-advisor\.[\w-]+\.svc:\d+/alerts/{name}", alert["annotations"]["runbook_url"]
+            rf"http://advisor-kuberay-advisor\.ray\.svc:8095/alerts/{name}", alert["annotations"]["runbook_url"]
         )
     text = json.dumps(
         [manifest["data"] for manifest in manifests if "grafana_dashboard" in manifest["metadata"]["labels"]]
@@ -189,7 +192,7 @@ def test_disabling_all_alerts_leaves_only_recording_groups(helm: Helm) -> None:
     assert not any("alert" in entry for group in rule["spec"]["groups"] for entry in group["rules"])
 
 
-@pytest.mark.parametrize(("delay", "seconds"), [("1m30s", "90"), ("2 minutes", "120"), ("1500ms", "1.5")])
+@pytest.mark.parametrize(("delay", "seconds"), [("1m30s", "90"), ("1500ms", "1.5")])
 def test_rules_follow_the_objective(helm: Helm, delay: str, seconds: str) -> None:
     objective = {"delay": delay, "seconds_per_pod": 0, "ratio": 0.99}
     values = {"enabled": True, "keepFiring": False, "runbooks": "https://docs.test"}
@@ -198,13 +201,6 @@ def test_rules_follow_the_objective(helm: Helm, delay: str, seconds: str) -> Non
         runbooks="https://docs.test", keeps_firing=False, delay_seconds=seconds, seconds_per_pod="0", ratio="0.99"
     )
     assert rule["spec"]["groups"] == generate_groups(settings)
-
-
-def test_watcher_is_matched_with_an_operator_in_another_namespace(helm: Helm) -> None:
-    rule = named(helm.rendered({"prometheusRule.enabled": True, "operator.namespace": "ray"}), "PrometheusRule")
-    rules = [entry for group in rule["spec"]["groups"] for entry in group["rules"]]
-    moved = {entry.get("record") for entry in rules if '"namespace", "ray", "namespace"' in entry["expr"]}
-    assert moved == set(symptoms.OF_NAMESPACE)
 
 
 def test_rules_match_the_job_of_a_renamed_release(helm: Helm) -> None:

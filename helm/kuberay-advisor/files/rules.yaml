@@ -613,7 +613,6 @@ groups:
           group by (cluster, namespace, job) (present_over_time(up{job=~"@OPERATOR_JOB@"}[6h]))
           unless group by (cluster, namespace, job) (up{job=~"@OPERATOR_JOB@"})
         for: 10m
-        keep_firing_for: 15m
         labels:
           severity: warning
         annotations:
@@ -624,7 +623,6 @@ groups:
       - alert: KubeRayNoOperatorScraped
         expr: absent(present_over_time(up{job=~"@OPERATOR_JOB@"}[6h]))
         for: 10m
-        keep_firing_for: 15m
         labels:
           severity: warning
         annotations:
@@ -637,7 +635,6 @@ groups:
           max by (cluster, namespace, job) (leader_election_master_status{job=~"@OPERATOR_JOB@"}) == 1
           unless on (cluster, namespace, job) controller:controller_runtime_workers:max
         for: 10m
-        keep_firing_for: 15m
         labels:
           severity: warning
         annotations:

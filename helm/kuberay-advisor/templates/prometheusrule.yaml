@@ -15,8 +15,8 @@
 {{- end }}
 {{- $objective := dig "objective" dict $.Values.serve.config }}
 {{- $placeholders := dict "@OPERATOR_JOB@" .operatorJob "@OPERATOR_CONTAINER@" .operatorContainer "@ADVISOR_JOB@" $advisorJob }}
-{{- $_ := set $placeholders "@INTERVAL@" (include "kuberay-advisor.seconds" (list "prometheusRule.interval" .interval)) }}
-{{- $_ := set $placeholders "@DELAY@" (include "kuberay-advisor.seconds" (list "serve.config.objective.delay" (dig "delay" $all.objective.delay $objective))) }}
+{{- $_ := set $placeholders "@INTERVAL@" (include "kuberay-advisor.seconds" .interval) }}
+{{- $_ := set $placeholders "@DELAY@" (include "kuberay-advisor.seconds" (dig "delay" $all.objective.delay $objective)) }}
 {{- $_ := set $placeholders "@PER_POD@" (dig "seconds_per_pod" $all.objective.seconds_per_pod $objective | float64 | toString) }}
 {{- $_ := set $placeholders "@RATIO@" (dig "ratio" $all.objective.ratio $objective | float64 | toString) }}
 {{- if eq (toString $.Values.monitoring.platform) "google" }}

@@ -160,6 +160,13 @@ class TestOthers:
             assert rule.title in page(world, f"/findings/{rule.code.value}").text
         page(world, "/findings/none", 404)
 
+    def test_runbook_of_an_alert_leads_to_its_finding(self) -> None:
+        world = World()
+        runbook = page(world, "/alerts/KubeRayNoLeader")
+        assert "kubectl --namespace NAMESPACE get leases" in runbook.text
+        assert "/findings/not-leader" in runbook.hrefs()
+        page(world, "/alerts/none", 404)
+
     def test_data_page_shows_the_schedule_of_each_source(self) -> None:
         targets = [
             target("one"),
