@@ -237,9 +237,13 @@ spec:
             unless group by (cluster, namespace, job) (up{job=~".*kuberay-operator.*"})
             unless on (cluster, namespace) group by (cluster, namespace) (up{job=~".*kuberay-operator.*"})
             )
-        - record: operator:kuberay_requests_fail:bool
+        - record: operator:rest_client_creations_fail:bool
           expr: |-
             (operator:rest_client_failed_creations:ratio2m >= bool 0.2) == 1
+            or group by (cluster, namespace, job) (rest_client_requests_total{job=~".*kuberay-operator.*",method="POST",code=~"5..|<error>"} unless rest_client_requests_total{job=~".*kuberay-operator.*",method="POST",code=~"5..|<error>"} offset 1m)
+        - record: operator:kuberay_requests_fail:bool
+          expr: |-
+            operator:rest_client_creations_fail:bool == 1
             and sum by (cluster, namespace, job) (increase(rest_client_requests_total{job=~".*kuberay-operator.*",method="POST",code=~"5..|<error>"}[5m])) >= 11
             or last_over_time(operator:rest_client_failed_creations:ratio2m[20m]) == 1
             or (sum by (cluster, namespace, job) (increase(controller_runtime_reconcile_errors_total{job=~".*kuberay-operator.*"}[15m]) unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info) >= bool 20) == 1 unless sum by (cluster, namespace, job) (increase(controller_runtime_reconcile_total{job=~".*kuberay-operator.*",result!="error"}[5m]) unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info) > 0
@@ -252,17 +256,18 @@ spec:
                 unless on (cluster, namespace) namespace:kuberay_advisor_late_waiting_requests:max < 2)
               or 0 * operator:kuberay_down:bool
             )
-        - alert: KubeRayRequestsLate
+        - record: operator:kuberay_objective_missed_seconds:sum
           expr: |-
             (
               60 * sum_over_time(operator:kuberay_requests_late:bool[5m]) >= 240
-              or 60 * sum_over_time(operator:kuberay_requests_late:bool[5m]) >= 180 and operator:kuberay_requests_fail:bool == 1
+              or 60 * sum_over_time(operator:rest_client_creations_fail:bool[5m]) >= 180 and operator:kuberay_requests_fail:bool == 1
               or 60 * sum_over_time(operator:kuberay_requests_late:bool[1h]) >= 600
                 and 60 * sum_over_time(operator:kuberay_requests_late:bool[1h]) >= 6 * (1 - 0.95) * 3600
             )
             and operator:kuberay_requests_late:bool == 1
+        - alert: KubeRayRequestsLate
+          expr: max_over_time(operator:kuberay_objective_missed_seconds:sum[5m]) > 0
           for: 0s
-          keep_firing_for: 5m
           labels:
             severity: critical
           annotations:
@@ -273,9 +278,8 @@ spec:
         - alert: KubeRayOperatorDown
           expr: |-
             60 * sum_over_time(operator:kuberay_down:bool[30m]) >= 180
-            and operator:kuberay_down:bool == 1
+            and max_over_time(operator:kuberay_down:bool[10m]) == 1
           for: 0s
-          keep_firing_for: 10m
           labels:
             severity: critical
           annotations:

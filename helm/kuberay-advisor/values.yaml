@@ -646,7 +646,7 @@ prometheusRule:
   annotations: {}
   # Evaluation interval.
   interval: 1m
-  # Whether alerts use keep_firing_for, so that they do not flap. Prometheus before 2.42 rejects it.
+  # Whether alerts about causes use keep_firing_for, so that they do not flap. Prometheus before 2.42 rejects it.
   keepFiring: true
   # Regular expression that matches the scrape jobs of operators.
   operatorJob: .*kuberay-operator.*

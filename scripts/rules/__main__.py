@@ -35,7 +35,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument("--interval", default=usual.interval, help="from one evaluation to the next")
     parser.add_argument("--scale", type=float, default=usual.scale, help="so many seconds become one, for short runs")
     parser.add_argument("--classic-histograms", action="store_true", help="for stores without histogram_sum")
-    parser.add_argument("--no-keep-firing", action="store_true", help="for Prometheus before 2.42; alerts can flap")
+    parser.add_argument("--no-keep-firing", action="store_true", help="for Prometheus before 2.42; causes can flap")
     parser.add_argument("--objective-delay", type=parse_duration, default=usual.delay_seconds + "s", help="such as 30s")
     parser.add_argument("--objective-per-pod", type=float, default=usual.seconds_per_pod, help="seconds for each Pod")
     parser.add_argument("--objective-ratio", type=float, default=usual.ratio, help="share that has to be in time")

@@ -50,7 +50,6 @@ class Alert:
         name: its name, which begins with KubeRay.
         expr: PromQL with placeholders.
         hold: how long the condition must be true, such as ``10m``.
-        keep_firing: how long it outlasts its condition; see `get_keep_firing` for the default.
         severity: critical for immediate action, warning for the same day, info for later.
         summary: a sentence without values.
         description: what was measured, with labels and value as templates. The finding's meaning is added to it.
@@ -71,7 +70,6 @@ class Alert:
     description: str
     runbook: str
     labels: tuple[str, ...]
-    keep_firing: str = ""
     findings: tuple[FindingCode, ...] = ()
     need: Need = "operator"
     inhibited_by: tuple[str, ...] = ()
@@ -81,7 +79,7 @@ class Alert:
     def get_keep_firing(self) -> str:
         """Return how long it outlasts its condition, or "". A cause comes and goes with the load, and is one ticket."""
         is_cause = bool(self.findings) and FindingCode.METRICS_MISSING not in self.findings
-        return self.keep_firing or ("15m" if is_cause and self.severity is not Severity.INFO else "")
+        return "15m" if is_cause and self.severity is not Severity.INFO else ""
 
 
 @dataclass(frozen=True, slots=True)

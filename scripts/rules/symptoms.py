@@ -123,6 +123,8 @@ _JUST_LATE: Final = f"count by ({_SIDECAR}) ({_NEWLY_LATE} > {_NEWLY_LATE} offse
 _OBSERVED: Final = "namespace:kuberay_advisor_requests_late:bool"
 _LATE_NOW: Final = "namespace:kuberay_advisor_late_waiting_requests:max"
 _DOWN: Final = "operator:kuberay_down:bool"
+_REFUSAL_SERIES: Final = f'rest_client_requests_total{{$client,method="POST"{_REFUSALS}}}'
+_REFUSED: Final = "operator:rest_client_creations_fail:bool"
 _FAILING: Final = "operator:kuberay_requests_fail:bool"
 _LATE: Final = "operator:kuberay_requests_late:bool"
 
@@ -171,16 +173,23 @@ _STATES: Final = (
         "1 if no replica of the operator answers and leads.",
     ),
     Record(
-        _FAILING,
+        _REFUSED,
         # While no Pod can be created, Services, RayClusters and Events still can, so failures need not be the majority.
         f"({_CREATIONS} >= bool {LIMITS.error_ratio:g}) == 1\n"
+        # The first failures of a process create their series, so no increase shows them.
+        f"or group by ({OPERATOR}) ({_REFUSAL_SERIES} unless {_REFUSAL_SERIES} offset 1m)",
+        "1 if many of the creations of the last two minutes have failed; otherwise absent.",
+    ),
+    Record(
+        _FAILING,
+        f"{_REFUSED} == 1\n"
         f"and {_count_creations(_REFUSALS, '5m')} >= {_MIN_REFUSALS}\n"
         # Back-off spreads the retries ever wider, so attempts that all failed count until there are new ones.
         f"or last_over_time({_CREATIONS}[{_BACKOFF}]) == 1\n"
         # Every RayCluster is reconciled within five minutes, so one team's quota leaves successes.
         f"or ({_FAILED} >= bool {_MIN_FAILURES}) == 1 unless {_SUCCEEDED} > 0\n"
         f"or 0 * {_DOWN}",
-        "1 if many of the latest creations have failed, or every reconcile of five minutes.",
+        "1 if these failures are enough to delay requests, or no reconcile has succeeded for five minutes.",
     ),
     Record(
         _LATE,
@@ -201,22 +210,27 @@ def _sum_seconds(state: str, window: str) -> str:
     return f"$interval * sum_over_time({state}[{window}])"
 
 
+_MISSED: Final = "operator:kuberay_objective_missed_seconds:sum"
+_MISSED_RECORD: Final = Record(
+    _MISSED,
+    "(\n"
+    # The workbook's fastest burn rate, 14.4, is 72 % of the time with the default objective.
+    f"  {_sum_seconds(_LATE, '5m')} >= $seconds(4m)\n"
+    # Failures do not drain as a burst does, so they need less time, which counts from the first one.
+    f"  or {_sum_seconds(_REFUSED, '5m')} >= $seconds(3m) and {_FAILING} == 1\n"
+    f"  or {_sum_seconds(_LATE, '1h')} >= $seconds(10m)\n"
+    f"    and {_sum_seconds(_LATE, '1h')} >= {_SLOW_BURN_RATE} * (1 - $ratio) * $seconds(1h)\n"
+    ")\n"
+    f"and {_LATE} == 1",
+    "Seconds for which requests have been late; present only while that is enough for a page.",
+)
+
+# The range of each alert keeps it firing through a pause; not every evaluator of rules has keep_firing_for.
 _ALERTS: Final = (
     Alert(
         name=REQUESTS_LATE,
-        expr=(
-            "(\n"
-            # The workbook's fastest burn rate, 14.4, is 72 % of the time with the default objective.
-            f"  {_sum_seconds(_LATE, '5m')} >= $seconds(4m)\n"
-            # Failures do not drain as a burst does, so they need less time to prove themselves.
-            f"  or {_sum_seconds(_LATE, '5m')} >= $seconds(3m) and {_FAILING} == 1\n"
-            f"  or {_sum_seconds(_LATE, '1h')} >= $seconds(10m)\n"
-            f"    and {_sum_seconds(_LATE, '1h')} >= {_SLOW_BURN_RATE} * (1 - $ratio) * $seconds(1h)\n"
-            ")\n"
-            f"and {_LATE} == 1"
-        ),
+        expr=f"max_over_time({_MISSED}[5m]) > 0",
         hold="0s",
-        keep_firing="5m",
         severity=Severity.CRITICAL,
         summary="Requests wait for the operator longer than the objective allows, or fail.",
         description=(
@@ -235,11 +249,9 @@ _ALERTS: Final = (
     Alert(
         name=OPERATOR_DOWN,
         # The long window adds up the short outages of a crash loop; a restart or rollout takes less than a minute.
-        expr=f"{_sum_seconds(_DOWN, '30m')} >= $seconds(3m)\nand {_DOWN} == 1",
+        # The kubelet, too, takes a container for stable after ten minutes without a failure.
+        expr=f"{_sum_seconds(_DOWN, '30m')} >= $seconds(3m)\nand max_over_time({_DOWN}[10m]) == 1",
         hold="0s",
-        # The kubelet, too, takes a container for stable after ten minutes
-        # (kubernetes.io/docs/concepts/workloads/pods/pod-lifecycle).
-        keep_firing="10m",
         severity=Severity.CRITICAL,
         summary="The operator is down, crashes repeatedly, or has no leader.",
         description=(
@@ -257,5 +269,5 @@ _ALERTS: Final = (
     ),
 )
 
-GROUP: Final = Group("kuberay-advisor.alerts.symptoms", (*_ESTIMATE, *_REQUESTS, *_STATES, *_ALERTS))
+GROUP: Final = Group("kuberay-advisor.alerts.symptoms", (*_ESTIMATE, *_REQUESTS, *_STATES, _MISSED_RECORD, *_ALERTS))
 """Each rule uses the results of the earlier ones from the same evaluation."""

@@ -125,6 +125,12 @@ CASES: Final[dict[str, tuple[Series, list[str]]]] = {
     ),
     "only the sidecar sees late requests": (operator() | sidecar(during(15, 4), during(1, 4)), _LATE),
     "late, but served between scrapes": (operator() | sidecar(NONE, during(15, 4), constant(4)), _LATE),
+    "failures, and only then a second late request": (
+        operator()
+        | creations(500, during(3, 20), constant(20))
+        | sidecar(lambda m: max(0, m - BEGIN) * (m < 13), during(3, 1)),
+        _LATE,
+    ),
     "only Pods are refused": (operator() | creations(500, during(5, 10), constant(20)), _LATE),
     "one slow request at night": (operator() | sidecar(during(40, 1), during(1, 1)), []),
     "few late among many": (operator() | sidecar(during(40, 2), during(40, 1), constant(100)), []),

@@ -43,6 +43,11 @@ def _is_filtered_by(parent: Any, node: Any) -> bool:
     return is_unless and parent.modifier.matching is not None and str(parent.rhs) == str(node)
 
 
+def _list_sides(above: tuple[Any, ...]) -> tuple[Any, ...]:
+    """Return the operands of the nearest ancestor, if it has two."""
+    return (above[-1].lhs, above[-1].rhs) if above and is_a(above[-1], promql.BinaryExpr) else ()
+
+
 def rules(kind: type = object) -> pytest.MarkDecorator:
     """Parametrize a test with every rule of the given type."""
     found = [rule for rule in RULES if isinstance(rule, kind)]
@@ -110,7 +115,7 @@ def test_functions_and_ranges_fit_the_metric_type(rule: Record | Alert) -> None:
                 assert above[-2].func.name.startswith("histogram_")
         elif is_a(node, promql.VectorSelector) and not RECORDED.fullmatch(node.name):
             is_ranged = any(is_a(ancestor, promql.MatrixSelector) for ancestor in above)
-            is_compared_with_past = f"{node.name} > {node.name} offset" in rule.expr
+            is_compared_with_past = any(getattr(side, "offset", None) for side in _list_sides(above))
             assert is_ranged or is_compared_with_past or lookup_family(node.name, FAMILIES).type == "gauge", node.name
 
 
@@ -188,7 +193,8 @@ def test_every_alert_has_a_comparison_or_absence_check(rule: Alert) -> None:
 @rules(Alert)
 def test_alerts_have_name_hold_severity_and_sentences(rule: Alert) -> None:
     assert re.fullmatch(r"KubeRay[A-Z][A-Za-z0-9]+", rule.name)
-    assert seconds(rule.hold) >= seconds("1m") or "sum_over_time" in rule.expr
+    # The symptoms add up their time themselves.
+    assert seconds(rule.hold) >= seconds("1m") or rule in symptoms.GROUP.rules
     assert isinstance(rule.severity, Severity)
     for text in (rule.summary, rule.description, rule.runbook):
         assert text.endswith(".")

@@ -62,7 +62,8 @@ spec:
     {{- with $own.for }}
     {{- $_ := set $rule "for" . }}
     {{- end }}
-    {{- if not $values.keepFiring }}
+    {{- /* The rules of Google's Managed Prometheus have no such field. */}}
+    {{- if or (not $values.keepFiring) (eq (toString $.Values.monitoring.platform) "google") }}
     {{- $_ := unset $rule "keep_firing_for" }}
     {{- end }}
     {{- $page := $rule.annotations.runbook_url }}

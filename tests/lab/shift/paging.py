@@ -4,28 +4,24 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from statistics import median
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from scripts.rules import symptoms
 from scripts.rules.rendering import Settings, plain
 from tests.lab.shift.alert_series import read_operator_series, replay_sidecar_series
-from tests.lab.shift.baseline import BASELINE
+from tests.lab.shift.baseline import BASELINES
 from tests.lab.shift.driver import Shift
 from tests.lab.shift.monitoring import PROMETHEUS_SECONDS
-from tests.lab.shift.truth import OBJECTIVE_SECONDS, TrueIncident
+from tests.lab.shift.truth import TrueIncident
 from tests.prometheusserver.tools import system_tool
 from tests.rules.firings import list_episodes
 from tests.rules.replaying import parse_groups
 
 _RULES: Final = plain([symptoms.GROUP], Settings())
 """No other alert of the essential set is critical."""
-_BASELINE_RULE: Final = {
-    "alert": "Baseline",
-    "expr": (
-        "max(rate(workqueue_queue_duration_seconds_sum[5m]) / (rate(workqueue_queue_duration_seconds_count[5m]) > 0))"
-        f' > {OBJECTIVE_SECONDS} or max(up{{job="kuberay-operator"}}) == 0'
-    ),
-}
+_MEAN_WAIT: Final = (
+    "max(rate(workqueue_queue_duration_seconds_sum[5m]) / (rate(workqueue_queue_duration_seconds_count[5m]) > 0))"
+)
 _LIMIT_SECONDS: Final = 300.0
 _LAG_SECONDS: Final = 120.0
 """A page up to this long after an incident is about it: a scrape and an evaluation, and the window of a rate."""
@@ -66,9 +62,14 @@ class PageScore(NamedTuple):
 
 
 def replay_pages(shift: Shift, inputs: Path) -> dict[str, list[Page]]:
-    """Return the pages with a sidecar, from the operator's metrics alone, and of the baseline."""
+    """Return the pages with a sidecar, from the operator's metrics alone, and of the baselines."""
     operator = read_operator_series(shift, inputs, _RULES)
     return evaluate_pages(shift, operator, replay_sidecar_series(shift, inputs, _RULES))
+
+
+def _make_baseline(limit_seconds: float) -> dict[str, Any]:
+    expr = f'{_MEAN_WAIT} > {limit_seconds} or max(up{{job="kuberay-operator"}}) == 0'
+    return {"name": "baseline", "rules": [{"alert": "Baseline", "expr": expr}]}
 
 
 def evaluate_pages(shift: Shift, operator: Mapping[str, str], sidecar: Mapping[str, str]) -> dict[str, list[Page]]:
@@ -76,7 +77,7 @@ def evaluate_pages(shift: Shift, operator: Mapping[str, str], sidecar: Mapping[s
     cases = {
         "sidecar": (groups, {**operator, **sidecar}),
         "prometheus": (groups, operator),
-        BASELINE: ([{"name": BASELINE, "rules": [_BASELINE_RULE]}], operator),
+        **{f"down, or {name}": ([_make_baseline(seconds)], operator) for name, seconds in BASELINES.items()},
     }
     minutes = int((shift.end - shift.start) // 60) - 1
     return {
@@ -106,7 +107,7 @@ def format_page_details(shift: Shift, source: str, score: PageScore) -> Iterator
     """Yield a line for each true incident and each false page."""
     for paged in score.incidents:
         incident = paged.incident
-        pages = ", ".join(f"{page.alert} at {page.since - incident.since:+.0f} s" for page in paged.pages)
+        pages = ", ".join(_format_page(page, incident.since) for page in paged.pages)
         faults = " and ".join(incident.faults) or "no fault"
         yield (
             f"{source}: minute {(incident.since - shift.start) / 60:.1f}, {faults} "
@@ -114,6 +115,11 @@ def format_page_details(shift: Shift, source: str, score: PageScore) -> Iterator
         )
     for page in score.false_pages:
         yield f"{source}: minute {(page.since - shift.start) / 60:.1f}, false page: {page.alert}"
+
+
+def _format_page(page: Page, begin: float) -> str:
+    end = "the end" if page.until is None else f"{page.until - begin:+.0f} s"
+    return f"{page.alert} from {page.since - begin:+.0f} s to {end}"
 
 
 def format_page_table(scores: Mapping[str, Sequence[PageScore]]) -> Iterator[str]:
