@@ -408,6 +408,8 @@ def external_bound(case: Case) -> bool | None:
     busy = part * case.busy_workers
     if part <= 0 or busy < case.thresholds.idle_workers:
         return False
+    if cpu_bound(case) and not case.signals.process.cpu_throttled_seconds.known:
+        return False  # the time for which the process was stopped is not measured, and would count as external
     share = case.signals.budget.external
     if share.known:
         return (share.low or 0.0) >= case.thresholds.external_share * part

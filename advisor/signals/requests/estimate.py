@@ -5,7 +5,7 @@ seconds, and asks what holds it up: the queues that it passes, creations that fa
 """
 
 import math
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 from typing import Final, NamedTuple
@@ -27,17 +27,21 @@ _MIN_OBSERVED_SECONDS: Final = 300.0
 _CALM_SCRAPES: Final = 2
 
 
-class _Passes(NamedTuple):
-    """How often a new RayJob passes a controller's queue. Any request passes it at least once."""
+class _Load(NamedTuple):
+    """Seconds that a request takes in each step; the owner is a RayJob or RayService."""
 
-    until_pods: int
-    until_running: int
+    cluster_wait: float
+    creation: float = 0.0
+    owner_wait: float = 0.0
+    owner_work: float = 0.0  # the longest running reconcile, which may be another object's
 
 
-_CLUSTER_PASSES: Final = _Passes(1, 2)
-_OWNER_PASSES: Final = _Passes(2, 3)
+_OWNER_PASSES_UNTIL_PODS: Final = 2
+_OWNER_PASSES: Final = 3
 """A RayJob is initialised in one reconcile, gets its RayCluster in the next, and is submitted in a third
 (ray-project/kuberay, ray-operator/controllers/ray/rayjob_controller.go)."""
+_CLUSTER_PASSES: Final = 2
+"""A RayCluster gets its Pods in one reconcile, and becomes ready in another."""
 _OWNERS: Final = ("rayjob", "rayservice")
 
 
@@ -85,32 +89,49 @@ def _sum_late_seconds(late: Sequence[LateWait]) -> float:
 
 def _list_queue_waits(series: OperatorSeries, objective: Objective) -> Iterator[LateWait]:
     """Yield the intervals between scrapes in which a request would have been late for the queues."""
-    times, none = series.scrapes, [0.0] * (len(series.scrapes) - 1)
-    waits = {controller.name: controller.list_request_waits(times) for controller in series.controllers}
-    if series.is_kuberay:
-        cluster_waits, work = waits.get("raycluster", none), _list_creation_seconds(series, objective)
-        owner_waits = [max(row) for row in zip(none, *(waits.get(name, none) for name in _OWNERS), strict=True)]
-        cluster_passes = _CLUSTER_PASSES
-    else:  # nothing is known of its steps, so a request is one pass of the slowest queue
-        cluster_waits = [max(row) for row in zip(none, *waits.values(), strict=True)]
-        owner_waits, work, cluster_passes = none, none, _Passes(1, 1)
-    for (start, end), cluster, owner, work_seconds in zip(
-        pairwise(times), cluster_waits, owner_waits, work, strict=True
-    ):
-        seconds = cluster_passes.until_pods * cluster + _OWNER_PASSES.until_pods * owner + work_seconds
-        if seconds > objective.delay_seconds:
-            high = cluster_passes.until_running * cluster + _OWNER_PASSES.until_running * owner + work_seconds
-            known_seconds = max(cluster, owner, work_seconds)  # for how long the queue has certainly been like this
-            arrived = _count_arrivals(series, Window(end - known_seconds, end))
-            yield LateWait(
-                since=end - known_seconds,
-                until=end,
-                seconds=seconds,
-                allowed_seconds=objective.delay_seconds,
-                is_waiting=end == times[-1],
-                weight=arrived * min(1.0, (end - start) / known_seconds),  # later scrapes see the same requests
-                bounds=(cluster + owner + work_seconds, high),
-            )
+    times = series.scrapes
+    for (start, end), load in zip(pairwise(times), _list_loads(series, objective), strict=True):
+        cluster_seconds = load.cluster_wait + load.creation
+        seconds = cluster_seconds + _OWNER_PASSES_UNTIL_PODS * load.owner_wait
+        if seconds <= objective.delay_seconds:
+            continue
+        low = high = cluster_seconds + load.owner_wait
+        if series.is_kuberay:
+            high = _CLUSTER_PASSES * cluster_seconds + _OWNER_PASSES * (load.owner_wait + load.owner_work)
+        known_seconds = max(load.cluster_wait, load.creation, load.owner_wait)  # it has been like this for that long
+        arrived = _count_arrivals(series, Window(end - known_seconds, end))
+        yield LateWait(
+            since=end - known_seconds,
+            until=end,
+            seconds=seconds,
+            allowed_seconds=objective.delay_seconds,
+            is_waiting=end == times[-1],
+            weight=arrived * min(1.0, (end - start) / known_seconds),  # later scrapes see the same requests
+            bounds=(low, high),
+        )
+
+
+def _list_loads(series: OperatorSeries, objective: Objective) -> list[_Load]:
+    """Return the times of a request's steps in each interval between scrapes."""
+    times = series.scrapes
+
+    def find_largest(columns: Iterable[Sequence[float | None]]) -> list[float]:
+        rows = zip([0.0] * (len(times) - 1), *columns, strict=True)
+        return [max(value or 0.0 for value in row) for row in rows]
+
+    def list_waits(controllers: Iterable[ControllerSeries]) -> list[float]:
+        return find_largest(controller.list_request_waits(times) for controller in controllers)
+
+    if not series.is_kuberay:  # nothing is known of its steps, so a request is one pass of the slowest queue
+        return [_Load(wait) for wait in list_waits(series.controllers)]
+    owners = [controller for controller in series.controllers if controller.name in _OWNERS]
+    columns = (
+        list_waits(controller for controller in series.controllers if controller.name == "raycluster"),
+        _list_creation_seconds(series, objective),
+        list_waits(owners),
+        find_largest(controller.longest.last_each(times) for controller in owners),
+    )
+    return list(map(_Load._make, zip(*columns, strict=True)))
 
 
 def _count_arrivals(series: OperatorSeries, window: Window) -> float:

@@ -11,9 +11,9 @@ from typing import Final, NamedTuple
 
 from advisor.model.incident import Delay, DelayOrigin, Incident, Objective, Request, RequestCount, RequestKind
 
-CALM_SECONDS: Final = 90.0
+CALM_SECONDS: Final = 80.0
 """An incident is over when no request has been late for this long. With four requests a minute, a pause of this length
-is chance in one case of 400, and the end is still announced within two minutes."""
+is chance in one case of 200, and the end is still announced within two minutes."""
 MAX_BACKOFF_SECONDS: Final = 1000.0
 """The longest pause before a failed reconcile is tried again (kubernetes-sigs/controller-runtime,
 pkg/controller/controller.go)."""
