@@ -12,7 +12,7 @@ from tests.lab.shift.replay import replay
 from tests.lab.shift.score import score_source
 from tests.lab.shift.table import BARS, format_details
 from tests.lab.shift.truth import Truth, find_truth
-from tests.support import ROOT
+from tests.support import ROOT, find_tool
 
 pytestmark = pytest.mark.slow
 _FOLDER: Final = ROOT / "tests" / "data" / "shift"
@@ -34,3 +34,8 @@ def _check_bars(truth: Truth, source: str) -> None:
 
 def test_sidecar_meets_the_bars(truth: Truth) -> None:
     _check_bars(truth, "sidecar")
+
+
+def test_prometheus_alone_meets_the_bars(truth: Truth) -> None:
+    find_tool("promtool")
+    _check_bars(truth, "prometheus")
