@@ -78,7 +78,9 @@ class Measure:
     def _make_incident(self, group: Sequence[LateWait]) -> Incident:
         until, middle = max(wait.until for wait in group), _find_median(group)
         by_delay = sorted(group, key=attrgetter("seconds"), reverse=True)
-        low, high = middle.bounds or (middle.seconds, None)
+        # Metrics do not show when most requests came, so their range reaches up to the worst time.
+        low = middle.seconds if middle.bounds is None else middle.bounds[0]
+        high = max((wait.bounds[1] for wait in group if wait.bounds is not None), default=None)
         requests = [wait.request for wait in by_delay if wait.request is not None]
         return Incident(
             since=round(min(wait.since for wait in group), 3),
