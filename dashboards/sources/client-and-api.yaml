@@ -3,7 +3,7 @@
     title: KubeRay / Client and API
     time: {from: now-1h, to: now}
     refresh: 1m
-    templates: [variables, operator-variable, operator-variable, address-variable]
+    templates: [variables, operator-variable, address-variable]
     rows:
       - row:
           title: Every release
@@ -73,7 +73,7 @@
                 description: >-
                   Share of responses with status 429, which the API server uses to shed load. The client waits for
                   Retry-After and retries, so few become errors.
-                worry: It is above {too_many_requests_ratio:.0%}. More workers or QPS make it worse.
+                worry: It is above {too_many_requests_ratio:.0%}. Check API Priority and Fairness at the API server.
                 finding: api-server-slow
                 unit: percentunit
                 min: 0
@@ -134,8 +134,8 @@
                   Limiter wait divided by busy worker time: the most that raising QPS can save. A wait counts when it
                   ends, so the share is rough in short windows. It is capped at 100%.
                 worry: >-
-                  It is above {limiter_share:.0%}: raise QPS. Above {limiter_noticed_share:.0%}, the bucket is sometimes
-                  empty.
+                  It is above {limiter_share:.0%}; the overview's panel Advice says which settings to change. Above
+                  {limiter_noticed_share:.0%}, the bucket is sometimes empty.
                 finding: client-throttled
                 unit: percentunit
                 min: 0

@@ -23,10 +23,11 @@
                 description: >-
                   Objects that keep a worker busy, and the field manager that writes to them most. The writer is known
                   only if the sidecar watches objects.
-                worry: The table has any row. More workers or QPS do not help; the writer must write less often.
+                worry: The table has any row. If it names a writer, find out why that writes so often.
                 finding: hot-key
                 unit: none
-                no_data: No key is hot, or there is no sidecar. {needs_sidecar}
+                no_data: '{needs_sidecar}'
+                none: {if: 'kuberay_advisor_active_workers{{{side}}}', as: object_name}
                 sort: Object
                 columns: {namespace: Operator in, controller: Controller, object_namespace: Namespace, object_name: Object, writer: Written by, Value: Hot}
                 targets:
@@ -61,7 +62,8 @@
                 min: 0
                 warn: 1
                 stack: true
-                no_data: No key was reconciled in this time. {needs_sidecar}
+                no_data: '{needs_sidecar}'
+                none: {if: 'kuberay_advisor_active_workers{{{side}}}', as: object_name}
                 targets:
                   - prometheus-target:
                       expr: >-
@@ -98,7 +100,8 @@
                 min: 0
                 warn: '{hot_key_per_second}'
                 critical: '{hot_key_loop_per_second}'
-                no_data: No key was reconciled in this time. {needs_sidecar}
+                no_data: '{needs_sidecar}'
+                none: {if: 'kuberay_advisor_active_workers{{{side}}}', as: object_name}
                 targets:
                   - prometheus-target:
                       expr: >-
@@ -114,7 +117,8 @@
                 finding: error-retries
                 unit: ops
                 min: 0
-                no_data: No key failed in this time. {needs_sidecar}
+                no_data: '{needs_sidecar}'
+                none: {if: 'kuberay_advisor_active_workers{{{side}}}', as: object_name}
                 targets:
                   - prometheus-target:
                       expr: >-
@@ -248,7 +252,8 @@
                 unit: none
                 min: 0
                 warn: 1
-                no_data: No object is held up. {needs_sidecar}
+                no_data: '{needs_sidecar}'
+                none: {if: 'kuberay_advisor_waiting_requests{{{watch}}}', as: reason}
                 targets:
                   - prometheus-target:
                       expr: max by ({by}, kind, reason) (kuberay_advisor_blocked_objects{{{watch}}})

@@ -6,6 +6,78 @@
     templates: [variables, operator-variable, address-variable]
     rows:
       - row:
+          title: Objective and advice
+          panels:
+            - stat-panel:
+                title: Requests in time
+                height: 7
+                description: >-
+                  Share of the new Ray objects, scale-ups and deletions that the operator served within the objective's
+                  delay, in the service's last analysis. From metrics alone it is a share of the time.
+                worry: It is below the objective's ratio, by default 95%.
+                finding: workers-saturated
+                unit: percentunit
+                steps: [{from: null, colour: text}]
+                no_data: '{needs_service}'
+                mappings: [{type: value, options: {'-1': {text: not measured, color: blue}}}]
+                targets:
+                  - prometheus-target:
+                      expr: >-
+                        min by (operator) (kuberay_advisor_objective_met_ratio{{{adv}}})
+                        or 0 * max by (operator) (kuberay_advisor_operator_state{{{adv}}}) - 1
+                      legendFormat: '{{{{operator}}}}'
+            - stat-panel:
+                title: Incident
+                height: 7
+                description: >-
+                  For how long requests have been missing the objective, and the finding that causes it. The operator's
+                  page in the service has the objects that wait, and the next step.
+                worry: It shows a time. Unknown means that the service has no current data.
+                finding: workers-saturated
+                unit: s
+                steps: [{from: null, colour: red}]
+                text_mode: value_and_name
+                mappings: [{type: value, options: {'0': {text: none, color: green}, '-1': {text: unknown, color: blue}}}]
+                no_data: '{needs_service}'
+                targets:
+                  - prometheus-target:
+                      expr: >-
+                        time() - min by (operator, cause) (kuberay_advisor_incident_start_timestamp_seconds{{{adv}}})
+                        or on (operator) 0 - max by (operator) (kuberay_advisor_operator_state{{{adv}, state="unknown"}})
+                      legendFormat: '{{{{operator}}}} {{{{cause}}}}'
+            - table-panel:
+                title: Advice
+                span: 6
+                height: 7
+                description: >-
+                  Current and advised value of each setting, and the direction. Unknown settings have no row, and
+                  settings without advice have no direction. CPU is in cores, memory in bytes, and QPS in requests per
+                  second for each kind of object.
+                worry: The same advice stays open for many analyses.
+                finding: setting-not-applied
+                unit: none
+                no_data: No advice. {needs_service}
+                sort: Operator
+                columns: {operator: Operator, setting: Setting, 'Value #A': Now, 'Value #B': Advised, 'Value #C': Direction}
+                overrides:
+                  Direction:
+                    mappings:
+                      - type: value
+                        options: {'-1': {text: lower, color: blue}, '0': {text: keep, color: green}, '1': {text: raise, color: orange}}
+                targets:
+                  - prometheus-target:
+                      expr: max by (operator, setting) (kuberay_advisor_current{{{adv}}})
+                      format: table
+                      instant: true
+                  - prometheus-target:
+                      expr: max by (operator, setting) (kuberay_advisor_recommended{{{adv}}})
+                      format: table
+                      instant: true
+                  - prometheus-target:
+                      expr: max by (operator, setting) (kuberay_advisor_recommended_direction{{{adv}}})
+                      format: table
+                      instant: true
+      - row:
           title: Now
           panels:
             - stat-panel:
@@ -229,7 +301,7 @@
                   overstates the API server's share on an idle operator.
                 worry: >-
                   The limiter takes more than {limiter_share:.0%}, or the API server more than {api_share:.0%} while
-                  keys wait. More workers would not help.
+                  keys wait. The panel Advice says which settings to change.
                 finding: client-throttled
                 unit: percentunit
                 min: 0
@@ -316,7 +388,7 @@
                 description: >-
                   Share of the 100 ms periods in which the operator used up its CPU quota and was stopped. Without a
                   limit nothing is throttled.
-                worry: It is above {cpu_throttled_ratio:.0%} while keys wait. Raise or remove the CPU limit before anything else.
+                worry: It is above {cpu_throttled_ratio:.0%} while keys wait. The panel Advice has the limit that it needs.
                 finding: cpu-limited
                 unit: percentunit
                 min: 0
@@ -462,7 +534,8 @@
                 worry: The owner is the platform, or one reason appears in many namespaces.
                 finding: bottleneck-elsewhere
                 unit: none
-                no_data: No blocked object is known. {needs_service}
+                no_data: '{needs_service}'
+                none: {if: 'kuberay_advisor_operator_state{{{adv}}}', as: reason}
                 sort: Objects
                 columns: {operator: Operator, object_namespace: Namespace, reason: Reason, owner: Owner, Value: Objects}
                 overrides:
@@ -476,19 +549,20 @@
             - timeseries:
                 title: Blocked objects over time
                 height: 7
-                description: The ten namespaces and reasons with most blocked Ray objects at each time.
+                description: The ten namespaces and reasons with most blocked Ray objects. The service needs a sidecar to know them.
                 worry: Many curves begin together, which points to the platform rather than to a team.
                 finding: bottleneck-elsewhere
                 unit: none
                 min: 0
-                no_data: No blocked object is known. {needs_service}
+                no_data: '{needs_service}'
+                none: {if: 'kuberay_advisor_operator_state{{{adv}}}', as: reason}
                 targets:
                   - prometheus-target:
                       expr: topk(10, max by (operator, object_namespace, reason) (kuberay_advisor_namespace_blocked_objects{{{adv}}}))
                       legendFormat: '{{{{operator}}}} {{{{object_namespace}}}} {{{{reason}}}}'
             - table-panel:
                 title: Findings
-                span: 6
+                span: 12
                 height: 7
                 description: >-
                   Findings of the last analysis, whether each is ongoing or over, and the share of the lost time that it
@@ -514,38 +588,6 @@
                       instant: true
                   - prometheus-target:
                       expr: max by (operator, code, severity) (kuberay_advisor_finding_lost_time_ratio{{{adv}}})
-                      format: table
-                      instant: true
-            - table-panel:
-                title: Advice
-                span: 6
-                height: 7
-                description: >-
-                  Current and advised value of each setting, and the direction. Unknown settings have no row, and
-                  settings without advice have no direction. CPU is in cores, memory in bytes, and QPS in requests per
-                  second for each kind of object.
-                worry: The same advice stays open for many analyses.
-                finding: setting-not-applied
-                unit: none
-                no_data: No advice. {needs_service}
-                sort: Operator
-                columns: {operator: Operator, setting: Setting, 'Value #A': Now, 'Value #B': Advised, 'Value #C': Direction}
-                overrides:
-                  Direction:
-                    mappings:
-                      - type: value
-                        options: {'-1': {text: lower, color: blue}, '0': {text: keep, color: green}, '1': {text: raise, color: orange}}
-                targets:
-                  - prometheus-target:
-                      expr: max by (operator, setting) (kuberay_advisor_current{{{adv}}})
-                      format: table
-                      instant: true
-                  - prometheus-target:
-                      expr: max by (operator, setting) (kuberay_advisor_recommended{{{adv}}})
-                      format: table
-                      instant: true
-                  - prometheus-target:
-                      expr: max by (operator, setting) (kuberay_advisor_recommended_direction{{{adv}}})
                       format: table
                       instant: true
             - timeseries:

@@ -21,9 +21,12 @@
     - labelled-query:
         name: job
         label: Job
-        description: The operator's scrape job.
+        description: >-
+          The operator's scrape job. All means the jobs that the alerts select, by default those with kuberay-operator
+          in their name; choose yours if it has another.
         query: label_values(controller_runtime_max_concurrent_reconciles{cluster=~"$cluster", namespace=~"$namespace", controller=~"ray.+"}, job)
-        all: .+
+        # Every controller has the same metrics, and Kueue even has controllers with KubeRay's names.
+        all: .*kuberay-operator.*
     - labelled-query:
         name: instance
         label: Instance

@@ -70,6 +70,10 @@ def files(
 def lint_file(dashboards: Sequence[Mapping[str, Any]]) -> str:
     """List the queries that need no filter by the operator's job and instance, with the reason."""
     lines = ["# Written by `make dashboards`. For grafana/dashboard-linter.", "exclusions:"]
+    lines += [
+        "  template-job-rule:",
+        "    reason: All is KubeRay's jobs, since other controllers have the same metrics",
+    ]
     for rule in ("target-job-rule", "target-instance-rule"):
         lines += [f"  {rule}:", f"    reason: {'; '.join(FOREIGN.values())}", "    entries:"]
         for title, panel, index in _foreign(dashboards):

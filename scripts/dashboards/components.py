@@ -20,7 +20,8 @@ class QueryPanel(PanelsItemBase):  # type: ignore[misc]  # the builder has no ty
 
     Keys: title, description (how to read it), worry (when to act), finding (code of the linked page), unit, no_data
     (reasons for missing data), targets. Optional: span (of 12), height (in Grafana's grid), min, max, decimals, and
-    thresholds as warn and critical, or as steps.
+    thresholds as warn and critical, or as steps. A panel whose series exist only while there is something to show has
+    the key none: a series (if) that proves that its source is there, and the label (as) that then says "none".
     """
 
     _default_span = 6
@@ -34,6 +35,9 @@ class QueryPanel(PanelsItemBase):  # type: ignore[misc]  # the builder has no ty
         panel["height"] = data.get("height", 8)
         panel["finding"] = data["finding"]
         panel["targets"] = self.registry.create_component(Targets, {"targets": data["targets"]}).gen_json()
+        if "none" in data:
+            first, none = panel["targets"][0], data["none"]
+            first["expr"] += f' or on () label_replace(0 * max by () ({none["if"]}), "{none["as"]}", "none", "", "")'
         defaults: Json = {
             "unit": data["unit"],
             "noValue": data["no_data"].strip(),
@@ -141,7 +145,7 @@ class HeatMap(QueryPanel):
 
 
 class StatPanel(QueryPanel):
-    """Present values."""
+    """Present values. One more key: text_mode, to show the name of a single series too."""
 
     kind = "stat"
     _default_span = 3
@@ -162,7 +166,7 @@ class StatPanel(QueryPanel):
             "justifyMode": "auto",
             "orientation": "auto",
             "reduceOptions": {"calcs": ["lastNotNull"], "fields": "", "values": False},
-            "textMode": "auto",
+            "textMode": data.get("text_mode", "auto"),
         }
 
 

@@ -20,7 +20,9 @@ _HEAD: Final = """# Dashboards
 Four dashboards for Grafana, in `dashboards/`: {names}.
 
 They support KubeRay 1.4 to 1.8. They use the operator's metrics, and those of the [sidecar](sidecar.md) and
-[service](service.md) if these are scraped. A panel without data says what it needs. The queries are in the JSON files.
+[service](service.md) if these are scraped. A panel without data says what it needs. Where keys or blocked
+objects are listed, a row or curve "none" shows that the source is there and knows of none. The queries are in the JSON
+files.
 
 {index}
 

@@ -210,6 +210,18 @@ def test_rules_match_the_job_of_a_renamed_release(helm: Helm) -> None:
     assert rule["spec"]["groups"] == generate_groups(Settings(advisor_job=".*tuning.*"))
 
 
+def test_dashboards_select_the_same_jobs_as_the_rules(helm: Helm) -> None:
+    manifests = helm.rendered({"dashboards.enabled": True, "prometheusRule.operatorJob": "ray/.*"})
+    boards = [manifest for manifest in manifests if "grafana_dashboard" in manifest["metadata"]["labels"]]
+    variables = [
+        variable
+        for board in boards
+        for text in board["data"].values()
+        for variable in json.loads(text)["templating"]["list"]
+    ]
+    assert [variable["allValue"] for variable in variables if variable["name"] == "job"] == ["ray/.*"] * 4
+
+
 def test_each_dashboard_is_a_labelled_config_map(helm: Helm) -> None:
     maps = [
         manifest

@@ -8,6 +8,7 @@ import pytest
 import yaml
 
 from scripts.dashboards.build import flat_panels
+from scripts.rules.rendering import Settings
 from tests.dashboards.linter import RULES, Json
 from tests.dashboards.panels import DASHBOARDS, FOLDER
 
@@ -64,14 +65,20 @@ def excluded() -> dict[str, set[str]]:
     return {
         rule: {f"{entry['dashboard']}: {entry['panel']} [{entry['targetIdx']}]" for entry in exclusion["entries"]}
         for rule, exclusion in file.items()
-        if exclusion["reason"]
+        if exclusion["reason"] and "entries" in exclusion
     }
 
 
 @pytest.mark.parametrize("name", sorted(DASHBOARDS))
-@pytest.mark.parametrize("rule", [rule for rule in RULES if rule not in MATCHERS])
+@pytest.mark.parametrize("rule", [rule for rule in RULES if rule not in (*MATCHERS, "template-job-rule")])
 def test_dashboard_passes_the_rule(name: str, rule: str) -> None:
     assert list(RULES[rule](DASHBOARDS[name])) == []
+
+
+@pytest.mark.parametrize("name", sorted(DASHBOARDS))
+def test_all_jobs_are_those_of_the_alerts(name: str) -> None:
+    assert list(RULES["template-job-rule"](DASHBOARDS[name])) == ["job: allValue is not .+"]
+    assert variable(DASHBOARDS[name], "job")["allValue"] == Settings().job
 
 
 @pytest.mark.parametrize("rule", MATCHERS)

@@ -167,15 +167,17 @@ def test_dashboard_uses_current_schema_without_overlaps_or_duplicate_ids(name: s
     assert len({panel["title"] for panel in every}) == len(every)
 
 
-def test_overview_starts_with_five_stats_that_need_only_the_operator() -> None:
-    first, *rest = [panel for panel in DASHBOARDS["operator-overview"]["panels"] if panel["type"] == "row"]
-    figures = [panel for panel in DASHBOARDS["operator-overview"]["panels"] if panel["type"] != "row"]
+def test_overview_starts_with_objective_and_advice_then_stats_that_need_only_the_operator() -> None:
+    first, second, *rest = [panel for panel in DASHBOARDS["operator-overview"]["panels"] if panel["type"] == "row"]
+    unfolded = [panel for panel in DASHBOARDS["operator-overview"]["panels"] if panel["type"] != "row"]
+    top, figures = unfolded[:3], unfolded[3:]
+    assert [panel["title"] for panel in top] == ["Requests in time", "Incident", "Advice"]
     assert [figure["type"] for figure in figures] == ["stat"] * 5
     optional = f"unless on (cluster, controller) {EMBEDDED_RECORD}"
     needed = [target["expr"].replace(optional, "") for figure in figures for target in figure["targets"]]
     assert not any("kuberay_advisor" in expr for expr in needed)
-    assert (first["collapsed"], {row["collapsed"] for row in rest}) == (False, {True})
-    for shown in (figures, *(row["panels"] for row in rest)):
+    assert (first["collapsed"], second["collapsed"], {row["collapsed"] for row in rest}) == (False, False, {True})
+    for shown in (top, figures, *(row["panels"] for row in rest)):
         area = sum(panel["gridPos"]["w"] * panel["gridPos"]["h"] for panel in shown)
         ends = [panel["gridPos"]["y"] + panel["gridPos"]["h"] for panel in shown]
         assert area == 24 * (max(ends) - shown[0]["gridPos"]["y"])
@@ -200,6 +202,7 @@ def test_dashboards_link_to_each_other_keeping_variables_and_time() -> None:
 @pytest.mark.parametrize("name", sorted(DASHBOARDS))
 def test_variables_are_ordered_and_all_defined(name: str) -> None:
     variables = {variable["name"]: variable for variable in DASHBOARDS[name]["templating"]["list"]}
+    assert len(variables) == len(DASHBOARDS[name]["templating"]["list"])
     assert list(variables)[:6] == ["datasource", "cluster", "namespace", "job", "instance", "controller"]
     assert variables["cluster"]["hide"] == 2
     # "All" must also match in a store that lacks the label.

@@ -191,10 +191,18 @@ def _replicas() -> str:
         ]
         embedded = lead.replace("raycluster", "advisor-raycluster")
         lines += [line.replace(lead, embedded) for line in lines[-6:]] + [f"{EMBEDDED_RECORD}{{{embedded}}} 1 {time}"]
+        # A neighbour's controller with the name of KubeRay's, and a service that sees no incident.
+        kueue = lead.replace("kuberay-operator", "kueue")
+        lines += [line.replace(embedded, kueue) for line in lines[-7:-1]] + [
+            f'up{{job="coredns",instance="c"}} 1 {time}'
+        ]
+        lines.append(f'kuberay_advisor_operator_state{{operator="one",state="unknown"}} 0 {time}')
     return "\n".join([*lines, "# EOF", ""])
 
 
-def test_panels_ignore_standby_cpu_and_embedded_controllers(system_prometheus_of: PrometheusOf, tmp_path: Path) -> None:
+def test_panels_ignore_standbys_neighbours_and_embedded_controllers(
+    system_prometheus_of: PrometheusOf, tmp_path: Path
+) -> None:
     path = tmp_path / "replicas.om"
     path.write_text(_replicas(), encoding="utf-8")
     found = {}
@@ -203,7 +211,12 @@ def test_panels_ignore_standby_cpu_and_embedded_controllers(system_prometheus_of
             curves, complaint = ranged(client, filled(query.expr, INTERVAL, RANGE), 1_796_000_030, 1_796_000_050)
             assert complaint == ""
             found[str(query)] = [(curve["metric"], curve["values"][-1][1]) for curve in curves]
-    assert "advisor-raycluster" not in str(found)
+    assert [name for name in ("advisor-raycluster", "kueue", "coredns") if name in str(found)] == []
+    # The service is there and the sidecar is not.
+    assert found["operator-overview: Blocked objects [0]"] == [({"reason": "none"}, 0.0)]
+    assert found["keys: Blocked objects by reason [0]"] == []
+    assert found["operator-overview: Incident [0]"] == [({"operator": "one"}, 0.0)]
+    assert found["operator-overview: Requests in time [0]"] == [({"operator": "one"}, -1.0)]
     assert [labels["instance"] for labels, _ in found["operator-overview: CPU [0]"]] == ["a:8080"]
     assert [value for _, value in found["operator-overview: Memory [2]"]] == [1000.0]
     # Of two workers, half a worker is busy with finished reconciles and one with a reconcile that never ends.

@@ -20,6 +20,8 @@ data:
   {{- /* A folder of Grafana's sidecar is one for all releases; names that differ keep them apart. */}}
   kuberay-advisor-{{ base $path }}: |
     {{- $text := include "kuberay-advisor.histograms" (list $ ($.Files.Get $path)) }}
+    {{- /* What "All" is for the variable Job, from dashboards/sources/variables.yaml. */}}
+    {{- $text = replace (quote ".*kuberay-operator.*") (quote $.Values.prometheusRule.operatorJob) $text }}
     {{- if $address }}
     {{- /* What "Advisor at" is at first, from dashboards/sources/variables.yaml. */}}
     {{- $text = regexReplaceAll `"https://docs[.]ray[.]io/[^"]*#"` $text (quote $address) }}
