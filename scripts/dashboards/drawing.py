@@ -172,7 +172,8 @@ def _content(cell: Cell, name: str) -> Iterator[Markup]:
         for place, curve in enumerate(cell.curves[:_MAX_STATS]):
             last = next(value for value in reversed(curve.values) if value is not None)
             y = 62.0 + place * 52.0
-            yield element("text", _worded(last, cell.unit), class_="big", x=12.0, y=y)
+            text = cell.states[last][0] if last in cell.states else _worded(last, cell.unit)
+            yield element("text", text, class_="big", x=12.0, y=y)
             yield element("text", curve.name, x=12.0, y=y + 18.0)
     else:
         yield from _curves(cell, name)
