@@ -3,7 +3,7 @@
 from typing import Final
 
 from advisor.diagnosis.engine import rule_for
-from advisor.model.formatting import format_age, format_clock, format_instant, format_names, format_value
+from advisor.model.formatting import format_age, format_clock, format_instant, format_value
 from advisor.model.incident import Delay, DelayOrigin, Incident, RequestKind
 from advisor.model.signal import Unit
 
@@ -83,11 +83,22 @@ def describe_delay(delay: Delay) -> str:
     return f"{share} of {requests} waited at most {limit} for the operator (median {median}). {wanted}"
 
 
+def name_holders(incident: Incident) -> str:
+    """Name the objects that occupy the workers, which are of one kind: "RayJobs a/b, a/c and a/d"."""
+    *others, last = (holder.partition(" ")[2] for holder in incident.holders)
+    kind = incident.holders[0].partition(" ")[0]
+    return f"{kind}s {', '.join(others)} and {last}" if others else f"{kind} {last}"
+
+
 def _describe_holders(incident: Incident) -> str:
+    """While the incident lasts, several are only counted: the next step names them."""
     if not incident.holders:
         return ""
-    verb = "occupied" if incident.until is not None else "occupies" if len(incident.holders) == 1 else "occupy"
-    return f" {format_names(incident.holders, len(incident.holders))} {verb} the workers."
+    if incident.until is not None:
+        return f" {name_holders(incident)} occupied the workers."
+    if len(incident.holders) == 1:
+        return f" {name_holders(incident)} occupies the workers."
+    return f" {_count(len(incident.holders), incident.holders[0].partition(' ')[0])} occupy the workers."
 
 
 def _count(count: int, noun: str) -> str:

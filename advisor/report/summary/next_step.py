@@ -20,6 +20,7 @@ from advisor.report.summary.headline import (
     get_measured_period,
     has_only_bug,
 )
+from advisor.report.summary.incident_wording import name_holders
 
 _SETTINGS: Final = {"concurrency": "concurrency", "limiter": "qps", "cpu": "cpu_cores", "memory": "memory_bytes"}
 """The setting of each resource that a rule can be fixed by."""
@@ -68,7 +69,7 @@ def _put_holders_first(report: Report, step: NextStep) -> NextStep:
     kind, _, key = incident.holders[0].partition(" ")
     namespace, _, name = key.partition("/")
     command = shlex.join(("kubectl", "describe", f"{kind.lower()}/{name}", f"--namespace={namespace}"))
-    first = f"Find out why the reconciles of {_join(list(incident.holders))} take so long."
+    first = f"Find out why the reconciles of {name_holders(incident)} take so long."
     then = f"To protect the others, {describe_changes(report)}." if step.changes_settings else step.text
     return NextStep(f"{first} {then}", command, step.changes_settings)
 

@@ -1,6 +1,6 @@
 """The texts of a notice, taken from its report."""
 
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from advisor.analysis.owners import Problem, get_platform_problem
 from advisor.diagnosis.engine import rule_for
@@ -11,9 +11,12 @@ from advisor.report.reason_wording import name_objects
 from advisor.report.summary import make_summary
 from advisor.report.summary.headline import capitalise, describe_cause, get_leading_incident, get_leading_reason
 from advisor.report.summary.incident_wording import describe_cost, describe_incident, name_late_requests
-from advisor.report.summary.next_step import describe_going_back, list_steps
+from advisor.report.summary.next_step import describe_going_back, list_steps, make_next_step
 from advisor.service.state.change_log import Change
 from advisor.service.state.change_wording import VERDICTS, explain_verdict, format_patches
+
+_FIRST_ESTIMATE: Final = "These values are a first estimate; the operator's page has the latest."
+"""An incident is announced before its load is simulated, or even over."""
 
 
 class NoticeText(NamedTuple):
@@ -50,9 +53,11 @@ def describe_turn(report: Report, incident: Incident) -> NoticeText:
     """Describe the begin of an incident as its report does, or its end with what it cost."""
     if incident.until is None:
         reasons = tuple(filter(None, [get_leading_reason(report)]))
-        return describe_problem(report, Problem(report.findings[0], Owner.PLATFORM, reasons))
+        text = describe_problem(report, Problem(report.findings[0], Owner.PLATFORM, reasons))
+        is_estimate = make_next_step(report).changes_settings and report.change is None
+        return text._replace(next_step=_join(text.next_step, _FIRST_ESTIMATE)) if is_estimate else text
     summary = f"{describe_incident(incident, report.data_until)} {describe_cost(incident)}"
-    if get_platform_problem(report) is not None:
+    if get_platform_problem(report) is not None and report.ongoing_incident is None:
         return NoticeText(_join(summary, describe_end(report).summary), name_late_requests(incident))
     next_step = make_summary(report).next_step if get_leading_incident(report) is incident else ""
     return NoticeText(summary, name_late_requests(incident), next_step)
