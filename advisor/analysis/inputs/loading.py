@@ -119,6 +119,7 @@ def load_source(
     """
     # Imported here: facts need none of it, and load faster without.
     from advisor.reasons.chains.marking import ChainCollector, list_unmet_demand
+    from advisor.reasons.explanation import reword_for_other_operator
     from advisor.reasons.matching import is_refused
     from advisor.signals.demand import TraceBuilder
     from advisor.signals.objects.bug_signs import list_log_signs, list_object_signs
@@ -170,6 +171,8 @@ def load_source(
     end = max(whole.end, setup.end or 0.0)
     chains = collector.list_chains(tracker, end)
     reasons = tracker.list_reasons(whole.start, end, derived=list_unmet_demand(chains, end))
+    if not observed.choice.profile.is_kuberay:
+        reasons = tuple(map(reword_for_other_operator, reasons))
     placement = _make_placement(setup)
     loaded = LoadedInput(name, observed, setup.args, info, observed.timeline(), starts, reasons, placement, chains)
     signs = list_object_signs(collector.list_objects(), end)

@@ -145,7 +145,8 @@ _PATTERNS: Final = {
             on="event FailedToRetrieveImagePullSecret",
             meaning="it does not keep a Pod from starting whose images need no credentials",
             explains={
-                Kind.IMAGE_PULL_FAILED: "Create the pull Secret that the last line names, in the Pod's namespace."
+                Kind.IMAGE_PULL_FAILED: "Create the pull Secret that the last line names, in the Pod's namespace. If "
+                "the pull still fails, correct the image or let the node reach the registry."
             },
         ),
         Pattern(
