@@ -30,7 +30,7 @@ def serve_responses(api, responses):
             logs[f"{NAMESPACE}/{path.split('/')[-2]}"] = [line.partition(" ")[::2] for line in body.splitlines()]
 
 
-@pytest.mark.parametrize("name", [name for name in CASES if (RECORDINGS / name / FOLDER).exists()])
+@pytest.mark.parametrize("name", [name for name in CASES if name != "healthy-autoscaled"])
 def test_why_names_the_link_of_the_case(name, namespace, capsys):
     folder, case = RECORDINGS / name / FOLDER, CASES[name]
     live = json.loads((folder / "why.json").read_bytes())
@@ -50,6 +50,12 @@ def test_pasted_output_gives_reason_of_live_analysis(name, capsys):
     assert check_pasted_report(CASES[name], pasted) == []
     assert live["reasons"][0]["kind"] == CASES[name].expected.kind
     assert live["chains"][0]["cause"]["link"] == CASES[name].expected.link
+
+
+@pytest.mark.parametrize("name", [name for name, case in CASES.items() if case.expected and case.is_lean])
+def test_pasted_output_of_a_lean_case_gives_its_reason(name, capsys):
+    pasted = read_json(capsys, "analyze", *list_pastes(RECORDINGS / name / FOLDER))
+    assert check_pasted_report(CASES[name], pasted) == []
 
 
 def test_pasted_exit_of_a_failed_submitter_is_the_failure_of_its_job(capsys):
