@@ -154,8 +154,8 @@ def test_creations_that_fail_at_the_api_server_are_an_incident(code, count):
     assert [(incident.since, incident.until) for incident in incidents] == [(300, 600)] * count
 
 
-def test_failures_among_more_successes_are_no_incident():
-    assert estimate(posts("201", [50] * len(TIMES)), posts("500", during(10, 20, 15))).find_incidents() == ()
+def test_failures_among_many_successes_are_no_incident():
+    assert estimate(posts("201", [100] * len(TIMES)), posts("500", during(10, 20, 15))).find_incidents() == ()
 
 
 def test_pause_of_the_backoff_ends_no_outage():

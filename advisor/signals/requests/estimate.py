@@ -25,6 +25,9 @@ pkg/controller/controller.go)."""
 _MIN_OBSERVED_SECONDS: Final = 300.0
 """KubeRay reconciles every RayCluster within this time, so a shorter observation can miss its regular load."""
 _CALM_SCRAPES: Final = 2
+_FAILING_SHARE: Final = 0.2
+"""Share of failed creations that counts, as in the alerts. With a dead webhook for Pods in the lab, it often stayed
+below a half: RayClusters, Services and Events are still created, and back-off makes the failures rare."""
 
 
 class _Load(NamedTuple):
@@ -160,7 +163,7 @@ def _list_creation_seconds(series: OperatorSeries, objective: Objective) -> list
 
 
 def _find_failing_creations(series: OperatorSeries, objective: Objective, calm_seconds: float) -> Iterator[Window]:
-    """Yield the times in which most creations failed at the API server, or did not reach it.
+    """Yield the times in which many creations failed at the API server, or did not reach it.
 
     A refusal with 4xx is left out: it is as likely one team's quota as a fault of the platform. Back-off spreads the
     retries ever wider, so a pause ends such a time only if a creation has succeeded.
@@ -173,7 +176,7 @@ def _find_failing_creations(series: OperatorSeries, objective: Objective, calm_s
     needed_failures = math.log2(objective.delay_seconds / _FIRST_BACKOFF_SECONDS)  # for one key to be late
     first, last, count, has_succeeded = 0.0, 0.0, 0.0, False
     for time, failures, successes in zip(times[1:], failed, succeeded, strict=True):
-        is_failing = failures > 0.0 and failures >= successes
+        is_failing = failures > 0.0 and failures >= _FAILING_SHARE * (failures + successes)
         has_succeeded = not is_failing and (has_succeeded or successes > 0.0)
         is_over = time - last >= (calm_seconds if has_succeeded else MAX_BACKOFF_SECONDS)
         if count and is_over:
