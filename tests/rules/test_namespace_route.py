@@ -17,14 +17,14 @@ from tests.support import until
 @pytest.mark.release
 def test_blocked_objects_reach_their_owners_receivers(tmp_path: Path) -> None:
     with serve_webhook(statuses(200)) as hook, run_service(tmp_path / "history.db") as advisor:
-        for case in ("wrong-image", "unschedulable"):
+        for case in ("wrong-image", "dead-webhook"):
             report, now = analyse(case), time.time()
             advisor.sink.report(case, now, replace(report, source=replace(report.source, window=Window(now - 60, now))))
         with alerting_prometheus(tmp_path, {"kuberay-advisor": advisor.address}, hook.url, scale=300.0):
             until(lambda: len(list_namespace_routes(hook)) >= 2)
         assert list_namespace_routes(hook) == {
             ("team-a", "team-a", "image-pull-failed", "workload"),
-            ("ticket", "team-a", "unschedulable", "platform"),
+            ("ticket", "team-a", "webhook-unreachable", "platform"),
         }
         metrics = send_request(advisor, "GET", "/metrics")[2]
         assert 'kuberay_advisor_platform_state{operator="wrong-image",state="ok"} 1.0' in metrics

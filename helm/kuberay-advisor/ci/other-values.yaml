@@ -62,7 +62,7 @@ podMonitor:
   podTargetLabels: [team]
   sampleLimit: 2000
   labelLimit: 30
-prometheusRule: {enabled: true, advisorJob: tuning|ray}
+prometheusRule: {enabled: true, advisorJob: tuning|ray, keepFiring: false}
 networkPolicy:
   enabled: true
   egress: {enabled: false}
