@@ -206,6 +206,10 @@ sizing: .venv-test/.stamp ## simulate planned loads and write docs/operator-sizi
 fidelity: .venv-test/.stamp ## predict recordings of a real operator and write docs/validation/fidelity.md
 	$(TEST)/python -m scripts.fidelity $(RECORDINGS)
 
+.PHONY: week
+week: .venv-test/.stamp ## watch a simulated healthy week; fails unless the platform stays OK (about 45 minutes; WEEK_ARGS="--hours 24")
+	$(TEST)/python -m tests.service.demo.ordinary_week $(WEEK_ARGS)
+
 .PHONY: regret
 regret: .venv-test/.stamp ## judge the advice for drawn loads and write docs/validation/regret.md (about 20 minutes)
 	$(TEST)/python -m benchmarks.regret

@@ -14,6 +14,8 @@ STUCK_SECONDS = 600.0
 """A reconcile this long while none is known to end is stuck: no client waits that long for an answer."""
 _ROLLOUT_SECONDS = 120.0
 """How long the initial list after a rollout may take before its waits count as harm."""
+_MANY_RESTARTS = 3.0
+"""As in the alert KubeRayOperatorRestartsOften; a container that keeps exiting has as many within two minutes."""
 _FEW_OBJECTS = 10.0
 """Fewer objects than this are no load for any setting."""
 
@@ -42,6 +44,11 @@ class Case:
     def is_standby(self) -> bool:
         """Whether this replica is known not to lead, and did no work."""
         return self.signals.process.leader.below(0.5) and self.reconciles <= 0.0
+
+    @property
+    def keeps_restarting(self) -> bool:
+        """Whether the operator restarted more often than rollouts and drains of its node explain."""
+        return self.whole.process.restarts.at_least(_MANY_RESTARTS)
 
     @property
     def is_excerpt(self) -> bool:

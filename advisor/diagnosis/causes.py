@@ -11,7 +11,7 @@ from advisor.knowledge.profile import Profile
 from advisor.knowledge.versions import find_controller, lookup
 from advisor.model.finding import Severity
 from advisor.model.inputs.facts import ScalingPoint
-from advisor.model.signals import ControllerSignals
+from advisor.model.signals import ControllerSignals, KeyLoad
 from advisor.signals.laws import STUCK_RUNS
 from advisor.signals.operator_signals import OperatorSignals
 
@@ -31,6 +31,10 @@ _NO_CHANCE = 0.05
 """Relative distance of a rate from a limit up to which chance is unlikely."""
 _UNEXPLAINED_PART = 0.25
 """Share of busy time that completed work may leave unexplained because figures are rounded."""
+MIN_LOOP_SECONDS = 60.0
+"""A change causes a chain of reconciles that is over within seconds."""
+_EVENTS_PER_POD = 20
+"""More than the changes of one Pod from its creation to its deletion, each of which can cause a reconcile."""
 
 
 def cpu_bound(case: Case) -> bool | None:
@@ -439,12 +443,23 @@ def others_wait(case: Case) -> bool:
     return case.backlogged and case.harm is not Severity.INFO and not waits_for_itself
 
 
+def get_key_rate(case: Case, key: KeyLoad) -> float:
+    """Return a key's reconciles per second while its load lasted, so that a long episode does not dilute them.
+
+    The events of new Pods come densely too, but are no lasting load.
+    """
+    window = case.signals.window
+    if key.since is None or key.last is None or key.reconciles <= _EVENTS_PER_POD * key.pods_created:
+        return key.reconciles / window.seconds
+    return key.reconciles / max(window.overlap(key.since, key.last), min(window.seconds, MIN_LOOP_SECONDS))
+
+
 def one_key_decides(case: Case) -> bool:
     """Whether one key takes most of the busy time, or keys wait for themselves while workers are idle."""
     limits = case.thresholds
     hottest = case.hottest
     if hottest is not None:
-        rate = hottest.reconciles / case.signals.window.seconds
+        rate = get_key_rate(case, hottest)
         decides = hottest.busy_share >= limits.hot_key_share or rate >= limits.hot_key_loop_per_second
         return decides and not others_wait(case)
     return any(

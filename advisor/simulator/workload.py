@@ -31,6 +31,7 @@ class Arrival:
     run_seconds: float = 60.0  # duration of a RayJob once its cluster is ready
     makes_job: bool = False  # whether a Kubernetes Job submits the RayJob (K8sJobMode), which is one more write
     is_shut_down: bool = False  # whether the end of the RayJob deletes its cluster (shutdownAfterJobFinishes)
+    fails: bool = False  # whether the RayJob's program fails at its end, which is the same work for the operator
 
 
 @dataclass(frozen=True, slots=True)

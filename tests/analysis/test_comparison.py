@@ -117,9 +117,9 @@ def test_shorter_queue_is_no_gain_unless_clusters_are_ready_sooner(mean, p95):
     assert compare(after, before).outcome is Outcome.NO_CLEAR_CHANGE
 
 
-@pytest.mark.parametrize(("seconds", "outcome"), [(300.0, Outcome.NO_CLEAR_CHANGE), (5.0, Outcome.BETTER)])
-def test_sooner_starts_are_no_gain_if_more_clusters_are_stuck(seconds, outcome):
-    group = UnreadyGroup(phase=StartPhase.SCHEDULING, count=40, names=("team/a",), seconds=seconds)
+@pytest.mark.parametrize(("is_stuck", "outcome"), [(True, Outcome.NO_CLEAR_CHANGE), (False, Outcome.BETTER)])
+def test_sooner_starts_are_no_gain_if_more_clusters_are_stuck(is_stuck, outcome):
+    group = UnreadyGroup(phase=StartPhase.SCHEDULING, count=40, names=("team/a",), seconds=300.0, is_stuck=is_stuck)
     after = make_example({**LESS_WAIT, **SOONER}, unready=UnreadyClusters(total=100, groups=(group,)))
     assert compare(make_example(), after).outcome is outcome
 

@@ -27,7 +27,6 @@ from advisor.model.results.comparison import (
 )
 from advisor.model.signal import divide
 from advisor.model.signals import EpisodeKind
-from advisor.model.start import MIN_USUAL_START_SECONDS
 from advisor.signals.settings import get_known_values
 
 _LIMITER_SETTINGS = {"qps", "burst"}
@@ -278,9 +277,8 @@ def _find_objection(trend: Trend, quantities: Mapping[str, Quantity], pair: Repo
 
 
 def _count_unready(report: Report) -> int:
-    """Count the RayClusters that have long been unready at the end; suspended ones may wait on purpose."""
-    groups = report.unready.groups
-    return sum(group.count for group in groups if not group.is_suspended and group.seconds > MIN_USUAL_START_SECONDS)
+    """Count the RayClusters that are stuck at the end; on a busy platform some are always starting or queueing."""
+    return sum(group.count for group in report.unready.groups if group.is_stuck)
 
 
 def _wait_votes(quantities: Sequence[Quantity]) -> Iterator[tuple[Trend, str]]:

@@ -9,9 +9,12 @@ import msgspec
 from prometheus_client.exposition import generate_latest
 
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, ReadNote, Selection, SeriesStore, Setup
+from advisor.model.reason import Statement, StatementSource
 from advisor.model.signal import Window
 from advisor.model.start import PodStart
 from advisor.service.demo.demo_operator import DemoOperator, WatchIntervals
+from advisor.service.demo.ordinary_life import PodStatuses
+from advisor.service.demo.story import FULL_NAMESPACE
 from advisor.sidecar.embedded.replay_operator import ReplayOperator
 from advisor.sidecar.export.collected_data import CollectedData
 from advisor.sidecar.export.metrics_collector import SidecarCollector
@@ -32,6 +35,12 @@ _OPERATOR: Final = "manager"
 _OTHER_CLIENT: Final = "cost-exporter"
 _POD_STEPS: Final = {"scheduled": 0.1, "sandbox": 0.2, "started": 0.8, "ready": 1.0}
 """Share of its start after which a simulated Pod has reached each step."""
+_REFUSAL: Final = Statement(
+    source=StatementSource.CONDITION,
+    about="ReplicaFailure",
+    reason="FailedCreateHeadPod",
+    message="pods is forbidden: exceeded quota: compute, requested: pods=1, used: pods=100, limited: pods=100",
+)
 
 
 class DemoSidecar:
@@ -46,7 +55,7 @@ class DemoSidecar:
         self._log, self._objects = LogParser(repeats=False), RecordedObjects(_make_ready)
         self._lines = msgspec.json.Decoder(ObjectChange)
         self._embedded = ReplayOperator(self._data.key_state)
-        self._writers = _Writers()
+        self._writers, self._statuses = _Writers(), PodStatuses()
         self._time = 0.0
         self._stop = threading.Event()
         self._held = self._data.held(lambda: intervals.scrape_seconds)
@@ -72,7 +81,7 @@ class DemoSidecar:
         if log:
             self._data.add_log_batch(LogBatch(condense_records(self._log.records(map(str.encode, log)))))
         for line in map(self._lines.decode, objects):
-            change = self._objects.add(line)
+            change = self._objects.add(_add_refusal(self._statuses.add_status(line)))
             if change is not None:
                 self._data.add_change(line.t, self._writers.add_writer(line.t, change))
                 self._embedded.add_change(line.t, change)
@@ -95,6 +104,13 @@ class DemoSidecar:
     def end(self) -> None:
         """Stop serving."""
         self._stop.set()
+
+
+def _add_refusal(change: ObjectChange) -> ObjectChange:
+    """Add KubeRay's condition to a RayCluster whose Pods the quota refuses; the simulator only logs that."""
+    if change.kind != "RayCluster" or change.namespace != FULL_NAMESPACE:
+        return change
+    return msgspec.structs.replace(change, statements=(_REFUSAL,))
 
 
 def _make_ready(start: PodStart, time: float) -> PodStart:

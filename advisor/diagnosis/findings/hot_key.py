@@ -48,8 +48,6 @@ _PAGE = Page(
         "wait_target_seconds",
     ),
 )
-_MIN_LOOP_SECONDS = 60.0
-"""A change causes a chain of reconciles that is over within seconds."""
 _CHAIN_RECONCILES = 2.0
 """A reconcile that writes causes another one."""
 _MANY_PODS = 10.0
@@ -71,7 +69,7 @@ def _severity(case: Case, key: KeyLoad | None) -> Severity | None:
         return case.harm if key is not None and key.pods_created > key.reconciles else Severity.WARNING
     if key is None:
         return Severity.WARNING
-    rate = key.reconciles / case.signals.window.seconds
+    rate = causes.get_key_rate(case, key)
     controller = case.signals.controller(key.controller)
     is_derived = not key.name and controller is not None and not controller.hottest_key_share.known
     works = controller is not None and controller.api_calls_per_reconcile.at_least(1.0)
@@ -94,7 +92,7 @@ def _is_looping(case: Case, controller: ControllerSignals) -> bool:
     """Whether keys are reconciled more often on average than any timer, failure or new object explains."""
     limits, demand = case.thresholds, case.signals.demand
     keys, rate = _count_keys(case, controller), controller.reconciles_per_second.or_else(0.0)
-    if not keys or case.signals.window.seconds < _MIN_LOOP_SECONDS or case.has_backlog(controller):
+    if not keys or case.signals.window.seconds < causes.MIN_LOOP_SECONDS or case.has_backlog(controller):
         return False
     creates = case.signals.client.post_requests_per_second.at_least(_MAX_CREATING_SHARE * rate)
     if creates or demand.items_in_burst.known or demand.pods_created.at_least(1.0):
@@ -187,7 +185,7 @@ def _examine_one_key(case: Case) -> Finding | None:
         since=None if key is None else key.since,
     )
     last = None if key is None else key.last
-    has_ended = last is not None and case.signals.window.end - last > _MIN_LOOP_SECONDS
+    has_ended = last is not None and case.signals.window.end - last > causes.MIN_LOOP_SECONDS
     return replace(found, until=last) if has_ended else found
 
 
@@ -209,19 +207,11 @@ def _list_steps(key: KeyLoad | None) -> tuple[str, ...]:
 def _summary(case: Case, key: KeyLoad | None, name: str) -> str:
     if key is None:
         return "Objects wait although reconcile workers are idle, so they wait for their own running reconcile."
-    rate = key.reconciles / _get_busy_seconds(case, key)
+    rate = causes.get_key_rate(case, key)
     name = name if key.name else name[0].upper() + name[1:]
     if rate >= case.thresholds.hot_key_per_second:
         return f"{name} is reconciled {format_value(rate, 'per_second')}, far more often than any timer causes."
     return f"{name} takes most of the time by itself, and its reconciles cannot run in parallel."
-
-
-def _get_busy_seconds(case: Case, key: KeyLoad) -> float:
-    """Return for how long a key's load lasted within the episode."""
-    window = case.signals.window
-    if key.since is None or key.last is None:
-        return window.seconds
-    return max(window.overlap(key.since, key.last), min(window.seconds, _MIN_LOOP_SECONDS))
 
 
 def _suspect(case: Case) -> Candidate | None:

@@ -102,7 +102,7 @@ def _shows_trouble(case: Case, signs: Sequence[Candidate]) -> bool:
     """Whether there is more than a doubt. Samples show how long keys wait, and a moment of backlog is no trouble."""
     if case.scrapes is None or not case.waiting_is_short:
         return True
-    return case.whole.process.restarts.at_least(2.0) or any(sign.code is FindingCode.ERROR_RETRIES for sign in signs)
+    return case.keeps_restarting or any(sign.code is FindingCode.ERROR_RETRIES for sign in signs)
 
 
 def leave_open(case: Case, supported: Sequence[Candidate], possible: Sequence[Candidate]) -> Finding:

@@ -83,7 +83,7 @@ def _suspect(case: Case) -> Candidate | None:
         weight, reason = LIKELY, f"{used / limit:.0%} of the memory limit is in use, and a peak may exceed it"
     elif case.signals.absent_series and not case.signals.controllers:
         weight, reason = EVEN, "no controller has any series, as if the process never started to work"
-    elif process.restarts.at_least(1.0) and not _is_single_restart(case):
+    elif process.restarts.at_least(1.0) and not _is_usual_restart(case):
         weight, reason = EVEN, "a kill for memory is a common reason for restarts"
     elif limit and limit < CHART_MEMORY_LIMIT_BYTES and case.signals.profile.is_kuberay and not case.waiting_is_known:
         reason = f"the memory limit of {format_value(limit, 'bytes')} is below that of KubeRay's chart"
@@ -95,9 +95,9 @@ def _suspect(case: Case) -> Candidate | None:
     return Candidate(_PAGE.code, weight, reason, _FIGURES, get_support(weight))
 
 
-def _is_single_restart(case: Case) -> bool:
-    """Whether samples show one restart and a working operator, as after a rollout or the drain of its node."""
-    return case.scrapes is not None and not case.whole.process.restarts.at_least(2.0) and case.waiting_is_known
+def _is_usual_restart(case: Case) -> bool:
+    """Whether samples show few restarts and a working operator, as after a rollout or the drain of its node."""
+    return case.scrapes is not None and not case.keeps_restarting and case.waiting_is_known
 
 
 def _lower_workers(case: Case, current: float | None, policy: Policy) -> KnobAdvice:

@@ -63,7 +63,8 @@ def _suspect(case: Case) -> Candidate | None:
     if not restarts or process.oom_kills.at_least(1.0) or process.lease_errors_per_hour.or_else(0.0) > 0.0:
         return None
     weight = _BELOW_MEMORY if case.may_be_loaded else LIKELY
-    if restarts <= 1.0 and (case.shows_delay or case.waiting_is_short):
+    is_seldom = restarts <= 1.0 or (case.scrapes is not None and not case.keeps_restarting)
+    if is_seldom and (case.shows_delay or case.waiting_is_short):
         weight = REMOTE  # a rollout, or one incident that is over
     reason = f"the operator restarted {'once' if restarts <= 1.0 else f'{restarts:.0f} times'}, for an unknown reason"
     figures = ("process.oom_kills", "process.lease_errors_per_hour")

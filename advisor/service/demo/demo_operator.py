@@ -16,6 +16,7 @@ from advisor.analysis.inputs.simulated_operator import (
 )
 from advisor.model.inputs.source_data import Selection
 from advisor.model.signal import Window
+from advisor.service.demo.ordinary_life import EXISTING, TEAMS, OrdinaryLife, Rates
 from advisor.service.demo.story import FULL_NAMESPACE, PAST_BURST, START, Chapter, Story
 from advisor.signals.samples.series_names import SELECTION
 from advisor.simulator.metrics import Family, SimulatedOperator
@@ -33,7 +34,6 @@ EXISTING_CLUSTERS: Final = 100
 """Number of permanent RayClusters."""
 _WORKERS: Final = 4
 """Worker Pods of each RayCluster."""
-_TEAMS: Final = ("team-a", "team-b", "team-c", "team-d")
 _WORLD: Final = WorldParameters(
     request_seconds={"POST": 0.06, "PUT": 0.05, "PATCH": 0.05, "DELETE": 0.03},
     request_spread=(0.5, 0.7, 0.9, 1.0, 1.1, 1.3, 1.5),
@@ -220,25 +220,28 @@ def replay_history(
 
 
 def make_story_operator(story: Story, start: float, advised: AdvisedSettings) -> SimulatedOperator:
-    """Make an operator that goes through a story repeatedly, from a Unix time on."""
-    operator = _operator(EXISTING_CLUSTERS, story.chapters[0].settings or START, start, keeps_lines=True)
+    """Make an operator that goes through a story repeatedly, beside ordinary life, from a Unix time on."""
+    existing = (*_list_standing(EXISTING_CLUSTERS), *EXISTING)
+    operator = _operator(existing, story.chapters[0].settings or START, start, keeps_lines=True)
+    OrdinaryLife(operator, Rates(), _SEED)
     _StoryWorkload(story, operator.simulation, advised)
     return operator
 
 
 def make_quiet_operator(start: float) -> SimulatedOperator:
     """Make an operator with little load, apart from one short burst."""
-    operator = _operator(_QUIET_CLUSTERS, START, start)
+    operator = _operator(_list_standing(_QUIET_CLUSTERS), START, start)
     _StoryWorkload(Story(PAST_BURST), operator.simulation, lambda: None)
     return operator
 
 
+def _list_standing(clusters: int) -> tuple[Existing, ...]:
+    return tuple(Existing(f"{TEAMS[number % len(TEAMS)]}/standing-{number}", _WORKERS) for number in range(clusters))
+
+
 def _operator(
-    standing: int, settings: OperatorSettings, start: float, *, keeps_lines: bool = False
+    existing: tuple[Existing, ...], settings: OperatorSettings, start: float, *, keeps_lines: bool = False
 ) -> SimulatedOperator:
-    existing = tuple(
-        Existing(f"{_TEAMS[number % len(_TEAMS)]}/standing-{number}", _WORKERS) for number in range(standing)
-    )
     workload = Workload(existing=existing, limit_seconds=_FOREVER_SECONDS)
     return make_operator(WorkloadFile(workload, _WORLD, settings, _SEED), start, keeps_lines=keeps_lines)
 
@@ -257,8 +260,8 @@ class _StoryWorkload:
         chapter = self._story.chapters[number % len(self._story.chapters)]
         begin, end = self._story.get_begin(number), self._story.get_begin(number + 1)
         fault = begin + chapter.pause_seconds
-        teams = (FULL_NAMESPACE,) if chapter.is_over_quota else _TEAMS
-        arrivals = self._arrivals(chapter.clusters_per_second, teams, fault, end)
+        teams = (FULL_NAMESPACE,) if chapter.is_over_quota else TEAMS
+        arrivals = self._arrivals(chapter.clusters_per_second, teams, fault, end - chapter.calm_seconds)
         deletions = [
             Deletion(end if chapter.is_over_quota else arrival.at_seconds + _LIFE_SECONDS, arrival.key)
             for arrival in arrivals

@@ -20,6 +20,8 @@ _DRAIN_SECONDS: Final = 21.0
 """Pause in which the load of the chapter before ends, so that each chapter is an episode of its own."""
 _MEASURED_SECONDS: Final = 75.0
 """Long enough for the service to notice new settings, let them settle and measure their effect."""
+_CALM_SECONDS: Final = 45.0
+"""Added to a chapter with a fix: an incident is over only when no request has been late for a minute and a half."""
 CLOSING_CHAPTER: Final = "stuck clusters"
 """The chapter in which the demo goes live; earlier chapters are replayed as history."""
 PERIODS: Final = 2
@@ -30,7 +32,8 @@ PERIODS: Final = 2
 class Chapter:
     """A part of the story with one fault or none.
 
-    Load and fault begin after `pause_seconds`. With `settings` the operator restarts at the beginning; those
+    Load and fault begin after `pause_seconds`, and the last `calm_seconds` have only ordinary life.
+    With `settings` the operator restarts at the beginning; those
     named in `advised` are taken from the last report, and those in `kept` stay. `slow_factor` lengthens requests to
     the API server. `writes_per_second` are those of a client that changes an annotation of one RayCluster. With
     `is_over_quota` the new clusters get no Pods, and are deleted at the end of the chapter.
@@ -42,6 +45,7 @@ class Chapter:
     clusters_per_second: float
     seconds: float = 60.0
     pause_seconds: float = _PAUSE_SECONDS
+    calm_seconds: float = 0.0
     settings: OperatorSettings | None = None
     advised: tuple[str, ...] = ()
     kept: tuple[str, ...] = ()
@@ -68,24 +72,26 @@ CHAPTERS: Final = (
     Chapter(
         name="burst",
         title="A class begins: users create clusters faster than the single worker can handle.",
-        seconds=45.0,
+        seconds=75.0,
+        calm_seconds=30.0,  # the backlog drains before the restart, whose effect is then measured apart
         expected=FindingCode.WORKERS_SATURATED,
-        clusters_per_second=2.4,
+        clusters_per_second=4.0,
     ),
     Chapter(
         name="more workers",
         title="The operator gets the advised reconcile workers; the next class is two thirds as large.",
         expected=FindingCode.HEALTHY,
-        clusters_per_second=1.6,
+        clusters_per_second=2.7,
         settings=OperatorSettings(concurrency=2, qps=100.0, burst=200),
         advised=("concurrency",),
         pause_seconds=_DRAIN_SECONDS,
-        seconds=_MEASURED_SECONDS,
+        seconds=_MEASURED_SECONDS + _CALM_SECONDS,
+        calm_seconds=_CALM_SECONDS,
     ),
     Chapter(
         name="bad change",
         title="To protect the API server, someone reduces the client's limits: QPS 100 -> 5, Burst 200 -> 10.",
-        seconds=45.0,
+        seconds=60.0,
         expected=FindingCode.CLIENT_THROTTLED,
         clusters_per_second=1.6,
         settings=OperatorSettings(concurrency=2, qps=5.0, burst=10),
@@ -99,16 +105,17 @@ CHAPTERS: Final = (
         settings=OperatorSettings(concurrency=2, qps=100.0, burst=200),
         advised=("qps", "burst"),
         kept=("concurrency",),
-        seconds=_MEASURED_SECONDS,
+        seconds=_MEASURED_SECONDS + _CALM_SECONDS,
+        calm_seconds=_CALM_SECONDS,
     ),
     Chapter(
         name="hot key",
-        title="A cost exporter writes an annotation of one RayCluster twenty times a second.",
+        title="A cost exporter writes an annotation of one RayCluster thirty times a second.",
         pause_seconds=_DRAIN_SECONDS,
         seconds=90.0,  # the sidecar names a hot key only once it has dominated for a while
         expected=FindingCode.HOT_KEY,
-        clusters_per_second=0.1,
-        writes_per_second=20.0,
+        clusters_per_second=0.0,
+        writes_per_second=30.0,
     ),
     Chapter(
         name="API server slow",
@@ -123,7 +130,8 @@ CHAPTERS: Final = (
         name="fixed",
         title="The API server has recovered.",
         pause_seconds=_DRAIN_SECONDS,
-        seconds=105.0,  # its backlog has to drain first
+        seconds=90.0 + _CALM_SECONDS,  # its backlog has to drain first
+        calm_seconds=_CALM_SECONDS,
         expected=FindingCode.HEALTHY,
         clusters_per_second=1.2,
     ),
@@ -138,7 +146,7 @@ CHAPTERS: Final = (
 )
 PAST_BURST: Final = (
     replace(CHAPTERS[0], settings=None, seconds=90.0),
-    replace(CHAPTERS[1], seconds=26.0, pause_seconds=0.0, clusters_per_second=5.0),
+    replace(CHAPTERS[1], seconds=26.0, pause_seconds=0.0, calm_seconds=0.0, clusters_per_second=5.0),
     replace(CHAPTERS[0], settings=None, seconds=7200.0),
 )
 """The story of the second operator: a short burst, and then little to do."""
@@ -178,7 +186,7 @@ class Story:
     def is_decisive(self, seconds: float, interval_seconds: float) -> bool:
         """Whether an analysis ends its chapter, has to find its fault, or can measure the effect of advice."""
         number, chapter = self.at(seconds)
-        if chapter.advised:
+        if chapter.advised and seconds < self.get_begin(number + 1) - chapter.calm_seconds:
             return True
         analyses = (seconds - self.get_begin(number) - chapter.pause_seconds) / interval_seconds
         return PERIODS - 1 < analyses <= PERIODS or self.get_begin(number + 1) - seconds <= interval_seconds

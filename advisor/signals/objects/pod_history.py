@@ -45,7 +45,7 @@ def is_deleting(change: ObjectChange) -> bool:
 
 def _shows_answer(pod: ObjectChange) -> bool:
     """Whether a scheduler has placed a Pod, or has said why it does not."""
-    if pod.pod_start is None:
+    if pod.pod_start is None or not pod.pod_start.has_status:
         return pod.event != "ADDED"  # without a status, any change can be its binding
     is_stated = any(statement.reason != "SchedulingGated" for statement in pod.statements)
     return is_stated or pod.pod_start.scheduled is not None

@@ -234,10 +234,13 @@ class JobState(NamedTuple):
     is_deleting: bool = False
     is_known: bool = False  # whether it has a job status from the dashboard
     cluster: ClusterStatus = NO_STATUS  # its copy of the cluster's status
+    has_failed: bool = False
 
     @property
     def shown(self) -> str | None:
         """The deployment status as KubeRay spells it."""
+        if self.has_failed:
+            return "Failed"
         return None if self.phase is Phase.NEW else self.phase.name.capitalize()
 
 
@@ -253,6 +256,7 @@ class Job(Owner[JobState]):
         self.ends_ns: int | None = None  # its end; None before it runs
         self.makes_job = False
         self.is_shut_down = False
+        self.fails = False
         self.job_created = False
 
 
@@ -272,6 +276,7 @@ class RayJobs(Owners[JobState]):
         job.run_ns = to_ns(arrival.run_seconds)
         job.makes_job = arrival.makes_job
         job.is_shut_down = arrival.is_shut_down
+        job.fails = arrival.fails
         self.create(job)
 
     def exist(self, existing: Existing) -> None:
@@ -342,6 +347,7 @@ class RayJobs(Owners[JobState]):
         return state._replace(
             phase=Phase.COMPLETE if is_over else Phase.RUNNING,
             is_known=True,
+            has_failed=is_over and job.fails,
             cluster=cluster.seen_status if cluster is not None else state.cluster,
         )
 

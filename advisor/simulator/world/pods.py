@@ -90,6 +90,8 @@ class Pods:
         self.wake: Callable[[str], None] = lambda _: None  # called with the cluster's key at each event of its Pods
         # Called first with time and key; if it returns True, `wake` is not needed.
         self.merges: Callable[[int, str], bool] = lambda _now_ns, _key: False
+        # Called with the cluster's key when a Pod is bound; returns how much longer than others it takes to start.
+        self.get_delay_ns: Callable[[str], int] | None = None
         self.writes = 0  # writes of scheduler and kubelets: bind, status, removal
         self.started = 0
         self.starting_ns = 0  # total time of Pods from bound to running
@@ -205,6 +207,9 @@ class Pods:
             self.wake(key)
         draw = self._draw
         start_ns = self._starts_ns[int(draw() * self._choices)]
+        get_delay_ns = self.get_delay_ns
+        if get_delay_ns is not None:
+            start_ns += get_delay_ns(key)
         if start_ns:
             engine.at(engine.now_ns + start_ns, self._start, pod)
         else:

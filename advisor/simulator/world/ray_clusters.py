@@ -114,6 +114,7 @@ class Cluster(ClusterPods):
             ready_workers=status.running - status.head_running,
             was_ready=self.was_ready,
             owner_kind="None" if kind == "RayCluster" else kind,
+            workers=self.workers,
         )
 
 

@@ -9,6 +9,7 @@ from typing import NamedTuple
 import msgspec
 
 from advisor.knowledge.logs import LOGGERS, RECONCILE_ID_FIELD, SOURCE_STARTED_MESSAGE
+from advisor.simulator.workload import OWNED_SUFFIX
 
 # Characters of generated names in Kubernetes (apimachinery pkg/util/rand).
 _LETTERS = "bcdfghjklmnpqrstvwxz2456789"
@@ -149,6 +150,7 @@ class ClusterView(NamedTuple):
     ready_workers: int
     was_ready: bool
     owner_kind: str = "None"  # RayJob or RayService; "None" without an owner, as in KubeRay's metrics
+    workers: int = 0  # worker Pods that its spec asks for
 
 
 class PodView(NamedTuple):
@@ -188,13 +190,17 @@ class _KnownPod:
 
 @dataclass(slots=True)
 class ObjectLines:
-    """Writes a line for each object change, and tracks existing objects."""
+    """Writes a line for each object change, and tracks existing objects.
+
+    With ``has_details`` the lines also have owners and specs, from which requests can be followed.
+    """
 
     stamps: Stamps
     is_kept: bool = True
     lines: list[str] = field(default_factory=list)  # lines that the caller has not removed yet, without line ends
     clusters: dict[str, KnownCluster] = field(default_factory=dict)
     owners: dict[tuple[str, str], KnownOwner] = field(default_factory=dict)
+    has_details: bool = False
     _pods: dict[object, _KnownPod] = field(default_factory=dict)
     _pods_of: Counter[str] = field(default_factory=Counter)
     _version: int = 1000
@@ -227,13 +233,17 @@ class ObjectLines:
         known.look = look
         if event == "DELETED":
             del self.clusters[look.key]
-        fields = {
+        fields: dict[str, object] = {
             "state": "ready" if look.was_ready else None,
             "desired": look.desired,
             "ready_workers": look.ready_workers or None,
             "generation": look.generation,
             "observed": look.observed,
         }
+        if self.has_details:
+            owner_name = look.key.rpartition("/")[2].removesuffix(OWNED_SUFFIX)
+            fields["owner"] = None if look.owner_kind == "None" else f"{look.owner_kind}/{owner_name}"
+            fields["details"] = {"workers": look.workers}
         self._write(now_ns, event, "RayCluster", look.key, fields, known.created_ns)
 
     def write_pod(self, now_ns: int, event: str, look: PodView) -> None:
@@ -268,7 +278,11 @@ class ObjectLines:
         known.state = state
         if event == "DELETED":
             del self.owners[kind, key]
-        self._write(now_ns, event, kind, key, {"state": state}, known.created_ns)
+        fields: dict[str, object] = {"state": state}
+        if self.has_details:
+            has_cluster = bool(state) or f"{key}{OWNED_SUFFIX}" in self.clusters or event == "EXISTING"
+            fields["details"] = {"cluster": f"{key.rpartition('/')[2]}{OWNED_SUFFIX}" if has_cluster else ""}
+        self._write(now_ns, event, kind, key, fields, known.created_ns)
 
     def _uid(self) -> str:
         self._objects += 1

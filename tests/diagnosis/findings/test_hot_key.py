@@ -3,6 +3,7 @@ import pytest
 from msgspec.structs import replace
 
 from advisor.model.finding import Confidence, FindingCode, Severity
+from advisor.model.signal import Window
 from advisor.model.signals import KeyLoad
 from tests.diagnosis.builders import (
     NO_CONTROLLERS,
@@ -91,6 +92,13 @@ def test_severity_follows_its_own_wait(wait: float, severity: Severity) -> None:
 def test_finding_has_the_times_of_the_keys_load(last: float, until: float | None) -> None:
     finding = must_find(CODE, case(blocked_controller(), replace(key(), since=1010.0, last=last)))
     assert (finding.since, finding.until) == (1010.0, until)
+
+
+@pytest.mark.parametrize(("pods_created", "holds"), [(0, True), (100, False)])
+def test_long_episode_does_not_dilute_a_writer_that_has_just_begun(pods_created: int, holds: bool) -> None:
+    window = Window(0.0, 900.0)
+    recent = replace(key(share=0.2, reconciles=600, pods_created=pods_created), since=840.0, last=900.0)
+    assert (examine(CODE, case(controller(window=window), recent, window=window)) is not None) == holds
 
 
 def test_other_waiting_keys_rule_out_hot_key() -> None:

@@ -50,7 +50,10 @@ class RecordedObjects:
 
 
 def _make_observed(change: ObjectChange, version: int, created: float | None, start: PodStart | None) -> ObservedObject:
-    """Return the object of a line; the label of its cluster names its owner."""
+    """Return the object of a line; the label of a Pod's cluster names its owner."""
+    owner_kind, _, owner_name = (f"RayCluster/{change.cluster}" if change.cluster else change.owner or "").partition(
+        "/"
+    )
     labels = {CLUSTER_LABEL: change.cluster, NODE_TYPE_LABEL: change.node_type}
     return ObservedObject(
         kind=change.kind,
@@ -59,7 +62,7 @@ def _make_observed(change: ObjectChange, version: int, created: float | None, st
         resource_version=version,
         generation=change.generation or 0,
         labels={label: value for label, value in labels.items() if value is not None},
-        owners=() if change.cluster is None else (OwnerReference("RayCluster", change.cluster, ""),),
+        owners=(OwnerReference(owner_kind, owner_name, ""),) if owner_name else (),
         created=created,
         phase=change.phase,
         ready=change.ready,
