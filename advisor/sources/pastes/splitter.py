@@ -32,6 +32,8 @@ _IN_OUTPUT: Final = re.compile(r" {4,}+(?!\$ )")
 """Deeply indented lines are output, not commands: a container's script may run kubectl, too."""
 _MESSAGE: Final = re.compile(r'\s*"?[mM]essage"?:|.*"(?:apiVersion|metadata)":')
 """A field of an object, or a whole object, whose escaped line ends belong to it."""
+_NO_BREAK_SPACE: Final = "\u00a0".encode()
+"""A browser or a chat puts it in place of blanks."""
 _MAX_PIECES: Final = 100
 _WRAP_WIDTHS: Final = range(60, 241)
 _USUAL_WIDTHS: Final = frozenset({80, 100, 120, 132, 160, 200})
@@ -64,7 +66,7 @@ class Splitter:
                 if self._pieces:
                     yield self._end_entry()
                 self._note_logged_pod()
-                yield line
+                yield line if line.isascii() else line.replace(_NO_BREAK_SPACE, b" ")
             elif self._text_bytes < FIRST_BYTES or _ENTRY.search(line):
                 yield from self._add_line(line)
             else:

@@ -37,6 +37,7 @@ def describe(pod, *lines):
     [
         entry(msg=QUOTA),
         entry(reason=QUOTA),
+        entry(reason=QUOTA).replace(" ", "\u00a0"),
         entry(newStatus={"conditions": [{"type": "ReplicaFailure", "message": QUOTA}]}),
         f"2023-03-04T10:00:20.015Z\tINFO\tcontrollers.RayCluster\tupdate\t{json.dumps({'reason': QUOTA})}",
         f'I0310 09:00:05.061752       1 status.go:5] "Updating" reason={json.dumps(QUOTA)}',
