@@ -24,7 +24,7 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
     headline: str  # time, impact and cause
     affected: str
     next_step: str
-    command: str  # belongs to the next step, is quoted for a shell, and changes nothing
+    command: str  # belongs to the next step, is quoted for a shell, and changes nothing unless it starts a retry
 
 
 def make_summary(report: Report) -> Summary:
