@@ -57,9 +57,10 @@ def explain_incidents(
 
 def _has_recovered(known: Explained, last: Case) -> bool:
     """Whether an operator that had exited has served all requests, and has run since; its Pod still shows the exit."""
-    has_exited = known.reason is not None and known.reason.kind in _EXITS
-    has_run_since = last.signals.process.uptime_seconds.at_least(last.episode.window.end - known.incident.last_late)
-    return has_exited and known.incident.until is not None and has_run_since
+    incident, uptime_seconds = known.incident, last.signals.process.uptime_seconds.value
+    if known.reason is None or known.reason.kind not in _EXITS or incident.until is None or uptime_seconds is None:
+        return False
+    return incident.since <= last.episode.window.end - uptime_seconds <= incident.until
 
 
 def _close_if_idle(incident: Incident, diagnoses: Sequence[Diagnosis]) -> Incident:
