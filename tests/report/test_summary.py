@@ -21,7 +21,7 @@ def make_ongoing(report):
 def test_past_burst_is_in_the_past_tense_with_its_clock_time():
     summary = make_summary(example())
     assert (summary.state, summary.severity, summary.label) == ("over", Severity.CRITICAL, "WAS CRITICAL")
-    for part in ("19:31:32 UTC", "23 s", "requests waited 15 s to 44 s", "were busy"):
+    for part in ("19:31:31 UTC", "27 s", "97 RayClusters waited 25 s", "were busy"):
         assert part in summary.headline
     assert summary.next_step.startswith("For the next such load, set --reconcile-concurrency from 1 to ")
 
@@ -29,8 +29,8 @@ def test_past_burst_is_in_the_past_tense_with_its_clock_time():
 def test_lasting_load_is_in_the_present_tense():
     summary = make_summary(make_ongoing(example()))
     assert (summary.state, summary.label) == ("ongoing", "CRITICAL")
-    assert summary.headline.startswith("Since 19:31:32 UTC")
-    assert "requests have waited 15 s to 44 s" in summary.headline
+    assert summary.headline.startswith("Since 19:31:31 UTC")
+    assert "97 RayClusters have waited 25 s" in summary.headline
     assert summary.next_step.startswith("Set --reconcile-concurrency")
 
 

@@ -186,6 +186,21 @@ def test_what_is_no_request_or_was_not_observed_is_not_measured(changes):
     assert follow(*changes) == []
 
 
+def test_cluster_without_details_waits_until_its_status_shows_that_it_has_all_pods():
+    def bare(time, event="MODIFIED", **status):
+        return ObjectChange(t=time, event=event, kind="RayCluster", namespace="team", name="a", **status)
+
+    (request,) = follow(
+        bare(0, "ADDED"),
+        pod(8, "head"),
+        pod(9, "w1"),
+        bare(10, desired=1),
+        *get_ready(20, "head", "w1"),
+        bare(25, desired=1, state="ready"),
+    )
+    assert (request.pod_count, request.turns) == (2, ((0, 10), (20, 25)))
+
+
 def test_large_request_has_an_allowance_for_each_pod():
     def make(pod_count):
         return Request(kind=RequestKind.SCALE_UP, subject="", pod_count=pod_count, turns=((0, 30),))

@@ -80,7 +80,7 @@ def describe_delay(delay: Delay) -> str:
         return f"The metrics show no delay above {limit} in {share} of the time. {wanted}"
     requests = _count(delay.request_count or 0, "request")
     median = format_value(delay.median_seconds or 0.0, Unit.SECONDS)
-    return f"{share} of {requests} waited at most {limit} for the operator (median {median}). {wanted}"
+    return f"{share} of {requests} were in time, with a median operator delay of {median}. {wanted}"
 
 
 def name_holders(incident: Incident) -> str:

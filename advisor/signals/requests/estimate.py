@@ -14,7 +14,7 @@ from advisor.model.incident import Delay, DelayOrigin, Objective
 from advisor.model.signal import Window
 from advisor.signals.metrics.client import ClientSeries
 from advisor.signals.metrics.controllers import ControllerSeries
-from advisor.signals.requests.measure import CALM_SECONDS, MAX_BACKOFF_SECONDS, LateWait, Measure
+from advisor.signals.requests.measure import CALM_SECONDS, MAX_BACKOFF_SECONDS, MIN_OBSERVED_SECONDS, LateWait, Measure
 from advisor.signals.samples.curves import Gauge, get_usual_pause
 
 _REQUEST_PAUSE_SECONDS: Final = 5.0
@@ -22,8 +22,6 @@ _REQUEST_PAUSE_SECONDS: Final = 5.0
 _FIRST_BACKOFF_SECONDS: Final = 0.005
 """The pause after a key's first failure, which then doubles (kubernetes-sigs/controller-runtime,
 pkg/controller/controller.go)."""
-_MIN_OBSERVED_SECONDS: Final = 300.0
-"""KubeRay reconciles every RayCluster within this time, so a shorter observation can miss its regular load."""
 _CALM_SCRAPES: Final = 2
 _FAILING_SHARE: Final = 0.2
 """Share of failed creations that counts, as in the alerts. With a dead webhook for Pods in the lab, it often stayed
@@ -76,7 +74,7 @@ def estimate_delay(series: OperatorSeries, objective: Objective) -> Measure | No
         now,
         late,
         lambda start, end: (end - max(start, scrapes[0])) / _REQUEST_PAUSE_SECONDS,
-        has_enough_data=now - scrapes[0] >= _MIN_OBSERVED_SECONDS,
+        has_enough_data=now - scrapes[0] >= MIN_OBSERVED_SECONDS,
         calm_seconds=calm_seconds,
     )
 

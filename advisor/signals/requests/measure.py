@@ -17,6 +17,8 @@ is chance in one case of 200, and the end is still announced within two minutes.
 MAX_BACKOFF_SECONDS: Final = 1000.0
 """The longest pause before a failed reconcile is tried again (kubernetes-sigs/controller-runtime,
 pkg/controller/controller.go)."""
+MIN_OBSERVED_SECONDS: Final = 300.0
+"""KubeRay reconciles every RayCluster within this time, so a shorter observation can miss its regular load."""
 _RECENT_SECONDS: Final = 300.0
 """The share of late requests is that of this time: the short window of the SRE workbook's fastest alert
 (sre.google/workbook/alerting-on-slos)."""
@@ -157,7 +159,7 @@ def measure_requests(requests: Iterable[Request], start: float, now: float, obje
         now,
         late,
         lambda low, high: bisect_right(begins, high) - bisect_left(begins, low),
-        has_enough_data=len(recent) >= _MIN_LASTING_COUNT,
+        has_enough_data=len(recent) >= _MIN_LASTING_COUNT and now - start >= MIN_OBSERVED_SECONDS,
     )
 
 

@@ -79,6 +79,7 @@ class _Cluster:
 
     exists: bool = False
     wanted_pods: int = 0
+    is_size_known: bool = True  # otherwise it wants at least its head
     is_ready: bool = False
     is_refused: bool = False
     pods: dict[str, bool] = field(default_factory=dict)  # whether each one is ready
@@ -99,6 +100,8 @@ class RequestTracker:
         self._deletions: dict[str, _Open] = {}
         self._open: dict[_Open, None] = {}
         self._finished: list[Request] = []
+        self.follows_all_kinds = True
+        """Whether the data has what it takes to follow each of its Ray objects."""
         self.has_seen_pods = False
         """Whether Pods are watched; otherwise every start would seem to wait for them."""
 
@@ -106,6 +109,8 @@ class RequestTracker:
         """Add one change, and return the requests that it finishes."""
         if change.kind == "Pod":
             self._add_pod(change)
+        elif change.kind in RAY_KINDS and not change.details:
+            self._add_without_details(change)
         elif change.kind in RAY_KINDS and change.details and not change.details.other_manager:
             subject = f"{change.kind} {change.namespace}/{change.name}"
             if change.kind == "RayCluster":
@@ -192,6 +197,28 @@ class RequestTracker:
             self._deletions[subject].set_turn(change.t, is_operators=True)
         elif not is_held and subject in self._deletions:
             self._finish(self._deletions.pop(subject), change.t)
+
+    def _add_without_details(self, change: ObjectChange) -> None:
+        """Follow a new RayCluster by its status alone, as in early recordings and the simulator's.
+
+        The status has the number of workers only after the reconcile that created their Pods.
+        """
+        if change.kind != "RayCluster":
+            self.follows_all_kinds = False  # nothing links a RayJob or RayService to its RayCluster
+            return
+        name = (change.namespace, change.name)
+        cluster = self._clusters.setdefault(name, _Cluster())
+        if is_deleting(change):
+            self._remove_cluster(name, cluster, change.t)
+            return
+        if change.event == "ADDED" and not cluster.exists:
+            cluster.start = self._begin(RequestKind.RAYCLUSTER, f"RayCluster {change.namespace}/{change.name}")
+            cluster.start.cluster = name
+        cluster.exists, cluster.is_ready = True, change.state == "ready"
+        cluster.is_size_known = change.desired is not None or change.observed is not None or cluster.is_ready
+        cluster.wanted_pods = 0 if change.state == "suspended" else 1 + (change.desired or 0)
+        cluster.is_refused = self._is_refused(change)
+        self._advance_all(cluster, change.t)
 
     def _add_cluster(self, subject: str, change: ObjectChange, details: RayDetails) -> None:
         name = (change.namespace, change.name)
@@ -285,7 +312,7 @@ class RequestTracker:
             if cluster.is_ready and not cluster.pods:
                 self._drop(request)  # Pods are not watched
                 return
-            if 0 < cluster.wanted_pods <= len(cluster.pods):
+            if cluster.is_size_known and 0 < cluster.wanted_pods <= len(cluster.pods):
                 request.step = _Step.POD_START
         if request.step is _Step.POD_START and cluster.is_ready:
             request.step = _Step.STATUS

@@ -332,12 +332,12 @@ class TestKept:
             World(kind=SIDECAR),
             render_exposition(keys_view(*(key(f"n/{number}", 1.0) for number in range(100)))),
         )
-        lines = [f'kuberay_advisor_key_busy_seconds_total{{object_name="x{number}"}} 1\n' for number in range(600)]
+        lines = [f'kuberay_advisor_key_busy_seconds_total{{object_name="x{number}"}} 1\n' for number in range(900)]
         with serving(answer((body + "".join(lines)).encode())) as server:
             config = load_config(None, {}, {"operators": [{"name": "one", "sidecar": {"url": server.url}}]})
             (scrape,) = make_watch_plan(config.operators, CONTEXT, SampleHistory(world.store)).scrapes
             scrape.once()
-        assert len(world.store.series("one", Window(0.0, time.time() + 1.0))) == 500
+        assert len(world.store.series("one", Window(0.0, time.time() + 1.0))) == 750
 
     @pytest.mark.usefixtures("inline_analyses")
     def test_running_service_shows_the_key_of_its_sidecar(self, tmp_path: Path) -> None:
