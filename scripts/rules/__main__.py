@@ -48,7 +48,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
         options.interval,
         options.scale,
         reads_native=not options.classic_histograms,
-        keeps_firing=not options.no_keep_firing,
+        # Stores without native histograms are too old for keep_firing_for, too.
+        keeps_firing=not (options.no_keep_firing or options.classic_histograms),
         delay_seconds=f"{options.objective_delay:g}",
         seconds_per_pod=f"{options.objective_per_pod:g}",
         ratio=f"{options.objective_ratio:g}",

@@ -41,7 +41,8 @@ inhibitions for those who install all alerts |
   service. For the files, `--runbooks BASE` is the URL of this folder; without it they link to
   [KubeRay's own guide]({GUIDE}).
 - Alerts about causes use `keep_firing_for`, which Prometheus has from 2.42 on. For an older one pass
-  `--no-keep-firing`, or set the chart's `prometheusRule.keepFiring` to false; they can then flap. The chart does so
+  `--no-keep-firing`, which `--classic-histograms` implies, or set the chart's `prometheusRule.keepFiring` to false;
+  they can then flap. The chart does so
   itself for Google's Managed Prometheus. The alerts that page do not need it.
 - The operator's own metrics are sufficient. Alerts that need more say so, and never fire without it. KubeRay before 1.7
   exposes neither request times nor limiter waits; `KubeRaySlowWritesOfUnknownCause` then covers both causes.

@@ -238,7 +238,8 @@ class TestPartsAndFaults:
         assert msgspec.convert(server.faults, Faults) == faults
         assert set(server.faults["rules"][0]) == set(Rule.__struct_fields__)
         take(lab, faults={})
-        assert server.faults == {"rules": [], "dashboard": {"delay_ms": 0.0, "job_status": "RUNNING"}}
+        assert server.faults["rules"] == []
+        assert server.faults["dashboard"] == msgspec.to_builtins(Faults().dashboard)
 
     def test_faults_refused_by_proxy_report_its_reason(self, lab: Laboratory, server: ApiServer) -> None:
         server.refuse("PUT", "/faults", 400, "rule 1: error parsing regexp\n")

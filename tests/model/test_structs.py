@@ -43,6 +43,7 @@ from advisor.model.report import (
     Timeline,
     TimelineSeries,
 )
+from advisor.model.results import checks
 from advisor.model.results.comparison import (
     BacktestRow,
     ChangeBasis,
@@ -244,6 +245,7 @@ EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
     CheckedFigure(name="makespan_seconds", least=None, most=9.0, value=8.0, unit="seconds", is_allowed=True),
     measured(1.5, Unit.SECONDS, origin="o", window=WINDOW, quality=Quality.LOWER_BOUND, low=1.0, high=2.0),
     missing(Unit.RATIO, "off"),
+    checks.CheckReport(checks=(checks.Check(checks.Link.LEADER, checks.Outcome.FAILED, "no leader", "wait"),)),
     Request(kind=RequestKind.RAYJOB, subject="RayJob a/b", turns=((1.0, 2.0),), waiting_since=9.0),
     Delay(objective=Objective(), origin=DelayOrigin.REQUESTS, met_ratio=0.5, request_count=4, late_count=2),
     Incident(
