@@ -423,11 +423,16 @@ def external_bound(case: Case) -> bool | None:
 
 
 def _slower_than_their_writes(case: Case) -> bool:
-    """Whether even slow writes and all CPU time cannot explain these controllers' busy time."""
-    rate = case.signals.client.write_requests_per_second.value
+    """Whether even slow writes and all CPU time cannot explain these controllers' busy time.
+
+    If the writes of other controllers are seen to be slower still, theirs are too: all go to the same server.
+    """
+    client = case.signals.client
+    rate = client.write_requests_per_second.value
     if rate is None:
         return False
-    writing = rate * case.signals.window.seconds * case.thresholds.slow_write_seconds
+    seen = (client.inferred_write_seconds_mean.or_else(0.0), client.update_seconds_median.or_else(0.0))
+    writing = rate * case.signals.window.seconds * max(case.thresholds.slow_write_seconds, *seen)
     computing = case.signals.process.cpu_seconds.or_else(0.0)
     busy = sum(controller.busy_worker_seconds.or_else(0.0) for controller in case.external_controllers)
     return writing + computing < (1.0 - case.thresholds.external_share) * busy

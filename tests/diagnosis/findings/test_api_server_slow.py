@@ -130,6 +130,16 @@ def test_dashboard_polling_is_not_a_slow_api_server() -> None:
     assert examine(CODE, episode) is None
 
 
+@pytest.mark.parametrize(("update_seconds", "is_server"), [(2.0, True), (0.02, False)], ids=["slow", "quick"])
+def test_slow_updates_of_clusters_explain_the_time_of_jobs_too(update_seconds: float, is_server: bool) -> None:
+    requests = classic_client(
+        write_requests_per_second=0.6, post_requests_per_second=0.2, update_seconds_median=update_seconds
+    )
+    episode = case(saturated("rayjob"), controller(utilisation=0.1), requests, settings(version="1.6.1"))
+    assert causes.external_bound(episode) is not is_server
+    assert causes.api_slow(episode) is is_server
+
+
 def test_unknown_qps_prevents_blaming_the_server() -> None:
     requests = classic_client(write_requests_per_second=5.0, post_requests_per_second=5.0)
     episode = case(saturated(), requests, settings(version="1.6.1", qps=None, burst=None), queue="classic")
