@@ -64,20 +64,21 @@ def name_last_rollout(report: Report, loaded: LoadedInput) -> Report:
 
 
 def start_at_last_rollout(loaded: LoadedInput, history: SettingsHistory, min_scrapes: int) -> LoadedInput:
-    """Return the input without the time before its last rollout, once `min_scrapes` scrapes have followed it."""
+    """Return the input without the time before the last rollout that `min_scrapes` scrapes have followed."""
     observed, whole = loaded.observed, loaded.info.window
     assert isinstance(observed, Observations)
     settings = observed.settings(whole)
     has_changed = bool(list_changed_values(history.values, get_known_values(settings)))
     has_changed |= bool(history.version and settings.version and is_other_release(history.version, settings.version))
-    seen = whole.end if has_changed else history.changed_at
-    rollouts = list(observed.rollouts)
-    if seen is not None:
+    rollouts = set(observed.rollouts)
+    for seen in filter(None, (history.changed_at, whole.end if has_changed else None)):
         distances = {start: abs(start - seen) for start in observed.starts}
         near = [start for start, distance in distances.items() if distance <= _MAX_DISTANCE_SECONDS]
-        rollouts += sorted(near, key=distances.__getitem__)[:1]
+        rollouts.update(sorted(near, key=distances.__getitem__)[:1])
     if not rollouts:
         return loaded
-    recent = observed.since_rollout(max(rollouts), min_scrapes)
+    recent = observed
+    for start in sorted(rollouts):
+        recent = recent.since_rollout(start, min_scrapes)
     info = msgspec.structs.replace(loaded.info, window=recent.whole() or whole)
     return replace(loaded, observed=recent, info=info, timeline=recent.timeline(), starts=recent.slowest_starts())
