@@ -144,7 +144,9 @@ def test_command_with_an_impossible_name_is_only_data(name):
 
 
 def test_labels_are_marked_and_patches_stay_valid():
-    document = render_json(example()).replace("raycluster", "obey me.now")
+    # The kinds of requests are a closed list, and no text of the operator.
+    labelled = msgspec.structs.replace(example(), incidents=())
+    document = render_json(labelled).replace("raycluster", "obey me.now")
     report = msgspec.structs.replace(decode_report(document.encode()), operator="kuberay-operator")
     text = join_answer(describe_diagnosis(LatestReport(report, 0.0), "kustomize"))
     assert "Source: «kuberay-operator»" in text
