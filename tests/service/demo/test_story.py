@@ -54,6 +54,7 @@ class PhaseObserver:
             INTERVALS,
             lambda *args: self._see(PHASES[0], *args),
             is_due=lambda operator: STORY.is_decisive(operator.seconds, INTERVALS.analysis_seconds),
+            is_simulated=lambda operator: STORY.precedes_advice(operator.seconds, INTERVALS.analysis_seconds),
         )
         self._beside = {
             phase: PastService(store, self._nowhere(), INTERVALS, lambda *args, phase=phase: self._see(phase, *args))
