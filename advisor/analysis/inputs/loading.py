@@ -132,13 +132,13 @@ def load_source(
     store = source.series(selection)
     progress("reading the log")
     setup = source.setup()
-    digest, tracker, other_time = _read_log(source, setup, store)
+    digest, judge, other_time = _read_log(source, setup, store)
     progress("reading object changes")
     timeline, traces, collector = ObjectTimeline(), TraceBuilder(), ChainCollector()
-    follower, requests = RequestTracker(is_refused), list[Request]()
+    tracker, requests = RequestTracker(is_refused), list[Request]()
     for change in source.changes():
-        requests += follower.add(change)
-        tracker.add_change(change)
+        requests += tracker.add(change)
+        judge.add_change(change)
         collector.add(change)
         if change.kind not in (OPERATOR_KIND, WORKLOAD_KIND):  # no load of the operator
             timeline.add(change)
@@ -148,7 +148,7 @@ def load_source(
     setup = _apply_overrides(setup, select_gap_fillers(setup, stated) if store.get(OPERATOR_INFO) else stated)
     chosen = chosen or stated_profile("the recording says so", setup.profile)
     observed = Observations(store, digest, timeline, setup, traces if timeline.changes else None, chosen=chosen)
-    observed.requests = (*requests, *follower.list_open()) if follower.follows_all_kinds else ()
+    observed.requests = (*requests, *tracker.list_open()) if tracker.follows_all_kinds else ()
     reject_other_program(observed.seen, store.origin)
     whole = observed.whole()
     if whole is None:
@@ -169,8 +169,8 @@ def load_source(
     name, starts = observed.choice.program or name_of(observed.choice.profile), observed.slowest_starts()
     # The scrapes end early where the operator has crashed.
     end = max(whole.end, setup.end or 0.0)
-    chains = collector.list_chains(tracker, end)
-    reasons = tracker.list_reasons(whole.start, end, derived=list_unmet_demand(chains, end))
+    chains = collector.list_chains(judge, end)
+    reasons = judge.list_reasons(whole.start, end, derived=list_unmet_demand(chains, end))
     if not observed.choice.profile.is_kuberay:
         reasons = tuple(map(reword_for_other_operator, reasons))
     placement = _make_placement(setup)
@@ -178,7 +178,7 @@ def load_source(
     signs = list_object_signs(collector.list_objects(), end)
     tail = () if other_time else getattr(source, "log_tail", ())  # only a recording has the lines themselves
     signs[""] = "\n".join((*list_log_signs(tail), signs.get("", "")))
-    return replace(loaded, signs=signs, list_all_chains=partial(collector.list_all_chains, tracker, end))
+    return replace(loaded, signs=signs, list_all_chains=partial(collector.list_all_chains, judge, end))
 
 
 def _apply_overrides(setup: Setup, overrides: Setup) -> Setup:
@@ -205,12 +205,12 @@ def _read_log(source: Source, setup: Setup, store: SeriesStore) -> "tuple[LogDig
     from advisor.reasons.judge import Judge
     from advisor.signals.objects.log_signals import LogDigest
 
-    digest, tracker = LogDigest(), Judge(setup.container)
+    digest, judge = LogDigest(), Judge(setup.container)
     for record in source.log():
         digest.add(record)
-        tracker.add_record(record)
+        judge.add_record(record)
     notes = () if setup.has_live_log else tuple(_list_other_time(store, digest))
-    return (LogDigest(), Judge(setup.container), notes) if notes else (digest, tracker, ())
+    return (LogDigest(), Judge(setup.container), notes) if notes else (digest, judge, ())
 
 
 def reject_other_program(seen: SeenOperator, where: str) -> None:

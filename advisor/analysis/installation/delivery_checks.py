@@ -27,15 +27,15 @@ _LOADER_SUFFIX: Final = "-sc-dashboard"
 
 
 def _find_evaluator(installation: Installation, rules: PrometheusRule) -> Prometheus:
-    """Return the Prometheus that should evaluate the rules; a NotReadError if a server does that is not asked."""
+    """Return the Prometheus that should evaluate the rules; a NotReadError if another kind of server does."""
     reader = installation.reader
     if isinstance(rules, ClusterRules):
-        raise NotReadError(f"Google's rule evaluator has {rules.title}, and is not asked.")
+        raise NotReadError(f"Google's rule evaluator has {rules.title}. This check does not query it.")
     server = monitoring.choose_prometheus(reader, [rules])
     if monitoring.explain_rejection(reader, server, rules) is not None:
         for ruler in reader.list_objects(THANOS_RULERS, ThanosRuler):
             if monitoring.explain_rejection(reader, ruler, rules) is None:
-                raise NotReadError(f"{ruler.title} selects {rules.title}, and is not asked.")
+                raise NotReadError(f"{ruler.title} selects {rules.title}. This check does not query it.")
     return server
 
 
