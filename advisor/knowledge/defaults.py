@@ -37,6 +37,11 @@ MTLS_NOT_READY_SECONDS: Final = 30.0
 PRIORITY_INITIAL_LIST: Final = -100
 """Priority of keys from the initial list and from a resync that changed nothing."""
 PRIORITY_EVENT: Final = 0
+FIRST_BACKOFF_SECONDS: Final = 0.005
+"""The pause after a key's first failed reconcile, which then doubles (kubernetes-sigs/controller-runtime,
+pkg/controller/controller.go)."""
+MAX_BACKOFF_SECONDS: Final = 1000.0
+"""The longest pause before a failed reconcile is tried again."""
 RETRY_BUCKET_PER_SECOND: Final = 10.0
 """Refill rate of the bucket that all retries of one controller share; classic queue only."""
 GAUGE_REFRESH_SECONDS: Final = 0.5

@@ -6,8 +6,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
 from advisor.model.incident import DelayOrigin, Objective, Request, RequestKind
-from advisor.signals.requests.measure import CALM_SECONDS, MAX_BACKOFF_SECONDS, measure_requests
+from advisor.signals.requests.measure import CALM_SECONDS, measure_requests
 from tests.signals.builders import controller, observations, requests, series
 
 HOUR = 3600.0

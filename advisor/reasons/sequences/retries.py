@@ -12,6 +12,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
+from advisor.knowledge.defaults import FIRST_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS
 from advisor.model.formatting import format_clock, format_instant
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import ObjectId, ReasonKind, Statement, StatementSource
@@ -19,8 +20,6 @@ from advisor.reasons.holds import Hold
 from advisor.reasons.kinds import OUTAGES
 from advisor.reasons.matching import match_statement
 
-_FIRST_DELAY_SECONDS: Final = 0.005
-_MAX_DELAY_SECONDS: Final = 1000.0
 _MAX_DOUBLINGS: Final = 18
 _SKEW_SECONDS: Final = 2.0
 """Kubernetes truncates its times to whole seconds, and a watch lags slightly."""
@@ -90,7 +89,7 @@ class Retries:
 
     def forget_before(self, time: float) -> None:
         """Drop the creations from before any failure that can still wait for its retry."""
-        oldest = time - _MAX_DELAY_SECONDS
+        oldest = time - MAX_BACKOFF_SECONDS
         recent = {key: times[bisect_left(times, oldest) :] for key, times in self._created.items()}
         self._created = {key: times for key, times in recent.items() if times}
 
@@ -111,13 +110,13 @@ def _find_next_retry(holds: Sequence[Hold], resumed: float, now: float) -> float
     """Return the latest time of one object's next retry; None if it must have had one since the cause went."""
     logged = next((hold for hold in holds if hold.statement.source is StatementSource.LOG), None)
     if logged is None:  # Events are rate-limited, so they do not show the last failure
-        candidates = [resumed + _MAX_DELAY_SECONDS]
+        candidates = [resumed + MAX_BACKOFF_SECONDS]
     else:
         last = logged.statement.at or logged.first
-        delay = _FIRST_DELAY_SECONDS * 2 ** min(logged.statement.count - 1, _MAX_DOUBLINGS)
+        delay = FIRST_BACKOFF_SECONDS * 2 ** min(logged.statement.count - 1, _MAX_DOUBLINGS)
         is_whole_run = logged.first <= min(hold.first for hold in holds) + _SKEW_SECONDS
-        candidates = [last + min(delay, _MAX_DELAY_SECONDS)] if is_whole_run else []
-        candidates.append(last + _MAX_DELAY_SECONDS)
+        candidates = [last + min(delay, MAX_BACKOFF_SECONDS)] if is_whole_run else []
+        candidates.append(last + MAX_BACKOFF_SECONDS)
     return next((time for time in candidates if time > now), None)
 
 

@@ -10,18 +10,16 @@ from dataclasses import dataclass
 from itertools import pairwise
 from typing import Final, NamedTuple
 
+from advisor.knowledge.defaults import FIRST_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS
 from advisor.model.incident import Delay, DelayOrigin, Objective
 from advisor.model.signal import Window
 from advisor.signals.metrics.client import ClientSeries
 from advisor.signals.metrics.controllers import ControllerSeries
-from advisor.signals.requests.measure import CALM_SECONDS, MAX_BACKOFF_SECONDS, MIN_OBSERVED_SECONDS, LateWait, Measure
+from advisor.signals.requests.measure import CALM_SECONDS, MIN_OBSERVED_SECONDS, LateWait, Measure
 from advisor.signals.samples.curves import Gauge, get_usual_pause
 
 _REQUEST_PAUSE_SECONDS: Final = 5.0
 """Time between two assumed requests. An ordinary hour in the lab's shifts has a turn of the operator every 8 s."""
-_FIRST_BACKOFF_SECONDS: Final = 0.005
-"""The pause after a key's first failure, which then doubles (kubernetes-sigs/controller-runtime,
-pkg/controller/controller.go)."""
 _CALM_SCRAPES: Final = 2
 _FAILING_SHARE: Final = 0.2
 """Share of failed creations that counts, as in the alerts. With a dead webhook for Pods in the lab, it often stayed
@@ -171,7 +169,7 @@ def _find_failing_creations(series: OperatorSeries, objective: Objective, calm_s
     if not any(failed):
         return
     succeeded = series.client.list_creations(times, lambda code: code.startswith("2"))
-    needed_failures = math.log2(objective.delay_seconds / _FIRST_BACKOFF_SECONDS)  # for one key to be late
+    needed_failures = math.log2(objective.delay_seconds / FIRST_BACKOFF_SECONDS)  # for one key to be late
     first, last, count, has_succeeded = 0.0, 0.0, 0.0, False
     for time, failures, successes in zip(times[1:], failed, succeeded, strict=True):
         is_failing = failures > 0.0 and failures >= _FAILING_SHARE * (failures + successes)

@@ -9,14 +9,12 @@ from itertools import accumulate
 from operator import attrgetter
 from typing import Final, NamedTuple
 
+from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
 from advisor.model.incident import Delay, DelayOrigin, Incident, Objective, Request, RequestCount, RequestKind
 
 CALM_SECONDS: Final = 80.0
 """An incident is over when no request has been late for this long. With four requests a minute, a pause of this length
 is chance in one case of 200, and the end is still announced within two minutes."""
-MAX_BACKOFF_SECONDS: Final = 1000.0
-"""The longest pause before a failed reconcile is tried again (kubernetes-sigs/controller-runtime,
-pkg/controller/controller.go)."""
 MIN_OBSERVED_SECONDS: Final = 300.0
 """KubeRay reconciles every RayCluster within this time, so a shorter observation can miss its regular load."""
 _RECENT_SECONDS: Final = 300.0
