@@ -1,6 +1,7 @@
 """Settings of analyses and comparisons, each with a default and its reason."""
 
 import math
+from typing import Final
 
 import msgspec
 
@@ -11,6 +12,10 @@ from advisor.model.inputs.policy import Policy, Positive
 from advisor.signals.episodes import CutRules
 
 _VALUE_HINT = "give a number; `kuberay-advisor docs settings` has its meaning and default"
+
+SHARED_NAMES: Final = ("wait_target_seconds", "target_utilisation", "memory_used_ratio")
+"""Thresholds that have an alias in ``policy``. The advice must aim at the limits that the findings use, or following
+it would not end the finding."""
 
 
 class ComparisonRules(msgspec.Struct, frozen=True, kw_only=True):
@@ -54,6 +59,17 @@ class Options(msgspec.Struct, frozen=True, kw_only=True):
     comparison: ComparisonRules = ComparisonRules()
     objective: Objective = Objective()
 
+    def __post_init__(self) -> None:
+        """Give a threshold and its alias the same value; if both were changed, the threshold counts."""
+        thresholds, policy = self.thresholds, self.policy
+        for name in SHARED_NAMES:
+            is_threshold_changed = getattr(thresholds, name) != getattr(Thresholds(), name)
+            value = getattr(thresholds if is_threshold_changed else policy, name)
+            thresholds = msgspec.structs.replace(thresholds, **{name: value})
+            policy = msgspec.structs.replace(policy, **{name: value})
+        msgspec.structs.force_setattr(self, "thresholds", thresholds)
+        msgspec.structs.force_setattr(self, "policy", policy)
+
 
 def override(options: Options, assignments: tuple[str, ...]) -> Options:
     """Return options with ``SECTION.NAME=VALUE`` applied, such as ``thresholds.wait_target_seconds=10``.
@@ -82,7 +98,14 @@ def override(options: Options, assignments: tuple[str, ...]) -> Options:
             raise UnknownNameError(str(error), where=f"--set {text}", hint=_VALUE_HINT) from error
         if math.isnan(number):
             raise UnknownNameError("Expected a number, got NaN", where=f"--set {text}", hint=_VALUE_HINT)
-        options = msgspec.structs.replace(
-            options, **{section_name: msgspec.structs.replace(section, **{known[name].name: number})}
-        )
+        options = with_setting(options, section_name, known[name].name, number)
     return options
+
+
+def with_setting(options: Options, section_name: str, name: str, value: float) -> Options:
+    """Return options in which one setting, and its alias if it has one, has a value that was checked before."""
+    section_names = ("thresholds", "policy") if name in SHARED_NAMES else (section_name,)
+    sections = {
+        changed: msgspec.structs.replace(getattr(options, changed), **{name: value}) for changed in section_names
+    }
+    return msgspec.structs.replace(options, **sections)

@@ -6,13 +6,14 @@ from advisor.model.inputs.policy import Factor, Positive
 
 
 class Thresholds(msgspec.Struct, frozen=True, kw_only=True):
-    """Every number that a finding's condition compares with; ratios are 0..1."""
+    """The limits at which findings are reported; ratios are 0..1."""
 
-    wait_target_seconds: float = 5.0
-    """Longest acceptable queue wait: a person who creates a cluster hardly notices a shorter one."""
+    wait_target_seconds: Positive = 5.0
+    """Longest acceptable queue wait, which the advice aims at: a person who creates a cluster hardly notices a shorter
+    one."""
     wait_warning_seconds: float = 1.0
     """Mean queue wait at which waiting is worth a warning: a Pod's start takes longer than that anyway."""
-    target_utilisation: float = 0.7
+    target_utilisation: Factor = 0.7
     """Busy share of the workers to plan for; above it waiting grows steeply with any burst (M/M/c)."""
     limiter_share: float = 0.3
     """Share of busy worker time in the client limiter at which the limiter has to be changed."""
@@ -78,7 +79,7 @@ class Thresholds(msgspec.Struct, frozen=True, kw_only=True):
     lease_errors_per_hour: float = 1.0
     """Lease errors at which the operator keeps restarting; a single one in days is a past outage."""
     memory_used_ratio: float = 0.9
-    """Used share of the memory limit at which the next burst may kill the process."""
+    """Used share of the memory limit at which the next burst may kill the process, so more memory is advised."""
     hot_key_loop_per_second: float = 5.0
     """Reconciles of one key per second that no chain of its own writes and events explains: a loop or a busy writer."""
     slower_with_more_ratio: float = 0.1

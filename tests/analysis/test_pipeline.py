@@ -4,7 +4,10 @@ from pathlib import Path
 import pytest
 
 from advisor.analysis import Options, analyse, override
+from advisor.analysis.options import SHARED_NAMES
+from advisor.diagnosis.thresholds import Thresholds
 from advisor.errors import NothingToAnalyseError, UnknownNameError
+from advisor.model.inputs.policy import Policy
 from advisor.model.report import Report
 from advisor.sources.recordings.recording import RecordingSource
 from tests.messages import Mentions
@@ -122,6 +125,20 @@ def test_settings_are_overridden_by_name() -> None:
     assert options.policy.largest_step == 2.0
     assert options.thresholds.wait_warning_seconds == Options().thresholds.wait_warning_seconds
     assert options.cut_rules == Options().cut_rules
+
+
+@pytest.mark.parametrize("name", SHARED_NAMES)
+@pytest.mark.parametrize(("first", "last"), [("thresholds", "policy"), ("policy", "thresholds")])
+def test_threshold_and_alias_are_one_setting(name: str, first: str, last: str) -> None:
+    options = override(Options(), (f"{first}.{name}=0.4", f"{last}.{name}=0.5"))
+    assert getattr(options.thresholds, name) == getattr(options.policy, name) == 0.5
+    default = getattr(Options().thresholds, name)
+    assert getattr(Policy(), name) == default
+    assert override(options, (f"{first}.{name}={default}",)) == Options()
+
+
+def test_alias_given_in_python_sets_the_threshold() -> None:
+    assert Options(policy=Policy(target_utilisation=0.5)) == Options(thresholds=Thresholds(target_utilisation=0.5))
 
 
 def test_an_overridden_bound_changes_the_advice() -> None:

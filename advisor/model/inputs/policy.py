@@ -33,9 +33,9 @@ class Policy(msgspec.Struct, frozen=True, kw_only=True):
     max_cpu_cores: float = 2.0
     """Highest CPU limit to advise, unless the largest step gives more."""
     wait_target_seconds: Positive = 5.0
-    """Longest wait in the queue to aim at."""
+    """Alias of `thresholds.wait_target_seconds`."""
     target_utilisation: Factor = 0.7
-    """Busy share of the workers to plan for: beyond it waiting grows steeply (M/M/c)."""
+    """Alias of `thresholds.target_utilisation`."""
     largest_step: Factor = 4.0
     """Largest factor of a cautious step: a single measurement does not show how contention grows with the workers."""
     smallest_gain_ratio: float = 0.05
@@ -54,7 +54,7 @@ class Policy(msgspec.Struct, frozen=True, kw_only=True):
     cpu_headroom: Factor = 0.8
     """Fraction of a CPU limit to plan for."""
     memory_used_ratio: float = 0.9
-    """Used share of the memory limit at which more memory is advised."""
+    """Alias of `thresholds.memory_used_ratio`."""
     memory_growth: Factor = 1.25
     """Factor by which memory may grow with more workers: each busy one holds copies of its objects."""
     memory_factor: Factor = 1.5
