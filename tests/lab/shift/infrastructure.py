@@ -40,6 +40,8 @@ class Infrastructure:
         self._revisions = itertools.count()
         self._pod = ""
         self._restarts = 0
+        self._cpu_limit_cores = settings.cpu_limit_cores
+        self._state: dict[str, Any] = {}
         self._last_state: dict[str, Any] = {}
         # Bound but not listening: calls to the webhook are refused, and reach no other program.
         self._dead_socket = socket.socket()
@@ -61,15 +63,22 @@ class Infrastructure:
             f"{name}={flags[name]:g}" if name in flags else word
             for name, word in zip(names, process.command, strict=True)
         ]
+        self._cpu_limit_cores = settings.cpu_limit_cores
         self._create_pod(settings)
         process.stop()
+        self._lab.container.limit_cpu(settings.cpu_limit_cores)
         process.start()
         self._lab.cluster.delete(old_pod, gracePeriodSeconds=0)
         for listener in self.on_rollout:
             listener(settings)
 
     def limit_cpu(self, cores: float | None) -> None:
+        """Resize the running Pod in place, as a vertical autoscaler does."""
+        self._cpu_limit_cores = cores
+        container = {"name": _CONTAINER, "resources": self._format_resources()}
+        self._lab.cluster.patch(f"{self._pod}/resize", {"spec": {"containers": [container]}})
         self._lab.container.limit_cpu(cores)
+        self._write_status(self._state)
 
     def kill_operator(self) -> None:
         """Kill the operator, and show its container as out of memory and in back-off."""
@@ -120,13 +129,25 @@ class Infrastructure:
     def _create_pod(self, settings: OperatorSettings) -> None:
         name = f"kuberay-operator-{next(self._revisions)}"
         image = f"quay.io/kuberay/operator:v{settings.release}"
-        container = {"name": _CONTAINER, "image": image, "command": ["/manager"], "args": list_args(settings)}
+        container = {
+            "name": _CONTAINER,
+            "image": image,
+            "command": ["/manager"],
+            "args": list_args(settings),
+            "resources": self._format_resources(),
+        }
         metadata = {"name": name, "labels": dict([OPERATOR_LABEL])}
         self._lab.cluster.post(_PODS, {"metadata": metadata, "spec": {"containers": [container], "nodeName": "system"}})
         self._pod, self._restarts, self._last_state = f"{_PODS}/{name}", 0, {}
         self._write_status({"running": {"startedAt": format_now()}})
 
+    def _format_resources(self) -> dict[str, dict[str, str]]:
+        # A resize may not change the Pod's class of service, so the request stays below every limit.
+        cores = self._cpu_limit_cores
+        return {"requests": {"cpu": "10m"}, "limits": {} if cores is None else {"cpu": f"{1000 * cores:.0f}m"}}
+
     def _write_status(self, state: dict[str, Any]) -> None:
+        self._state = state
         is_ready = "running" in state
         container = {
             "name": _CONTAINER,
@@ -136,6 +157,7 @@ class Infrastructure:
             "restartCount": self._restarts,
             "state": state,
             "lastState": self._last_state,
+            "resources": self._format_resources(),
         }
         ready = {"type": "Ready", "status": str(is_ready), "lastTransitionTime": format_now()}
         status = {"phase": "Running", "conditions": [ready], "containerStatuses": [container]}

@@ -74,7 +74,7 @@ class Monitoring:
         self._receiver = _Receiver(self._said)
         addresses = (f"127.0.0.1:{port}" for port in free_ports(4))
         self._sidecar, self._service, self._prometheus, self._alertmanager = addresses
-        self._start_sidecar(operator, settings)
+        self._start_sidecar(operator)
         self._start_alertmanager()
         self._start_prometheus(operator)
         self._start_service(settings)
@@ -99,12 +99,12 @@ class Monitoring:
         path.write_text(text, encoding="utf-8")
         return path
 
-    def _start_sidecar(self, operator: Operator, settings: OperatorSettings) -> None:
+    def _start_sidecar(self, operator: Operator) -> None:
         self._start(
             "sidecar",
             *(*PROGRAM, "sidecar", f"--listen={self._sidecar}", f"--kubeconfig={self._lab.plane.kubeconfig}"),
-            *(f"--operator-metrics={operator.metrics}", f"--operator-cpu-limit={settings.cpu_limit_cores}"),
-            *(f"--log-file={operator.log}", f"--operator-pod={OPERATOR_NAMESPACE}/{'='.join(OPERATOR_LABEL)}"),
+            *(f"--operator-metrics={operator.metrics}", f"--log-file={operator.log}"),
+            f"--operator-pod={OPERATOR_NAMESPACE}/{'='.join(OPERATOR_LABEL)}",
         )
 
     def _start_alertmanager(self) -> None:
@@ -178,5 +178,9 @@ class Monitoring:
 
 
 def format_operator(source: str, url: str, settings: OperatorSettings) -> str:
-    """Return the entry of the service's configuration that watches the operator through one source."""
-    return f'[[operators]]\nname = "{source}"\nargs = "{shlex.join(list_args(settings))}"\n{source}.url = "{url}"\n'
+    """Return the entry of the service's configuration that watches the operator through one source.
+
+    The sidecar reads the operator's flags from its Pod; with Prometheus alone, users have to state them.
+    """
+    args = "" if source == "sidecar" else f'args = "{shlex.join(list_args(settings))}"\n'
+    return f'[[operators]]\nname = "{source}"\n{args}{source}.url = "{url}"\n'
