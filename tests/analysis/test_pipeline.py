@@ -153,7 +153,7 @@ def test_an_overridden_bound_changes_the_advice() -> None:
         ("thresholds.nothing=1", "thresholds has no 'nothing'"),
         ("thresholds.wait_target_seconds=soon", "Expected `float`"),
         ("thresholds.fewest_errors=1.5", "Expected `int`"),
-        ("thresholds.wait_target_seconds=nan", "NaN"),
+        ("thresholds.wait_warning_seconds=nan", "NaN"),
         ("policy.target_utilisation=0", "Expected `float` >="),
         ("policy.largest_step=inf", "Expected `float` <="),
         ("comparison.load_factor=0", "Expected `float` >"),
