@@ -55,6 +55,10 @@ class Case:
         """Whether the figures are totals of saved scrapes or of a log, which show no peaks."""
         return any(controller.counted_reconciles.known for controller in self.signals.controllers)
 
+    def is_known_controller(self, controller: ControllerSignals) -> bool:
+        """Whether the operator's profile describes what this controller does."""
+        return self.signals.profile.program(controller.controller) is not None
+
     def count_reconciles(self, controller: ControllerSignals) -> float | None:
         """Return the reconciles that were really counted; None for facts, whose hour is only nominal."""
         return (controller.counted_reconciles if self.scrapes is None else controller.reconciles).value
@@ -141,6 +145,14 @@ class Case:
         if server is None or server.write_seconds_mean.below(limits.usual_write_seconds):
             return None  # many quick writes are those of other clients
         return server if server.writes_in_flight.at_least(limits.api_share * self.busy_workers) else None
+
+    @property
+    def has_slow_untimed_writes(self) -> bool:
+        """Whether the workers' busy time shows slow writes, and the client does not measure where they wait."""
+        client = self.signals.client
+        if client.write_api_seconds_mean.known:
+            return False
+        return client.inferred_write_seconds_mean.at_least(self.thresholds.slow_write_seconds)
 
     @property
     def has_fairness_queue(self) -> bool:

@@ -1,0 +1,69 @@
+"""Conditions of causes, which the findings and the advice share.
+
+A condition that returns ``bool | None`` is True if the figures prove the cause, False if they exclude it, and None if
+they leave it open. Each looks at the most direct evidence first: a measured share of the workers' time, then what
+follows from other figures.
+
+A finding that recommends more workers is refuted by any cause that more workers would not fix (docs/report.md).
+"""
+
+from advisor.diagnosis.causes.api_server import (
+    api_slow,
+    cause_hidden,
+    excess_share,
+    is_congested,
+    is_latency,
+    one_at_a_time,
+    requests_refused,
+    server_sheds_load,
+    write_seconds,
+)
+from advisor.diagnosis.causes.cpu import cpu_bound, cpu_share
+from advisor.diagnosis.causes.external_calls import calls_never_end, external_bound, external_controllers_busy_share
+from advisor.diagnosis.causes.failures import MAX_CONFLICT_RATIO, errors_dominate, foreign_writer, retries_dominate
+from advisor.diagnosis.causes.hot_keys import MIN_LOOP_SECONDS, get_key_rate, one_key_decides, others_wait
+from advisor.diagnosis.causes.limiter import batch_seconds_at_qps, limiter_bound, throttled_in_log
+from advisor.diagnosis.causes.retry_bucket import retry_bucket_bound
+from advisor.diagnosis.causes.workers import (
+    best_workers,
+    flag_reaches,
+    levelled_off,
+    more_workers_are_slower,
+    peak_workers,
+    stuck_workers,
+)
+
+__all__ = [
+    "MAX_CONFLICT_RATIO",
+    "MIN_LOOP_SECONDS",
+    "api_slow",
+    "batch_seconds_at_qps",
+    "best_workers",
+    "calls_never_end",
+    "cause_hidden",
+    "cpu_bound",
+    "cpu_share",
+    "errors_dominate",
+    "excess_share",
+    "external_bound",
+    "external_controllers_busy_share",
+    "flag_reaches",
+    "foreign_writer",
+    "get_key_rate",
+    "is_congested",
+    "is_latency",
+    "levelled_off",
+    "limiter_bound",
+    "more_workers_are_slower",
+    "one_at_a_time",
+    "one_key_decides",
+    "others_wait",
+    "peak_workers",
+    "requests_refused",
+    "retries_dominate",
+    "retry_bucket_bound",
+    "server_sheds_load",
+    "stuck_workers",
+    "throttled_in_log",
+    "write_seconds",
+]

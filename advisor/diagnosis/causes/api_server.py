@@ -1,0 +1,124 @@
+"""Whether the API server holds the operator back, and whether more workers would make that worse.
+
+Slow answers are either latency, which stays the same under any load, or congestion, which grows with the requests in
+flight. More workers overlap latency, and add to congestion.
+"""
+
+from advisor.diagnosis.case import Case
+from advisor.diagnosis.causes.cpu import cpu_bound
+from advisor.diagnosis.causes.external_calls import external_bound
+from advisor.diagnosis.causes.limiter import limiter_bound
+
+
+def api_slow(case: Case) -> bool | None:
+    """Whether slow or refused writes take most of the busy worker time."""
+    if server_sheds_load(case):
+        return True
+
+    # A stopped process, and a wait in the limiter that is not measured apart, make every request look slow.
+    has_unmeasured_limiter_wait = limiter_bound(case) and not case.signals.budget.client_limiter.known
+    if cpu_bound(case) or has_unmeasured_limiter_wait:
+        return False
+    if cause_hidden(case):
+        return None
+
+    slow_seconds = case.thresholds.slow_write_seconds
+    seconds = write_seconds(case)
+    if seconds is None:
+        return case.ranges["client.api_seconds_mean"].at_least(slow_seconds)
+    return seconds >= slow_seconds and _takes_most_busy_time(case)
+
+
+def _takes_most_busy_time(case: Case) -> bool:
+    """Whether requests take most of the workers' time: measured, or because no other service does."""
+    share = case.signals.budget.api_server
+    if share.known:
+        return share.at_least(case.thresholds.api_share)
+    return not external_bound(case)
+
+
+def cause_hidden(case: Case) -> bool:
+    """Whether writes are slow and the series that would exclude the limiter are missing."""
+    if not case.has_slow_untimed_writes:
+        return False
+    server = case.holding_server
+    is_slow_at_server = server is not None and server.write_seconds_mean.at_least(case.thresholds.slow_write_seconds)
+    is_explained = is_slow_at_server or cpu_bound(case)
+    return not is_explained and limiter_bound(case) is None
+
+
+def write_seconds(case: Case) -> float | None:
+    """Return the mean time of a write at the API server, measured or inferred from busy time."""
+    client = case.signals.client
+    if client.write_api_seconds_mean.known:
+        return client.write_api_seconds_mean.value
+    return client.inferred_write_seconds_mean.value
+
+
+def excess_share(case: Case) -> float:
+    """Return the share of busy worker time that a server of usual speed would save."""
+    seconds = write_seconds(case)
+    usual_seconds = case.thresholds.usual_write_seconds
+    if seconds is None or seconds <= usual_seconds:
+        return 0.0
+    budget = case.signals.budget
+    # Without the durations of requests, all time that is not spent computing counts as theirs.
+    requests_share = budget.api_server.or_else(1.0 - budget.cpu.or_else(0.0))
+    return requests_share * (1.0 - usual_seconds / seconds)
+
+
+def server_sheds_load(case: Case) -> bool:
+    """Whether the API server refuses a material part of the requests with 429."""
+    return requests_refused(case, case.thresholds.too_many_requests_ratio)
+
+
+def requests_refused(case: Case, ratio: float) -> bool:
+    """Whether the API server answers at least this share of the requests with 429, and more than a few."""
+    client = case.signals.client
+    if not client.too_many_requests_ratio.at_least(ratio):
+        return False
+    rate = client.requests_per_second.value
+    if rate is None:
+        return True
+    refused = client.too_many_requests_ratio.or_else(0.0) * rate * case.signals.window.seconds
+    return round(refused) >= case.thresholds.fewest_errors
+
+
+def one_at_a_time(case: Case) -> bool:
+    """Whether each busy controller has a single worker, so slow answers are latency, not contention."""
+    workers = [
+        controller.max_concurrent_reconciles.or_else(0.0)
+        for controller in case.signals.controllers
+        if controller.backlog_peak.at_least(1.0)
+    ]
+    return bool(workers) and max(workers) <= 1.0 and not server_sheds_load(case)
+
+
+def is_congested(case: Case) -> bool | None:
+    """Whether requests queue at the API server: by its own series, or as their time grows with those in flight."""
+    if case.has_fairness_queue:
+        return True
+    # A stopped process reads its answers late, and a throttled client has many in flight only while its burst lasts.
+    if cpu_bound(case) or limiter_bound(case):
+        return None
+    # A worker sends one request after the other, so a single one finds no queue of its own making.
+    if case.scrapes is not None and one_at_a_time(case):
+        return False
+
+    thresholds = case.thresholds
+    material_part_seconds = thresholds.queueing_share * (write_seconds(case) or 0.0)
+    min_seconds = max(thresholds.usual_write_seconds, material_part_seconds)
+    if case.queueing_seconds.known:
+        return case.queueing_seconds.at_least(min_seconds)
+    # A queue would delay every kind of write, so quick updates exclude it.
+    return False if case.update_seconds.below(min_seconds) else None
+
+
+def is_latency(case: Case) -> bool:
+    """Whether slow answers are shown not to be due to the operator's own load."""
+    if server_sheds_load(case):
+        return False
+    congested = is_congested(case)
+    if congested is None:
+        return one_at_a_time(case)
+    return not congested

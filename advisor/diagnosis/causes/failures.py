@@ -1,0 +1,46 @@
+"""Whether failed reconciles and write conflicts make a load of their own."""
+
+from advisor.diagnosis.case import Case
+
+MAX_CONFLICT_RATIO = 0.5
+"""Largest share of failed reconciles that conflicts explain.
+
+The retry reads the new object and usually succeeds, so at most every second reconcile fails.
+"""
+
+
+def errors_dominate(case: Case) -> bool | None:
+    """Whether a material part of the reconciles fails, without conflicts and control flow."""
+    ratio = case.failed_ratio
+    if ratio is None:
+        return None
+    may_all_be_conflicts = case.has_uncounted_conflicts and ratio < MAX_CONFLICT_RATIO
+    if may_all_be_conflicts:
+        return None
+
+    errors = case.true_errors
+    if case.is_excerpt:
+        errors = ratio * sum(controller.counted_reconciles.or_else(0.0) for controller in case.signals.controllers)
+    is_noise = errors is not None and errors < case.thresholds.fewest_errors
+    return ratio >= case.thresholds.error_ratio and not is_noise
+
+
+def retries_dominate(case: Case) -> bool | None:
+    """Whether retries after failures or conflicts with another client are a material load."""
+    thresholds = case.thresholds
+    min_conflicts = max(thresholds.fewest_errors, thresholds.error_ratio * case.reconciles)
+    if case.conflicts >= min_conflicts and foreign_writer(case):
+        return True
+    return errors_dominate(case)
+
+
+def foreign_writer(case: Case) -> bool:
+    """Whether another client writes to the objects: far more reconciles than own writes.
+
+    An operator that conflicts with its own stale cache writes several times for each reconcile.
+    """
+    writes_per_second = case.signals.client.write_requests_per_second.value
+    if writes_per_second is None:
+        return False
+    writes = writes_per_second * case.signals.window.seconds
+    return case.reconciles >= case.thresholds.passive_reconciles_per_write * max(writes, 1.0)

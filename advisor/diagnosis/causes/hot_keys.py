@@ -1,0 +1,56 @@
+"""Whether one object, and not the load as a whole, keeps the operator busy."""
+
+from advisor.diagnosis.case import Case
+from advisor.diagnosis.thresholds import Thresholds
+from advisor.model.finding import Severity
+from advisor.model.signals import ControllerSignals, KeyLoad
+
+MIN_LOOP_SECONDS = 60.0
+"""Shortest time in which reconciles count as a loop. Assumed: those that follow one change end within seconds."""
+_EVENTS_PER_POD = 20
+"""Changes of one Pod from its creation to its deletion, each of which can cause a reconcile. Assumed, generously."""
+
+
+def one_key_decides(case: Case) -> bool:
+    """Whether one key takes most of the busy time, or keys wait for themselves while workers are idle."""
+    thresholds = case.thresholds
+    hottest = case.hottest
+    if hottest is None:
+        return any(_waits_for_one_key(controller, thresholds) for controller in case.signals.controllers)
+
+    takes_most_time = hottest.busy_share >= thresholds.hot_key_share
+    is_looping = get_key_rate(case, hottest) >= thresholds.hot_key_loop_per_second
+    # A key holds only one worker. If others wait, workers are short, whatever that key does.
+    return (takes_most_time or is_looping) and not others_wait(case)
+
+
+def _waits_for_one_key(controller: ControllerSignals, thresholds: Thresholds) -> bool:
+    """Whether metrics, which name no key, show a single long reconcile with its own key waiting behind it."""
+    keys_wait_for_themselves = controller.blocked_ratio.at_least(thresholds.hot_key_share)
+    is_one_worker_busy = controller.busy_workers_mean.or_else(0.0) <= 1.0 + thresholds.idle_workers
+    is_reconcile_long = controller.longest_running_seconds.at_least(thresholds.wait_target_seconds)
+    return keys_wait_for_themselves and is_one_worker_busy and is_reconcile_long
+
+
+def others_wait(case: Case) -> bool:
+    """Whether other keys wait noticeably for a worker.
+
+    Keys that wait while workers are idle do not count: they wait for their own running reconcile.
+    """
+    worst = case.longest_waiting
+    waits_for_itself = worst is not None and worst.blocked_ratio.at_least(case.thresholds.hot_key_share)
+    return case.backlogged and case.harm is not Severity.INFO and not waits_for_itself
+
+
+def get_key_rate(case: Case, key: KeyLoad) -> float:
+    """Return a key's reconciles per second while its load lasted, so that a long episode does not dilute them."""
+    window = case.signals.window
+    # The events of new Pods come densely too, but are no lasting load.
+    is_due_to_new_pods = key.reconciles <= _EVENTS_PER_POD * key.pods_created
+    if key.since is None or key.last is None or is_due_to_new_pods:
+        return key.reconciles / window.seconds
+
+    # A few reconciles in quick succession must not look like a loop.
+    min_seconds = min(window.seconds, MIN_LOOP_SECONDS)
+    active_seconds = window.overlap(key.since, key.last)
+    return key.reconciles / max(active_seconds, min_seconds)
