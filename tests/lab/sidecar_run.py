@@ -1,11 +1,13 @@
 """Compare the sidecar's shadow queue with a real operator's metrics, over a burst and a restart."""
 
+import os
 import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import Final
 
 import httpx
@@ -194,3 +196,11 @@ def samples(address: str) -> dict[str, list[tuple[dict[str, str], float]]]:
 
 def _sum(found: dict[str, list[tuple[dict[str, str], float]]], name: str) -> float:
     return sum(value for labels, value in found.get(name, ()) if labels.get("controller") == _CONTROLLER)
+
+
+def read_footprint(pid: int) -> dict[str, float]:
+    """Return the peak memory of a process in MiB, and the CPU time that it has used in seconds."""
+    peak_kib = int(Path(f"/proc/{pid}/status").read_text().partition("VmHWM:")[2].split()[0])
+    user_ticks, system_ticks = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:13]
+    cpu_seconds = (int(user_ticks) + int(system_ticks)) / os.sysconf("SC_CLK_TCK")
+    return {"peak_mib": peak_kib / 1024, "cpu_seconds": cpu_seconds}

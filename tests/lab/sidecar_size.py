@@ -1,7 +1,6 @@
 """Memory and CPU of a running sidecar beside a real operator with 1,000 RayClusters of ten Pods."""
 
 import time
-from pathlib import Path
 from typing import Final
 
 import httpx
@@ -12,7 +11,7 @@ from tests.lab.laboratory import Laboratory
 from tests.lab.processes import wait_until
 from tests.lab.ray_objects import is_ready, ray_object
 from tests.lab.scenario import OperatorSettings
-from tests.lab.sidecar_run import sidecar
+from tests.lab.sidecar_run import read_footprint, sidecar
 
 _CLUSTERS: Final = 1000
 _WORKERS: Final = 9
@@ -71,8 +70,7 @@ def _scrape(address: str) -> tuple[float, float]:
 
 def _report(lab: Laboratory, when: str, before: tuple[float, float], after: tuple[float, float]) -> float:
     """Print the figures between two scrapes; return the peak memory in MiB."""
-    status = Path(f"/proc/{lab.plane.processes.pids()['sidecar']}/status").read_text()
-    peak_mib = int(status.partition("VmHWM:")[2].split()[0]) / 1024
+    peak_mib = read_footprint(lab.plane.processes.pids()["sidecar"])["peak_mib"]
     seconds = after[0] - before[0]
     lab.say(f"{when}: {1000 * (after[1] - before[1]) / seconds:.0f} mCPU for {seconds:.0f} s, peak {peak_mib:.0f} MiB")
     return peak_mib

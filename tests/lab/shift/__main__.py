@@ -42,6 +42,7 @@ def main() -> None:
 @click.option("--minutes", type=click.FloatRange(1.0), default=60.0, show_default=True)
 @click.option("--release", type=click.Choice(_RELEASES), default=_RELEASES[-1], show_default=True)
 @click.option("--healthy", is_flag=True, help="Inject no fault.")
+@click.option("--large", is_flag=True, help="Begin with 1,500 finished RayJobs and 1,500 Pods.")
 @click.option("--fault", "faults", type=click.Choice(list(FAULTS)), multiple=True, help="These, instead of drawn ones.")
 @click.option("--inputs-only", is_flag=True, help="Run no monitoring; the shift can still be replayed.")
 def run(
@@ -51,6 +52,7 @@ def run(
     minutes: float,
     release: KubeRayRelease,
     healthy: bool,
+    large: bool,
     faults: tuple[str, ...],
     inputs_only: bool,
 ) -> None:
@@ -60,7 +62,7 @@ def run(
     if not inputs_only and (missing := [program for program in PROGRAMS if shutil.which(program) is None]):
         raise click.ClickException(f"{', '.join(missing)} is not installed; run: make system-deps")
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    plan = draw_plan(seed, 60.0 * minutes, release, has_incidents=not healthy, faults=faults)
+    plan = draw_plan(seed, 60.0 * minutes, release, has_incidents=not healthy, faults=faults, is_large=large)
     try:
         run_shift(plan, seed, folder, click.echo, is_monitored=not inputs_only)
     except (BuildError, LabError, ScenarioError) as error:

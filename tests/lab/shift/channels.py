@@ -19,7 +19,7 @@ INSTALL_SECONDS: Final = 90.0
 class Said(msgspec.Struct, frozen=True):
     """One statement of a source.
 
-    The channel is ``state``, ``notice``, ``incidents``, ``reconciles`` (by controller) or ``page``.
+    The channel is ``state``, ``notice``, ``incidents``, ``reconciles`` (by controller), ``footprint`` or ``page``.
     """
 
     time: float

@@ -20,7 +20,7 @@ from tests.lab.shift import inputs
 from tests.lab.shift.infrastructure import Infrastructure
 from tests.lab.shift.monitoring import Monitoring
 from tests.lab.shift.ordinary_life import add_finished_jobs, add_standing_objects
-from tests.lab.shift.plan import Happening, Plan, Platform
+from tests.lab.shift.plan import Happening, Plan, Platform, Stock
 from tests.lab.shift.users import Users
 
 _POD_START_SECONDS: Final = (10, 70)
@@ -65,7 +65,7 @@ def run_shift(plan: Plan, seed: int, folder: Path, say: Callable[[str], None], *
     """
     folder.mkdir(parents=True)
     with laboratory(toolbox(), say, keep=folder / "lab", plane=_ServingControlPlane) as lab, ExitStack() as stack:
-        platform = _populate(lab, plan.settings)
+        platform = _populate(lab, plan.settings, plan.stock)
         infrastructure, operator = platform.infrastructure, platform.infrastructure.operator
         stack.callback(infrastructure.close)
         targets = {"operator": operator.metrics, "container": lab.container_address()}
@@ -90,13 +90,13 @@ def run_shift(plan: Plan, seed: int, folder: Path, say: Callable[[str], None], *
     shutil.rmtree(folder / "lab" / "etcd")
 
 
-def _populate(lab: Laboratory, settings: OperatorSettings) -> Platform:
+def _populate(lab: Laboratory, settings: OperatorSettings, stock: Stock) -> Platform:
     """Bring the platform into the state of a usual morning."""
     users = Users(lab.cluster)
     lab.plane.serve_ray_kinds(settings.release)
-    add_finished_jobs(users)
+    add_finished_jobs(users, stock)
     infrastructure = Infrastructure(lab, settings)
-    add_standing_objects(users)
+    add_standing_objects(users, stock)
     time.sleep(_SETTLE_SECONDS)
     wait_until("the standing clusters", lab.cluster.all_ready, 400.0, pause=2.0)
     vary_pod_starts(lab, *_POD_START_SECONDS)

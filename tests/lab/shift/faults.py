@@ -11,7 +11,7 @@ from tests.lab.binaries import KubeRayRelease
 from tests.lab.scenario import OperatorSettings, Rule
 from tests.lab.shift.infrastructure import WRITES
 from tests.lab.shift.ordinary_life import SHARED_CLUSTER, SHARED_WORKERS, draw_ordinary_life
-from tests.lab.shift.plan import Happening, Plan
+from tests.lab.shift.plan import LARGE_STOCK, Happening, Plan, Stock
 from tests.lab.shift.users import Job
 
 _FIRST_FAULT_SECONDS: Final = 200.0
@@ -151,7 +151,13 @@ _OVERLAPPING: Final = (HOT_KEY, HOT_KEY, "slow-api-server", "hanging-dashboards"
 
 
 def draw_plan(
-    seed: int, seconds: float, release: KubeRayRelease, *, has_incidents: bool, faults: Sequence[str] = ()
+    seed: int,
+    seconds: float,
+    release: KubeRayRelease,
+    *,
+    has_incidents: bool,
+    faults: Sequence[str] = (),
+    is_large: bool = False,
 ) -> Plan:
     """Draw a shift; `faults` names the faults in their order, which is drawn otherwise."""
     dice = random.Random(seed)
@@ -159,7 +165,9 @@ def draw_plan(
     concurrency = 1 if has_incidents else dice.choice((1, 2, 4))
     args = ("--use-kubernetes-proxy=true",)
     settings = OperatorSettings(release=release, concurrency=concurrency, cpu_limit_cores=0.5, args=args)
-    plan = Plan(dice, seconds, settings)
+    if is_large:  # one worker could not poll all its jobs
+        settings = replace(settings, concurrency=10, cpu_limit_cores=1.0)
+    plan = Plan(dice, seconds, settings, LARGE_STOCK if is_large else Stock())
     draw_ordinary_life(plan)
     if has_incidents:
         names = [name for name in FAULTS if name != HOT_KEY]

@@ -24,7 +24,7 @@ from tests.lab.scenario import OperatorSettings
 from tests.lab.shift.channels import SOURCES, STATE_SECONDS, Said, read_channels
 from tests.lab.shift.infrastructure import OPERATOR_LABEL, list_args
 from tests.lab.shift.inputs import JsonLines
-from tests.lab.sidecar_run import samples
+from tests.lab.sidecar_run import read_footprint, samples
 from tests.ports import free_ports
 from tests.support import ROOT
 
@@ -75,6 +75,7 @@ class Monitoring:
         addresses = (f"127.0.0.1:{port}" for port in free_ports(4))
         self._sidecar, self._service, self._prometheus, self._alertmanager = addresses
         self._start_sidecar(operator)
+        self._sidecar_pid = lab.plane.processes.pids()["sidecar"]
         self._start_alertmanager()
         self._start_prometheus(operator)
         self._start_service(settings)
@@ -166,6 +167,8 @@ class Monitoring:
                         for channel, body in read_channels(client, source):
                             self._note(source, channel, body)
                 self._note("sidecar", "reconciles", self._count_reconciles())
+                with suppress(OSError):  # the lab is ending
+                    self._note("sidecar", "footprint", read_footprint(self._sidecar_pid))
 
     def _count_reconciles(self) -> Counter[str]:
         counts = Counter[str]()

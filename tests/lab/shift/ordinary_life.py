@@ -5,33 +5,33 @@ from dataclasses import replace
 from typing import Final
 
 from tests.lab.cluster import NAMESPACES
-from tests.lab.shift.plan import Happening, Plan
+from tests.lab.shift.plan import Happening, Plan, Stock
 from tests.lab.shift.users import Job, Users
 
 SHARED_CLUSTER: Final = ("team-b", "shared")
 SHARED_WORKERS: Final = 60
 _DEVELOPMENT_CLUSTERS: Final = [(NAMESPACES[number % 3], f"dev-{number}") for number in range(12)]
-_FINISHED_JOBS: Final = [Job(NAMESPACES[number % 3], f"old-{number}", 2, 1) for number in range(200)]
 _DAY_SECONDS: Final = 86_400
 _AUTOSCALER_SECONDS: Final = 15.0
 """Until the cluster autoscaler has seen a new Pod; it scans every 10 s."""
 _SWEEP_JOBS_PER_WORKER: Final = 5
 
 
-def add_finished_jobs(users: Users) -> None:
+def add_finished_jobs(users: Users, stock: Stock) -> None:
     """Create the RayJobs that earlier days have left."""
-    for job in _FINISHED_JOBS:
-        users.add_finished(job)
+    for number in range(stock.finished_jobs):
+        users.add_finished(Job(NAMESPACES[number % 3], f"old-{number}", 2, 1))
 
 
-def add_standing_objects(users: Users) -> None:
+def add_standing_objects(users: Users, stock: Stock) -> None:
     """Create the clusters, services and jobs that outlast the shift."""
     for team, name in _DEVELOPMENT_CLUSTERS:
         users.create("RayCluster", team, name, 2)
     users.create("RayCluster", *SHARED_CLUSTER, SHARED_WORKERS)
     for team in NAMESPACES:
         users.create("RayService", team, "model", 2)
-        users.submit(Job(team, "long", 4, _DAY_SECONDS))
+    for number in range(stock.long_jobs):
+        users.submit(Job(NAMESPACES[number % 3], f"long-{number}", stock.workers_per_long_job, _DAY_SECONDS))
 
 
 def draw_ordinary_life(plan: Plan) -> None:

@@ -49,6 +49,18 @@ class Happening(msgspec.Struct, frozen=True):
     """The finding codes that are right if it delays requests; none for ordinary life."""
 
 
+class Stock(NamedTuple):
+    """The jobs that a platform has when the shift begins."""
+
+    finished_jobs: int = 200
+    long_jobs: int = 3
+    workers_per_long_job: int = 4
+
+
+LARGE_STOCK: Final = Stock(finished_jobs=1500, long_jobs=82, workers_per_long_job=16)
+"""With the standing clusters and services, these are 1,500 Pods."""
+
+
 @dataclass(slots=True)
 class Plan:
     """Steps and happenings while they are drawn; all times are seconds after the begin."""
@@ -56,6 +68,7 @@ class Plan:
     dice: random.Random
     seconds: float
     settings: OperatorSettings
+    stock: Stock = field(default_factory=Stock)
     steps: list[Step] = field(default_factory=list)
     happenings: list[Happening] = field(default_factory=list)
     _numbers: Iterator[int] = field(default_factory=itertools.count)

@@ -76,6 +76,8 @@ class Score:
     incidents: list[IncidentScore]
     reconcile_error: float | None
     """The largest relative error of a controller's count; None if the source does not count."""
+    footprint: tuple[float, float] | None = None
+    """The peak memory in MiB and the mean CPU in millicores of a live sidecar."""
 
 
 def score_source(shift: Shift, truth: Truth, source: str, statements: Iterable[Said]) -> Score:
@@ -94,7 +96,8 @@ def score_source(shift: Shift, truth: Truth, source: str, statements: Iterable[S
     false = [notice for notice, about in by_incident if about is None and notice.body["kind"] in _BEGIN_KINDS]
     healthy, ok = _measure_healthy_time(shift, truth, limit, [one for one in said if one.channel == "state"])
     counts = [one for one in said if one.channel == "reconciles" and one.body]
-    return Score(healthy, ok, false, incidents, _compare_reconciles(truth, counts))
+    footprints = [one for one in said if one.channel == "footprint"]
+    return Score(healthy, ok, false, incidents, _compare_reconciles(truth, counts), _measure_footprint(footprints))
 
 
 def _is_platform_notice(said: Said) -> bool:
@@ -146,3 +149,11 @@ def _compare_reconciles(truth: Truth, counts: Sequence[Said]) -> float | None:
         return None
     _, own = min(truth.reconciles, key=lambda scrape: abs(scrape[0] - counts[-1].time))
     return float(max(abs(counts[-1].body.get(controller, 0) / count - 1.0) for controller, count in own.items()))
+
+
+def _measure_footprint(footprints: Sequence[Said]) -> tuple[float, float] | None:
+    if len(footprints) < 2:
+        return None
+    first, last = footprints[0], footprints[-1]
+    cores = (last.body["cpu_seconds"] - first.body["cpu_seconds"]) / (last.time - first.time)
+    return last.body["peak_mib"], 1000.0 * cores

@@ -10,6 +10,8 @@ from tests.lab.shift.score import IncidentScore, Score
 _OK_SHARE: Final = 0.99
 _RIGHT_SHARE: Final = 0.9
 _RECONCILE_ERROR: Final = 0.02
+_MAX_MIB: Final = 120.0
+_MAX_MILLICORES: Final = 50.0
 
 
 class Result(NamedTuple):
@@ -64,6 +66,14 @@ def _judge_reconciles(_source: str, scores: Sequence[Score]) -> Result:
     return Result(f"{max(errors):.1%}", max(errors) <= _RECONCILE_ERROR) if errors else _NOTHING
 
 
+def _judge_footprint(_source: str, scores: Sequence[Score]) -> Result:
+    footprints = [score.footprint for score in scores if score.footprint is not None]
+    if not footprints:
+        return _NOTHING
+    mib, millicores = map(max, zip(*footprints, strict=True))
+    return Result(f"{mib:.0f} MiB, {millicores:.0f} millicores", mib <= _MAX_MIB and millicores <= _MAX_MILLICORES)
+
+
 BARS: Final = (
     Bar("platform OK in healthy time", "99 %", _judge_healthy_time),
     Bar("notices to the platform without an incident", "none", _judge_false_notices),
@@ -73,6 +83,7 @@ BARS: Final = (
     Bar("begin", "within 1 min", _require_of_all(lambda one: one.is_begin_right)),
     Bar("delay", "within 20 % or 1 s", _require_of_all(lambda one: one.is_delay_right)),
     Bar("count of reconciles, worst controller", "within 2 %", _judge_reconciles),
+    Bar("the live sidecar's memory and CPU", "120 MiB, 50 millicores", _judge_footprint),
 )
 
 

@@ -21,6 +21,8 @@ def _list_missed_bars(
     notices: tuple[tuple[float, str], ...] = _NOTICES,
     critical_until: float = 1260.0,
     reconciles: int = 100,
+    peak_mib: float = 100.0,
+    cpu_seconds: float = 40.0,
     **incident: Any,
 ) -> list[str]:
     """Score a source that is right, except for what the arguments change."""
@@ -32,6 +34,8 @@ def _list_missed_bars(
         Said(500.0, source, "notice", {"kind": "new", "owner": "workload"}),
         Said(3500.0, source, "incidents", {"incidents": [listed]}),
         Said(3500.0, source, "reconciles", {"rayjob": 1000, "raycluster": reconciles}),
+        Said(2500.0, source, "footprint", {"peak_mib": 50.0, "cpu_seconds": 30.0}),
+        Said(3500.0, source, "footprint", {"peak_mib": peak_mib, "cpu_seconds": 30.0 + cpu_seconds}),
     ]
     results = {bar.measure: bar.judge(source, [score_source(_SHIFT, _TRUTH, source, said)]) for bar in BARS}
     assert all(result.is_met is not None for result in results.values())
@@ -65,6 +69,8 @@ def test_right_source_meets_all_bars(changes: dict[str, Any]) -> None:
         ({"since": 900.0}, "begin"),
         ({"delay_seconds": 30.0}, "delay"),
         ({"reconciles": 97}, "count of reconciles, worst controller"),
+        ({"peak_mib": 130.0}, "the live sidecar's memory and CPU"),
+        ({"cpu_seconds": 60.0}, "the live sidecar's memory and CPU"),
     ],
 )
 def test_mistake_misses_its_bar(changes: dict[str, Any], missed: str) -> None:
