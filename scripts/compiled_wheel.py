@@ -24,6 +24,7 @@ _WORLD: Final = (
 _MODULES: Final = (
     *(f"advisor/simulator/queueing/{name}.py" for name in _QUEUEING.split()),
     *(f"advisor/simulator/world/{name}.py" for name in _WORLD.split()),
+    "advisor/simulator/operator_delay.py",
     "advisor/simulator/simulation.py",
 )
 # The package's dependencies are not installed here; `make types` checks the modules that use them.

@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
+from advisor.model.incident import Objective, Request
 from advisor.model.signal import divide
 from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.queueing.metrics import DurationHistogram
@@ -66,6 +67,22 @@ class RunResult:
     depth_samples: tuple[DepthSample, ...]
     events: int
     scaled_seconds: tuple[float, ...] = ()  # time from each scaling until the status has all workers running
+    user_requests: tuple[Request, ...] = ()  # what users asked of the operator, finished or not; in seconds of the run
+
+    @property
+    def delay_seconds(self) -> tuple[float, ...]:
+        """The operator delay of each of `user_requests`; that of an unfinished one counts up to the end of the run."""
+        return tuple(request.get_delay_seconds(self.run_seconds) for request in self.user_requests)
+
+    @property
+    def delay_seconds_mean(self) -> float | None:
+        """Mean operator delay; None without requests."""
+        return divide(sum(self.delay_seconds), len(self.user_requests))
+
+    def get_met_ratio(self, objective: Objective) -> float | None:
+        """Return the share of users' requests that were in time; None without requests."""
+        late_count = sum(objective.is_late(request, self.run_seconds) for request in self.user_requests)
+        return divide(len(self.user_requests) - late_count, len(self.user_requests))
 
     @property
     def ready_seconds_mean(self) -> float | None:

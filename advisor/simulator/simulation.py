@@ -193,6 +193,7 @@ class Simulation:
             depth_samples=tuple(self._depth_samples),
             events=self.engine.events,
             scaled_seconds=tuple(progress.scaled_seconds),
+            user_requests=self.clusters.requests.list_requests(),
         )
 
     def _list_controlled(self) -> dict[str, Controlled]:

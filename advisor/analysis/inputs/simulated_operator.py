@@ -54,6 +54,7 @@ class RecordingPlan:
     interval_seconds: float = 2.0
     start: float = DEFAULT_START  # Unix time at which the run begins
     selection: Selection | None = SELECTION  # the samples to keep; None for all
+    has_details: bool = False  # whether object changes have owners and specs, from which all requests can be followed
 
 
 def make_operator(file: WorkloadFile, start: float, *, keeps_lines: bool = True) -> SimulatedOperator:
@@ -117,6 +118,7 @@ def record_simulation(
 def _write_recording(file: WorkloadFile, folder: Path, plan: RecordingPlan, progress: Progress) -> RunResult:
     operator = make_operator(file, plan.start)
     simulation, watcher = operator.simulation, operator.watcher
+    watcher.objects.has_details = plan.has_details
     with (
         closing(SampleSpool(folder / _METRICS)) as spool,
         closing(GzipLines(folder / _LOG)) as log,

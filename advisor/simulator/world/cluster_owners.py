@@ -94,6 +94,7 @@ class Owners(Generic[_T]):
     def create(self, owner: Owner[_T]) -> None:
         """Create an object for a user."""
         self.by_key[owner.key] = owner
+        self.clusters.requests.begin_start((self.kind, owner.key), 1 + owner.workers)
         self._show(owner, "ADDED")
         self._watch.deliver(self._see_created, owner)
 
@@ -114,6 +115,7 @@ class Owners(Generic[_T]):
         """Delete an object for a user; it stays until the operator removes the finalizer."""
         owner = self.by_key.get(key)
         if owner is not None and not owner.is_gone:
+            self.clusters.requests.begin_deletion((self.kind, key))
             self._change(owner, owner.state._replace(is_deleting=True), wakes=True)
 
     def list_all(self) -> list[str]:
@@ -167,6 +169,7 @@ class Owners(Generic[_T]):
         if not (yield from self.write(owner, read_version, owner.state)):
             return False
         owner.is_gone = True
+        self.clusters.requests.finish_deletion((self.kind, owner.key))
         self._show(owner, "DELETED")
         self._watch.deliver(self._see_gone, owner)
         if owner.cluster is not None:
@@ -315,6 +318,8 @@ class RayJobs(Owners[JobState]):
             wanted = yield from (self._poll if state.phase is Phase.RUNNING else self._initialize)(job, state)
         if wanted is None or (wanted != state and not (yield from self.write(job, version, wanted))):
             return FAILED
+        if state.phase is Phase.INITIALIZING and wanted.phase is Phase.RUNNING:
+            self.clusters.requests.finish_start((self.kind, key))
         return _POLL_JOB
 
     def _initialize(self, job: Job, state: JobState) -> _Step:

@@ -21,13 +21,16 @@ if TYPE_CHECKING:
 class ClusterPods:
     """Pods of one cluster in the operator's cache; base class of `Cluster`."""
 
-    __slots__ = ("key", "seen_head_running", "seen_pods", "seen_running")
+    __slots__ = ("key", "last_started_ns", "seen_head_running", "seen_pods", "seen_running", "started_pods")
 
     def __init__(self, key: str) -> None:
         self.key = key
         self.seen_pods = 0  # cached Pods, head included
         self.seen_running = 0
         self.seen_head_running = False
+        # At the API server, which the cache follows with a lag: Pods that have started in the run, and the last start.
+        self.started_pods = 0
+        self.last_started_ns = 0
 
 
 # Neither `Group` nor `Pod` is a dataclass: a generated constructor is not compiled.
@@ -224,6 +227,9 @@ class Pods:
             self._starters -= 1
             self.writes += 1
             self._watch.write(self._work_ns, self._on_running, pod)
+            owner = pod.group.owner
+            owner.started_pods += 1
+            owner.last_started_ns = self._line.free_ns
 
     def _see_running(self, pod: Pod) -> None:
         self._starters += 1

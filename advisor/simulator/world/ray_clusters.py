@@ -7,6 +7,7 @@ from collections.abc import Callable, Generator
 from typing import NamedTuple
 
 from advisor.knowledge.defaults import RAYCLUSTER_SETTLE_SECONDS
+from advisor.simulator.operator_delay import RequestLog
 from advisor.simulator.parameters import Faults
 from advisor.simulator.queueing.outcome import ReconcileOutcome
 from advisor.simulator.queueing.types import to_ns
@@ -126,6 +127,7 @@ class RayClusters:
     ) -> None:
         self.by_key: dict[str, Cluster] = {}  # clusters in the operator's cache or on their way there
         self.pods = pods
+        self.requests = RequestLog(pods.engine)  # also those for the clusters' owners
         self.conflicts = 0
         # Whether a worker Pod that cannot be created ends the reconcile, other groups included.
         self.worker_failure_ends_pass = False
@@ -152,6 +154,8 @@ class RayClusters:
     def create(self, cluster: Cluster) -> None:
         """Create a cluster for a user."""
         self._admit(cluster)
+        if cluster.origin[0] == "RayCluster":
+            self.requests.begin_start(cluster.origin, 1 + cluster.workers)
         self._show(cluster, "ADDED")
         self._watch.deliver(self._see_created, cluster)
 
@@ -172,7 +176,9 @@ class RayClusters:
 
     def scale(self, cluster: Cluster, workers: int) -> None:
         """Set the number of workers for a user."""
+        self.requests.resize(cluster.origin, cluster.key, 1 + cluster.workers, 1 + workers)
         cluster.spread(workers)
+        self._count_pods(cluster)
         cluster.generation += 1
         self._change(cluster, self._see_spec)
 
@@ -185,6 +191,7 @@ class RayClusters:
         if cluster.is_deleted:
             return
         cluster.is_deleted = True
+        self.requests.remove_cluster(cluster.origin, cluster.key)
         self._show(cluster, "DELETED")
         self._watch.deliver(self._see_deleted, cluster)
         for group in cluster.groups:
@@ -214,6 +221,7 @@ class RayClusters:
             for group in cluster.groups:
                 if group.expected or len(group.seen) != group.seen_desired:
                     is_failed = yield from self._scale(cluster)
+                    self._count_pods(cluster)
                     break
         status = self._status(cluster, is_failed=is_failed)
         if status != before:
@@ -260,6 +268,12 @@ class RayClusters:
             self._events.record(cluster.key, "deleted")
         return False
 
+    def _count_pods(self, cluster: Cluster) -> None:
+        existing_pods = 0
+        for group in cluster.groups:
+            existing_pods += len(group.pods)
+        self.requests.count_pods(cluster.origin, cluster, existing_pods)
+
     def _status(self, cluster: Cluster, *, is_failed: bool) -> ClusterStatus:
         desired = -1
         for group in cluster.groups:
@@ -276,6 +290,8 @@ class RayClusters:
         if status.is_ready:
             cluster.was_ready = True
             self.on_ready(cluster)
+            if cluster.origin[0] != "RayJob":  # a RayJob waits until its own controller has seen this
+                self.requests.finish_start(cluster.origin)
         if self._engine.observer is not None:
             self._show(cluster, "MODIFIED")
         self._watch.deliver(self._see_status, (cluster, cluster.version, status))
