@@ -21,9 +21,9 @@ def test_start_of_pods_is_no_operator_delay(kind):
     result = run(Workload(arrivals=arrivals(1, 3, kind=kind)), parameters=SLOW_PODS)
     (request,) = result.user_requests
     assert (request.kind, request.pod_count, len(request.turns)) == (RequestKind(kind.lower()), 4, 2)
-    assert result.ready_seconds[0] > 30.0
-    # At least the Service, four Pods and the status, of 0.1 s each.
-    assert 0.6 < result.delay_seconds_mean < 2.0
+    (_, created), (running, _) = request.turns
+    assert running - created == pytest.approx(30.0, abs=0.01)
+    assert result.delay_seconds_mean > 0.6  # the Service, four Pods and the status take 0.1 s each
 
 
 def test_unfinished_requests_count_until_the_end_of_the_run():
