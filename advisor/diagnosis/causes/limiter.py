@@ -105,7 +105,7 @@ def batch_seconds_at_qps(case: Case) -> float | None:
         return None
 
     # A full bucket lets the first Burst requests pass without a wait.
-    limited_calls = max(0.0, items * calls_per_item - settings.burst.or_else(0.0))
+    limited_calls = max(0.0, items * calls_per_item - (settings.burst.value or 0.0))
     needed_seconds = limited_calls / qps
     if needed_seconds < thresholds.wait_target_seconds:
         return None
