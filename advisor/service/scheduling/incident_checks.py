@@ -40,12 +40,13 @@ class IncidentChecks:
         self._cancel = cancel
         self._hurry = hurry
         self._states: dict[str, _CheckState] = {}
+        self._slots_by_limit: dict[int, threading.Semaphore] = {}  # a new configuration may bring another limit
 
     def start_due(self, targets: Iterable[OperatorTarget], at_a_time: int, stop: threading.Event) -> None:
-        """Start the checks that are due, the longest overdue first, each in a thread."""
+        """Start the checks that are due, the longest overdue first; wait while ``at_a_time`` are running."""
         by_name = {target.name: target for target in targets}
         self._states = {name: self._states.get(name) or _CheckState() for name in by_name}
-        slots = threading.Semaphore(at_a_time)
+        slots = self._slots_by_limit.setdefault(at_a_time, threading.Semaphore(at_a_time))
         for name, state in sorted(self._states.items(), key=lambda item: item[1].began):
             target = by_name[name]
             is_due = target.context.clock.monotonic() - state.began >= target.check_seconds

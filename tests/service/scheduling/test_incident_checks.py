@@ -18,7 +18,7 @@ from advisor.sources.metrics.scraping import Clock
 from advisor.sources.recordings.recording import RecordingSource
 from advisor.sources.specs import ScrapeSpec
 from tests.analysis.report_examples import EXAMPLE
-from tests.support import until
+from tests.support import HANG_SECONDS, until
 
 GOING = threading.Event()
 
@@ -89,3 +89,26 @@ def test_due_checks_run_in_the_background(watched):
     watched.checks.start_due([watched.target], 1, GOING)
     until(lambda: "hurry" in watched.calls)
     assert len(watched.notices) == 1
+
+
+def test_check_that_still_runs_counts_towards_the_limit(watched):
+    events, may_end = [], threading.Event()
+
+    def cancel(name):
+        events.append(f"{name} begins")
+        may_end.wait(HANG_SECONDS)
+
+    sink = StoreSink(watched.store, Notifier(NotifyRules()), watched.notices.extend)
+    checks = IncidentChecks(sink, cancel, lambda name: events.append(f"{name} ends"))
+    watched.clock.now = watched.start + 28
+    checks.start_due([watched.target], 1, GOING)
+    until(lambda: events)
+    # Leaving it out for a moment makes the operator a new one, which is due at once.
+    checks.start_due([], 1, GOING)
+    second = threading.Thread(target=checks.start_due, args=([watched.target], 1, GOING))
+    second.start()
+    second.join(0.2)
+    assert second.is_alive()
+    may_end.set()
+    second.join(HANG_SECONDS)
+    assert events[:2] == ["eu begins", "eu ends"]
