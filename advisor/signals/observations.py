@@ -38,12 +38,13 @@ from advisor.signals.objects.log_signals import (
 from advisor.signals.objects.object_timeline import ObjectTimeline
 from advisor.signals.operator_signals import OperatorSignals
 from advisor.signals.outages import find_outages
+from advisor.signals.requests.bursts import Creations
 from advisor.signals.requests.estimate import OperatorSeries, estimate_delay
 from advisor.signals.requests.measure import Measure, measure_requests
 from advisor.signals.samples.binned_series import Intervals, round_value
 from advisor.signals.samples.curves import increase, merge_times
 from advisor.signals.samples.instances import LEASE, Instances, is_foreign
-from advisor.signals.samples.series_names import CORE_SERIES
+from advisor.signals.samples.series_names import CORE_SERIES, OBJECT_SERIES
 from advisor.signals.samples.signal_factory import SignalFactory
 from advisor.signals.settings import apply_pod_values, get_flag_concurrency, get_known_values, resolve_settings
 
@@ -121,6 +122,15 @@ class Observations:
         counts, is_kuberay = self._demand.object_counts, self._profile.is_kuberay
         series = OperatorSeries(self.controllers, self._client, up, counts, scrapes, is_kuberay)
         return estimate_delay(series, objective)
+
+    def read_creations(self) -> Creations:
+        """Return what the operator has created over time."""
+        return Creations(self.scrapes, self._client.list_creations(self.scrapes, lambda code: code.startswith("2")))
+
+    def count_new_objects(self, window: Window) -> dict[str, float]:
+        """Return by how much the number of Ray objects of each kind rose in a window, as far as series show it."""
+        counts = zip(OBJECT_SERIES, self._demand.object_counts, strict=True)
+        return {kind: (count.peak(window) or 0.0) - (count.get(window.start) or 0.0) for kind, count in counts}
 
     def episodes(self, rules: CutRules, incidents: Sequence[Window] = ()) -> tuple[Episode, ...]:
         """Return the episodes of the whole observation; each incident gets one of its own."""
