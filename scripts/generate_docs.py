@@ -53,6 +53,47 @@ A [reason](report.md#reasons) is what Kubernetes, KubeRay or the operator states
 some of these for a while, so they count only after the time below, which depends on the message. Many messages have a
 more exact meaning, owner and fix than their kind, and a fault in three or more namespaces is the platform's.
 [Waiting for quota or for room in a pool](report.md#ordinary-waits) is the exception."""
+_SETTINGS_HEAD = """\
+# Settings of an analysis
+
+Change a setting when a default does not fit your platform. For example, if writes to your API server always take
+0.2 s, the advisor should not call that slow. On the command line, use `--set SECTION.NAME=VALUE`:
+
+```console
+$ kuberay-advisor analyze --recording advisor/examples/saturated-one-worker --set thresholds.slow_write_seconds=0.3
+```
+
+For the service, each section below is a table of its [configuration file](service.md#configuration):
+
+<!-- file: advisor.toml -->
+```toml
+[thresholds]
+slow_write_seconds = 0.3
+
+[policy]
+cautious = true
+```
+
+```console
+$ kuberay-advisor serve --config advisor.toml --print-config | grep -oE '^(thresholds|policy)\\S+'
+thresholds.slow_write_seconds
+policy.cautious
+```
+
+With the Helm chart, the same tables go below `serve.config`:
+
+```yaml
+serve:
+  config:
+    thresholds: {slow_write_seconds: 0.3}
+    policy: {cautious: true}
+```
+
+To change what counts as critical, set the [objective](incidents.md), not a threshold. It is the one section that the
+service spells differently: `objective.delay = "30s"` instead of `objective.delay_seconds = 30`. The alerts that page
+follow the objective. Alerts about causes and the dashboards' colours always use the default thresholds.
+
+These are the limits that may differ between platforms. Further constants in the code cannot be set."""
 _PROFILES_HEAD = """\
 # Built-in profiles
 
@@ -118,14 +159,7 @@ def _reasons() -> str:
 
 
 def _settings() -> str:
-    parts = [
-        "# Settings of an analysis",
-        (
-            "These settings of an analysis each have a default and its reason; the service can change only the "
-            "objective. Change one with "
-            "`--set SECTION.NAME=VALUE`, for example `--set thresholds.wait_target_seconds=10`."
-        ),
-    ]
+    parts = [_SETTINGS_HEAD]
     for field in msgspec.structs.fields(Options):
         section = type(getattr(Options(), field.name))
         first = (inspect.getdoc(section) or "").splitlines()[0]

@@ -15,7 +15,6 @@ from flask import Flask, Response
 from waitress.server import create_server
 from werkzeug.exceptions import HTTPException
 
-from advisor.analysis import Options
 from advisor.analysis.comparing.setting_changes import ChangeRules
 from advisor.analysis.whatif.job_queue import JobQueueRules
 from advisor.analysis.whatif.runner import RunLimits, WhatIfRunner
@@ -90,10 +89,12 @@ class Advisor:
             change_rules=lambda: self.sink.changes.rules,
             scrapes=lambda: tuple(scrape.state for scrape in self._watched.scrapes),
             sidecar_checks=self._sidecar_checks.get,
+            options=lambda: self._options,
         )
         self.objects = service.objects
         self._lost = LostOperators(service)
         self._schedule = config.schedule
+        self._options = config.analysis
         self._host = config.listen.host
         with ExitStack() as on_failure:
             on_failure.callback(self.store.close)
@@ -124,7 +125,7 @@ class Advisor:
         configured file cannot be read, nothing changes.
         """
         context = AnalysisContext(
-            Options(objective=config.objective),
+            config.analysis,
             config.schedule.timeout_seconds,
             config.schedule.last_seconds,
             clock=self._clock,
@@ -143,8 +144,10 @@ class Advisor:
         self._replace_webhooks(make_webhooks(config.notify))
         # With short analysis intervals changes settle sooner.
         self.sink.changes.rules = ChangeRules(
-            settle_seconds=min(ChangeRules().settle_seconds, config.schedule.interval_seconds)
+            settle_seconds=min(ChangeRules().settle_seconds, config.schedule.interval_seconds),
+            comparison=config.analysis.comparison,
         )
+        self._options = config.analysis
         self._kinds = {operator.name: operator.kind for operator in config.operators}
         self._scheduler.replace(plan.targets, config.schedule)
         self._scraping.set()

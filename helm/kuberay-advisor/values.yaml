@@ -74,8 +74,8 @@ serve:
   # How often the service stores the watcher's or sidecar's metrics by key and priority; 1s to 10m.
   sidecarInterval: 15s
   # Tables of the service's TOML configuration (objective, schedule, store, whatif, notify, login, defaults), and a list of additional
-  # operators; see docs/service.md. The watcher and the alerts get the same objective. The chart sets listen and store.path, and rejects
-  # them here.
+  # operators; see docs/service.md. The tables thresholds, policy, cut_rules and comparison have the settings of docs/settings.md. The
+  # watcher and the alerts get the same objective. The chart sets listen and store.path, and rejects them here.
   config: {}
 
   # A Prometheus, Thanos, Mimir or VictoriaMetrics to read from, in addition to the watcher or instead of it.

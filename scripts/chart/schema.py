@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from advisor.service.configuration.keys import KEYS, SECTIONS, SettingKey
+from advisor.service.configuration.keys import ALL_KEYS, SECTIONS, SettingKey
 from scripts.chart.commented import Value
 from scripts.rules import ALERTS
 
@@ -410,7 +410,7 @@ def _policy() -> Shape:
 def _tables() -> Iterator[tuple[str, Shape]]:
     """Yield the schemas of the tables in the service's configuration file."""
     for name in SECTIONS:
-        keys = [key for key in KEYS if key.section == name]
+        keys = [key for key in ALL_KEYS if key.section == name]
         yield name, section(**{key.name.partition(".")[2]: _setting(key) for key in keys})
     yield "defaults", section(prometheus=ANY_MAP, scrape=ANY_MAP, sidecar=ANY_MAP)
     entry = section(
@@ -427,7 +427,7 @@ def _setting(key: SettingKey) -> Shape:
     about = {"description": key.about}
     if key.name == "notify.severities":
         return {**_SEVERITIES, **about}
-    if key.field.endswith("_seconds"):
+    if key.unit == "_seconds":
         return {**DURATION, **about}
     if isinstance(key.default, tuple):
         return {**TEXTS, **about}

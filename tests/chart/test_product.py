@@ -130,6 +130,13 @@ def mebibytes(quantity: str) -> int:
     return int(quantity.removesuffix("Mi"))
 
 
+def test_values_set_thresholds_and_policy(helm: Helm, tmp_path: Path) -> None:
+    tables = {"thresholds": {"slow_write_seconds": 0.25, "fewest_errors": 9}, "policy": {"cautious": True}}
+    options = configuration(helm.rendered({"serve": {"config": tables}}), tmp_path)[1].analysis
+    assert (options.thresholds.slow_write_seconds, options.thresholds.fewest_errors) == (0.25, 9)
+    assert options.policy.cautious
+
+
 def test_service_and_watcher_get_the_same_objective(helm: Helm, tmp_path: Path) -> None:
     manifests = helm.rendered({"serve": {"config": {"objective": {"delay": "30s", "seconds_per_pod": 0}}}})
     (deployment,) = deployments(manifests, "watcher")

@@ -2,12 +2,15 @@
 
 import math
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from ipaddress import ip_network
 from pathlib import Path
 from typing import Final
 
+import msgspec
+
+from advisor.analysis.options import SHARED_NAMES, Options
 from advisor.model.finding import Severity
 from advisor.model.incident import Objective
 from advisor.model.reason import Owner
@@ -94,6 +97,21 @@ def ratio_parser(most: float) -> Parser:
         if isinstance(number, bool) or not isinstance(number, int | float) or not 0.0 <= number <= most:
             raise ValueError(allowed)
         return float(number)
+
+    return read
+
+
+def option_parser(kind: object) -> Parser:
+    """Return a parser of a setting of the analysis, which checks the bounds in its type as ``--set`` does."""
+
+    def read(given: object) -> float:
+        try:
+            value: float = msgspec.convert(given, kind, strict=not isinstance(given, str))
+        except msgspec.ValidationError as error:
+            raise ValueError(f"what `kuberay-advisor docs settings` describes ({error})") from None
+        if math.isnan(value):
+            raise ValueError("a number")
+        return value
 
     return read
 
@@ -329,5 +347,22 @@ KEYS: Final = (
         "minimum time between two notices of the same new finding; each incident has its own",
     ),
 )
-"""All settings, in the order of the documentation."""
-SECTIONS: Final = tuple(dict.fromkeys(key.section for key in KEYS))
+"""The service's own settings, in the order of the documentation."""
+
+
+def _list_analysis_keys() -> Iterator[SettingKey]:
+    """Yield the settings that ``--set`` changes, except the objective, which `KEYS` has with units."""
+    for section in msgspec.structs.fields(Options):
+        if section.type is Objective:
+            continue
+        for setting in msgspec.structs.fields(section.type):
+            name = f"{section.name}.{setting.name}"
+            yield SettingKey(name, setting.default, option_parser(setting.type), "see docs/settings.md")
+
+
+ANALYSIS_KEYS: Final = tuple(_list_analysis_keys())
+"""Thresholds, policy and the other settings of each analysis (docs/settings.md)."""
+ALIASES: Final = {f"policy.{name}": f"thresholds.{name}" for name in SHARED_NAMES}
+"""The setting that each alias stands for."""
+ALL_KEYS: Final = (*KEYS, *ANALYSIS_KEYS)
+SECTIONS: Final = tuple(dict.fromkeys(key.section for key in ALL_KEYS))

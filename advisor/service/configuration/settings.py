@@ -8,9 +8,13 @@ from ipaddress import ip_address
 from pathlib import Path
 from typing import Any, Final
 
+from advisor.analysis.options import Options, with_setting
 from advisor.errors import SettingsError, nearest
 from advisor.model.incident import Objective
 from advisor.service.configuration.keys import (
+    ALIASES,
+    ALL_KEYS,
+    ANALYSIS_KEYS,
     KEYS,
     OPERATORS,
     PREFIX,
@@ -25,7 +29,7 @@ from advisor.service.store.retention import Retention
 from advisor.sources.text.user_text import clean_text
 
 _DEFAULT: Final = "default"
-_BY_NAME: Final = {key.name: key for key in KEYS}
+_BY_NAME: Final = {key.name: key for key in ALL_KEYS}
 # Variables of the sidecar, and those that Kubernetes sets in Pods for a Service called kuberay-advisor.
 _FOREIGN: Final = re.compile(
     r"CONFIG|SIDECAR_.*|(?:\w+_)?(?:SERVICE_(?:HOST|PORT(?:_\w+)?)|PORT_\d+_(?:TCP|UDP|SCTP)(?:_(?:PROTO|PORT|ADDR))?)"
@@ -126,13 +130,16 @@ class Config:
     origins: Mapping[str, str] = field(compare=False)
     warnings: tuple[str, ...] = field(compare=False, default=())
     objective: Objective = Objective()  # noqa: RUF009 - it is frozen
+    analysis: Options = Options()  # noqa: RUF009 - it is frozen
+    """The options of each analysis, with that objective."""
 
     def value(self, name: str) -> object:
         """Return the value of a setting by name, such as ``listen.port``."""
         if name == OPERATORS:
             return self.operators
         key = _BY_NAME[name]
-        value: object = getattr(getattr(self, key.section), key.field)
+        owner = self.analysis if key in ANALYSIS_KEYS else self
+        value: object = getattr(getattr(owner, key.section), key.field)
         return value
 
 
@@ -228,14 +235,14 @@ def load_config(file: Path | None, environ: Mapping[str, str], flags: Mapping[st
     unknown, invalid or contradicts another raises a SettingsError, which names it and its origin.
     """
     config_file = ConfigFile(Path(), {}) if file is None else read_file(file)
-    given = {key.name: (key.default, _DEFAULT) for key in KEYS}
-    given.update(_from_file(config_file))
-    given.update(_from_environment(environ))
-    given.update(_from_flags(flags))
+    given = {key.name: (key.default, _DEFAULT) for key in ALL_KEYS if key.name not in ALIASES}
+    for settings in (_from_file(config_file), _from_environment(environ), _from_flags(flags)):
+        given.update({ALIASES.get(name, name): setting for name, setting in settings.items()})
     values: dict[str, Any] = {name: value for name, (value, _) in given.items()}
     origins = {name: origin for name, (_, origin) in given.items()}
     _reject_contradictions(values, origins)
     operators, origins[OPERATORS] = _operators(config_file, flags, values["schedule.last"])
+    objective = Objective(**_section(values, "objective"))
     config = Config(
         listen=ListenSettings(**_section(values, "listen")),
         login=LoginSettings(**_section(values, "login")),
@@ -243,7 +250,8 @@ def load_config(file: Path | None, environ: Mapping[str, str], flags: Mapping[st
         schedule=ScheduleSettings(**_section(values, "schedule")),
         whatif=WhatIfSettings(**_section(values, "whatif")),
         notify=NotificationSettings(**_section(values, "notify")),
-        objective=Objective(**_section(values, "objective")),
+        objective=objective,
+        analysis=_make_options(values, objective),
         operators=operators,
         origins=origins,
     )
@@ -252,6 +260,14 @@ def load_config(file: Path | None, environ: Mapping[str, str], flags: Mapping[st
 
 def _section(values: Mapping[str, Any], section: str) -> dict[str, Any]:
     return {key.field: values[key.name] for key in KEYS if key.section == section}
+
+
+def _make_options(values: Mapping[str, Any], objective: Objective) -> Options:
+    options = Options(objective=objective)
+    for key in ANALYSIS_KEYS:
+        if values.get(key.name, key.default) != key.default:
+            options = with_setting(options, key.section, key.field, values[key.name])
+    return options
 
 
 def _read(key: SettingKey, given: object, origin: str) -> tuple[Any, str]:
@@ -272,7 +288,7 @@ def _from_file(file: ConfigFile) -> dict[str, tuple[Any, str]]:
 
 
 def _from_environment(environ: Mapping[str, str]) -> dict[str, tuple[Any, str]]:
-    known = {key.variable: key for key in KEYS}
+    known = {key.variable: key for key in ALL_KEYS}
     settings = {}
     for name, given in sorted(environ.items()):
         if not name.startswith(PREFIX):
@@ -352,14 +368,18 @@ def reload_config(
 ) -> ReloadResult:
     """Load the configuration again and compare it with the current one."""
     config = load_config(file, environ, flags)
-    changed = tuple(name for name in (*_BY_NAME, OPERATORS) if config.value(name) != before.value(name))
+    changed = tuple(name for name in config.origins if config.value(name) != before.value(name))
     after_restart = tuple(name for name in changed if name in _BY_NAME and _BY_NAME[name].needs_restart)
     return ReloadResult(config, changed, after_restart)
 
 
 def print_config(config: Config) -> str:
-    """Format all settings with their origin for ``--print-config``; secrets are masked."""
-    rows = [(key.name, _format_value(key, config.value(key.name)), config.origins[key.name]) for key in KEYS]
+    """Format the settings with their origin for ``--print-config``; secrets are masked.
+
+    Of the many settings of the analysis, only those that were set are shown.
+    """
+    keys = (*KEYS, *(key for key in ANALYSIS_KEYS if config.origins.get(key.name, _DEFAULT) != _DEFAULT))
+    rows = [(key.name, _format_value(key, config.value(key.name)), config.origins[key.name]) for key in keys]
     widths = [max(len(row[column]) for row in rows) for column in (0, 1)]
     lines = [f"{name:<{widths[0]}} = {value:<{widths[1]}}  # {origin}" for name, value, origin in rows]
     lines.append(f"{OPERATORS} = {len(config.operators)}  # {config.origins[OPERATORS]}")
@@ -372,7 +392,7 @@ def _format_value(key: SettingKey, value: object) -> str:
         return "none"
     if isinstance(value, bool):
         return str(value).lower()
-    if isinstance(value, float) and key.field.endswith("_seconds"):
+    if isinstance(value, float) and key.unit == "_seconds":
         return format_duration(value)
     if isinstance(value, tuple):
         return ",".join(map(str, value)) or "none"

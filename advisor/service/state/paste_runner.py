@@ -28,9 +28,9 @@ _MAX_ACCEPTED: Final = 3
 _RETRY_SECONDS: Final = 5.0
 
 
-def _analyse_text(task: tuple[Path, str]) -> Report:
+def _analyse_text(task: tuple[Path, str, Options]) -> Report:
     """Analyse a text as the file of that path; runs in the worker process."""
-    path, text = task
+    path, text, options = task
     os.nice(_NICE)
     # The parent removes this folder, also if this process is killed.
     tempfile.tempdir = str(path.parent)
@@ -39,7 +39,7 @@ def _analyse_text(task: tuple[Path, str]) -> Report:
             path.write_text(text, encoding="utf-8", errors="replace")
         except OSError as error:
             raise _make_write_error(error) from error
-        return make_report(open_source(SourceSpec(None, (FileSpec(path),), Setup())), Options())
+        return make_report(open_source(SourceSpec(None, (FileSpec(path),), Setup())), options)
 
 
 def _make_write_error(error: OSError) -> OutputError:
@@ -57,8 +57,8 @@ class PasteRunner:
         self._accepted = threading.Semaphore(_MAX_ACCEPTED)
         self._running = threading.Lock()
 
-    def analyse(self, reader: str, text: str) -> Report:
-        """Return the report on a text.
+    def analyse(self, reader: str, text: str, options: Options | None = None) -> Report:
+        """Return the report on a text, by default with the default options.
 
         Raises:
             BusyError: this reader, or all together, sent too many.
@@ -74,15 +74,15 @@ class PasteRunner:
             raise BusyError("other pastes are being analysed", _RETRY_SECONDS, is_readers=False)
         try:
             with self._running, tempfile.TemporaryDirectory(prefix="kuberay-advisor-") as folder:
-                return self._run(Path(folder, _NAME), text)
+                return self._run(Path(folder, _NAME), text, options or Options())
         except OSError as error:
             raise _make_write_error(error) from error
         finally:
             self._accepted.release()
 
-    def _run(self, path: Path, text: str) -> Report:
+    def _run(self, path: Path, text: str, options: Options) -> Report:
         try:
-            return run_in_worker(_analyse_text, (path, text), self._seconds)
+            return run_in_worker(_analyse_text, (path, text, options), self._seconds)
         except AdvisorError as error:
             error.where = error.where.replace(f"{path.parent}{os.sep}", "")
             raise

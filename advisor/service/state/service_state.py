@@ -7,6 +7,7 @@ from typing import Final
 import msgspec
 
 from advisor.analysis.comparing.setting_changes import ChangeRules
+from advisor.analysis.options import Options
 from advisor.analysis.whatif.runner import WhatIfRunner
 from advisor.model.report import Report
 from advisor.model.results.checks import Check
@@ -107,6 +108,8 @@ class Service:
     sidecar_checks: Callable[[str], Sequence[Check]] = lambda _: ()
     objects: ObjectIndex = field(default_factory=ObjectIndex)
     pastes: PasteRunner = field(default_factory=PasteRunner)
+    options: Callable[[], Options] = Options
+    """The configured options of analyses."""
     loads: LoadHistory = field(init=False, repr=False, compare=False)
     """Histories of keys and priorities."""
 

@@ -200,7 +200,7 @@ def _object(service: Service, key: str) -> Response:
 def _analyse_paste(service: Service) -> Response:
     allow_paste()
     try:
-        report = service.pastes.analyse(g.reader, request.get_data().decode(errors="replace"))
+        report = service.pastes.analyse(g.reader, request.get_data().decode(errors="replace"), service.options())
     except BusyError as error:
         return make_refusal(error)
     except AdvisorError as error:

@@ -4,8 +4,9 @@ from pathlib import Path
 
 import pytest
 
+from advisor.analysis import Options, override
 from advisor.errors import SettingsError
-from advisor.service.configuration.keys import KEYS
+from advisor.service.configuration.keys import ANALYSIS_KEYS, KEYS
 from advisor.service.configuration.operators import format_operator
 from advisor.service.configuration.settings import load_config, print_config, reload_config
 from tests.messages import Mentions
@@ -330,6 +331,38 @@ def test_reload_lists_changes_and_those_needing_restart(file: Path) -> None:
     with pytest.raises(SettingsError):
         reload_config(before, file, {}, {})
     assert reload_config(before, None, {}, {}).config.operators == ()
+
+
+def test_each_setting_of_the_analysis_means_the_same_as_with_set() -> None:
+    for key in ANALYSIS_KEYS:
+        text = "true" if isinstance(key.default, bool) else "7"
+        config = load_config(None, {key.variable: text}, {})
+        assert config.analysis == override(Options(), (f"{key.name}={text}",)), key.name
+
+
+def test_settings_of_the_analysis_are_merged_printed_and_reloaded(tmp_path: Path) -> None:
+    file = tmp_path / "advisor.toml"
+    file.write_text('[thresholds]\nwait_target_seconds = 90\ntarget_utilisation = 0.6\n[objective]\ndelay = "1m"\n')
+    environ = {"KUBERAY_ADVISOR_POLICY_TARGET_UTILISATION": "0.5"}
+    config = load_config(file, environ, {})
+    expected = ("thresholds.wait_target_seconds=90", "thresholds.target_utilisation=0.5", "objective.delay_seconds=60")
+    assert config.analysis == override(Options(), expected)
+    lines = {line.partition(" ")[0]: line for line in print_config(config).splitlines()}
+    assert " = 90.0 " in lines["thresholds.wait_target_seconds"]
+    assert lines["thresholds.target_utilisation"].endswith("KUBERAY_ADVISOR_POLICY_TARGET_UTILISATION")
+    assert "thresholds.error_ratio" not in lines
+    file.write_text(file.read_text().replace("90", "30"))
+    assert reload_config(config, file, environ, {}).changed == ("thresholds.wait_target_seconds",)
+
+
+@pytest.mark.parametrize(
+    "line", ["target_utilisation = 0", "error_ratio = nan", "error_ratio = true", "fewest_errors = 1.5", "typo = 1"]
+)
+def test_invalid_threshold_is_an_error_with_its_line(tmp_path: Path, line: str) -> None:
+    file = tmp_path / "advisor.toml"
+    file.write_text(f"[thresholds]\n{line}\n")
+    with pytest.raises(SettingsError, match=f"line 2.*thresholds.{line.split(maxsplit=1)[0]}"):
+        load_config(file, {}, {})
 
 
 def test_every_setting_is_in_the_documentation() -> None:

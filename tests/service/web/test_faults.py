@@ -225,6 +225,15 @@ def test_reload_applies_login_and_webhook_settings_immediately(tmp_path: Path) -
             assert get(advisor, "/findings")[0] == 200
 
 
+def test_configured_thresholds_reach_analyses_pages_and_comparisons(tmp_path: Path) -> None:
+    with serving(answer(OPERATOR_METRICS)) as good, run_service(make_config(tmp_path)) as advisor:
+        advisor.apply(make_config(tmp_path, good.url, thresholds__hot_key_share="0.77", comparison__tolerance="0.3"))
+        (target,) = advisor._watched.targets
+        assert target.context.options.thresholds.hot_key_share == 0.77
+        assert "0.77" in get(advisor, "/findings/hot-key?export=markdown")[1]
+        assert advisor.sink.changes.rules.comparison.tolerance == 0.3
+
+
 @pytest.mark.parametrize("content", [b"", b"\xff"])
 def test_unusable_token_file_lets_nobody_in(tmp_path, content):
     (token := tmp_path / "token").write_text("s3cret")

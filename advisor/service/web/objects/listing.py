@@ -175,7 +175,7 @@ def _handle_post(service: Service) -> Response:
 def _answer_paste(service: Service, text: str) -> Response:
     box = _make_box(None, ObjectQuery(text, {}))
     try:
-        document = make_report_document(service.pastes.analyse(g.reader, text))
+        document = make_report_document(service.pastes.analyse(g.reader, text, service.options()))
     except BusyError as error:
         return make_refusal(error)
     except AdvisorError as error:

@@ -6,7 +6,6 @@ import msgspec
 from flask import abort, url_for
 
 from advisor.diagnosis.findings import RULES
-from advisor.diagnosis.thresholds import Thresholds
 from advisor.report.document_model import Bullets, Headline, Paragraph, Section, Span, Table
 from advisor.service.state.service_state import Service
 from advisor.service.web.page_layout import View
@@ -24,14 +23,14 @@ def make_list_view(_service: Service) -> View:
     return View(title="Findings", headline=headline, sections=[section], data=data)
 
 
-def make_view(_service: Service, code: str) -> View:
+def make_view(service: Service, code: str) -> View:
     """Return the page of one finding."""
     rule = next((rule for rule in RULES if rule.code.value == code), None)
     if rule is None:
         abort(HTTPStatus.NOT_FOUND, f"unknown finding {code!r}; the page Findings lists all")
-    page, defaults = rule.page, Thresholds()
+    page, thresholds = rule.page, service.options().thresholds
     headline = Headline(Span(code, "code"), blocks=[Paragraph(f"{rule.title}. {page.meaning}")])
-    limits = [Span(f"thresholds.{name} = {getattr(defaults, name):g}", "code") for name in page.thresholds]
+    limits = [Span(f"thresholds.{name} = {getattr(thresholds, name):g}", "code") for name in page.thresholds]
     sections = [
         Section("What to do", [Paragraph(page.what_to_do)], "do"),
         Section("What not to do", [Paragraph(page.what_not_to_do)], "avoid"),
