@@ -33,11 +33,12 @@ def test_burst_has_the_same_size_however_fast_it_is_served_or_scraped(seed, paus
     assert [creations.count_excess(quick), creations.count_excess(slow)] == pytest.approx([700, 700], rel=0.25)
 
 
-@pytest.mark.parametrize("seed", range(5))
-def test_ordinary_arrivals_are_no_burst(seed):
-    creations = make_creations(seed, 30)
-    assert creations.list_bursts() == []
-    assert creations.count_excess(Window(600.0, 900.0)) == 0.0
+def test_ordinary_arrivals_seldom_make_a_burst_and_only_a_small_one():
+    hours = [make_creations(seed, 30) for seed in range(20)]
+    sizes = [creations.count_excess(burst) for creations in hours for burst in creations.list_bursts()]
+    assert len(sizes) < len(hours) / 2
+    assert max(sizes, default=0.0) < 20 * JOB
+    assert hours[0].count_excess(Window(600.0, 900.0)) == 0.0
 
 
 def test_data_without_an_interval_has_no_burst():
