@@ -163,6 +163,12 @@ def all_shared(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return link_entries([SHARED, EXTERNAL], tmp_path_factory.mktemp("shared"))
 
 
+@pytest.fixture(scope="session")
+def all_keyed(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """As `all_shared`, but where both have a recording or case, the repository's: its keys are the corrected ones."""
+    return link_entries([EXTERNAL, SHARED], tmp_path_factory.mktemp("keyed"))
+
+
 @pytest.fixture(
     params=[slice(None, None, 4), pytest.param(slice(None), marks=pytest.mark.release)], ids=["some", "all"]
 )

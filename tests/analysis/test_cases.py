@@ -18,7 +18,6 @@ from tests.analysis.contradictions import find_contradictions
 from tests.report import readability
 from tests.verdicts import Answer
 
-ENOUGH = 0.97
 EVALUATION_KEYS = ("id", "title", "source", "stated", "expected")
 
 
@@ -43,8 +42,8 @@ def list_faults(case_report: Report, expected: dict[str, Any]) -> list[str]:
     return found
 
 
-def test_high_confidence_cases_are_right(all_shared: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    rows = [(path, expected["confidence"], list_faults(report(path), expected)) for path, expected in cases(all_shared)]
+def test_high_confidence_cases_are_right(all_keyed: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    rows = [(path, expected["confidence"], list_faults(report(path), expected)) for path, expected in cases(all_keyed)]
     with capsys.disabled():
         for path, confidence, wrong in rows:
             if wrong:
@@ -53,31 +52,26 @@ def test_high_confidence_cases_are_right(all_shared: Path, capsys: pytest.Captur
             of_level = [wrong for _, confidence, wrong in rows if confidence == level]
             sys.stdout.write(f"\n{level}: {sum(not wrong for wrong in of_level)} of {len(of_level)} right")
         sys.stdout.write("\n")
-    deciding = [(path, wrong) for path, confidence, wrong in rows if confidence == "high"]
-    right = sum(1 for _, wrong in deciding if not wrong)
-    assert right >= ENOUGH * len(deciding), [(path.name, wrong) for path, wrong in deciding if wrong]
+    assert {path.name: wrong for path, confidence, wrong in rows if confidence == "high" and wrong} == {}
 
 
-def test_default_reports_are_short_and_in_the_readers_words(all_shared: Path) -> None:
-    found = {path.name: readability.list_faults(report(path)) for path, _ in cases(all_shared)}
+def test_keys_decide_the_setting_that_their_case_is_about(shared: Path) -> None:
+    assert [path.name for path, expected in cases(shared) if Answer.of(expected).leaves_subject_open] == []
+
+
+def test_default_reports_are_short_and_in_the_readers_words(all_keyed: Path) -> None:
+    found = {path.name: readability.list_faults(report(path)) for path, _ in cases(all_keyed)}
     assert {name: wrong for name, wrong in found.items() if wrong} == {}
 
 
-def test_reports_do_not_contradict_themselves(all_shared: Path) -> None:
-    found = {path.name: find_contradictions(report(path)) for path, _ in cases(all_shared)}
+def test_reports_do_not_contradict_themselves(all_keyed: Path) -> None:
+    found = {path.name: find_contradictions(report(path)) for path, _ in cases(all_keyed)}
     assert {name: wrong for name, wrong in found.items() if wrong} == {}
 
 
-def test_no_forbidden_warning_is_given(all_shared: Path) -> None:
-    for path, expected in cases(all_shared):
-        if expected["confidence"] == "high":
-            wrong = [fault for fault in list_faults(report(path), expected) if fault.startswith("warns")]
-            assert wrong == [], path.name
-
-
-def test_renaming_a_case_keeps_findings_and_advice(all_shared: Path, tmp_path: Path) -> None:
+def test_renaming_a_case_keeps_findings_and_advice(all_keyed: Path, tmp_path: Path) -> None:
     """KubeRay's controllers keep their names, because the analysis knows what they do."""
-    for number, (path, _) in enumerate(cases(all_shared)):
+    for number, (path, _) in enumerate(cases(all_keyed)):
         document = yaml.load(path.read_bytes(), yaml.CSafeLoader)
         for key in EVALUATION_KEYS:
             document.pop(key, None)
@@ -98,8 +92,8 @@ def test_renaming_a_case_keeps_findings_and_advice(all_shared: Path, tmp_path: P
         ]
 
 
-def test_evaluation_keys_do_not_change_the_report(all_shared: Path, tmp_path: Path) -> None:
-    path, _ = next(cases(all_shared))
+def test_evaluation_keys_do_not_change_the_report(all_keyed: Path, tmp_path: Path) -> None:
+    path, _ = next(cases(all_keyed))
     document = yaml.safe_load(path.read_text(encoding="utf-8"))
     bare = tmp_path / "bare.yaml"
     bare.write_text(yaml.safe_dump({k: v for k, v in document.items() if k not in EVALUATION_KEYS}), encoding="utf-8")
@@ -109,9 +103,9 @@ def test_evaluation_keys_do_not_change_the_report(all_shared: Path, tmp_path: Pa
 OF_KUBERAY = re.compile(r"Ray|--qps|--burst|--reconcile-concurrency|kuberay-operator|kuberay_")
 
 
-def test_reports_on_other_operators_have_no_kuberay_terms(all_shared: Path) -> None:
+def test_reports_on_other_operators_have_no_kuberay_terms(all_keyed: Path) -> None:
     others = 0
-    for path, _ in cases(all_shared):
+    for path, _ in cases(all_keyed):
         case_report = report(path)
         assert case_report.profile is not None
         if case_report.profile.name != "kuberay":

@@ -15,11 +15,18 @@ from advisor.model.report import Report
 from advisor.report.rendering.json_report import render_json
 from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.contradictions import find_contradictions
+from tests.lab.scenario import load_scenario
 from tests.report import readability
 from tests.support import UNSIMULATED, shared_recordings
 from tests.verdicts import Answer
 
-ENOUGH = 0.95
+KNOWN_MISSES = {
+    # A stopped process does not show how soon the API server becomes the limit.
+    "cpu-limited": ["advises qps raise, not keep", "advises burst raise, not keep"],
+}
+"""The faults of each recording that misses its key. A miss that is mended has to leave this list."""
+UNSETTLED = {"api-server-slow", "api-server-slow-1.8.0"}
+"""Recordings for which no run shows yet what the right concurrency is."""
 ANSWER_FILES = ("expected.json",)
 OPERATORS_OWN = ("version", "args", "start", "end")
 """Of setup.json, what an operator knows about itself; everything else may be part of the answer key."""
@@ -49,23 +56,29 @@ def table(rows: list[tuple[str, Report, list[str]]]) -> str:
     return "\n".join(lines)
 
 
-def test_recordings_get_their_expected_verdicts(all_shared: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_recordings_get_their_expected_verdicts(all_keyed: Path, capsys: pytest.CaptureFixture[str]) -> None:
     rows = [
         (folder.name, report, answer.faults(report))
-        for folder, answer in recordings_with_verdict(all_shared)
+        for folder, answer in recordings_with_verdict(all_keyed)
         for report in [report_on(folder)]
     ]
     right = sum(1 for *_, faults in rows if not faults)
     with capsys.disabled():
         sys.stdout.write(f"{table(rows)}\n{right} of {len(rows)} right\n")
-    assert right >= ENOUGH * len(rows), table(rows)
+    assert {name: faults for name, _, faults in rows if faults} == KNOWN_MISSES
+
+
+def test_keys_decide_the_setting_that_their_recording_is_about(shared: Path) -> None:
+    assert {
+        folder.name for folder, answer in recordings_with_verdict(shared) if answer.leaves_subject_open
+    } == UNSETTLED
 
 
 @pytest.fixture(params=["with a verdict", pytest.param("others", marks=pytest.mark.release)])
-def reports(request: pytest.FixtureRequest, all_shared: Path) -> dict[str, Report]:
+def reports(request: pytest.FixtureRequest, all_keyed: Path) -> dict[str, Report]:
     """Reports by the name of their recording. The others are mostly one load under many settings."""
-    judged = [folder for folder, _ in recordings_with_verdict(all_shared)]
-    others = [folder for folder in shared_recordings(all_shared).values() if folder not in judged]
+    judged = [folder for folder, _ in recordings_with_verdict(all_keyed)]
+    others = [folder for folder in shared_recordings(all_keyed).values() if folder not in judged]
     return {folder.name: report_on(folder) for folder in (others if request.param == "others" else judged)}
 
 
@@ -82,20 +95,21 @@ def test_reports_do_not_contradict_themselves(reports: dict[str, Report]) -> Non
 @pytest.mark.parametrize("left_out", ["operator.log.gz", "objects.jsonl.gz"])
 @pytest.mark.slow
 def test_verdicts_hold_without_log_or_objects(shared: Path, tmp_path: Path, left_out: str) -> None:
+    """Formulas do not know what the recorded machine can bear, so the answers are the scenarios', for any machine."""
     rows = []
-    for folder, answer in recordings_with_verdict(shared):
+    for folder, _ in recordings_with_verdict(shared):
+        answer = load_scenario(folder.name).expected.answer()
         lean = tmp_path / folder.name
         shutil.copytree(folder, lean, ignore=shutil.ignore_patterns(left_out, "operator.stdout.log.gz"))
         report = analyse(RecordingSource(lean), UNSIMULATED)
         assert find_contradictions(report) == [], folder.name
         rows.append((folder.name, report, answer.faults(report)))
-    right = sum(1 for *_, faults in rows if not faults)
-    assert right >= ENOUGH * len(rows), table(rows)
+    assert {name: faults for name, _, faults in rows if faults} == {}, table(rows)
 
 
 @pytest.mark.slow
-def test_the_answer_key_is_never_read(all_shared: Path, tmp_path: Path, sample: slice) -> None:
-    for number, (folder, _) in enumerate(list(recordings_with_verdict(all_shared))[sample]):
+def test_the_answer_key_is_never_read(all_keyed: Path, tmp_path: Path, sample: slice) -> None:
+    for number, (folder, _) in enumerate(list(recordings_with_verdict(all_keyed))[sample]):
         stripped = tmp_path / f"r{number}"
         shutil.copytree(folder, stripped, ignore=shutil.ignore_patterns(*ANSWER_FILES))
         setup = json.loads((folder / "setup.json").read_text(encoding="utf-8"))

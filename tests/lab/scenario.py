@@ -169,7 +169,7 @@ class Expected(_Record, frozen=True, kw_only=True):
     primary: str
     also_accept: tuple[str, ...] = ()
     must_not: tuple[str, ...] = ()
-    advice: dict[Literal["concurrency", "qps", "burst"], Direction] = {}
+    advice: dict[Literal["concurrency", "qps", "burst", "cpu_cores"], Direction] = {}
 
     def answer(self) -> Answer:
         """Convert to the ``Answer`` that reports are checked against."""

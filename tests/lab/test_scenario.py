@@ -1,5 +1,4 @@
 import json
-from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final
 
@@ -24,6 +23,7 @@ from tests.lab.scenario import (
     names,
 )
 from tests.support import shared_recordings
+from tests.verdicts import Answer
 
 PARTS: Final = frozenset(
     {"etcd", "kube-apiserver", "kube-scheduler", "kube-controller-manager", "kwok", "faultproxy", "operator"}
@@ -112,7 +112,9 @@ class TestShipped:
         assert expected.primary == key["primary"]
         assert list(expected.also_accept) == key["also_accept"]
         assert list(expected.must_not) == key["must_not"]
-        assert _decided(expected.answer().advice) == _decided(key["advice"])
+        # What else has to rise with the limiting setting depends on the machine, so a scenario may leave it open.
+        assert expected.advice.items() <= key["advice"].items()
+        assert expected.answer().leaves_subject_open == Answer.of(key).leaves_subject_open
 
     def test_every_recording_with_a_verdict_has_a_scenario(self, shared: Path) -> None:
         paths = {name: folder / "expected.json" for name, folder in shared_recordings(shared).items()}
@@ -128,10 +130,6 @@ class TestShipped:
 def _list_cluster_names(create: Create) -> set[str]:
     spaces = create.namespaces
     return {f"{spaces[number % len(spaces)]}/{create.prefix}-{number:03d}" for number in range(create.count)}
-
-
-def _decided(advice: Mapping[str, str]) -> dict[str, str]:
-    return {name: wanted for name, wanted in advice.items() if wanted != "any"}
 
 
 class TestReleases:

@@ -12,4 +12,4 @@ expected:
   primary: api-server-slow
   also_accept: [contention, workers-saturated]
   must_not: [healthy, hot-key, client-throttled, error-retries]
-  advice: {qps: keep, burst: keep}
+  advice: {concurrency: keep, qps: keep, burst: keep}

@@ -11,4 +11,4 @@ load:
 expected:
   primary: cpu-limited
   must_not: [workers-saturated, client-throttled, hot-key, healthy]
-  advice: {concurrency: keep, qps: keep, burst: keep}
+  advice: {cpu_cores: raise}

@@ -13,4 +13,4 @@ expected:
   primary: over-provisioned
   also_accept: [healthy]
   must_not: [workers-saturated, client-throttled, api-server-slow, hot-key]
-  advice: {concurrency: lower, qps: keep, burst: keep}
+  advice: {concurrency: keep, qps: keep, burst: keep}

@@ -12,4 +12,4 @@ load:
 expected:
   primary: workers-saturated
   must_not: [client-throttled, hot-key, healthy, error-retries]
-  advice: {concurrency: raise, qps: keep, burst: keep}
+  advice: {concurrency: raise}

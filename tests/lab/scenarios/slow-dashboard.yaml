@@ -14,4 +14,4 @@ expected:
   primary: external-call-slow
   also_accept: [workers-saturated]
   must_not: [api-server-slow, client-throttled, healthy, cpu-limited]
-  advice: {concurrency: raise, qps: keep, burst: keep}
+  advice: {concurrency: raise}

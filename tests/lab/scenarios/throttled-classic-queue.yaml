@@ -12,4 +12,4 @@ expected:
   primary: client-throttled
   also_accept: [insufficient-data]
   must_not: [api-server-slow, hot-key, healthy]
-  advice: {concurrency: keep, qps: raise, burst: raise}
+  advice: {qps: raise, burst: raise}

@@ -12,4 +12,4 @@ load:
 expected:
   primary: client-throttled
   must_not: [api-server-slow, hot-key, healthy]
-  advice: {concurrency: keep, qps: raise, burst: raise}
+  advice: {qps: raise, burst: raise}

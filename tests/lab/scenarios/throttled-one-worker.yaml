@@ -11,4 +11,4 @@ load:
 expected:
   primary: client-throttled
   must_not: [api-server-slow, hot-key, healthy]
-  advice: {concurrency: keep, qps: raise, burst: raise}
+  advice: {concurrency: raise, qps: raise, burst: raise}

@@ -12,4 +12,4 @@ expected:
   primary: workers-saturated
   also_accept: [healthy]
   must_not: [client-throttled, hot-key]
-  advice: {concurrency: raise, qps: keep, burst: keep}
+  advice: {concurrency: raise}

@@ -12,6 +12,7 @@ import pytest
 from hypothesis import given, seed
 from hypothesis import strategies as st
 
+from advisor.model.formatting import get_setting_name
 from advisor.report.rendering.json_report import render_json
 from advisor.service.mcp.answer_text import DATA_NOTICE, MAX_BYTES, NAME_BYTES, format_command, join_answer, quote
 from advisor.service.mcp.answers import describe_diagnosis, describe_starts
@@ -24,7 +25,6 @@ from tests.analysis.report_examples import example
 from tests.service.mcp.clients import SATURATED, connect, make_operators
 from tests.signals.builders import cluster
 from tests.signals.test_cluster_waits import diagnose_changes, pod
-from tests.verdicts import SHORT_SETTINGS
 
 
 @pytest.fixture(scope="module")
@@ -37,20 +37,15 @@ def test_one_call_gives_finding_and_setting_for_each_verdict(shared):
         shared.glob("recordings/*/"), key=lambda recording: -sum(file.stat().st_size for file in recording.iterdir())
     )
     keys = {folder: json.loads((folder / "expected.json").read_text()) for folder in folders}
-    # Its three workers fill the API server: on that one, ten got only 1.6 times the throughput of one.
-    keys[shared / "recordings" / "verbose-log"]["advice"]["concurrency"] = "keep"
     smallest = {key["primary"]: folder for folder, key in keys.items() if key.get("primary")}
     assert len(smallest) >= 10
     for verdict, folder in smallest.items():
         with connect(create_server(partial(call_tool, make_operators(recording=folder)))) as agent:
             text = agent.call("diagnose")
         assert re.search(r"^Finding: (\S+)", text, re.MULTILINE)[1] in (verdict, *keys[folder]["also_accept"])
-        advice = dict(re.findall(r"^- (concurrency|qps|burst): ([a-z-]+),", text, re.MULTILINE))
-        short = advice.get(SHORT_SETTINGS.get(verdict))
-        too_short_to_lower = {"concurrency": "keep"} if verdict == "over-provisioned" else {}
-        for setting, direction in (keys[folder]["advice"] | too_short_to_lower).items():
-            is_joint_step = (direction, advice.get(setting)) == ("keep", "raise") and short == "raise"
-            assert is_joint_step or direction in ("any", advice.get(setting, "no-number")), folder.name
+        advice = dict(re.findall(r"^- ([\w ]+): ([a-z-]+),", text, re.MULTILINE))
+        for setting, direction in keys[folder]["advice"].items():
+            assert direction in ("any", advice.get(get_setting_name(setting), "no-number")), folder.name
 
 
 def test_partial_evidence_gives_candidates_and_what_to_ask(tmp_path):
