@@ -155,6 +155,12 @@ def test_scale_up_lasts_until_its_pods_exist_or_are_no_longer_wanted(later, turn
     assert (request.kind, request.pod_count, request.turns) == (RequestKind.SCALE_UP, 2, turns)
 
 
+def test_overlapping_scale_ups_get_their_pods_in_turn():
+    scale_ups = (cluster(10, state="ready", workers=3), cluster(11, state="ready", workers=4))
+    first, second = follow(*RUNNING, *scale_ups, pod(12, "x1"), pod(13, "x2"), pod(14, "x3"))
+    assert (first.turns, second.turns) == (((10, 13),), ((11, 14),))
+
+
 def test_scale_up_in_data_that_lacks_the_earlier_pods_counts_only_the_new_ones():
     (request,) = follow(cluster(0, state="ready", workers=50), cluster(10, state="ready", workers=51), pod(11, "w51"))
     assert request.turns == ((10, 11),)

@@ -285,8 +285,8 @@ class RequestTracker:
 
     def _count_pod(self, cluster: _Cluster, *, is_new: bool) -> None:
         if is_new:
-            for request in cluster.scale_ups:
-                request.owed_pods -= 1
+            for oldest in cluster.scale_ups[:1]:  # a later scale-up gets its Pods afterwards
+                oldest.owed_pods -= 1
         elif cluster.start is not None and cluster.start.step is _Step.CREATION:
             self._drop(cluster.start)  # the data lacks the Pod's creation
 
