@@ -11,7 +11,7 @@ from advisor.knowledge.recognition import ProfileChoice, SeenOperator, recognise
 from advisor.knowledge.versions import KubeRayVersion, infer_releases
 from advisor.model.incident import Objective, Request
 from advisor.model.inputs.change import list_changed_values
-from advisor.model.inputs.settings import Settings
+from advisor.model.inputs.settings import Setting, Settings
 from advisor.model.inputs.source_data import PROGRAM_SERIES, SeriesStore, Setup
 from advisor.model.report import Timeline, TimelineSeries
 from advisor.model.signal import Quality, Signal, Unit, Window, divide, unit_of
@@ -212,6 +212,16 @@ class Observations:
         )
         return apply_pod_values(settings, pod.values)
 
+    def _get_prevailing_cpu_limit(self, window: Window, last: Setting) -> Setting:
+        """Return the limit against which a window's CPU use is judged; ``last`` is the one at its end.
+
+        A Pod can be resized while it runs, and that begins no new episode. The limit of most of the time then counts.
+        """
+        if any(window.start < start <= window.end for start in self.starts):
+            return last
+        midway = self.settings(Window(window.start, (window.start + window.end) / 2.0)).cpu_limit_cores
+        return midway if midway.known else last
+
     def signals(self, window: Window) -> OperatorSignals:
         """Return all signals of one window."""
         settings, callers = self.settings(window), self._profile.external_callers
@@ -220,7 +230,8 @@ class Observations:
             controller.signals(window, self._log_share(controller, totals, window)) for controller in self.controllers
         )
         client = self._client.signals(window, limiter_off=settings.limiter_off)
-        process = self._process.signals(window, settings.cpu_limit_cores, settings.memory_limit_bytes, self.rollouts)
+        cpu_limit = self._get_prevailing_cpu_limit(window, settings.cpu_limit_cores)
+        process = self._process.signals(window, cpu_limit, settings.memory_limit_bytes, self.rollouts)
         inferred = inferred_write_seconds(controllers, client, process, window, callers)
         measured = OperatorSignals(
             window=window,

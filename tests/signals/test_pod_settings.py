@@ -67,6 +67,15 @@ def test_change_of_qps_alone_is_a_rollout_and_the_sidecar_is_no_process_of_the_o
     assert all(time % 10 == 0 for time in observed.scrapes)
 
 
+@pytest.mark.parametrize(("resized_at", "prevailing_cores"), [(30, 2.0), (170, 0.1)])
+def test_cpu_use_of_a_resized_pod_is_judged_by_the_limit_of_most_of_the_time(resized_at, prevailing_cores) -> None:
+    times = range(0, 201, 10)
+    limits = {time: 0.1 if time < resized_at else 2.0 for time in times}
+    resized = series(OPERATOR_SETTING, {"operator_pod": "a", "setting": "cpu_cores"}, limits)
+    signals = observations([*leading(times, 1, pod="a"), *exported("a", times), resized]).signals(Window(0.0, 200.0))
+    assert (signals.process.cpu_limit_cores.value, signals.settings.cpu_limit_cores.value) == (prevailing_cores, 2.0)
+
+
 def test_stated_values_fill_what_the_pod_does_not_show() -> None:
     found = [*leading(range(0, 21, 10), 1, pod="a"), *exported("a", range(0, 21, 10), "own-build", qps=50)]
     settings = observations(found, setup=Setup(version="1.6.1", args=("--burst=30",))).settings(Window(0.0, 20.0))
