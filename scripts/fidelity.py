@@ -394,7 +394,7 @@ def measure_noise(equal_runs: Iterable[Sequence[OperatingPoint]]) -> dict[str, l
     ratios: dict[str, list[float]] = {}
     for points in equal_runs:
         for quantity in QUANTITIES:
-            values = [getattr(point.measured, quantity) or 0.0 for point in points]
+            values = [getattr(point.measured, quantity, None) or 0.0 for point in points]
             for pair in combinations(values, 2):
                 if min(pair) > NOISE_SECONDS.get(quantity, 0.0):
                     ratios.setdefault(quantity, []).append(max(pair) / min(pair) - 1.0)

@@ -164,7 +164,7 @@ def backtest(
 def make_rows(target: OperatingPoint, made: Forecast) -> Iterator[BacktestRow]:
     """Yield a row for each quantity that is both predicted and measured."""
     for estimate in made.estimates:
-        measured = getattr(target.measured, estimate.quantity)
+        measured = getattr(target.measured, estimate.quantity, None)
         if measured is None:
             continue
         yield BacktestRow(

@@ -10,8 +10,7 @@ import msgspec
 
 from advisor.analysis.inputs.loading import LoadedInput, Observation, Progress, Source, ignore_progress, load_source
 from advisor.analysis.options import Options
-from advisor.diagnosis.advice.concurrency import offered_workers
-from advisor.diagnosis.advice.limits import bucket_demand_per_second
+from advisor.diagnosis.advice.capacity import bucket_demand_per_second, offered_workers
 from advisor.diagnosis.advice.plan import Operator, plan_changes, settle_findings
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.present import diagnose_observation
@@ -183,11 +182,12 @@ def make_report(loaded: LoadedInput, options: Options) -> Report:
     measure = None if isinstance(observed, FactsObservation) else observed.measure_delay(options.objective)
     earlier, incidents = _divide_incidents(measure, loaded.info.window)
     cases, tail = _make_cases(observed, loaded.info.window, incidents, options)
-    operator = Operator(loaded.args, loaded.placement, partial(_list_points, loaded, cases), Random)
+    requests = () if isinstance(observed, FactsObservation) else observed.requests
+    operator = Operator(loaded.args, loaded.placement, partial(_list_points, loaded, cases), Random, requests)
     diagnoses, verdict, present = diagnose_observation(
         cases, tail, loaded.reasons, loaded.all_clear, measure=measure, incidents=incidents
     )
-    advice, predictions = plan_changes(diagnoses, verdict, present, operator, options.policy)
+    advice, predictions = plan_changes(diagnoses, verdict, present, operator, options.policy, options.objective)
     present = dataclasses.replace(present, findings=settle_findings(present.findings, advice))
     signals, profile = verdict.case.signals, loaded.observed.choice.profile
     figures, absent = collect_figures(signals, options.policy)

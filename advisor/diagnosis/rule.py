@@ -99,7 +99,7 @@ class Rule:
     keep_workers: str = ""
     """Why concurrency stays; by default the finding's summary."""
     forbids_more_workers: bool = False
-    """Whether concurrency stays even if another finding comes first, unless what is short rises with it."""
+    """Whether more workers do harm while it holds, whatever finding comes first; not where it ``is_latency``."""
     lower_workers: Callable[[Case, float | None, Policy], KnobAdvice] | None = None
     """Returns the advice on concurrency from its current value, where fewer workers may be the fix."""
 

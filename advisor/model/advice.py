@@ -71,6 +71,21 @@ class Prediction(msgspec.Struct, frozen=True, kw_only=True):
     controller: str = ""
 
 
+class DelayForecast(msgspec.Struct, frozen=True, kw_only=True):
+    """The mean operator delay of one load with the present and with the advised settings.
+
+    For a load without requests it is the queue wait of a poll. The interval is as in `Prediction`.
+    """
+
+    now_seconds: float
+    seconds: float
+    low_seconds: float
+    high_seconds: float
+    meets_objective: bool
+    is_simulated: bool
+    headroom: float | None = None  # the estimated factor by which the load can grow until it misses the objective
+
+
 class Contribution(msgspec.Struct, frozen=True, kw_only=True):
     """What one setting adds: the advice's goal with all changes, and with all but this one.
 
@@ -135,7 +150,7 @@ class Advice(msgspec.Struct, frozen=True, kw_only=True):
     risk: Risk | None = None
     is_settled: bool = False  # whether keys wait, but other settings would gain little
     upgrade: Upgrade | None = None  # only where the release lacks the setting that would help; predictions include it
-    # The CPU limit that the new settings need, where the present one is not known. Predictions assume it.
+    # The value of `cpu_cores` where the present limit is not known: a limit that is higher already can stay.
     min_cpu_cores: float | None = None
 
     @property

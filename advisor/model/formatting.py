@@ -162,6 +162,7 @@ def format_setting_change(name: str, before: float | None, after: float | None) 
 
 
 _QUANTITY_TITLES: Final = {
+    "delay_seconds_mean": "mean operator delay",
     "queue_wait_seconds_mean": "mean queue wait",
     "ready_seconds_mean": "mean time until ready",
     "makespan_seconds": "time until all is ready",

@@ -24,6 +24,7 @@ from advisor.simulator.world.api_client import Random
 # factors (docs/validation/fidelity.md). The mean queue wait depends on how many short last reconciles precede the
 # last scrape.
 _RESIDUAL = {
+    "delay_seconds_mean": 1.10,
     "makespan_seconds": 1.02,
     "ready_seconds_mean": 1.02,
     "queue_wait_seconds_mean": 1.10,
@@ -33,7 +34,7 @@ QUANTITIES = tuple(_RESIDUAL)
 # With enough workers, polled objects wait only while they are new, which the simulator models only roughly.
 _POLLED_RESIDUAL = {"queue_wait_seconds_mean": 2.0}
 # Metrics show neither the time of each arrival nor that of each Pod's start (docs/validation/regret.md).
-_REBUILT_RESIDUAL = {"ready_seconds_mean": 1.05, "queue_wait_seconds_mean": 2.5}
+_REBUILT_RESIDUAL = {"delay_seconds_mean": 1.3, "ready_seconds_mean": 1.05, "queue_wait_seconds_mean": 2.5}
 # Their mean queue wait may also be lower by this much, since events that no run has add short reconciles.
 _UNRESOLVED_WAIT_SECONDS = 0.1
 # Bound of the 80 % interval of a standard normal number.
@@ -165,6 +166,7 @@ def forecast(task: ForecastTask, random: RandomSource, cache: RunCache | None = 
 def _quantities(result: RunResult, controller: str) -> list[tuple[str, float]]:
     main = result.controller(controller)
     values = {
+        "delay_seconds_mean": result.delay_seconds_mean,
         "makespan_seconds": result.makespan_seconds,
         "ready_seconds_mean": result.ready_seconds_mean,
         "queue_wait_seconds_mean": None if main is None else main.queue_wait_seconds_mean,

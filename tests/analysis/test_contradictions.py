@@ -7,7 +7,6 @@ from msgspec.structs import replace
 
 from advisor.analysis import Options, load_facts, make_report
 from advisor.analysis.inputs.evidence_loading import load_contents
-from advisor.diagnosis.advice.advise import make_advice
 from advisor.diagnosis.engine import diagnose
 from advisor.diagnosis.present import judge_present
 from advisor.model.advice import Direction
@@ -21,6 +20,7 @@ from advisor.report.report_wording import describe_finding
 from advisor.sources.forms.contents import Contents
 from tests.analysis.contradictions import find_contradictions
 from tests.diagnosis import builders
+from tests.diagnosis.advising import advise
 
 BUSY = (
     "controllers: {c: {max_concurrent_reconciles: 1, active_workers_mean: 1, reconciles_per_second: 1, "
@@ -84,8 +84,7 @@ def test_advice_is_for_the_lasting_bottleneck():
     now = diagnose(builders.case(builders.saturated(), builders.loaded_client()))
     present = judge_present(past, now, now, ())
     assert (past.primary.code, present.findings[0].code) == (FindingCode.API_SERVER_SLOW, FindingCode.WORKERS_SATURATED)
-    advice, basis = make_advice([past, now], past, Policy(), (), present=present)
-    assert (basis, advice.concurrency.direction) == (now, Direction.RAISE)
+    assert advise(past, others=[now], present=present).concurrency.direction is Direction.RAISE
 
 
 def test_impossible_facts_are_noted_beside_other_input():

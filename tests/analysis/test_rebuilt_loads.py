@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 from random import Random
+from statistics import fmean
 
 import pytest
 
@@ -113,16 +114,16 @@ def test_reduced_run_stands_for_the_whole_load(tmp_path, arrivals):
     inputs = (point.workload, settings, load.calibration.world)
     whole, reduced = simulate(*inputs, Random(1)), simulate(*load.reduce(*inputs), Random(1))
     assert reduced.events < whole.events / 2
-    assert load.get_ready_seconds(reduced) == pytest.approx(whole.ready_seconds_mean, rel=0.1)
+    assert fmean(load.list_delay_seconds(reduced)) == pytest.approx(whole.delay_seconds_mean, rel=0.1)
 
 
-def test_unknown_cpu_limit_gets_a_least_value_but_no_patch(tmp_path):
+def test_unknown_cpu_limit_gets_a_least_value_in_the_patch(tmp_path):
     throttled = replace(NEW, cpu_limit_cores=0.1)
     report = analyse(observe(tmp_path, Workload(arrivals=clusters(80, 3)), SPARSE, throttled), Options())
-    assert report.advice.cpu_cores.direction is Direction.KEEP
-    assert report.advice.min_cpu_cores > 0.1
+    assert report.advice.cpu_cores.direction is Direction.RAISE
+    assert report.advice.cpu_cores.value == report.advice.min_cpu_cores > 0.1
     assert "CPU limit" in make_next_step(report).text
-    assert not any("cpu" in patch.text for patch in report.advice.patches)
+    assert "cpu" in report.advice.patches[0].text
 
 
 @pytest.mark.parametrize("count", [25, 15])

@@ -6,7 +6,6 @@ from typing import Final
 import msgspec
 import pytest
 
-from advisor.diagnosis.advice.advise import make_advice
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import diagnose
 from advisor.model.advice import Direction
@@ -15,6 +14,7 @@ from advisor.model.inputs.policy import Policy
 from advisor.model.signal import Window
 from advisor.model.signals import EpisodeKind
 from tests.analysis.contradictions import check_advice, check_findings, check_shares
+from tests.diagnosis.advising import advise
 from tests.diagnosis.builders import (
     NO_CONTROLLERS,
     budget,
@@ -320,8 +320,7 @@ ROWS: Final = (
 def test_each_row_gives_its_finding_and_directions(row: Row) -> None:
     diagnosis = diagnose(row.case)
     assert diagnosis.primary.code is row.primary
-    advice, basis = make_advice([diagnosis], diagnosis, Policy(), ())
-    assert basis is diagnosis
+    advice = advise(diagnosis, Policy(cautious=True))  # the table has the step for one bottleneck
     knobs = (advice.concurrency, advice.qps, advice.burst)
     assert tuple(knob.direction for knob in knobs) == row.directions
     assert all(knob.reason for knob in knobs)

@@ -2,13 +2,12 @@
 
 from typing import Final
 
-from advisor.diagnosis.advice.advise import make_advice
 from advisor.diagnosis.engine import Diagnosis, diagnose
 from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode, Severity
-from advisor.model.inputs.policy import Policy
 from advisor.model.signal import Window
 from advisor.model.signals import ControllerSignals, EpisodeKind
+from tests.diagnosis.advising import advise
 from tests.diagnosis.builders import (
     Given,
     budget,
@@ -93,7 +92,7 @@ def test_large_startup_does_not_raise_concurrency() -> None:
     startup = diagnose(case(start, loaded_client(), kind=EpisodeKind.STARTUP))
     quiet = diagnose(case(kind=EpisodeKind.QUIET))
     assert startup.primary.code is FindingCode.RESYNC_LOAD
-    advice, _ = make_advice([startup, quiet], startup, Policy(), ())
+    advice = advise(startup, others=[quiet])
     assert advice.concurrency.direction is Direction.KEEP
 
 
@@ -101,7 +100,7 @@ def test_limiter_wait_of_idle_operator_is_info() -> None:
     diagnosis = diagnose(case(controller(), client(), budget(client_limiter=0.5)))
     assert codes(diagnosis) == ["healthy", "client-throttled"]
     assert diagnosis.findings[1].severity is Severity.INFO
-    advice, _ = make_advice([diagnosis], diagnosis, Policy(), ())
+    advice = advise(diagnosis)
     assert advice.qps.direction is Direction.KEEP
 
 
@@ -110,5 +109,5 @@ def test_polling_rayjobs_on_classic_queue_are_external_call_slow() -> None:
     requests = classic_client(write_requests_per_second=0.2, post_requests_per_second=0.1)
     diagnosis = diagnose(case(jobs, requests, settings(version="1.6.1", concurrency=2.0), queue="classic"))
     assert diagnosis.primary.code is FindingCode.EXTERNAL_CALL_SLOW
-    advice, _ = make_advice([diagnosis], diagnosis, Policy(), ())
-    assert (advice.concurrency.direction, advice.concurrency.value) == (Direction.RAISE, 7.0)
+    advice = advise(diagnosis)
+    assert (advice.concurrency.direction, advice.concurrency.value) == (Direction.RAISE, 32.0)

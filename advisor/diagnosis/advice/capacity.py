@@ -1,231 +1,369 @@
-"""Settings for every load by the operational laws.
+"""The operational laws, for every load that the simulator cannot reproduce.
 
 Throughput is that of the tightest of three limits: workers / time of a reconcile, QPS / requests to the busiest bucket,
 CPU limit / CPU time. A backlog waits in inverse proportion to the throughput. The API server is a fourth limit, which
-no figure shows until it is reached.
+no figure shows until it is reached. So the far end of each prediction is no gain.
 """
 
-import enum
 import math
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
-from functools import cached_property
+from dataclasses import dataclass
+
+import msgspec
 
 from advisor.diagnosis import causes
-from advisor.diagnosis.advice.concurrency import offered_workers
+from advisor.diagnosis.advice.search import Outcome, Sizing
 from advisor.diagnosis.case import Case
-from advisor.model.advice import Advice
+from advisor.knowledge.profile import Profile
+from advisor.knowledge.profiles import KUBERAY
+from advisor.model.advice import Prediction
 from advisor.model.finding import Severity
+from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
+from advisor.model.signal import Unit
 from advisor.model.signals import ControllerSignals
+from advisor.signals.operator_signals import OperatorSignals
 
-SETTINGS = ("concurrency", "qps", "cpu_cores")
-"""The settings that limit throughput; burst and memory follow from them."""
 _MIN_BINDING_SHARE = 0.5
 """Least share of reconcile time in a limiter that is proven to bind, where no figure gives it."""
 _MAX_LIMITER_SHARE = 0.99
 _MAX_STOPPED_SHARE = 0.75
-_ROUND_NUMBERS = {"concurrency": (2.0, (1.0, 1.5))} | dict.fromkeys(SETTINGS[1:], (10.0, (1.0, 1.5, 2.0, 3.0, 5.0)))
-"""Base and leading digits of advised values. Coarse steps give the same advice for runs that differ by chance."""
+_OVERLOAD_FACTOR = 1.1
+"""Offered load divided by the workers, from which it is not the rounding of rates."""
+_SLOWEST_OF_MEAN = 2.0
+"""The last request of a burst waits twice as long as the mean."""
+_WORKERS_METHOD = "the tightest of concurrency, QPS and CPU, if the API server keeps up; the far end is no gain"
+_LIMITER_METHOD = "closed loop: mean wait = max(0, workers / QPS - time per request); the far end is no gain"
 
 
-class Server(enum.Enum):
-    """A capacity of the API server, by the attribute of the calibrated work of a write that gives it."""
+def offered_workers(controller: ControllerSignals, profile: Profile = KUBERAY) -> float | None:
+    """Return the workers that the load keeps busy without queueing; None if unknown.
 
-    FAST = "low"
-    LIKELY = "value"
-
-
-@dataclass(frozen=True, slots=True)
-class Sizing:
-    """Values of the settings that limit throughput; infinite where there is no limit, or none is known."""
-
-    concurrency: float
-    qps: float
-    cpu_cores: float
-
-    @classmethod
-    def before(cls, advice: Advice) -> "Sizing":
-        """Return the values that an advice starts from."""
-        return cls(*(_as_limit(getattr(advice, name).current) for name in SETTINGS))
-
-    @classmethod
-    def after(cls, advice: Advice) -> "Sizing":
-        """Return the values once an advice is applied."""
-        knobs = (getattr(advice, name) for name in SETTINGS)
-        return cls(*(_as_limit(knob.value if knob.moves else knob.current) for knob in knobs))
-
-    def get(self, name: str) -> float:
-        """Return a value by the name of its setting."""
-        return float(getattr(self, name))
-
-    def with_value(self, name: str, value: float) -> "Sizing":
-        """Return the sizing with another value of one setting."""
-        return replace(self, **{name: value})
-
-    def at_least(self, other: "Sizing") -> "Sizing":
-        """Return the larger value of each setting."""
-        return Sizing(*(max(self.get(name), other.get(name)) for name in SETTINGS))
+    A timer-driven load is a closed loop: each key comes back a fixed time after its reconcile, so a long wait means
+    fewer arrivals. N keys = rate x (timer + wait + work); without the wait they offer N x work / (timer + work).
+    """
+    busy = controller.busy_workers_mean.value
+    if busy is None:
+        return None
+    workers = controller.max_concurrent_reconciles.or_else(busy)
+    offered = max(busy, workers) if controller.backlog_mean.at_least(1.0) else busy
+    offered = max(offered, controller.adds_per_second.or_else(0.0) * controller.work_seconds_mean.or_else(0.0))
+    timer = _get_poll_seconds(controller, profile)
+    rate, work = controller.reconciles_per_second.value, controller.work_seconds_mean.value
+    if timer is None or not rate or not work:
+        return offered
+    keys = rate * (timer + controller.queue_wait_seconds_mean.or_else(0.0) + work)
+    return max(offered, keys * work / (timer + work))
 
 
-def _as_limit(value: float | None) -> float:
-    return value if value is not None and value > 0 else math.inf
+def bucket_demand_per_second(signals: OperatorSignals) -> float | None:
+    """Return the highest request rate of the present workers to one bucket; None if unknown.
+
+    The client has a token bucket for each kind (controller-runtime, pkg/client/client_rest_resources.go), and a worker
+    sends one request after the other.
+    """
+    seconds = signals.client.write_api_seconds_mean.value
+    workers = signals.settings.concurrency.value
+    if not seconds or workers is None:
+        return None
+    return workers / seconds
 
 
-def list_round_values(name: str, low: float, high: float) -> list[float]:
-    """Return the round values of a setting strictly between two bounds, in rising order."""
-    if not 0.0 < low < high < math.inf:
-        return []
-    base, digits = _ROUND_NUMBERS[name]
-    powers = range(math.floor(math.log(low, base)), math.ceil(math.log(high, base)) + 1)
-    values = (round(digit * base**power, 6) for power in powers for digit in digits)
-    return [value for value in values if low < value < high and (name == "cpu_cores" or value.is_integer())]
+class Queue(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """The work of one controller in one episode, as far as the laws need it. None is unknown, or no limit."""
 
-
-def round_up(name: str, value: float) -> float:
-    """Return the smallest round value of a setting that is at least a positive value."""
-    return list_round_values(name, value * (1.0 - 1e-9), max(4.0 * value, 2.0))[0]
-
-
-@dataclass(frozen=True)
-class Load:
-    """The work of one controller in one episode."""
-
-    case: Case
-    controller: ControllerSignals
-    current: Sizing
-
-    @property
-    def workers(self) -> float:
-        """The controller's present workers."""
-        return self.controller.max_concurrent_reconciles.value or self.current.concurrency
-
-    @property
-    def wait_seconds(self) -> float:
-        """The mean wait of keys, or that of a burst if many quick reconciles around it hide it in the mean."""
-        oldest_seconds = self.controller.oldest_wait_seconds_peak.or_else(0.0)
-        return max(self.controller.queue_wait_seconds_mean.or_else(0.0), oldest_seconds / 2.0)
-
-    @property
-    def is_overloaded(self) -> bool:
-        """Whether stated figures, which are of a steady state, have a backlog that grows: it is no burst."""
-        controller = self.controller
-        excess = controller.adds_per_second.or_else(0.0) - controller.reconciles_per_second.or_else(math.inf)
-        return self.case.scrapes is None and max(excess, controller.depth_trend_per_second.or_else(0.0)) > 0.0
-
-    @cached_property
-    def keys(self) -> float:
-        """The most workers that can be busy: two never have the same key."""
-        objects = self.case.signals.demand.objects.get(self.controller.controller)
-        return max(self.workers, objects.value) if objects is not None and objects.value else math.inf
-
-    @cached_property
-    def stretch(self) -> float:
-        """The factor by which the client limiter and the CPU quota lengthen a reconcile."""
-        case, process = self.case, self.case.signals.process
-        stopped = causes.cpu_share(case) * process.cpu_throttled_ratio.or_else(0.5) if causes.cpu_bound(case) else 0.0
-        budget = case.signals.budget
-        # The estimate of the share leaves room for CPU time where that is unknown.
-        limited = budget.client_limiter.value if budget.cpu.known else budget.client_limiter.high
-        if limited is None and causes.limiter_bound(case):
-            # Each of the workers that share a full bucket sends QPS / workers requests a second.
-            write_seconds = case.signals.client.write_api_seconds_mean.or_else(case.thresholds.usual_write_seconds)
-            limited = max(_MIN_BINDING_SHARE, 1.0 - write_seconds * self.current.qps / self.workers)
-        free_share = 1.0 - min(_MAX_LIMITER_SHARE, limited or 0.0)
-        return 1.0 / free_share / (1.0 - min(_MAX_STOPPED_SHARE, stopped))
-
-    @cached_property
-    def usage(self) -> dict[str, float]:
-        """What the present throughput uses of each setting; 0 if unknown."""
-        case, client = self.case, self.case.signals.client
-        posts = client.post_requests_per_second.value
-        if posts is None:
-            requests = client.requests_per_second.or_else(0.0)
-        else:
-            pods = case.signals.demand.sustained_pods_per_second.value
-            requests = max(pods or posts, client.write_requests_per_second.or_else(0.0) - posts)
-        if causes.limiter_bound(case):
-            requests = self.current.qps
-        cores = case.signals.process.cpu_cores.or_else(self.current.cpu_cores if causes.cpu_bound(case) else 0.0)
-        return {
-            "concurrency": self.workers / self.stretch,
-            "qps": min(requests, self.current.qps),
-            "cpu_cores": min(cores, self.current.cpu_cores),
-        }
-
-    @cached_property
-    def max_rate_factor(self) -> float:
-        """The factor by which reconciles can get more frequent: a polled key returns only when its timer ends."""
-        program = self.case.signals.profile.program(self.controller.controller)
-        if program is None or program.requeue_seconds is None or not program.makes_external_calls:
-            return math.inf
-        work_seconds = self.controller.work_seconds_mean.or_else(0.0)
-        cycle_seconds = program.requeue_seconds + work_seconds + self.controller.queue_wait_seconds_mean.or_else(0.0)
-        return cycle_seconds / (program.requeue_seconds + work_seconds / self.stretch)
-
-    @cached_property
-    def max_server_speedup(self) -> float:
-        """The factor by which the API server can do more: its utilisation is the queue's share of a write."""
-        case = self.case
-        queueing_seconds = case.queueing_seconds.or_else(0.0)
-        if causes.is_congested(case) is None or queueing_seconds < case.thresholds.usual_write_seconds:
-            return math.inf
-        return (causes.write_seconds(case) or math.inf) / queueing_seconds
-
-    def get_steady_speedup(self, policy: Policy) -> float:
-        """Return the factor in throughput without which the backlog of a steady load never ends."""
-        offered = offered_workers(self.controller, self.case.signals.profile) or 0.0
-        return offered / policy.target_utilisation / self.workers
+    controller: str
+    workers: float
+    is_short: bool = False  # whether its keys waited noticeably for a worker
+    wait_seconds: float = 0.0  # the mean, or that of a burst if many quick reconciles around it hide it in the mean
+    wait_seconds_mean: float | None = None
+    oldest_wait_seconds: float | None = None
+    work_seconds: float = 0.0  # of a reconcile, without the waits for the client limiter and the CPU quota
+    utilisation: float | None = None
+    keys: float | None = None  # the most workers that can be busy: two never have the same key
+    # What the measured throughput used of each setting; None if a limit of unknown size binds.
+    usage: dict[str, float | None] = {}
+    steady_speedup: float = 0.0  # the factor in throughput without which the backlog of a steady load never ends
+    is_overloaded: bool = False  # whether the wait ends at that factor, instead of shrinking in proportion
+    max_rate_factor: float | None = None  # a polled key returns only when its timer ends
+    max_server_speedup: float | None = None
+    waits_for_calls: bool = False  # whether calls to other services take its time
 
     def list_speedups(self, sizing: Sizing) -> dict[str, float]:
         """Return the factor by which each setting would let waits shrink, if nothing else limited it."""
         speedups = {}
         for name, used in self.usage.items():
-            value = min(sizing.concurrency, self.keys) if name == "concurrency" else sizing.get(name)
+            value = min(sizing.concurrency, self.keys or math.inf) if name == "concurrency" else sizing.get(name)
             # With a limit that binds but has no known size, nothing gets quicker.
-            factor = 1.0 if used == math.inf else value / used if used else math.inf
-            speedups[name] = math.inf if name != "concurrency" and factor >= self.max_rate_factor else factor
+            factor = 1.0 if used is None else value / used if used else math.inf
+            is_ample = name != "concurrency" and factor >= (self.max_rate_factor or math.inf)
+            speedups[name] = math.inf if is_ample else factor
         return speedups
 
-    def get_speedup(self, sizing: Sizing) -> float:
+    @property
+    def steady_workers(self) -> float:
+        """The workers that a steady load needs once nothing else holds them up."""
+        return self.steady_speedup * (self.usage["concurrency"] or 0.0)
+
+
+class Rates(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """Figures of the whole operator in one episode, which predictions start from; None if unknown."""
+
+    ready_seconds_mean: float | None = None
+    queued_share: float = 0.0  # of that time, in the queue of RayClusters
+    requests_per_second: float | None = None
+    cpu_cores: float | None = None
+    limiter_wait_seconds_mean: float | None = None
+    write_seconds_mean: float | None = None
+
+
+def measure_rates(case: Case) -> Rates:
+    """Return the figures of an episode that predictions start from."""
+    signals = case.signals
+    ready_seconds, created = signals.demand.ready_seconds_mean.value, signals.demand.clusters_created.value
+    clusters, queued_share = signals.controller("raycluster"), 0.0
+    if ready_seconds and created and clusters is not None:
+        queued_share = min(1.0, clusters.waiting_key_seconds.or_else(0.0) / created / ready_seconds)
+    return Rates(
+        ready_seconds_mean=ready_seconds,
+        queued_share=queued_share,
+        requests_per_second=signals.client.requests_per_second.value,
+        cpu_cores=signals.process.cpu_cores.value,
+        limiter_wait_seconds_mean=signals.client.limiter_wait_seconds_mean.value,
+        write_seconds_mean=signals.client.write_api_seconds_mean.value,
+    )
+
+
+def measure_queues(case: Case, policy: Policy, *, lacks_capacity: bool) -> tuple[Queue, ...]:
+    """Return the queues of the controllers that had work, the one whose keys waited longest in all first.
+
+    Only where the operator ``lacks_capacity`` do higher settings shorten their waits.
+    """
+
+    def is_short(controller: ControllerSignals) -> bool:
+        return lacks_capacity and case.has_backlog(controller) and case.harm_of(controller) is not Severity.INFO
+
+    # Where no wait shows the shortage, workers that are nearly always busy do.
+    is_hidden = lacks_capacity and not any(map(is_short, case.served))
+    queues = []
+    for controller in sorted(case.served, key=lambda controller: -controller.waiting_key_seconds.or_else(0.0)):
+        workers = controller.max_concurrent_reconciles.value or case.signals.settings.concurrency.value
+        offered = offered_workers(controller, case.signals.profile) or 0.0
+        if not workers or not (offered or is_short(controller)):
+            continue
+        queue = _measure_queue(case, controller, workers, policy)
+        steady_speedup = offered / policy.target_utilisation / workers
+        if is_short(controller):
+            queue = _add_shortage(queue, case, controller, steady_speedup, policy)
+        elif is_hidden and steady_speedup > 1.0:
+            queue = msgspec.structs.replace(queue, steady_speedup=steady_speedup)
+        queues.append(queue)
+    return tuple(sorted(queues, key=lambda queue: not (queue.is_short or queue.steady_speedup)))
+
+
+def _measure_queue(case: Case, controller: ControllerSignals, workers: float, policy: Policy) -> Queue:
+    stretch = _estimate_stretch(case, workers)
+    work_seconds = controller.work_seconds_mean.or_else(0.0)
+    max_rate_factor = None
+    if (timer := _get_poll_seconds(controller, case.signals.profile)) is not None:
+        cycle_seconds = timer + work_seconds + controller.queue_wait_seconds_mean.or_else(0.0)
+        max_rate_factor = cycle_seconds / (timer + work_seconds / stretch)
+    objects = case.signals.demand.objects.get(controller.controller)
+    return Queue(
+        controller=controller.controller,
+        workers=workers,
+        wait_seconds_mean=controller.queue_wait_seconds_mean.value,
+        oldest_wait_seconds=controller.oldest_wait_seconds_peak.value,
+        work_seconds=work_seconds / stretch,
+        utilisation=controller.utilisation.value,
+        keys=max(workers, objects.value) if objects is not None and objects.value else None,
+        usage={"concurrency": workers / stretch, "qps": _measure_qps(case, policy), "cpu_cores": _measure_cores(case)},
+        max_rate_factor=max_rate_factor,
+        max_server_speedup=_estimate_server_speedup(case),
+        waits_for_calls=controller in case.external_controllers and bool(causes.external_bound(case)),
+    )
+
+
+def _add_shortage(queue: Queue, case: Case, controller: ControllerSignals, steady: float, policy: Policy) -> Queue:
+    """Return the queue with the wait of its keys, and with the throughput that a steady load needs."""
+    wait_seconds = max(queue.wait_seconds_mean or 0.0, (queue.oldest_wait_seconds or 0.0) / _SLOWEST_OF_MEAN)
+    # Stated figures are of a steady state, so a backlog that grows in them is no burst.
+    excess = controller.adds_per_second.or_else(0.0) - controller.reconciles_per_second.or_else(math.inf)
+    is_overloaded = case.scrapes is None and max(excess, controller.depth_trend_per_second.or_else(0.0)) > 0.0
+    if not is_overloaded and steady * policy.target_utilisation < _OVERLOAD_FACTOR:
+        steady = 0.0
+    if not wait_seconds and not (is_overloaded and steady):
+        steady = max(steady, policy.largest_step)  # nothing shows how much is missing
+    return msgspec.structs.replace(
+        queue,
+        is_short=True,
+        wait_seconds=wait_seconds,
+        steady_speedup=steady,
+        is_overloaded=is_overloaded and bool(steady),
+    )
+
+
+def _get_poll_seconds(controller: ControllerSignals, profile: Profile) -> float | None:
+    """Return the timer after which a controller polls an object again; None if it polls nothing."""
+    program = profile.program(controller.controller)
+    return program.requeue_seconds if program is not None and program.makes_external_calls else None
+
+
+def _estimate_stretch(case: Case, workers: float) -> float:
+    """Return the factor by which the client limiter and the CPU quota lengthen a reconcile."""
+    signals = case.signals
+    stopped = 0.0
+    if causes.cpu_bound(case):
+        stopped = causes.cpu_share(case) * signals.process.cpu_throttled_ratio.or_else(0.5)
+    # The estimate of the share leaves room for CPU time where that is unknown.
+    limited = signals.budget.client_limiter.value if signals.budget.cpu.known else signals.budget.client_limiter.high
+    if limited is None and causes.limiter_bound(case):
+        # Each of the workers that share a full bucket sends QPS / workers requests a second.
+        write_seconds = signals.client.write_api_seconds_mean.or_else(case.thresholds.usual_write_seconds)
+        limited = max(_MIN_BINDING_SHARE, 1.0 - write_seconds * Sizing.from_settings(signals.settings).qps / workers)
+    free_share = 1.0 - min(_MAX_LIMITER_SHARE, limited or 0.0)
+    return 1.0 / free_share / (1.0 - min(_MAX_STOPPED_SHARE, stopped))
+
+
+def _measure_qps(case: Case, policy: Policy) -> float | None:
+    """Return the QPS that the requests to the busiest bucket used."""
+    signals, client = case.signals, case.signals.client
+    qps = Sizing.from_settings(signals.settings).qps
+    pods = signals.demand.sustained_pods_per_second.or_else(0.0)
+    if causes.limiter_bound(case) or pods >= policy.bucket_full_ratio * qps:
+        return None if qps == math.inf else qps
+    if (posts := client.post_requests_per_second.value) is None:
+        requests = client.requests_per_second.or_else(0.0)
+    else:
+        requests = max(pods or posts, client.write_requests_per_second.or_else(0.0) - posts)
+    if case.scrapes is not None:
+        # A full bucket lets the first requests of an episode pass, however quickly they come.
+        requests -= (signals.settings.burst.value or 0.0) / signals.window.seconds
+    return min(qps, max(0.0, requests))
+
+
+def _measure_cores(case: Case) -> float | None:
+    process = case.signals.process
+    limit = process.cpu_limit_cores.value or None
+    if process.cpu_cores.value is None:
+        return limit if causes.cpu_bound(case) else 0.0
+    return min(process.cpu_cores.value, limit or math.inf)
+
+
+def _estimate_server_speedup(case: Case) -> float | None:
+    """Return the factor by which the API server can do more: its utilisation is the queue's share of a write."""
+    queueing_seconds, write_seconds = case.queueing_seconds.or_else(0.0), causes.write_seconds(case)
+    # The requests of a single worker do not queue behind each other.
+    if causes.is_congested(case) is None or causes.one_at_a_time(case) or not write_seconds:
+        return None
+    return (
+        max(1.0, write_seconds / queueing_seconds) if queueing_seconds >= case.thresholds.usual_write_seconds else None
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class CalculatedLoad:
+    """A load by the laws; ``measured`` are its settings, and ``delay_seconds`` its mean operator delay if known."""
+
+    queues: Sequence[Queue]
+    measured: Sizing
+    delay_seconds: float | None
+    objective: Objective
+    policy: Policy
+
+    def get_speedup(self, queue: Queue, sizing: Sizing) -> float:
         """Return the factor by which waits shrink with other settings, unless an unseen limit is reached."""
-        return max(1.0, min(self.max_server_speedup, *self.list_speedups(sizing).values()))
+        measured = self.measured.with_value("concurrency", queue.workers)
+        # A controller with more workers than the setting has a flag of its own.
+        if sizing.concurrency >= self.measured.concurrency:
+            sizing = sizing.with_value("concurrency", max(sizing.concurrency, queue.workers))
+        for name, share in (("qps", 1.0 / self.policy.qps_headroom), ("cpu_cores", self.policy.cpu_headroom)):
+            if sizing.get(name) > measured.get(name):
+                sizing = sizing.with_value(name, max(measured.get(name), share * sizing.get(name)))
+        if sizing == measured or sizing.concurrency == math.inf:
+            return 1.0
+        before, after = (min(queue.list_speedups(values).values()) for values in (measured, sizing))
+        return min(after / before, queue.max_server_speedup or math.inf)
+
+    def get_delay_seconds(self, sizing: Sizing) -> float:
+        """Return the mean operator delay: a request's own reconcile, and its waits in the queues."""
+        own_seconds = max((queue.work_seconds for queue in self.queues if queue.is_short), default=0.0)
+        waited_seconds, wait_seconds = (self._get_wait_seconds(values) for values in (self.measured, sizing))
+        if self.delay_seconds is None or (waited_seconds and self.delay_seconds < own_seconds + waited_seconds):
+            return own_seconds + wait_seconds
+        if not waited_seconds:
+            return self.delay_seconds
+        # A request passes the queues several times, which only its measured delay shows.
+        return own_seconds + (self.delay_seconds - own_seconds) * wait_seconds / waited_seconds
+
+    def get_outcome(self, sizing: Sizing) -> Outcome:
+        """Return how the load goes with other settings."""
+        seconds = self.get_delay_seconds(sizing)
+        own_seconds = max((queue.work_seconds for queue in self.queues if queue.is_short), default=0.0)
+        strains = [_SLOWEST_OF_MEAN * (seconds - own_seconds) / self.objective.delay_seconds]
+        strains += [queue.steady_speedup / self.get_speedup(queue, sizing) for queue in self.queues]
+        return Outcome(seconds, max(strains))
+
+    def estimate_headroom(self, sizing: Sizing) -> float | None:
+        """Return the factor by which the load can grow until it misses the objective; None if nothing shows it."""
+        strains = [self.get_outcome(sizing).strain]
+        strains += [(queue.utilisation or 0.0) / self.get_speedup(queue, sizing) for queue in self.queues]
+        return 1.0 / max(strains) if max(strains) else None
+
+    def list_predictions(self, sizing: Sizing, rates: Rates) -> Iterator[Prediction]:
+        """Yield what other settings do to the waits of the first queue, and to the rates."""
+        if self.queues and (speedup := self.get_speedup(queue := self.queues[0], sizing)) > 1.0:
+            name, rate_factor = queue.controller, min(speedup, queue.max_rate_factor or math.inf)
+            yield from _scale("queue_wait_seconds_mean", Unit.SECONDS, queue.wait_seconds_mean, 1.0 / speedup, name)
+            yield from _scale("oldest_wait_seconds", Unit.SECONDS, queue.oldest_wait_seconds, 1.0 / speedup, name)
+            if name == "raycluster" and rates.queued_share:
+                factor = 1.0 - rates.queued_share * (1.0 - 1.0 / speedup)
+                yield from _scale("ready_seconds_mean", Unit.SECONDS, rates.ready_seconds_mean, factor)
+            yield from _scale("api_requests_per_second", Unit.PER_SECOND, rates.requests_per_second, rate_factor)
+            yield from _scale("cpu_cores", Unit.CORES, rates.cpu_cores, rate_factor)
+            if self.delay_seconds:
+                factor = self.get_delay_seconds(sizing) / self.get_delay_seconds(self.measured)
+                yield from _scale("delay_seconds_mean", Unit.SECONDS, self.delay_seconds, factor)
+        yield from self._predict_limiter_wait(sizing, rates)
+
+    def _get_wait_seconds(self, sizing: Sizing) -> float:
+        """Return the wait in the queue of RayClusters, plus that in the slowest other one: a request passes both."""
+        waits = {}
+        for queue in self.queues:
+            speedup = self.get_speedup(queue, sizing)
+            has_caught_up = queue.is_overloaded and speedup >= queue.steady_speedup
+            least_seconds = min(queue.wait_seconds, self.policy.good_wait_seconds)
+            waits[queue.controller] = (
+                least_seconds if has_caught_up else max(least_seconds, queue.wait_seconds / speedup)
+            )
+        return waits.pop("raycluster", 0.0) + max(waits.values(), default=0.0)
+
+    def _predict_limiter_wait(self, sizing: Sizing, rates: Rates) -> Iterator[Prediction]:
+        """Yield the limiter wait at a higher QPS: workers that share one full bucket together send QPS requests."""
+        now, write_seconds = rates.limiter_wait_seconds_mean, rates.write_seconds_mean
+        if sizing.qps <= self.measured.qps or sizing.concurrency == math.inf or not now or write_seconds is None:
+            return
+        yield Prediction(
+            quantity="limiter_wait_seconds_mean",
+            unit=Unit.SECONDS.value,
+            now=now,
+            then=min(now, max(0.0, sizing.concurrency / sizing.qps - write_seconds)),
+            low=0.0,
+            high=now,
+            method=_LIMITER_METHOD,
+        )
 
 
-def list_loads(cases: Sequence[Case], current: Sizing) -> Iterator[Load]:
-    """Yield a load for each controller whose keys wait noticeably, and whose workers the flag sets."""
-    for case in cases:
-        for controller in case.signals.controllers:
-            waits = case.has_backlog(controller) and case.harm_of(controller) is not Severity.INFO
-            load = Load(case, controller, current)
-            if waits and load.workers < math.inf and causes.flag_reaches(case.signals, controller.controller):
-                yield load
-
-
-def size_for(load: Load, highest: Sizing, policy: Policy) -> Sizing:
-    """Return the smallest round settings, up to the highest, with which keys hardly wait."""
-    free_seconds = load.controller.work_seconds_mean.or_else(0.0) / load.stretch
-    # A wait that is shorter than the key's own reconcile is close to the best.
-    wanted = load.wait_seconds / max(policy.good_wait_seconds, free_seconds)
-    steady = load.get_steady_speedup(policy)
-    if not load.wait_seconds:
-        wanted = policy.largest_step
-    if load.is_overloaded and steady:
-        wanted = steady  # the wait ends once the workers keep up
-    headroom = {"concurrency": 1.0, "qps": policy.qps_headroom, "cpu_cores": 1.0 / policy.cpu_headroom}
-    usable = Sizing(*(highest.get(name) / headroom[name] for name in SETTINGS))
-    speedup = min(max(wanted, steady), load.get_speedup(usable))
-    sizing = load.current
-    for name, used in load.usage.items():
-        is_workers = name == "concurrency"
-        needed = used * (speedup if is_workers else min(speedup, load.max_rate_factor)) * headroom[name]
-        if needed > sizing.get(name) * (1.0 + 1e-9):
-            limit = min(highest.concurrency, load.keys) if is_workers else highest.get(name)
-            sizing = sizing.with_value(name, float(min(round_up(name, needed), limit)))
-    return sizing.at_least(load.current)
-
-
-def is_small_gain(before_seconds: float, after_seconds: float, policy: Policy) -> bool:
-    """Whether a shorter wait is not worth a restart of the operator."""
-    noticed_seconds = min(policy.noticed_gain_ratio * before_seconds, policy.wait_target_seconds)
-    return before_seconds - after_seconds < max(policy.noticed_gain_seconds, noticed_seconds)
+def _scale(quantity: str, unit: Unit, now: float | None, factor: float, controller: str = "") -> Iterator[Prediction]:
+    if now:
+        low, high = sorted((now, now * factor))
+        yield Prediction(
+            quantity=quantity,
+            unit=unit.value,
+            now=now,
+            then=now * factor,
+            low=low,
+            high=high,
+            method=_WORKERS_METHOD,
+            controller=controller,
+        )

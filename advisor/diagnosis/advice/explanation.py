@@ -1,27 +1,111 @@
-"""What a change of settings means: the part of each setting, the next limit, and the risk."""
+"""What a change of settings means: the reason and the part of each setting, the next limit, and the risk."""
 
+import math
 from collections.abc import Callable, Sequence
 
 from advisor.diagnosis import causes
-from advisor.diagnosis.advice.capacity import SETTINGS, Load, Sizing
-from advisor.diagnosis.case import Case
-from advisor.knowledge.versions import find_qps_upgrade
-from advisor.model.advice import Advice, Contribution, Direction, Prediction, Risk
-from advisor.model.formatting import describe_quantity, format_value
+from advisor.diagnosis.advice.capacity import Queue
+from advisor.diagnosis.advice.load import Load
+from advisor.diagnosis.advice.patches import Target
+from advisor.diagnosis.advice.rulings import Effect, Ruling
+from advisor.diagnosis.advice.search import SETTINGS, Sizing
+from advisor.diagnosis.advice.upgrade import find_qps_release
+from advisor.model.advice import (
+    Advice,
+    Contribution,
+    Direction,
+    KnobAdvice,
+    Prediction,
+    Risk,
+    keep_setting,
+    raise_setting,
+)
+from advisor.model.formatting import describe_quantity, format_kind, format_value
 
 API_SERVER_IS_LIMIT = "The API server is the limit: requests take longer the more of them are in flight."
 _NEARLY_REACHED = 1.5
 _MIN_LOSS_FACTOR = 1.05
+_ATTRIBUTES = {"cpu_cores": "cpu_limit_cores", "memory_bytes": "memory_limit_bytes"}
+"""The names in `Settings` that differ from those in `Advice`."""
 
 
-def list_contributions(current: Sizing, chosen: Sizing, get_seconds: Callable[[Sizing], float]) -> list[Contribution]:
+def make_knob(name: str, ruling: Ruling, load: Load, chosen: Sizing, target: Target, *, is_sized: bool) -> KnobAdvice:
+    """Return the advice on one setting with its reason; ``is_sized``: the values were chosen for this load."""
+    current: float | None = getattr(target.settings, _ATTRIBUTES.get(name, name)).value
+    if name in SETTINGS and chosen.get(name) != Sizing.from_settings(target.settings).get(name):
+        return raise_setting(current, chosen.get(name), _explain_increase(name, ruling, load, chosen, current))
+    if ruling.effect is Effect.UNKNOWN:
+        return KnobAdvice(direction=Direction.NO_NUMBER, current=current, value=None, reason=ruling.reason)
+    if name == "concurrency" and ruling.may_help and load.can_size:
+        if (advice := _explain_unsized_workers(ruling, load, target)) is not None:
+            return advice
+    elif ruling.effect is not Effect.NEEDED:
+        return keep_setting(current, ruling.reason)
+    elif current is None:
+        step = "add the operator's arguments (--args)" if target.profile.qps.flag else "state it as a fact"
+        return raise_setting(None, None, f"{ruling.reason}, but QPS is in no metric; {step}")
+    if not is_sized and ruling.effect is Effect.NEEDED:
+        return raise_setting(current, None, "the burst has just begun; its size will show by how much")
+    if name == "concurrency":
+        return keep_setting(current, "more reconcile workers would hardly shorten the wait")
+    return keep_setting(current, f"a higher value would gain little with {_count_workers(chosen)}")
+
+
+def _explain_increase(name: str, ruling: Ruling, load: Load, chosen: Sizing, current: float | None) -> str:
+    workers, is_short = _count_workers(chosen), ruling.effect is Effect.NEEDED
+    if name == "concurrency":
+        main = next((queue for queue in load.queues if queue.is_short), None)
+        if main is None or main.wait_seconds_mean is None:
+            return "the load keeps the reconcile workers nearly always busy"
+        return f"{format_kind(main.controller)}s wait {format_value(main.wait_seconds_mean, 'seconds')} on average"
+    if name == "qps":
+        at_present = "" if current is None else f" at {current:g}"
+        return f"{'requests' if is_short else f'{workers} would'} wait in the client limiter{at_present}"
+    if is_short:
+        return f"{ruling.reason}; sized for {workers}"
+    need = f"{workers} need{'s' if chosen.concurrency == 1 else ''}"
+    if current is None:
+        return f"{need} this much; the present limit is not known, so leave it if it is higher"
+    return f"{need} more CPU than the limit allows"
+
+
+def _explain_unsized_workers(ruling: Ruling, load: Load, target: Target) -> KnobAdvice | None:
+    """Return the advice on workers for which the search had nothing to go by; None if it had."""
+    current = target.settings.concurrency.value
+    is_behind_unknown_limit = load.rulings.qps.effect is Effect.NEEDED and not target.settings.qps.known
+    if ruling.effect is not Effect.NEEDED:
+        is_sized = any(queue.is_short for queue in load.queues) and not is_behind_unknown_limit
+        return None if is_sized else keep_setting(current, ruling.reason)
+    if current is None:
+        return raise_setting(None, None, f"{ruling.reason}, but their number is not known")
+    if not load.queues:
+        reason = "objects wait, but the busy time of the reconcile workers is not known"
+        return KnobAdvice(direction=Direction.NO_NUMBER, current=current, value=None, reason=reason)
+    if not causes.flag_reaches(target, controller := load.queues[0].controller):
+        return keep_setting(current, f"the flag does not reach {controller} in this release")
+    if is_behind_unknown_limit:
+        return keep_setting(current, "more reconcile workers would wait in the client limiter as well")
+    if not (load.queues[0].is_short or load.queues[0].steady_speedup):
+        return keep_setting(current, f"{controller} has enough reconcile workers for its load")
+    return None
+
+
+def _count_workers(sizing: Sizing) -> str:
+    if sizing.concurrency == math.inf:
+        return "the present reconcile workers"
+    return f"{sizing.concurrency:g} reconcile worker{'' if sizing.concurrency == 1 else 's'}"
+
+
+def list_contributions(
+    current: Sizing, chosen: Sizing, get_seconds: Callable[[Sizing], float]
+) -> tuple[Contribution, ...]:
     """Return the outcome without each changed setting, the largest loss first; empty for a single change.
 
-    A setting that was raised for another figure than the goal is left out.
+    A setting that was raised for another figure than the goal is left out, and so is one of unknown present value.
     """
-    changed = [name for name in SETTINGS if chosen.get(name) != current.get(name)]
+    changed = [name for name in SETTINGS if chosen.get(name) != current.get(name) != math.inf]
     if len(changed) <= 1:
-        return []
+        return ()
     with_seconds = get_seconds(chosen)
     contributions = (
         Contribution(
@@ -32,37 +116,40 @@ def list_contributions(current: Sizing, chosen: Sizing, get_seconds: Callable[[S
         for name in changed
     )
     felt = (part for part in contributions if part.without_seconds > _MIN_LOSS_FACTOR * part.with_seconds)
-    return sorted(felt, key=lambda contribution: -contribution.without_seconds)
+    return tuple(sorted(felt, key=lambda contribution: -contribution.without_seconds))
 
 
-def describe_next_limit(load: Load, chosen: Sizing, highest: Sizing, server_writes_per_second: float | None) -> str:
+def describe_next_limit(
+    queue: Queue, load: Load, chosen: Sizing, target: Target, server_writes_per_second: float | None
+) -> str:
     """Say what limits a load with the chosen settings; the writes are given if the API server is then fully used."""
     if server_writes_per_second is not None:
         writes = float(f"{server_writes_per_second:.2g}")
         return f"The API server limits next, if it handles about {writes:,.0f} writes a second of all clients."
-    speedups = load.list_speedups(chosen)
-    if speedups["qps"] < _NEARLY_REACHED * speedups["concurrency"] and highest.qps == load.current.qps:
-        settings = load.case.signals.settings
-        target = find_qps_upgrade(settings.version) if settings.is_kuberay else None
-        until = "" if target is None else f" until you upgrade to KubeRay {target.series} or later"
+    speedups, release = queue.list_speedups(chosen), find_qps_release(target.settings)
+    is_fixed = chosen.qps == target.settings.qps.value and (release is not None or not load.rulings.qps.may_help)
+    if is_fixed and speedups["qps"] < _NEARLY_REACHED * speedups["concurrency"]:
+        until = "" if release is None else f" until you upgrade to KubeRay {release.series} or later"
         return f"QPS limits next: it stays at {chosen.qps:g}{until}."
-    if load.controller in load.case.external_controllers and causes.external_bound(load.case):
+    if queue.waits_for_calls:
         return "The time of calls to other services limits next: each one occupies a reconcile worker."
-    if chosen.concurrency >= load.keys:
+    if chosen.concurrency >= (queue.keys or math.inf):
         return "The time of one reconcile limits next: all objects are reconciled at the same time."
     return "The API server or the number of reconcile workers limits next; only a measurement can show which."
 
 
-def describe_risk(advice: Advice, case: Case, predictions: Sequence[Prediction]) -> Risk | None:
+def describe_risk(advice: Advice, load: Load, predictions: Sequence[Prediction]) -> Risk | None:
     """Return the risk of raised settings; None if none is raised."""
     raised = {name for name, knob in advice.knobs() if knob.moves and knob.direction is Direction.RAISE}
     if raised.isdisjoint(SETTINGS):
         return None
     dangers = ["the API server is close to its capacity"]
-    if "concurrency" in raised and causes.external_bound(case):
+    if "concurrency" in raised and any(queue.waits_for_calls for queue in load.queues):
         dangers.append("the services that reconciles call cannot answer several calls at the same time")
     summary = f"It may get worse if {', or if '.join(dangers)}."
-    if "cpu_cores" in raised:
+    if "cpu_cores" in raised and advice.cpu_cores.current is None:
+        summary += " The present CPU limit is not known: leave it if it is higher."
+    elif "cpu_cores" in raised:
         summary += " The Pod may need more free CPU on its node."
     goal = next((prediction for prediction in predictions if prediction.quantity == advice.goal), None)
     figure = describe_quantity(advice.goal or "queue_wait_seconds_mean")

@@ -26,6 +26,7 @@ from advisor.knowledge.profile import Profile
 from advisor.knowledge.versions import VERSIONS, KubeRayVersion, latest, lookup_or_oldest
 from advisor.model.advice import Advice, Patch
 from advisor.model.inputs.placement import UNKNOWN_PLACEMENT, Installer, Placement
+from advisor.model.inputs.settings import Settings
 
 _MEBIBYTE = 1024.0**2
 _WORDS = {"concurrency": "reconcile workers", "qps": "QPS", "burst": "Burst"}
@@ -35,6 +36,16 @@ _KEEP_SIDECAR = (
     "# --post-renderer kuberay-advisor-inject --post-renderer-args=--image=IMAGE (docs/install.md#inject-the-sidecar)\n"
 )
 """Helm stores a release's values, but not its post-renderer. As a comment, this stays with the values in every form."""
+
+
+@dataclass(frozen=True, slots=True)
+class Target:
+    """The operator that advice is for, as it runs now; ``args`` is its command line, empty if unknown."""
+
+    settings: Settings
+    profile: Profile
+    args: tuple[str, ...] = ()
+    placement: Placement = UNKNOWN_PLACEMENT
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,6 +66,13 @@ class _Deployment:
         if is_started_indirectly(self.command_line):
             return all(flag in self.places for flag, _ in flags)
         return bool(without_program(self.command_line) or self.placement.command_length)
+
+
+def add_patches(advice: Advice, target: Target, subject: str = "") -> Advice:
+    """Return the advice with the patches that apply it; ``subject`` is as in `profile_patches`."""
+    if target.profile.is_kuberay:
+        return replace(advice, patches=render_patches(advice, target.settings.version, target.args, target.placement))
+    return replace(advice, patches=profile_patches(advice, target.profile, target.args, subject, target.placement))
 
 
 def render_patches(

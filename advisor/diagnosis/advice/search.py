@@ -1,75 +1,165 @@
-"""Search for the smallest settings with which a simulated load goes about as well as with the highest.
+"""The search for settings, which `analyze`, the service, `whatif` and `size` share.
 
-An observation seldom shows what the API server can handle. So a smaller value must lose little with the likely server,
-and not much with a fast one, which makes the highest demands on the operator.
+The costs decide its order. QPS takes protection from the API server, so it is the first to come down from the highest
+settings. CPU costs money, so it is next. Idle workers cost almost nothing: they make up for the other two as far as
+they can, and end one step above what suffices.
 """
 
-from typing import TYPE_CHECKING, Final
+import math
+from bisect import bisect_left
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Final, NamedTuple, TypeAlias
 
-from advisor.diagnosis.advice.capacity import SETTINGS, Server, Sizing, is_small_gain, list_round_values
+from advisor.model.advice import Advice
 from advisor.model.inputs.policy import Policy
+from advisor.model.inputs.settings import Settings
 
-if TYPE_CHECKING:
-    from advisor.diagnosis.advice.simulated_predictions import SimulatedLoad
-
-
-_SERVER_FACTORS: Final = {Server.LIKELY: 1.0, Server.FAST: 1.5}
-"""The loss that is allowed with each server, as a multiple of the policy's."""
-_SETTING_FACTORS: Final = {"concurrency": 1.0, "qps": 1.5, "cpu_cores": 1.5}
-"""The same for all settings up to each. Idle workers are free; QPS protects the API server, and CPU is paid for."""
-
-
-def search_settings(load: "SimulatedLoad", lowest: Sizing, highest: Sizing, policy: Policy) -> Sizing:
-    """Return the smallest settings within bounds; one is above its lowest value only if that would cost something."""
-    chosen, accepted = highest, [highest]
-
-    for name in SETTINGS:
-        low, high = lowest.get(name), highest.get(name)
-        values = [low, *list_round_values(name, low, high), high]
-        index = 0
-        if low < high:
-            candidates = [chosen.with_value(name, value) for value in values]
-            index, close = _find_smallest(load, candidates, accepted, _SETTING_FACTORS[name], policy)
-            accepted += close
-        if name == "concurrency" and 0 < index < len(values) - 1:
-            # Workers that are nearly always busy leave no room for a load that grows.
-            index += load.needs_headroom(chosen.with_value(name, values[index]), policy.target_utilisation)
-        chosen = chosen.with_value(name, values[index])
-    if lowest != load.current:
-        return chosen
-    before, *others = (sum(load.list_waits(sizing, Server.FAST)) for sizing in (lowest, *accepted))
-    return lowest if is_small_gain(before, min(others), policy) else chosen
+SETTINGS: Final = ("concurrency", "qps", "cpu_cores")
+"""The settings that limit throughput; burst and memory follow from them."""
+_SEARCH_ORDER: Final = ("qps", "cpu_cores", "concurrency")
+_POWERS_OF_TWO: Final = tuple(2.0**power for power in range(-1, 21))
+_COARSE_VALUES: Final = {
+    "concurrency": tuple(value for value in _POWERS_OF_TWO if value >= 4.0),
+    "qps": tuple(digit * 10.0**power for power in range(1, 7) for digit in (1, 2, 3, 5)),
+    "cpu_cores": _POWERS_OF_TWO,
+}
+"""The values to advise. They are far apart, so that runs which differ by chance get the same advice."""
+_QPS_TOLERANCE_FACTOR: Final = 2.0
+"""QPS rises only for this many times the gain that more CPU has to bring."""
 
 
-def _find_smallest(
-    load: "SimulatedLoad", candidates: list[Sizing], accepted: list[Sizing], allowance: float, policy: Policy
-) -> tuple[int, list[Sizing]]:
-    """Bisect rising candidates for the first that is close to the best; the last one is taken to be.
+@dataclass(frozen=True, slots=True)
+class Sizing:
+    """Values of the settings that limit throughput; infinite where there is no limit, or none is known."""
 
-    Beyond the server's capacity more workers do worse, so each close candidate joins those that may be the best.
-    Returns the index, and the candidates that were found to be close.
+    concurrency: float
+    qps: float
+    cpu_cores: float
+
+    @classmethod
+    def from_values(cls, *values: float | None) -> "Sizing":
+        """Return the sizing of values as users state them: no value, zero and less are no limit."""
+        return cls(*(value if value is not None and value > 0 else math.inf for value in values))
+
+    @classmethod
+    def from_settings(cls, settings: Settings) -> "Sizing":
+        """Return the values of an operator's settings."""
+        return cls.from_values(settings.concurrency.value, settings.qps.value, settings.cpu_limit_cores.value)
+
+    @classmethod
+    def after(cls, advice: Advice) -> "Sizing":
+        """Return the values once an advice is applied."""
+        knobs = (getattr(advice, name) for name in SETTINGS)
+        return cls.from_values(*(knob.value if knob.moves else knob.current for knob in knobs))
+
+    def get(self, name: str) -> float:
+        """Return a value by the name of its setting."""
+        return float(getattr(self, name))
+
+    def with_value(self, name: str, value: float) -> "Sizing":
+        """Return the sizing with another value of one setting."""
+        return replace(self, **{name: value})
+
+
+class Outcome(NamedTuple):
+    """How a load goes with some settings.
+
+    ``seconds`` is the mean operator delay of its requests, plus the queue wait of a poll. ``strain`` is how much of the
+    objective's time its slow requests use, so that up to 1 it meets the objective.
     """
-    low, high, close = 0, len(candidates) - 1, list[Sizing]()
-    while low < high:
-        middle = (low + high) // 2
-        is_close = all(
-            _get_regret(load, candidates[middle], [*accepted, *close], server, policy) <= factor * allowance
-            for server, factor in _SERVER_FACTORS.items()
-        )
-        if is_close:
-            close.append(candidates[middle])
-            high = middle
-        else:
-            low = middle + 1
-    return low, close
+
+    seconds: float
+    strain: float
 
 
-def _get_regret(load: "SimulatedLoad", sizing: Sizing, others: list[Sizing], server: Server, policy: Policy) -> float:
-    """Return the largest loss of a wait against the best of other settings, as a multiple of the policy's."""
-    best = min((load.list_waits(other, server) for other in others), key=sum)
-    # A cluster waits once, a polled object again and again.
-    floors = (policy.close_seconds, policy.good_wait_seconds / 2.0)
-    return max(
-        (seconds - least) / max(floor, min(policy.close_ratio * least, policy.wait_target_seconds / 2.0), 1e-9)
-        for seconds, least, floor in zip(load.list_waits(sizing, server), best, floors, strict=True)
-    )
+Model: TypeAlias = Callable[[Sizing], Outcome]
+"""A load in the simulator or in formulas. The search asks for the same settings several times."""
+
+
+def round_up(name: str, value: float) -> float:
+    """Return the smallest coarse value of a setting that is at least this value."""
+    return next((coarse for coarse in _COARSE_VALUES[name] if coarse >= value * (1.0 - 1e-9)), value)
+
+
+def get_highest(name: str, current: float, policy: Policy, *, is_late: bool, needed: float = 0.0) -> float:
+    """Return the highest value to advise for a setting.
+
+    That is the policy's limit. It gives way to what a steady load has ``needed``, and to a load that ``is_late``
+    although the setting is close to the limit already.
+    """
+    step = policy.largest_step * current
+    if policy.cautious:
+        return max(current, float(math.floor(step)) if name == "concurrency" and step < math.inf else step)
+    limit = {"concurrency": policy.max_workers, "qps": policy.max_qps, "cpu_cores": policy.max_cpu_cores}[name]
+    if is_late and 2.0 * current > limit:
+        limit = max((limit, *(value for value in _COARSE_VALUES[name] if value <= step)))
+    return max(current, limit, round_up(name, needed) if needed > limit else 0.0)
+
+
+def list_values(name: str, lowest: float, highest: float) -> tuple[float, ...]:
+    """Return the values to try for a setting in rising order: two bounds, and the coarse values between them."""
+    if highest <= lowest:
+        return (lowest,)
+    return (lowest, *(value for value in _COARSE_VALUES[name] if lowest < value < highest), highest)
+
+
+def search_settings(
+    models: Sequence[Model], values: Mapping[str, Sequence[float]], policy: Policy, kept: Sequence[Sizing] = ()
+) -> Sizing:
+    """Return the cheapest settings with which all loads go about as well as with the highest.
+
+    Args:
+        models: the loads.
+        values: the values that each setting may have, in rising order.
+        policy: says which loss is small.
+        kept: settings that are returned instead unless a load would gain noticeably, the preferred first.
+    """
+    chosen = Sizing(*(values[name][-1] for name in SETTINGS))
+    for name in _SEARCH_ORDER:
+        chosen = _lower(models, chosen, name, values[name], policy)
+    for sizing in kept:
+        if sizing == chosen or not any(is_noticed_gain(model(sizing), model(chosen), policy) for model in models):
+            return sizing
+    return chosen
+
+
+def is_noticed_gain(before: Outcome, after: Outcome, policy: Policy) -> bool:
+    """Whether a better outcome is worth a restart of the operator."""
+    if before.strain > 1.0 and after.strain < (1.0 - policy.noticed_gain_ratio) * before.strain:
+        return True
+    noticed_seconds = min(policy.noticed_gain_ratio * before.seconds, policy.wait_target_seconds)
+    return before.seconds - after.seconds >= max(policy.noticed_gain_seconds, noticed_seconds)
+
+
+def _lower(models: Sequence[Model], start: Sizing, name: str, values: Sequence[float], policy: Policy) -> Sizing:
+    """Lower one setting as far as all loads stay close to how they go at the start."""
+    ratio, seconds = _get_tolerance(name, policy)
+
+    def is_close(value: float, reference: Sizing = start) -> bool:
+        sizing = start.with_value(name, value)
+        return all(_is_close(model(sizing), model(reference), ratio, seconds) for model in models)
+
+    # Most loads need neither more QPS nor more CPU, which a single run shows.
+    if len(values) == 1 or (name != "concurrency" and is_close(values[0])):
+        return start.with_value(name, values[0])
+    index = bisect_left(values, True, hi=len(values) - 1, key=is_close)
+    sufficient = start.with_value(name, values[index])
+    # The next load may be larger. But where the API server is full, more workers make each request slower.
+    if name == "concurrency" and 0 < index < len(values) - 1 and is_close(values[index + 1], sufficient):
+        return start.with_value(name, values[index + 1])
+    return sufficient
+
+
+def _get_tolerance(name: str, policy: Policy) -> tuple[float, float]:
+    """Return the loss that a lower value of a setting may cause: a ratio, and seconds that are allowed in any case."""
+    if name == "concurrency":
+        return policy.close_ratio, policy.smallest_gain_ratio * policy.wait_target_seconds
+    factor = _QPS_TOLERANCE_FACTOR if name == "qps" else 1.0
+    return factor * policy.close_ratio, factor * policy.close_seconds
+
+
+def _is_close(outcome: Outcome, best: Outcome, ratio: float, seconds: float) -> bool:
+    """Whether an outcome is little slower than the best, and meets the objective or comes about as near."""
+    allowed_strain = 1.0 if best.strain <= 1.0 else (1.0 + ratio) * best.strain
+    return outcome.strain <= allowed_strain and outcome.seconds - best.seconds <= max(seconds, ratio * best.seconds)

@@ -1,166 +1,190 @@
 """Runs an observed load in the simulator with other settings, and predicts their effect.
 
-The simulator is used only if it reproduces the measured waits and work. The search needs many runs, so it uses a
-*reduced* load: fewer objects with the same behaviour (`ReducedLoad`). Only the final forecast runs the whole load.
+The simulator is used only if it reproduces the measured delay, waits and work. The search needs several runs, so it
+uses a *reduced* load: fewer objects with the same behaviour (`ReducedLoad`). Only the final forecast runs the whole.
 """
 
 import math
-from collections.abc import Callable, Iterable, Iterator
-from dataclasses import replace
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
 from functools import cached_property
+from statistics import fmean
 
-from advisor.diagnosis.advice.capacity import Server, Sizing
+import msgspec
+
+from advisor.diagnosis.advice.search import Outcome, Sizing
 from advisor.model.advice import Prediction
+from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
 from advisor.simulator.fitting.calibration import RandomSource
-from advisor.simulator.fitting.operating_point import OperatingPoint
+from advisor.simulator.fitting.calibration_result import Calibration
+from advisor.simulator.fitting.operating_point import OperatingPoint, PollingFigures
 from advisor.simulator.fitting.process_fit import scale_cpu, spread_cpu
 from advisor.simulator.fitting.reduced_load import ReducedLoad, list_sizes
-from advisor.simulator.forecast import Estimate, Forecast, forecast, make_forecast_task, make_world
-from advisor.simulator.parameters import OperatorSettings
+from advisor.simulator.forecast import OFF, Estimate, Forecast, forecast, make_forecast_task, make_world
+from advisor.simulator.parameters import OperatorSettings, WorldParameters
 from advisor.simulator.run_result import RunResult
 from advisor.simulator.simulation import simulate
 
 _DRAWS = 12
 _MIN_DRAWS = 4
-_INTERVAL_EVENTS = 160_000
+_INTERVAL_EVENTS = 120_000
 """Simulated events for the intervals: half a second without the compiled simulator."""
 _CLOSE_RATIO = 0.25
 """Largest relative difference between the simulated and the measured present."""
 _ROUGH_RATIO = 0.7
 _NOISE_SECONDS = 0.2
+_MIN_DELAY_SHARE = 0.5
+"""Least share of the measured delay that a run must have. With less, it lacks what held the requests up."""
 _POLLED_SHARE = 0.25
-"""Polled objects become the goal if their queue wait is at least this share of a cluster's: they wait at each poll."""
+"""The queue wait of polled objects is predicted if it is at least this share of a cluster's: they wait at each poll."""
 _FULL_SERVER_RATIO = 0.7
 _MIN_SECONDS = 0.001
 """A time is not reported if it is shorter than this both before and after the change."""
+_POLLING = ("rayjob", "rayservice")
 _METHOD = "runs of a simulated operator calibrated on what was measured; low and high are an 80 % interval"
 
 
-class SimulatedLoad:
-    """An observed load in the calibrated simulator.
+@dataclass(frozen=True, slots=True)
+class Reproduction:
+    """An operating point with its calibration, and the figures of a run with its own settings."""
 
-    ``goal`` is the figure to improve: the time until clusters are ready. It is the queue wait if that time is not
-    known, or if polled RayJobs or RayServices suffer most.
-    """
-
-    def __init__(
-        self, point: OperatingPoint, random: RandomSource, current: Sizing, get_burst: Callable[[float], float | None]
-    ) -> None:
-        self.point = point
-        self.current = current
-        self._reduced = ReducedLoad(point, random)
-        self.calibration = self._reduced.calibration
-        measured = point.measured
-        is_polled = measured.polling and measured.polling.queue_wait_seconds_mean >= _POLLED_SHARE * (
-            measured.queue_wait_seconds_mean or 0.0
-        )
-        self._polling = measured.polling if is_polled else None
-        self.controller = "raycluster" if self._polling is None else self._polling.controller
-        # The simulator counts from the creation of a RayJob or RayService, the figures from that of its cluster.
-        self._has_ready = measured.ready_seconds_mean is not None and all(
-            arrival.kind == "RayCluster" for arrival in point.workload.arrivals
-        )
-        self.goal = "ready_seconds_mean" if self._has_ready and not is_polled else "queue_wait_seconds_mean"
-        self._random = random
-        self._get_burst = get_burst
-        self._task = replace(make_forecast_task(point, self.calibration, 0), controller=self.controller)
-        self._measured_load = replace(self._task.workload, arrival_wait_share=0.0)
-        self._runs: dict[tuple[Sizing, Server], RunResult] = {}
-        self._present = forecast(replace(self._task, workload=self._measured_load), random).result
+    point: OperatingPoint
+    calibration: Calibration
+    delay_seconds: float | None
+    requests_per_second: float
+    cpu_cores: float
+    run_seconds: float
 
     @property
     def can_forecast(self) -> bool:
         """Whether the data shows enough for runs with other settings."""
         return self.calibration.only_settings is None
 
-    def run(self, sizing: Sizing, server: Server) -> RunResult:
-        """Run the reduced load with other settings.
+    def encode(self) -> str:
+        """Return it as JSON."""
+        return msgspec.json.encode(self).decode()
 
-        Objects arrive at their measured times. Otherwise settings that overload the API server would delay the
-        creation of objects, and so seem to shorten their waits.
-        """
-        if (sizing, server) not in self._runs:
-            work_seconds = getattr(self.calibration.parameter("server_work_seconds"), server.value)
-            world = make_world(self.calibration, {"server_work_seconds": work_seconds})
-            if sizing.cpu_cores < self.current.cpu_cores == math.inf:
-                world = scale_cpu(spread_cpu(world), self._cpu_factor)
-            inputs = self._reduced.reduce(self._measured_load, self._get_settings(sizing), world)
-            self._runs[sizing, server] = simulate(*inputs, self._random(1))
-        return self._runs[sizing, server]
+    @classmethod
+    def decode(cls, text: str) -> "Reproduction | None":
+        """Read it from JSON; None if another version of the simulator wrote that."""
+        try:
+            return msgspec.json.decode(text, type=cls)
+        except msgspec.MsgspecError:
+            return None
 
-    @cached_property
-    def _cpu_factor(self) -> float:
-        """Measured divided by simulated CPU time; a calibration without a CPU limit has not fitted it."""
-        world = spread_cpu(self.calibration.world)
-        usual = simulate(self._measured_load, self.point.settings, world, self._random(1))
-        return (self.point.measured.cpu_seconds or 0.0) / usual.cpu_seconds
 
-    def list_waits(self, sizing: Sizing, server: Server) -> tuple[float, float]:
-        """Return two waits in seconds: until a cluster is ready, and of each poll."""
-        result = self.run(sizing, server)
-        polling = self.point.measured.polling
-        poll_seconds = 0.0 if polling is None else result.get_queue_wait_seconds(polling.controller)
-        return self._reduced.get_ready_seconds(result) or 0.0, poll_seconds
+def reproduce_load(
+    points: Iterable[OperatingPoint], delays: Sequence[float], policy: Policy, random: RandomSource
+) -> Reproduction | None:
+    """Return the first operating point that the simulator reproduces and can forecast from.
 
-    def get_loss_seconds(self, sizing: Sizing, better: Sizing) -> float:
-        """Return how much longer the goal takes than with ``better``, in the worst case of all servers."""
+    Failing that, return one that it only reproduces, so that the report can say why there is no forecast; else None.
+    ``delays`` are the measured operator delays of its requests in seconds, if there are any.
+    """
+    found = None
+    for point in points:
+        sizes, standing = list_sizes(point.workload), (cluster.workers + 1 for cluster in point.workload.existing)
+        if (
+            not (sizes or point.measured.polling)
+            or sum(sizes) + len(sizes) + sum(standing) > policy.most_simulated_pods
+        ):
+            continue
+        calibration = ReducedLoad(point, random).calibration
+        workload = make_forecast_task(point.as_measured(), calibration, 0).workload
+        now = simulate(workload, point.settings, calibration.world, random(1))
+        if _reproduces_work(now, point) and _reproduces_delay(now, delays):
+            rates = (total / now.run_seconds for total in (now.request_count, now.cpu_seconds))
+            found = Reproduction(point, calibration, now.delay_seconds_mean, next(rates), next(rates), now.run_seconds)
+            if found.can_forecast:
+                break
+    return found
 
-        def get_goal_seconds(sizing: Sizing, server: Server) -> float:
-            if self.goal == "ready_seconds_mean":
-                return self.list_waits(sizing, server)[0]
-            factor = self._reduced.factor if self._polling is None else 1
-            return factor * self.run(sizing, server).get_queue_wait_seconds(self.controller)
 
-        return max(get_goal_seconds(sizing, server) - get_goal_seconds(better, server) for server in Server)
+def rate_run(result: RunResult, objective: Objective) -> Outcome:
+    """Return the outcome of a run of a whole load."""
+    pod_counts = [request.pod_count for request in result.user_requests]
+    return _rate(result, result.delay_seconds, pod_counts, objective)
+
+
+def _rate(result: RunResult, delays: Sequence[float], pod_counts: Sequence[int], objective: Objective) -> Outcome:
+    poll_seconds = max(map(result.get_queue_wait_seconds, _POLLING))
+    if not delays:
+        return Outcome(poll_seconds, poll_seconds / objective.delay_seconds)
+    strains = sorted(
+        delay / objective.get_allowed_seconds(pods) for delay, pods in zip(delays, pod_counts, strict=True)
+    )
+    return Outcome(fmean(delays) + poll_seconds, strains[math.ceil(objective.ratio * len(strains)) - 1])
+
+
+class SimulatedLoad:
+    """An observed load in the calibrated simulator; ``get_burst`` returns the burst that goes with a QPS."""
+
+    def __init__(
+        self, reproduction: Reproduction, random: RandomSource, objective: Objective, get_burst: Callable[[float], int]
+    ) -> None:
+        self.point = point = reproduction.point
+        self.calibration = reproduction.calibration
+        self.present_delay_seconds = reproduction.delay_seconds  # of a run with the settings that were measured
+        self._reproduction = reproduction
+        self._reduced = ReducedLoad(point, random, self.calibration)
+        self._polling = _get_leading_polls(point)
+        self.controller = "raycluster" if self._polling is None else self._polling.controller
+        self._random = random
+        self._objective = objective
+        self._get_burst = get_burst
+        self._task = replace(make_forecast_task(point, self.calibration, 0), controller=self.controller)
+        self._measured_load = replace(self._task.workload, arrival_wait_share=0.0)
+        self._pod_counts = {f"{item.kind} {item.key}": item.workers + 1 for item in point.workload.arrivals}
+        self._runs: dict[Sizing, RunResult] = {}
+
+    def get_outcome(self, sizing: Sizing) -> Outcome:
+        """Return how the whole load goes with other settings."""
+        result = self._run(sizing)
+        pod_counts = [self._pod_counts.get(request.subject, request.pod_count) for request in result.user_requests]
+        return _rate(result, self._reduced.list_delay_seconds(result), pod_counts, self._objective)
+
+    def get_delay_seconds(self, sizing: Sizing) -> float:
+        """Return the mean operator delay with other settings; without requests, the queue wait of a poll."""
+        delays = self._reduced.list_delay_seconds(self._run(sizing))
+        return fmean(delays) if delays else self.get_outcome(sizing).seconds
 
     def has_controller(self, name: str) -> bool:
         """Whether the simulated load includes a controller."""
-        polling = self.point.measured.polling
-        return name == "raycluster" or (polling is not None and name == polling.controller)
+        kinds = {item.kind for item in self.point.workload.arrivals} | {
+            item.kind for item in self.point.workload.existing
+        }
+        return name == "raycluster" or name in map(str.lower, kinds)
 
-    def needs_headroom(self, sizing: Sizing, utilisation: float) -> bool:
-        """Whether workers exceed a target utilisation, and there are more keys than workers.
+    def estimate_headroom(self, result: RunResult) -> float:
+        """Return the factor by which the load of a whole run can grow until it misses the objective.
 
-        A burst that was rebuilt from metrics needs no headroom. Its Pods are assumed to start immediately, which is
-        already the hardest case for the workers.
+        The delay of a burst grows in proportion to its size. That of a steady load stays short until the busiest of
+        workers, CPU, Pods' bucket and API server is full.
         """
-        result, workload = self.run(sizing, Server.LIKELY), self.point.workload
-        seconds = self._get_loaded_seconds(result)
-        times = [item.at_seconds for item in workload.arrivals] + [item.at_seconds for item in workload.scalings]
-        is_burst = bool(times) and (max(times) - min(times)) / self._reduced.factor < utilisation * seconds
-        if (self.point.is_rebuilt and is_burst) or sizing.concurrency >= len((*workload.existing, *workload.arrivals)):
-            return False
-        return max(item.utilisation for item in result.controllers) * result.run_seconds > utilisation * seconds
+        settings, world = result.settings, self.calibration.world
+        posted = sum(request.attempts for request in result.requests if request.kind == "Pod")
+        busy_seconds = max(
+            *(controller.utilisation * result.run_seconds for controller in result.controllers),
+            result.cpu_seconds / (settings.cpu_limit_cores or math.inf),
+            (posted - settings.burst) / settings.qps if settings.qps > 0 else 0.0,
+            result.server_requests * world.server_work_seconds,
+        )
+        allowed_seconds = result.run_seconds + self._objective.delay_seconds
+        return 1.0 / max(rate_run(result, self._objective).strain, busy_seconds / allowed_seconds)
 
     def get_capacity_if_reached(self, sizing: Sizing) -> float | None:
         """Return the API server's likely writes per second; None unless these settings saturate it."""
-        result, work_seconds = self.run(sizing, Server.LIKELY), self.calibration.world.server_work_seconds
-        is_full = result.server_requests * work_seconds >= _FULL_SERVER_RATIO * self._get_loaded_seconds(result)
-        return 1.0 / work_seconds if is_full and self.point.measured.polling is None else None
-
-    def reproduces_present(self) -> bool:
-        """Whether a run with the present settings matches the measured figures."""
-        now, measured = self._present, self.point.measured
-        main = now.controller(self.controller)
-        if main is None or measured.busy_worker_seconds is None:
-            return False
-        # Near full use, a small error in the work is a large one in the queue wait.
-        if (polling := self._polling) is not None:
-            fits_wait = _is_close(main.queue_wait_seconds_mean, polling.queue_wait_seconds_mean, 2.0 * _CLOSE_RATIO)
-            return fits_wait and _is_close(main.reconcile_seconds_mean, polling.reconcile_seconds_mean, noise_seconds=0)
-        # KubeRay's metrics call a cluster provisioned once the Pods in its cache run, which may be early.
-        ready_seconds = measured.ready_seconds_mean if self._has_ready and not self.point.is_rebuilt else None
-        return (
-            _is_close(now.waiting_key_seconds("raycluster"), measured.waiting_key_seconds, _ROUGH_RATIO)
-            and _is_close(now.ready_seconds_mean, ready_seconds)
-            and _is_close(now.busy_worker_seconds("raycluster"), measured.busy_worker_seconds, noise_seconds=0.0)
+        result, work_seconds = self._run(sizing), self.calibration.world.server_work_seconds
+        is_full = result.server_requests * work_seconds >= _FULL_SERVER_RATIO * (
+            result.makespan_seconds or result.run_seconds
         )
+        return 1.0 / work_seconds if is_full and self.point.measured.polling is None else None
 
     def forecast(self, sizing: Sizing) -> Forecast:
         """Forecast other settings: values from the whole load, intervals from the reduced one."""
-        task = replace(self._task, settings=self._get_settings(sizing))
-        draws = max(_MIN_DRAWS, min(_DRAWS, _INTERVAL_EVENTS // max(1, self.run(sizing, Server.LIKELY).events)))
+        task = replace(self._task, settings=self._get_settings(sizing, is_limit_assumed=False))
+        draws = max(_MIN_DRAWS, min(_DRAWS, _INTERVAL_EVENTS // max(1, self._run(sizing).events)))
         if self._reduced.factor == 1 and self.point.measured.polling is None:
             return forecast(replace(task, draws=draws), self._random)
         workload, settings, world = self._reduced.reduce(task.workload, task.settings, self.calibration.world)
@@ -173,19 +197,17 @@ class SimulatedLoad:
         )
         return replace(whole, estimates=estimates, assumes_capacity=spread.assumes_capacity)
 
-    def list_predictions(self, made: Forecast) -> Iterator[Prediction]:
-        """Yield the predictions of a forecast, the goal first."""
+    def list_predictions(self, made: Forecast, delay_seconds: float | None) -> Iterator[Prediction]:
+        """Yield the predictions of a forecast; ``delay_seconds`` is the measured mean operator delay, if known."""
         measured = self.point.measured
         present = {
-            "ready_seconds_mean": measured.ready_seconds_mean,
-            "queue_wait_seconds_mean": measured.queue_wait_seconds_mean,
-            "drain_seconds": measured.makespan_seconds,
+            "delay_seconds_mean": delay_seconds or self.present_delay_seconds,
+            "ready_seconds_mean": _get_ready_seconds(self.point) if self._polling is None else None,
+            "queue_wait_seconds_mean": (self._polling or measured).queue_wait_seconds_mean,
+            "drain_seconds": None if measured.polling else measured.makespan_seconds,
+            "limiter_wait_seconds_mean": measured.limiter_wait_seconds_mean,
         }
-        if self.goal != "ready_seconds_mean":
-            waited = measured if self._polling is None else self._polling
-            present = {"queue_wait_seconds_mean": waited.queue_wait_seconds_mean}
-            present |= {} if measured.polling else {"drain_seconds": measured.makespan_seconds}
-        for quantity, now in (present | {"limiter_wait_seconds_mean": measured.limiter_wait_seconds_mean}).items():
+        for quantity, now in present.items():
             estimate = made.estimate("makespan_seconds" if quantity == "drain_seconds" else quantity)
             if estimate is not None and now is not None and max(estimate.value, now) >= _MIN_SECONDS:
                 yield Prediction(
@@ -199,41 +221,94 @@ class SimulatedLoad:
                     simulated=True,
                     controller=self.controller if quantity == "queue_wait_seconds_mean" else "",
                 )
-        yield from _predict_rates(made.result, self._present, measured.cpu_seconds)
+        yield from self._predict_rates(made.result)
 
-    def _get_loaded_seconds(self, result: RunResult) -> float:
-        """Return the length of a run without the quiet time before its load."""
-        return (self.point.measured.polling is None and result.makespan_seconds) or result.run_seconds
+    def _predict_rates(self, then: RunResult) -> Iterator[Prediction]:
+        """Yield rates of requests and CPU, which rise as the same work takes less time."""
+        now, cpu_seconds = self._reproduction, self.point.measured.cpu_seconds
+        requests_per_second = then.request_count / then.run_seconds
+        yield _between("api_requests_per_second", "per_second", now.requests_per_second, requests_per_second)
+        if cpu_seconds is not None and now.cpu_cores > 0.0:
+            cores = cpu_seconds / now.run_seconds
+            yield _between("cpu_cores", "cores", cores, cores * then.cpu_seconds / then.run_seconds / now.cpu_cores)
 
-    def _get_settings(self, sizing: Sizing) -> OperatorSettings:
-        settings = self.point.settings
-        if sizing.concurrency != self.current.concurrency:
-            settings = replace(settings, concurrency=int(sizing.concurrency))
-        if sizing.qps != self.current.qps:
-            settings = replace(settings, qps=sizing.qps, burst=int(self._get_burst(sizing.qps) or settings.burst))
-        return settings if sizing.cpu_cores == math.inf else replace(settings, cpu_limit_cores=sizing.cpu_cores)
+    def _run(self, sizing: Sizing) -> RunResult:
+        """Run the reduced load with other settings.
+
+        Objects arrive at their measured times. Otherwise settings that overload the API server would delay the
+        creation of objects, and so seem to shorten their waits.
+        """
+        if sizing not in self._runs:
+            world = self._limited_world if self._is_limit_new(sizing) else self._world
+            inputs = self._reduced.reduce(self._measured_load, self._get_settings(sizing, is_limit_assumed=True), world)
+            self._runs[sizing] = simulate(*inputs, self._random(1))
+        return self._runs[sizing]
+
+    @cached_property
+    def _world(self) -> WorldParameters:
+        """The world of the search. Its API server is as fast as the data allows, which asks most of the operator."""
+        work_seconds = self.calibration.parameter("server_work_seconds").low
+        return make_world(self.calibration, {"server_work_seconds": work_seconds})
+
+    @cached_property
+    def _limited_world(self) -> WorldParameters:
+        """That world with the measured CPU time, which a calibration without a CPU limit has not fitted."""
+        world = spread_cpu(self._world)
+        usual = simulate(self._measured_load, self.point.settings, world, self._random(1))
+        return scale_cpu(world, (self.point.measured.cpu_seconds or 0.0) / usual.cpu_seconds)
+
+    def _is_limit_new(self, sizing: Sizing) -> bool:
+        return self.point.settings.cpu_limit_cores is None and sizing.cpu_cores < math.inf
+
+    def _get_settings(self, sizing: Sizing, *, is_limit_assumed: bool) -> OperatorSettings:
+        """Return the settings of a run; a CPU limit that the calibration lacks counts only if it is assumed."""
+        settings = replace(self.point.settings, concurrency=int(sizing.concurrency))
+        if sizing.qps == math.inf:
+            settings = replace(settings, qps=OFF)
+        elif sizing.qps != settings.qps:
+            settings = replace(settings, qps=sizing.qps, burst=self._get_burst(sizing.qps))
+        has_limit = sizing.cpu_cores < math.inf and (is_limit_assumed or not self._is_limit_new(sizing))
+        return replace(settings, cpu_limit_cores=sizing.cpu_cores if has_limit else None)
 
 
-def simulate_load(
-    points: Iterable[OperatingPoint],
-    current: Sizing,
-    get_burst: Callable[[float], float | None],
-    policy: Policy,
-    random: RandomSource,
-) -> SimulatedLoad | None:
-    """Return the first operating point that the simulator reproduces and can forecast from.
+def _get_leading_polls(point: OperatingPoint) -> PollingFigures | None:
+    """Return the figures of the polled objects if they suffer most."""
+    polling, cluster_seconds = point.measured.polling, point.measured.queue_wait_seconds_mean or 0.0
+    return polling if polling and polling.queue_wait_seconds_mean >= _POLLED_SHARE * cluster_seconds else None
 
-    Failing that, return one that it only reproduces, so that the report can say why there is no forecast; else None.
+
+def _get_ready_seconds(point: OperatingPoint) -> float | None:
+    """Return the measured time until ready, unless RayJobs or RayServices arrive: a run counts from them."""
+    has_owners = any(arrival.kind != "RayCluster" for arrival in point.workload.arrivals)
+    return None if has_owners else point.measured.ready_seconds_mean
+
+
+def _reproduces_work(now: RunResult, point: OperatingPoint) -> bool:
+    """Whether a run with the point's own settings matches the measured waits and work."""
+    measured, polling = point.measured, _get_leading_polls(point)
+    main = now.controller("raycluster" if polling is None else polling.controller)
+    if main is None or measured.busy_worker_seconds is None:
+        return False
+    # Near full use, a small error in the work is a large one in the queue wait.
+    if polling is not None:
+        fits_wait = _is_close(main.queue_wait_seconds_mean, polling.queue_wait_seconds_mean, 2.0 * _CLOSE_RATIO)
+        return fits_wait and _is_close(main.reconcile_seconds_mean, polling.reconcile_seconds_mean, noise_seconds=0.0)
+    # KubeRay's metrics call a cluster provisioned once the Pods in its cache run, which may be early.
+    ready_seconds = None if point.is_rebuilt else _get_ready_seconds(point)
+    return (
+        _is_close(now.waiting_key_seconds("raycluster"), measured.waiting_key_seconds, _ROUGH_RATIO)
+        and _is_close(now.ready_seconds_mean, ready_seconds)
+        and _is_close(now.busy_worker_seconds("raycluster"), measured.busy_worker_seconds, noise_seconds=0.0)
+    )
+
+
+def _reproduces_delay(now: RunResult, delays: Sequence[float]) -> bool:
+    """Whether the requests of a run wait about as long as the measured ones, or longer.
+
+    The run may include quiet time around the episode, so only as many of its slowest requests count as were measured.
     """
-    found = None
-    for point in points:
-        sizes, standing = list_sizes(point.workload), (cluster.workers + 1 for cluster in point.workload.existing)
-        if (sizes or point.measured.polling) and sum(sizes) + len(sizes) + sum(standing) <= policy.most_simulated_pods:
-            simulated = SimulatedLoad(point, random, current, get_burst)
-            found = simulated if simulated.reproduces_present() else found
-            if found is not None and found.can_forecast:
-                break
-    return found
+    slowest = sorted(now.delay_seconds, reverse=True)[: len(delays)]
+    return not delays or fmean(slowest or (0.0,)) >= _MIN_DELAY_SHARE * fmean(delays) - _NOISE_SECONDS
 
 
 def _widen(estimate: Estimate, reduced: Estimate, factor: int) -> Estimate:
@@ -249,16 +324,6 @@ def _is_close(
     if measured is None:
         return True
     return simulated is not None and abs(simulated - measured) <= max(noise_seconds, ratio * measured)
-
-
-def _predict_rates(then: RunResult, now: RunResult, cpu_seconds: float | None) -> Iterator[Prediction]:
-    """Yield rates of requests and CPU, which rise as the same work takes less time."""
-    before, after = (result.request_count / result.run_seconds for result in (now, then))
-    yield _between("api_requests_per_second", "per_second", before, after)
-    if cpu_seconds is not None and now.cpu_seconds > 0.0:
-        cores = cpu_seconds / now.run_seconds
-        more = then.cpu_seconds / then.run_seconds / (now.cpu_seconds / now.run_seconds)
-        yield _between("cpu_cores", "cores", cores, cores * more)
 
 
 def _between(quantity: str, unit: str, now: float, then: float) -> Prediction:

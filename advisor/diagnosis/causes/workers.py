@@ -1,12 +1,15 @@
 """What the figures show about the workers: how many are busy or stuck, and what more of them gained."""
 
+from typing import Protocol
+
 from advisor.diagnosis.case import STUCK_SECONDS, Case
 from advisor.diagnosis.thresholds import Thresholds
+from advisor.knowledge.profile import Profile
 from advisor.knowledge.versions import find_controller, lookup
 from advisor.model.inputs.facts import ScalingPoint
+from advisor.model.inputs.settings import Settings
 from advisor.model.signals import ControllerSignals
 from advisor.signals.laws import STUCK_RUNS
-from advisor.signals.operator_signals import OperatorSignals
 
 _MATERIALLY_MORE = 1.5
 """Factor in workers between two measured points from which a gain would show above the noise. Assumed."""
@@ -52,7 +55,19 @@ def _list_measured_points(controller: ControllerSignals) -> list[ScalingPoint]:
     return sorted(reached, key=lambda point: point.workers, reverse=True)
 
 
-def flag_reaches(signals: OperatorSignals, controller: str) -> bool:
+class Release(Protocol):
+    """What says which operator runs, and in which release."""
+
+    @property
+    def profile(self) -> Profile:
+        """What is known about the operator."""
+
+    @property
+    def settings(self) -> Settings:
+        """Its settings, with its version."""
+
+
+def flag_reaches(signals: Release, controller: str) -> bool:
     """Whether the setting changes the workers of a controller in this release."""
     if controller in signals.profile.fixed_workers:
         return False

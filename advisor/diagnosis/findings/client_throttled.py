@@ -194,7 +194,6 @@ RULE = Rule(
     causal_order=40,
     fixed_by="limiter",
     is_bottleneck=True,
-    forbids_more_workers=True,
     keep_workers="the client limiter delays reconciles; more reconcile workers would wait in it as well",
     as_new_limit="the operator's own client limiter is now the limit",
     is_about_waits=True,

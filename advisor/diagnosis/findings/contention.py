@@ -94,6 +94,7 @@ RULE = Rule(
     suspect=_suspect,
     causal_order=60,
     fixed_by="concurrency",
+    forbids_more_workers=True,
     lower_workers=_lower_workers,
     is_about_waits=True,
 )

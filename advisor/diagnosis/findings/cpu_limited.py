@@ -110,7 +110,6 @@ RULE = Rule(
     causal_order=30,
     fixed_by="cpu",
     is_bottleneck=True,
-    forbids_more_workers=True,
     keep_workers="the CPU quota stops all reconciles; raise it first and measure again",
     as_new_limit="the CPU quota is now the limit",
     is_about_waits=True,

@@ -145,10 +145,11 @@ def describe_changes(report: Report) -> str:
             continue  # the newer release starts with these values
         if knob.moves:
             now = "" if knob.current is None else f" from {format_setting(name, knob.current)}"
-            values.append(f"{name_setting(report, name)}{now} to {format_setting(name, knob.value)}")
+            least = "at least " if name == "cpu_cores" and report.advice.min_cpu_cores else ""
+            values.append(f"{name_setting(report, name)}{now} to {least}{format_setting(name, knob.value)}")
         elif knob.should_change:
             directions.append(f"{knob.direction.value} {name_setting(report, name)} ({knob.reason})")
-    if values and (cores := report.advice.min_cpu_cores):
+    if values and (cores := report.advice.min_cpu_cores) and not report.advice.cpu_cores.moves:  # a stored report
         directions.append(f"make sure that {_NAMES['cpu_cores']} is at least {format_setting('cpu_cores', cores)}")
     changes = _join([f"set {_join(values)}", *directions] if values else directions)
     return changes if upgrade is None else ", and ".join(filter(None, (upgrade.summary, changes)))

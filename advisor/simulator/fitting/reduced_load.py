@@ -5,16 +5,16 @@ ones. Rates and so all limits stay the same, and every backlog lasts an n-th as 
 """
 
 from dataclasses import replace
-from statistics import fmean
 from typing import Final
 
 from advisor.model.signal import divide
 from advisor.simulator.fitting.calibration import RandomSource, calibrate
+from advisor.simulator.fitting.calibration_result import Calibration
 from advisor.simulator.fitting.operating_point import OperatingPoint
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
 from advisor.simulator.run_result import RunResult
 from advisor.simulator.simulation import simulate
-from advisor.simulator.workload import Existing, Workload
+from advisor.simulator.workload import Workload
 
 _PODS: Final = 450
 """Pods of a reduced load. A load with fewer than twice as many stays as it is."""
@@ -26,8 +26,6 @@ FIXED_WRITES: Final = 4
 """Writes of a new cluster besides its worker Pods: Service, head Pod and two statuses."""
 _POLL_SECONDS: Final = 12.0
 """Time for a few polls of each object."""
-_MIN_JOBS: Final = 40
-_MIN_JOB_SECONDS: Final = 20.0
 _KWOK_START_SECONDS: Final = 0.5
 """A quicker start of Pods is only requests, whose time stays the same."""
 
@@ -35,22 +33,20 @@ _KWOK_START_SECONDS: Final = 0.5
 class ReducedLoad:
     """The calibration of an operating point, and runs of its load."""
 
-    def __init__(self, point: OperatingPoint, random: RandomSource) -> None:
+    def __init__(self, point: OperatingPoint, random: RandomSource, calibration: Calibration | None = None) -> None:
         self.factor = _choose_factor(point.workload)  # by which runs are shorter than the load
         self._random = random
         sizes = list_sizes(point.workload)
         writes = (0 if _is_large(size, self.factor) else size + FIXED_WRITES for size in sizes)
         self._own_seconds = sum(writes) / max(1, len(sizes)) * (point.measured.write_seconds or 0.0)
         self._start_factor = self.factor if (point.measured.pod_running_seconds or 0.0) > _KWOK_START_SECONDS else 1
-        fitted = calibrate([self._reduce_point(point)], random)
-        start_seconds = fitted.world.pod_start_seconds * self._start_factor
-        self.calibration = replace(fitted, world=replace(fitted.world, pod_start_seconds=start_seconds))
+        self.calibration = calibration or self._calibrate(point)
 
     def reduce(
         self, workload: Workload, settings: OperatorSettings, world: WorldParameters
     ) -> tuple[Workload, OperatorSettings, WorldParameters]:
         """Return the inputs of a reduced run, which ends once all is ready and polled a few times."""
-        reduced = _skip_early_jobs(_reduce_workload(workload, self.factor))
+        reduced = _reduce_workload(workload, self.factor)
         is_polled = any(kind != "RayCluster" for kind in _list_kinds(workload))
         if reduced.arrivals or reduced.scalings:
             reduced = replace(reduced, duration_seconds=None, tail_seconds=_POLL_SECONDS if is_polled else 0.0)
@@ -58,10 +54,9 @@ class ReducedLoad:
             reduced = replace(reduced, duration_seconds=min(reduced.duration_seconds or 0.0, 5.0 * _POLL_SECONDS))
         return reduced, _reduce_settings(settings, self.factor), self._reduce_world(world)
 
-    def get_ready_seconds(self, result: RunResult) -> float | None:
-        """Return the mean time until ready that a reduced run stands for; small clusters keep their writes."""
-        times = (*result.ready_seconds, *result.scaled_seconds)
-        return fmean(times) + (self.factor - 1) * max(0.0, fmean(times) - self._own_seconds) if times else None
+    def list_delay_seconds(self, result: RunResult) -> list[float]:
+        """Return the operator delays that those of a reduced run stand for; small clusters keep their writes."""
+        return [delay + (self.factor - 1) * max(0.0, delay - self._own_seconds) for delay in result.delay_seconds]
 
     def estimate_waiting_seconds(self, point: OperatingPoint) -> float:
         """Return the total queue wait of RayClusters for a variant of the point."""
@@ -69,6 +64,11 @@ class ReducedLoad:
         world = self._reduce_world(self.calibration.world)
         result = simulate(reduced.workload, reduced.settings, world, self._random(1))
         return self.factor**2 * result.waiting_key_seconds("raycluster")
+
+    def _calibrate(self, point: OperatingPoint) -> Calibration:
+        fitted = calibrate([self._reduce_point(point)], self._random)
+        start_seconds = fitted.world.pod_start_seconds * self._start_factor
+        return replace(fitted, world=replace(fitted.world, pod_start_seconds=start_seconds))
 
     def _reduce_world(self, world: WorldParameters) -> WorldParameters:
         return replace(world, pod_start_seconds=world.pod_start_seconds / self._start_factor)
@@ -147,24 +147,3 @@ def _reduce_workload(workload: Workload, factor: int) -> Workload:
 
 def _reduce_settings(settings: OperatorSettings, factor: int) -> OperatorSettings:
     return replace(settings, burst=max(1, settings.burst // factor))
-
-
-def _skip_early_jobs(workload: Workload) -> Workload:
-    """Begin with the last RayJobs of a long series; the earlier ones that still run by then exist from the start."""
-    jobs = sorted((item for item in workload.arrivals if item.kind == "RayJob"), key=lambda job: job.at_seconds)
-    skipped_seconds = (
-        min(jobs[-_MIN_JOBS].at_seconds, jobs[-1].at_seconds - _MIN_JOB_SECONDS) if jobs[_MIN_JOBS:] else 0
-    )
-    if not jobs or skipped_seconds <= jobs[0].at_seconds:
-        return workload
-    ends = [(job.key, job.at_seconds + job.run_seconds) for job in jobs if job.at_seconds < skipped_seconds]
-    ends += [(job.key, job.run_seconds or workload.limit_seconds) for job in workload.existing if job.kind == "RayJob"]
-    running = (Existing(key, 0, 1, "RayJob", end - skipped_seconds) for key, end in ends if end > skipped_seconds)
-    late = (
-        replace(job, at_seconds=job.at_seconds - skipped_seconds) for job in jobs if job.at_seconds >= skipped_seconds
-    )
-    return replace(
-        workload,
-        existing=(*(item for item in workload.existing if item.kind != "RayJob"), *running),
-        arrivals=(*(item for item in workload.arrivals if item.kind != "RayJob"), *late),
-    )

@@ -6,13 +6,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor.analysis.pipeline import collect_figures
-from advisor.diagnosis.advice.advise import make_advice
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import Diagnosis, diagnose
 from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.inputs.policy import Policy
 from advisor.model.signals import EpisodeKind
+from tests.diagnosis.advising import advise
 from tests.diagnosis.builders import (
     NO_CONTROLLERS,
     Value,
@@ -63,8 +63,7 @@ def diagnose_with(
 )
 def test_saturated_episode_drives_advice_if_verdict_changes_no_setting(code: FindingCode) -> None:
     diagnosis = diagnose_with(code)
-    advice, basis = make_advice([diagnosis, SATURATED], diagnosis, POLICY, ARGS)
-    assert basis is SATURATED
+    advice = advise(diagnosis, others=[SATURATED], args=ARGS)
     assert advice.concurrency.direction is Direction.RAISE
     assert advice.actions == (f"see to {code.value}",)
     assert advice.patches
@@ -73,7 +72,7 @@ def test_saturated_episode_drives_advice_if_verdict_changes_no_setting(code: Fin
 @pytest.mark.parametrize("code", [FindingCode.INSUFFICIENT_DATA, FindingCode.NOT_LEADER])
 def test_refusal_gives_no_number_for_any_setting(code: FindingCode) -> None:
     refusal = make_diagnosis(a_finding(code, refuses=True), of=case(saturated(), process(cpu_limit_cores=0.1)))
-    advice, _ = make_advice([refusal], refusal, POLICY, ARGS)
+    advice = advise(refusal, args=ARGS)
     assert {(knob.direction, knob.value) for _, knob in advice.knobs()} == {(Direction.NO_NUMBER, None)}
     assert (advice.concurrency.current, advice.cpu_cores.current) == (1.0, 0.1)
 
@@ -81,18 +80,15 @@ def test_refusal_gives_no_number_for_any_setting(code: FindingCode) -> None:
 @pytest.mark.parametrize(
     "code",
     [
-        FindingCode.API_SERVER_SLOW,
         FindingCode.ERROR_RETRIES,
         FindingCode.WRITE_CONFLICTS,
-        FindingCode.CLIENT_THROTTLED,
         FindingCode.INSUFFICIENT_DATA,
         FindingCode.NOT_LEADER,
     ],
 )
 def test_blocking_verdict_is_not_overruled_by_another_episode(code: FindingCode) -> None:
     diagnosis = diagnose_with(code)
-    _, basis = make_advice([diagnosis, SATURATED], diagnosis, POLICY, ARGS)
-    assert basis is diagnosis
+    assert not advise(diagnosis, others=[SATURATED]).concurrency.moves
 
 
 @pytest.mark.parametrize(
@@ -106,30 +102,29 @@ def test_blocking_verdict_is_not_overruled_by_another_episode(code: FindingCode)
 )
 def test_notes_startups_and_other_findings_do_not_drive_advice(other: Diagnosis) -> None:
     diagnosis = diagnose_with(FindingCode.HEALTHY, Severity.INFO)
-    _, basis = make_advice([diagnosis, other], diagnosis, POLICY, ARGS)
-    assert basis is diagnosis
+    assert not advise(diagnosis, others=[other]).changes_settings
 
 
 def test_episode_with_most_lost_time_drives_advice() -> None:
     mild = make_diagnosis(
-        a_finding(FindingCode.WORKERS_SATURATED), of=case(saturated(backlog_mean=2.0), loaded_client())
+        a_finding(FindingCode.WORKERS_SATURATED),
+        of=case(saturated(backlog_mean=2.0, queue_wait_seconds_mean=2.0), loaded_client()),
     )
     diagnosis = diagnose_with(FindingCode.HEALTHY, Severity.INFO)
-    _, basis = make_advice([diagnosis, mild, SATURATED], diagnosis, POLICY, ARGS)
-    assert basis is SATURATED
+    assert " 6 s " in advise(diagnosis, others=[mild, SATURATED]).concurrency.reason
 
 
 def test_actions_are_unique_and_at_most_six() -> None:
     steps = tuple(f"step {number}" for number in range(5))
     findings = [a_finding(code, next_steps=(*steps, code.value)) for code in list(FindingCode)[:4]]
     diagnosis = make_diagnosis(*findings)
-    advice, _ = make_advice([diagnosis], diagnosis, POLICY, ())
+    advice = advise(diagnosis, args=())
     assert advice.actions == (*steps, "workers-saturated")
 
 
 def test_nothing_to_change_gives_no_patch() -> None:
     diagnosis = diagnose(case())
-    advice, _ = make_advice([diagnosis], diagnosis, POLICY, ARGS)
+    advice = advise(diagnosis, args=ARGS)
     assert {knob.direction for _, knob in advice.knobs()} == {Direction.KEEP}
     assert advice.patches == ()
 
@@ -144,8 +139,8 @@ def test_workers_cpu_and_qps_are_raised_together() -> None:
             settings(concurrency=1.0, qps=20.0, burst=30.0),
         )
     )
-    advice, _ = make_advice([diagnosis], diagnosis, POLICY, ("--qps=20", "--burst=30"))
-    assert [knob.value for _, knob in advice.knobs()] == [4.0, 100.0, 200.0, 0.3, None]
+    advice = advise(diagnosis, args=("--qps=20", "--burst=30"))
+    assert [name for name, knob in advice.knobs() if knob.moves] == ["concurrency", "qps", "burst", "cpu_cores"]
     assert {patch.kind for patch in advice.patches} == {
         "helm-values",
         "deployment-args",
@@ -287,9 +282,6 @@ def cases(draw: st.DrawFn) -> Sample:
 
 GUARDS: Final = frozenset(
     {
-        FindingCode.CPU_LIMITED,
-        FindingCode.CLIENT_THROTTLED,
-        FindingCode.API_SERVER_SLOW,
         FindingCode.HOT_KEY,
         FindingCode.ERROR_RETRIES,
         FindingCode.WRITE_CONFLICTS,
@@ -297,14 +289,13 @@ GUARDS: Final = frozenset(
 )
 
 
-@given(sample=cases())
-def test_advice_is_consistent_bounded_and_deterministic(sample: Sample) -> None:
+@given(sample=cases(), is_cautious=st.booleans())
+def test_advice_is_consistent_bounded_and_deterministic(sample: Sample, is_cautious: bool) -> None:
     one = sample.case
     diagnosis = diagnose(one)
     assert diagnosis.findings
-    advice, basis = make_advice([diagnosis], diagnosis, POLICY, ARGS)
-    assert basis is diagnosis
-    assert make_advice([diagnose(one)], diagnose(one), POLICY, ARGS)[0] == advice
+    advice = advise(diagnosis, Policy(cautious=is_cautious), args=ARGS)
+    assert advise(diagnose(one), Policy(cautious=is_cautious), args=ARGS) == advice
     for name, knob in advice.knobs():
         assert knob.reason, name
         match knob.direction:
@@ -323,14 +314,13 @@ def test_advice_is_consistent_bounded_and_deterministic(sample: Sample) -> None:
     workers = advice.concurrency
     if workers.direction is Direction.RAISE:
         assert diagnosis.primary.code not in GUARDS
-        assert workers.value is None or workers.current is None or workers.value <= 4.0 * workers.current
-    if diagnosis.refuses:
-        allowed = {Direction.NO_NUMBER, Direction.KEEP} if diagnosis.is_undecided else {Direction.NO_NUMBER}
-        assert {knob.direction for _, knob in advice.knobs()} <= allowed
+        assert not (is_cautious and workers.moves) or workers.value <= 4.0 * workers.current
+    if diagnosis.refuses and not diagnosis.is_undecided:
+        assert {knob.direction for _, knob in advice.knobs()} == {Direction.NO_NUMBER}
         assert advice.patches == ()
     qps = advice.qps
     if qps.value is not None and qps.current is not None and qps.direction is Direction.RAISE:
-        assert qps.value <= max(4.0 * qps.current, 100.0)
+        assert qps.value <= max(4.0 * qps.current, 0.0 if is_cautious else POLICY.max_qps)
     msgspec.json.encode(advice)
 
 
@@ -346,13 +336,13 @@ def test_findings_have_unique_codes_and_valid_losses(sample: Sample) -> None:
 
 
 @pytest.mark.parametrize("workers", [1.0, 3.0, 50.0])
-def test_concurrency_rises_at_most_fourfold(workers: float) -> None:
+def test_cautious_concurrency_rises_at_most_fourfold(workers: float) -> None:
     diagnosis = diagnose(case(saturated(workers=workers, oldest_wait_seconds_peak=9000.0), loaded_client()))
-    advice, _ = make_advice([diagnosis], diagnosis, POLICY, ARGS)
+    advice = advise(diagnosis, Policy(cautious=True))
     assert advice.concurrency.value == 4.0 * workers
 
 
 def test_idle_operator_gets_no_actions() -> None:
     diagnosis = diagnose(case(controller(), client()))
-    advice, _ = make_advice([diagnosis], diagnosis, POLICY, ARGS)
+    advice = advise(diagnosis, args=ARGS)
     assert advice.actions == ()

@@ -3,7 +3,7 @@ import re
 import msgspec
 import pytest
 
-from advisor.diagnosis.advice.concurrency import concurrency_advice, needed_workers, offered_workers
+from advisor.diagnosis.advice.capacity import offered_workers
 from advisor.diagnosis.causes import flag_reaches, stuck_workers
 from advisor.diagnosis.engine import diagnose
 from advisor.model.advice import Direction
@@ -11,6 +11,7 @@ from advisor.model.finding import FindingCode, Severity
 from advisor.model.inputs.facts import ScalingPoint
 from advisor.model.inputs.policy import Policy
 from advisor.model.signal import Window
+from tests.diagnosis.advising import advise
 from tests.diagnosis.builders import (
     Given,
     a_finding,
@@ -34,10 +35,14 @@ def policy(**values: float) -> Policy:
     return msgspec.structs.replace(POLICY, **values)
 
 
+def advise_workers(diagnosis, chosen):
+    return advise(diagnosis, chosen).concurrency
+
+
 def advise_saturated(*parts: object, **options: Given) -> tuple[Direction, float | None, float | None]:
     """Return direction, current and advised concurrency for a saturated operator."""
     chosen = options.pop("policy", POLICY)
-    advice = concurrency_advice(make_diagnosis(SATURATED, of=case(*parts, **options)), chosen)
+    advice = advise_workers(make_diagnosis(SATURATED, of=case(*parts, **options)), chosen)
     return advice.direction, advice.current, advice.value
 
 
@@ -65,7 +70,6 @@ def test_offered_load_with_a_backlog_is_at_least_the_workers(backlog: float, off
 def test_offered_load_is_busy_time_if_workers_are_unknown() -> None:
     assert offered_workers(controller(workers=None, busy_workers_mean=2.0, backlog_mean=9.0)) == 2.0
     assert offered_workers(unknown_controller()) is None
-    assert needed_workers(unknown_controller(), POLICY) is None
 
 
 def test_polling_load_is_that_of_a_closed_loop() -> None:
@@ -74,7 +78,6 @@ def test_polling_load_is_that_of_a_closed_loop() -> None:
     services = polling("rayservice", work=0.43, wait=20.0 / rate - 2.43, workers=1.0, rate=rate)
     assert isinstance(services, type(controller()))
     assert offered_workers(services) == pytest.approx(20 * 0.43 / 2.43)
-    assert needed_workers(services, POLICY) == pytest.approx(20 * 0.43 / 2.43 / 0.7)
 
 
 def test_rayjob_load_uses_its_three_second_timer() -> None:
@@ -89,78 +92,18 @@ def test_polling_load_is_busy_time_without_rate_or_work(missing: str) -> None:
     assert offered_workers(controller("rayservice", workers=1.0, **given)) == 0.9
 
 
-def test_need_is_load_over_target_utilisation() -> None:
-    controller_signals = controller(busy_workers_mean=1.4)
-    assert needed_workers(controller_signals, POLICY) == pytest.approx(2.0)
-    assert needed_workers(controller_signals, policy(target_utilisation=0.5)) == pytest.approx(2.8)
-
-
-def test_need_grows_with_wait_only_if_a_backlog_caused_it() -> None:
-    controller_signals = controller(workers=2.0, busy_workers_mean=0.5, backlog_peak=3.0, oldest_wait_seconds_peak=20.0)
-    assert needed_workers(controller_signals, POLICY) == pytest.approx(8.0)
-    assert needed_workers(controller_signals, policy(wait_target_seconds=20.0)) == pytest.approx(2.0)
-    itself = controller(workers=2.0, busy_workers_mean=0.5, backlog_peak=0.0, oldest_wait_seconds_peak=20.0)
-    assert needed_workers(itself, POLICY) == pytest.approx(0.5 / 0.7)
-
-
-def test_advice_is_the_need_rounded_up() -> None:
-    """Four busy workers at 70 % are six."""
-    controller_signals = saturated(workers=4.0, oldest_wait_seconds_peak=2.0)
-    assert advise_saturated(controller_signals) == (Direction.RAISE, 4.0, 6.0)
-
-
-def test_raise_is_bounded_by_largest_step() -> None:
-    controller_signals = saturated(workers=2.0, oldest_wait_seconds_peak=600.0)
-    assert advise_saturated(controller_signals) == (Direction.RAISE, 2.0, 8.0)
-    assert advise_saturated(controller_signals, policy=policy(largest_step=2.0)) == (Direction.RAISE, 2.0, 4.0)
-    advice = concurrency_advice(make_diagnosis(SATURATED, of=case(controller_signals)), POLICY)
-    assert "4 x" in advice.reason
-
-
-def test_raise_stops_where_one_more_worker_hardly_helps() -> None:
-    """The n-th worker shortens a wait of 2 s at 10 workers by 20 / (n (n - 1)) s; the minimum gain is 0.25 s."""
-    busy = saturated(workers=10.0, oldest_wait_seconds_peak=2.0)
-    assert advise_saturated(busy, settings(concurrency=10.0)) == (Direction.KEEP, 10.0, 10.0)
-    assert advise_saturated(busy, settings(concurrency=10.0), policy=policy(smallest_gain_ratio=0.02)) == (
-        Direction.RAISE,
-        10.0,
-        14.0,
-    )
-    advice = concurrency_advice(make_diagnosis(SATURATED, of=case(busy, settings(concurrency=10.0))), POLICY)
-    assert re.search("raycluster .*briefly", advice.reason)
-
-
-def test_reason_names_the_point_of_diminishing_returns() -> None:
-    busy = saturated(workers=10.0, oldest_wait_seconds_peak=4.0)
-    advice = concurrency_advice(make_diagnosis(SATURATED, of=case(busy, settings(concurrency=10.0))), POLICY)
-    assert advice.value == 13.0
-    assert "beyond 13 " in advice.reason
-
-
-def test_shared_flag_follows_the_neediest_controller() -> None:
-    jobs = saturated("rayjob", workers=4.0, oldest_wait_seconds_peak=11.0, reconciles_per_second=None)
-    advice = concurrency_advice(make_diagnosis(SATURATED, of=case(saturated(workers=4.0), jobs)), POLICY)
-    assert advice.value == 12.0
-    assert "wait of raycluster is 15 s" in advice.reason
-    jobs = saturated("rayjob", workers=4.0, oldest_wait_seconds_peak=25.0)
-    advice = concurrency_advice(make_diagnosis(SATURATED, of=case(saturated(workers=4.0), jobs)), POLICY)
-    assert advice.value == 16.0
-    assert "wait of rayjob is 25 s" in advice.reason
-    assert "about 20" in advice.reason
-
-
 def test_controller_with_fixed_workers_does_not_affect_the_flag() -> None:
     mtls = saturated("raycluster-mtls", oldest_wait_seconds_peak=90.0)
     calm = controller(workers=4.0, busy_workers_mean=0.5)
-    advice = concurrency_advice(make_diagnosis(SATURATED, of=case(calm, mtls)), POLICY)
+    advice = advise_workers(make_diagnosis(SATURATED, of=case(calm, mtls)), POLICY)
     assert (advice.direction, advice.value) == (Direction.KEEP, 4.0)
     assert "does not reach raycluster-mtls" in advice.reason
     busy = saturated(workers=4.0, oldest_wait_seconds_peak=2.0)
-    assert advise_saturated(mtls, busy, settings(concurrency=4.0)) == (Direction.RAISE, 4.0, 6.0)
+    assert advise_saturated(mtls, busy, settings(concurrency=4.0)) == (Direction.RAISE, 4.0, 32.0)
 
 
 def test_flag_is_kept_if_all_controllers_have_fixed_workers() -> None:
-    advice = concurrency_advice(make_diagnosis(SATURATED, of=case(saturated("raycluster-mtls"), settings())), POLICY)
+    advice = advise_workers(make_diagnosis(SATURATED, of=case(saturated("raycluster-mtls"), settings())), POLICY)
     assert (advice.direction, advice.value) == (Direction.KEEP, 4.0)
     assert "does not reach" in advice.reason
 
@@ -187,21 +130,15 @@ def test_flag_is_not_raised_for_rayjobs_before_1_2() -> None:
     jobs = saturated("rayjob")
     calm = controller(workers=10.0, busy_workers_mean=1.0)
     known = settings(version="1.1.1", concurrency=1.0)
-    advice = concurrency_advice(make_diagnosis(SATURATED, of=case(jobs, calm, known)), POLICY)
+    advice = advise_workers(make_diagnosis(SATURATED, of=case(jobs, calm, known)), POLICY)
     assert advice.direction is Direction.KEEP
     assert "does not reach rayjob" in advice.reason
-
-
-def test_raise_starts_from_workers_of_the_neediest_controller() -> None:
-    busy = saturated(workers=10.0, oldest_wait_seconds_peak=6.0)
-    other = controller("rayjob", workers=1.0)
-    assert advise_saturated(busy, other, settings(concurrency=1.0)) == (Direction.RAISE, 10.0, 15.0)
 
 
 def test_enough_workers_are_kept() -> None:
     episode = case(controller("rayjob", workers=8.0, busy_workers_mean=2.0))
     slow = a_finding(FindingCode.EXTERNAL_CALL_SLOW, Severity.WARNING)
-    advice = concurrency_advice(make_diagnosis(slow, of=episode), POLICY)
+    advice = advise_workers(make_diagnosis(slow, of=episode), POLICY)
     assert (advice.direction, advice.current, advice.value) == (Direction.KEEP, 8.0, 8.0)
     assert "enough" in advice.reason
 
@@ -218,12 +155,10 @@ def test_unknown_busy_time_gives_no_number() -> None:
 @pytest.mark.parametrize(
     ("code", "reason"),
     [
-        (FindingCode.CLIENT_THROTTLED, "client limiter"),
         (FindingCode.API_SERVER_SLOW, "API server takes the time"),
         (FindingCode.HOT_KEY, "one object"),
         (FindingCode.ERROR_RETRIES, "only fail faster"),
         (FindingCode.WRITE_CONFLICTS, "conflicts are not caused"),
-        (FindingCode.CPU_LIMITED, "raise it first"),
         (FindingCode.RESYNC_LOAD, "drains by itself"),
         (FindingCode.BOTTLENECK_ELSEWHERE, "other than the operator"),
         (FindingCode.CACHE_LAG, "waits for its cache"),
@@ -238,24 +173,14 @@ def test_unknown_busy_time_gives_no_number() -> None:
     ],
 )
 def test_other_findings_keep_concurrency_with_their_reason(code: FindingCode, reason: str) -> None:
-    advice = concurrency_advice(make_diagnosis(a_finding(code), of=case(saturated(workers=2.0))), POLICY)
+    advice = advise_workers(make_diagnosis(a_finding(code), of=case(saturated(workers=2.0))), POLICY)
     assert (advice.direction, advice.current, advice.value) == (Direction.KEEP, 2.0, 2.0)
     assert reason in advice.reason
 
 
 def test_info_finding_keeps_concurrency() -> None:
     note = a_finding(FindingCode.EXTERNAL_CALL_SLOW, Severity.INFO)
-    assert concurrency_advice(make_diagnosis(note, of=case(saturated())), POLICY).direction is Direction.KEEP
-
-
-@pytest.mark.parametrize("code", [FindingCode.CPU_LIMITED, FindingCode.API_SERVER_SLOW, FindingCode.CLIENT_THROTTLED])
-def test_warning_of_another_bottleneck_forbids_a_raise(code: FindingCode) -> None:
-    first = a_finding(FindingCode.EXTERNAL_CALL_SLOW, Severity.CRITICAL)
-    episode = case(saturated("rayjob", workers=2.0))
-    advice = concurrency_advice(make_diagnosis(first, a_finding(code, Severity.WARNING), of=episode), POLICY)
-    assert advice.direction is Direction.KEEP
-    free = concurrency_advice(make_diagnosis(first, a_finding(code, Severity.INFO), of=episode), POLICY)
-    assert free.direction is Direction.RAISE
+    assert advise_workers(make_diagnosis(note, of=case(saturated())), POLICY).direction is Direction.KEEP
 
 
 HOUR = Window(0.0, 3600.0)
@@ -266,9 +191,7 @@ def advise_over_provisioned(
 ) -> tuple[Direction, float | None]:
     """Return direction and advised concurrency for an over-provisioned operator."""
     episode = case(controller(workers=workers, active_workers_peak=peak), window=window)
-    advice = concurrency_advice(
-        make_diagnosis(a_finding(FindingCode.OVER_PROVISIONED, Severity.INFO), of=episode), chosen
-    )
+    advice = advise_workers(make_diagnosis(a_finding(FindingCode.OVER_PROVISIONED, Severity.INFO), of=episode), chosen)
     return advice.direction, advice.value
 
 
@@ -288,13 +211,13 @@ def test_lowering_needs_a_long_observation_with_load() -> None:
 def test_an_unknown_setting_is_not_lowered() -> None:
     episode = case(controller(workers=64.0), settings(concurrency=None), window=HOUR)
     found = a_finding(FindingCode.OVER_PROVISIONED, Severity.INFO)
-    advice = concurrency_advice(make_diagnosis(found, of=episode), POLICY)
+    advice = advise_workers(make_diagnosis(found, of=episode), POLICY)
     assert (advice.direction, advice.value) == (Direction.KEEP, None)
 
 
 def test_diagnosed_saturation_raises_concurrency() -> None:
-    advice = concurrency_advice(diagnose(case(saturated(), loaded_client())), POLICY)
-    assert (advice.direction, advice.current, advice.value) == (Direction.RAISE, 1.0, 3.0)
+    advice = advise_workers(diagnose(case(saturated(), loaded_client())), POLICY)
+    assert (advice.direction, advice.current, advice.value) == (Direction.RAISE, 1.0, 16.0)
 
 
 CONTENTION = a_finding(FindingCode.CONTENTION, Severity.CRITICAL)
@@ -303,7 +226,7 @@ MEMORY = a_finding(FindingCode.MEMORY_LIMITED, Severity.CRITICAL)
 
 def test_contention_lowers_to_the_best_measured_concurrency() -> None:
     episode = case(saturated(workers=8.0, scaling=points(w4=0.3, w8=0.22)))
-    advice = concurrency_advice(make_diagnosis(CONTENTION, of=episode), POLICY)
+    advice = advise_workers(make_diagnosis(CONTENTION, of=episode), POLICY)
     assert (advice.direction, advice.current, advice.value) == (Direction.LOWER, 8.0, 4.0)
     assert advice.reason.startswith("4 reconcile workers ")
 
@@ -323,13 +246,13 @@ def test_oom_kill_lowers_to_what_the_load_needs(
     busy: float, kills: float | None, current: float | None, direction: Direction, value: float | None
 ) -> None:
     parts = (controller(workers=10.0, busy_workers_mean=busy), process(oom_kills=kills), settings(concurrency=current))
-    advice = concurrency_advice(make_diagnosis(MEMORY, of=case(*parts)), POLICY)
+    advice = advise_workers(make_diagnosis(MEMORY, of=case(*parts)), POLICY)
     assert (advice.direction, advice.current, advice.value) == (direction, current, value)
 
 
 def test_memory_warning_forbids_a_raise() -> None:
     short = a_finding(FindingCode.MEMORY_LIMITED, Severity.WARNING)
-    advice = concurrency_advice(make_diagnosis(SATURATED, short, of=case(saturated())), POLICY)
+    advice = advise_workers(make_diagnosis(SATURATED, short, of=case(saturated())), POLICY)
     assert (advice.direction, advice.value) == (Direction.KEEP, 1.0)
     assert "memory limit" in advice.reason
 
@@ -343,7 +266,7 @@ def test_stuck_reconciles_forbid_a_raise(rate: float, longest: float, direction:
         "rayjob", workers=3.0, work_seconds_mean=2.0, reconciles_per_second=rate, longest_running_seconds=longest
     )
     slow = a_finding(FindingCode.EXTERNAL_CALL_SLOW, Severity.CRITICAL)
-    advice = concurrency_advice(make_diagnosis(slow, of=case(stuck)), POLICY)
+    advice = advise_workers(make_diagnosis(slow, of=case(stuck)), POLICY)
     assert advice.direction is direction
     if direction is Direction.KEEP:
         assert re.search("never end block 1 ", advice.reason)
@@ -377,10 +300,10 @@ def test_lowering_estimates_an_unknown_peak_from_the_mean() -> None:
     """Two busy workers on average count as eight at the peak, each with a headroom of four."""
     episode = case(controller(workers=64.0, active_workers_peak=None, busy_workers_mean=2.0), window=HOUR)
     found = a_finding(FindingCode.OVER_PROVISIONED, Severity.INFO)
-    advice = concurrency_advice(make_diagnosis(found, of=episode), POLICY)
+    advice = advise_workers(make_diagnosis(found, of=episode), POLICY)
     assert (advice.direction, advice.value) == (Direction.LOWER, 32.0)
     unknown = case(unknown_controller(max_concurrent_reconciles=64.0), settings(concurrency=64.0))
-    assert concurrency_advice(make_diagnosis(found, of=unknown), POLICY).direction is Direction.KEEP
+    assert advise_workers(make_diagnosis(found, of=unknown), POLICY).direction is Direction.KEEP
 
 
 @pytest.mark.parametrize(
@@ -399,7 +322,39 @@ def test_flat_measured_throughput_forbids_a_raise(
     workers: float, scaling: tuple[ScalingPoint, ...], direction: Direction
 ) -> None:
     episode = case(saturated(workers=workers, scaling=scaling, oldest_wait_seconds_peak=60.0), loaded_client())
-    advice = concurrency_advice(make_diagnosis(SATURATED, of=episode), POLICY)
+    advice = advise_workers(make_diagnosis(SATURATED, of=episode), POLICY)
     assert advice.direction is direction
     if direction is Direction.KEEP:
         assert re.search("measured .*raycluster", advice.reason)
+
+
+def test_cautious_raise_is_bounded_by_largest_step() -> None:
+    busy = saturated(workers=2.0, oldest_wait_seconds_peak=600.0)
+    assert advise_saturated(busy, policy=policy(cautious=True)) == (Direction.RAISE, 2.0, 8.0)
+    assert advise_saturated(busy, policy=policy(cautious=True, largest_step=2.0)) == (Direction.RAISE, 2.0, 4.0)
+
+
+def test_shared_flag_follows_the_neediest_controller() -> None:
+    brief = saturated(workers=4.0, queue_wait_seconds_mean=1.0, oldest_wait_seconds_peak=1.0)
+    jobs = saturated("rayjob", workers=4.0, oldest_wait_seconds_peak=60.0)
+    assert advise_saturated(brief)[0] is Direction.KEEP
+    assert advise_saturated(brief, jobs) == (Direction.RAISE, 4.0, 32.0)
+
+
+def test_raise_starts_from_workers_of_the_neediest_controller() -> None:
+    other = controller("rayjob", workers=1.0)
+    assert advise_saturated(saturated(workers=10.0), other, settings(concurrency=1.0)) == (Direction.RAISE, 10.0, 32.0)
+
+
+@pytest.mark.parametrize(
+    ("severity", "direction"), [(Severity.WARNING, Direction.KEEP), (Severity.INFO, Direction.RAISE)]
+)
+def test_warning_of_a_slow_api_server_forbids_a_raise(severity: Severity, direction: Direction) -> None:
+    findings = (
+        a_finding(FindingCode.EXTERNAL_CALL_SLOW, Severity.CRITICAL),
+        a_finding(FindingCode.API_SERVER_SLOW, severity),
+    )
+    assert (
+        advise_workers(make_diagnosis(*findings, of=case(saturated("rayjob", workers=2.0))), POLICY).direction
+        is direction
+    )

@@ -8,15 +8,16 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.diagnosis.advice.capacity import round_up
 from advisor.diagnosis.advice.plan import Operator, plan_changes, settle_findings
 from advisor.diagnosis.present import diagnose_observation
 from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode, Severity
+from advisor.model.incident import Objective
 from advisor.model.inputs.placement import UNKNOWN_PLACEMENT
 from advisor.model.inputs.policy import Policy
 from advisor.model.signal import Window
 from advisor.model.signals import ApiServerSignals
+from tests.diagnosis.advising import get_changes
 from tests.diagnosis.builders import (
     budget,
     case,
@@ -30,6 +31,7 @@ from tests.diagnosis.builders import (
 )
 
 CHART = process(cpu_cores=0.07, cpu_limit_cores=0.1, cpu_throttled_ratio=0.05)
+LONG_WAITS = saturated(queue_wait_seconds_mean=60.0, oldest_wait_seconds_peak=100.0)
 MEBIBYTE = 1024.0**2
 QUICK_UPDATES = {"update_seconds_mean": signal("update_seconds_mean", 0.01)}
 
@@ -37,12 +39,8 @@ QUICK_UPDATES = {"update_seconds_mean": signal("update_seconds_mean", 0.01)}
 def plan(*cases, **policy):
     diagnoses, verdict, present = diagnose_observation(cases, None, ())
     operator = Operator((), UNKNOWN_PLACEMENT, lambda _: (), random.Random)
-    advice, predictions = plan_changes(diagnoses, verdict, present, operator, Policy(**policy))
+    advice, predictions = plan_changes(diagnoses, verdict, present, operator, Policy(**policy), Objective())
     return advice, {item.quantity: item for item in predictions}, settle_findings(present.findings, advice)
-
-
-def get_changes(advice):
-    return {name: knob.value for name, knob in advice.knobs() if knob.moves}
 
 
 def objects(count, name="raycluster"):
@@ -64,13 +62,13 @@ def with_server(episode, write_seconds=None, **given):
 
 
 def test_workers_rise_with_the_qps_and_cpu_that_they_need():
-    advice, predictions, _ = plan(case(saturated(), loaded_client(), CHART))
+    advice, predictions, _ = plan(case(LONG_WAITS, loaded_client(), CHART))
     changes = get_changes(advice)
     assert changes["concurrency"] >= 10
-    assert changes["qps"] >= 20.0 * changes["concurrency"]
+    assert changes["qps"] == 300
     assert changes["burst"] == 2 * changes["qps"]
-    assert changes["cpu_cores"] >= 0.07 * changes["concurrency"]
-    assert predictions[advice.goal].then < 0.6
+    assert changes["cpu_cores"] >= 1.0
+    assert predictions[advice.goal].then < 0.1 * predictions[advice.goal].now
     assert advice.patches
 
 
@@ -123,7 +121,7 @@ def test_fixed_qps_bounds_the_workers():
     old = settings(version="1.4.2", concurrency=1.0, qps=20.0, burst=30.0)
     few = loaded_client(requests_per_second=4.0, write_requests_per_second=4.0, post_requests_per_second=3.0)
     advice = plan(case(saturated(), few, old))[0]
-    assert get_changes(advice) == {"concurrency": 6}
+    assert get_changes(advice) == {"concurrency": 16}
     assert "QPS" in advice.next_limit
 
 
@@ -139,7 +137,7 @@ def test_steady_load_gets_more_workers_than_a_burst_would():
 
 def test_stated_overload_is_sized_for_its_arrivals_however_short_the_wait():
     growing = saturated(adds_per_second=4.0, queue_wait_seconds_mean=1.2, oldest_wait_seconds_peak=None)
-    assert get_changes(plan(case(growing, loaded_client(), scrapes=None))[0]) == {"concurrency": 2}
+    assert get_changes(plan(case(growing, loaded_client(), scrapes=None))[0]) == {"concurrency": 8}
 
 
 def test_polls_do_not_get_more_frequent_than_their_timer():
@@ -168,16 +166,16 @@ def test_memory_rises_with_the_workers_if_it_is_tight():
 
 
 def test_each_setting_has_its_contribution():
-    advice, predictions, _ = plan(case(saturated(), loaded_client(), CHART))
+    advice, predictions, _ = plan(case(LONG_WAITS, loaded_client(), CHART))
     assert [part.setting for part in advice.contributions] == ["concurrency", "cpu_cores", "qps"]
     assert {part.with_seconds for part in advice.contributions} == {predictions[advice.goal].then}
-    assert advice.contributions[0].without_seconds == 6.0
+    assert advice.contributions[0].without_seconds == pytest.approx(60.0)
 
 
 def test_risk_has_the_values_to_go_back_to():
-    risk = plan(case(saturated(), loaded_client(), CHART))[0].risk
+    risk = plan(case(LONG_WAITS, loaded_client(), CHART))[0].risk
     assert risk.rollback == {"concurrency": 1.0, "qps": 100.0, "burst": 200.0, "cpu_cores": 0.1}
-    assert "6 s" in risk.watch
+    assert "60 s" in risk.watch
 
 
 def test_api_server_latency_without_queueing_raises_concurrency():
@@ -239,13 +237,6 @@ def test_small_gain_is_not_advised():
 def test_quiet_time_does_not_undo_the_advice_for_a_burst(workers, direction):
     hour = Window(0.0, 3600.0)
     assert plan(case(controller(workers=workers, window=hour), window=hour))[0].concurrency.direction is direction
-
-
-@given(st.sampled_from(["concurrency", "qps", "cpu_cores"]), st.floats(1.0, 1e6))
-def test_rounding_up_at_most_doubles_and_is_idempotent(name, value):
-    rounded = round_up(name, value)
-    assert value * (1 - 1e-6) <= rounded <= 2 * value
-    assert round_up(name, rounded) == rounded
 
 
 @given(st.integers(1, 64), st.floats(1.0, 1000.0), st.floats(0.01, 30.0), st.sampled_from([-1.0, 20.0, 100.0]))

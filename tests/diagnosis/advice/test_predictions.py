@@ -1,8 +1,15 @@
+import random
+
 import pytest
 
-from advisor.diagnosis.advice.advise import predict
-from advisor.model.advice import Advice, Direction, KnobAdvice, Prediction
+from advisor.diagnosis.advice.chooser import assess
+from advisor.diagnosis.advice.load import make_load
+from advisor.diagnosis.advice.patches import Target
+from advisor.knowledge.profiles import KUBERAY
+from advisor.model.advice import Prediction
 from advisor.model.finding import FindingCode, Severity
+from advisor.model.incident import Objective
+from advisor.model.inputs.policy import Policy
 from tests.diagnosis.builders import (
     a_finding,
     case,
@@ -15,21 +22,15 @@ from tests.diagnosis.builders import (
     settings,
 )
 
-KEPT = KnobAdvice(direction=Direction.KEEP, current=1.0, value=1.0, reason="")
-UNKNOWN = KnobAdvice(direction=Direction.KEEP, current=None, value=None, reason="")
 SATURATED = a_finding(FindingCode.WORKERS_SATURATED, Severity.CRITICAL)
 
 
-def raise_advice(current: float | None, value: float | None) -> KnobAdvice:
-    return KnobAdvice(direction=Direction.RAISE, current=current, value=value, reason="")
-
-
-def predict_by_quantity(
-    *parts: object, concurrency: KnobAdvice = KEPT, qps: KnobAdvice = UNKNOWN
-) -> dict[str, Prediction]:
+def predict_by_quantity(*parts: object, **values: float) -> dict[str, Prediction]:
     """Return predictions by quantity; each interval must contain ``now`` and ``then``."""
-    advice = Advice(concurrency=concurrency, qps=qps, burst=UNKNOWN, cpu_cores=UNKNOWN, memory_bytes=UNKNOWN)
-    predictions = predict(make_diagnosis(SATURATED, of=case(*parts)), advice)
+    load = make_load(make_diagnosis(SATURATED, of=case(*parts)), Policy())
+    predictions = assess(
+        [load], Target(load.settings, KUBERAY), values, Objective(), Policy(), random.Random
+    ).predictions
     for prediction in predictions:
         assert prediction.low <= prediction.then <= prediction.high
         assert prediction.low <= prediction.now <= prediction.high
@@ -44,7 +45,7 @@ def test_no_change_gives_no_prediction() -> None:
 
 def test_more_workers_shorten_waits_and_raise_the_load() -> None:
     predictions = predict_by_quantity(
-        saturated(), loaded_client(), process(cpu_cores=0.02), concurrency=raise_advice(1.0, 4.0)
+        saturated(), loaded_client(), settings(concurrency=1.0, qps=-1.0), process(cpu_cores=0.02), concurrency=4.0
     )
     wait = predictions["queue_wait_seconds_mean"]
     assert (wait.now, wait.then, wait.low, wait.high, wait.unit) == (6.0, 1.5, 1.5, 6.0, "seconds")
@@ -57,10 +58,9 @@ def test_more_workers_shorten_waits_and_raise_the_load() -> None:
 def test_unknown_figures_are_not_predicted() -> None:
     quiet = controller(queue_wait_seconds_mean=None, oldest_wait_seconds_peak=None, depth_mean=0.0)
     parts = (quiet, client(requests_per_second=None), process(cpu_cores=None))
-    assert predict_by_quantity(*parts, concurrency=raise_advice(1.0, 4.0)) == {}
-    assert predict_by_quantity(saturated(), concurrency=raise_advice(None, None)) == {}
+    assert predict_by_quantity(*parts, concurrency=4.0) == {}
     unmeasured = saturated(queue_wait_seconds_mean=None, oldest_wait_seconds_peak=None)
-    assert set(predict_by_quantity(unmeasured, loaded_client(), concurrency=raise_advice(1.0, 4.0))) == {
+    assert set(predict_by_quantity(unmeasured, loaded_client(), concurrency=4.0)) == {
         "api_requests_per_second",
         "cpu_cores",
     }
@@ -76,24 +76,21 @@ THROTTLED = (
 @pytest.mark.parametrize(("qps", "then"), [(100.0, 0.14), (400.0, 0.02), (1000.0, 0.0), (22.0, 0.7)])
 def test_more_qps_shortens_the_limiter_wait(qps: float, then: float) -> None:
     """The wait is max(0, workers / QPS - request time), and never more than now."""
-    stays = KnobAdvice(direction=Direction.KEEP, current=16.0, value=16.0, reason="")
-    made = predict_by_quantity(*THROTTLED, qps=raise_advice(20.0, qps), concurrency=stays)["limiter_wait_seconds_mean"]
+    made = predict_by_quantity(*THROTTLED, qps=qps)["limiter_wait_seconds_mean"]
     assert made.then == pytest.approx(then)
     assert (made.low, made.high) == (0.0, 0.7)
 
 
 def test_limiter_wait_uses_the_advised_workers() -> None:
-    predictions = predict_by_quantity(*THROTTLED, qps=raise_advice(20.0, 100.0), concurrency=raise_advice(16.0, 32.0))
+    predictions = predict_by_quantity(*THROTTLED, qps=100.0, concurrency=32.0)
     assert predictions["limiter_wait_seconds_mean"].then == pytest.approx(0.30)
 
 
 def test_unknown_limiter_figures_predict_nothing() -> None:
     busy, requests, known = THROTTLED
     unmeasured = loaded_client(limiter_wait_seconds_mean=None)
-    assert predict_by_quantity(busy, unmeasured, known, qps=raise_advice(20.0, 100.0)) == {}
+    assert "limiter_wait_seconds_mean" not in predict_by_quantity(busy, unmeasured, known, qps=100.0)
     untimed = loaded_client(limiter_wait_seconds_mean=0.7, write_api_seconds_mean=None)
-    assert predict_by_quantity(busy, untimed, known, qps=raise_advice(20.0, 100.0)) == {}
-    assert predict_by_quantity(busy, requests, known, qps=raise_advice(None, None)) == {}
-    nobody = KnobAdvice(direction=Direction.KEEP, current=None, value=None, reason="")
+    assert "limiter_wait_seconds_mean" not in predict_by_quantity(busy, untimed, known, qps=100.0)
     uncounted = settings(concurrency=None, qps=20.0)
-    assert predict_by_quantity(busy, requests, uncounted, qps=raise_advice(20.0, 100.0), concurrency=nobody) == {}
+    assert predict_by_quantity(saturated(max_concurrent_reconciles=None), requests, uncounted, qps=100.0) == {}

@@ -1,69 +1,22 @@
 import msgspec
 import pytest
 
-from advisor.diagnosis.advice.advise import cpu_advice, memory_advice
-from advisor.model.advice import Direction, KnobAdvice
+from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.inputs.policy import Policy
+from tests.diagnosis.advising import advise
 from tests.diagnosis.builders import a_finding, case, controller, make_diagnosis, process, saturated, signals
 
 POLICY = Policy()
 MEBIBYTE = 1024.0**2
-KEPT = KnobAdvice(direction=Direction.KEEP, current=4.0, value=4.0, reason="")
+SATURATED = a_finding(FindingCode.WORKERS_SATURATED, Severity.CRITICAL)
 LIMITED = a_finding(FindingCode.CPU_LIMITED, Severity.CRITICAL)
-
-
-def advise_cpu(
-    used: float | None, limit: float | None, throttled: float | None = None, workers: KnobAdvice = KEPT
-) -> tuple[Direction, float | None]:
-    container = process(cpu_cores=used, cpu_limit_cores=limit, cpu_throttled_ratio=throttled)
-    advice = cpu_advice(make_diagnosis(LIMITED, of=case(saturated(), container)), workers, POLICY)
-    assert advice.current == limit
-    assert advice.reason
-    return advice.direction, advice.value
-
-
-@pytest.mark.parametrize(
-    ("limit", "throttled", "value"),
-    [
-        (0.1, 0.3, 0.2),  # at least twice
-        (0.1, 0.5, 0.2),
-        (0.1, 0.6, 0.3),  # 0.25 rounded up
-        (0.1, 0.9, 0.4),  # at most four times
-        (0.1, 1.0, 0.4),
-        (0.5, 0.6, 1.3),
-        (0.1, None, 0.2),  # unknown: assumed to be throttled half of the time
-    ],
-)
-def test_throttled_cpu_limit_rises_two_to_fourfold(limit: float, throttled: float | None, value: float) -> None:
-    assert advise_cpu(limit, limit, throttled) == (Direction.RAISE, value)
-
-
-def test_more_workers_need_more_cpu() -> None:
-    fourfold = KnobAdvice(direction=Direction.RAISE, current=1.0, value=4.0, reason="")
-    assert advise_cpu(0.05, 0.1, 0.0, fourfold) == (Direction.RAISE, 0.3)
-    assert advise_cpu(0.05, 1.0, 0.0, fourfold) == (Direction.KEEP, 1.0)
-    unknown = KnobAdvice(direction=Direction.RAISE, current=None, value=None, reason="")
-    assert advise_cpu(0.05, 0.1, 0.0, unknown) == (Direction.KEEP, 0.1)
-
-
-def test_cpu_headroom_is_configurable() -> None:
-    container = process(cpu_cores=0.05, cpu_limit_cores=0.1, cpu_throttled_ratio=0.0)
-    fourfold = KnobAdvice(direction=Direction.RAISE, current=1.0, value=4.0, reason="")
-    full = msgspec.structs.replace(POLICY, cpu_headroom=1.0)
-    advice = cpu_advice(make_diagnosis(LIMITED, of=case(saturated(), container)), fourfold, full)
-    assert advice.value == 0.2
-
-
-@pytest.mark.parametrize(("used", "limit"), [(0.05, None), (None, 0.1), (None, None), (0.05, 0.0)])
-def test_unknown_cpu_is_kept(used: float | None, limit: float | None) -> None:
-    assert advise_cpu(used, limit) == (Direction.KEEP, limit)
 
 
 def advise_memory(used: float | None, limit: float | None, policy: Policy = POLICY) -> tuple[Direction, float | None]:
     """Return the memory advice; the figures apply to the whole observation."""
     whole = signals(controller(), process(memory_bytes=used, memory_limit_bytes=limit))
-    advice = memory_advice(make_diagnosis(LIMITED, of=case(controller(), whole=whole)), policy)
+    advice = advise(make_diagnosis(LIMITED, of=case(controller(), whole=whole)), policy).memory_bytes
     assert advice.current == limit
     assert advice.reason
     return advice.direction, advice.value
@@ -100,5 +53,43 @@ def test_oom_kill_raises_the_limit_regardless_of_current_use(
 ) -> None:
     """A restarted process uses little memory."""
     episode = case(controller(), process(memory_bytes=used, memory_limit_bytes=limit, oom_kills=2.0))
-    knob = memory_advice(make_diagnosis(LIMITED, of=episode), POLICY)
+    knob = advise(make_diagnosis(LIMITED, of=episode)).memory_bytes
     assert (knob.direction, knob.value) == advice
+
+
+def advise_cpu(used, limit, throttled=None, finding=SATURATED, **policy):
+    container = process(cpu_cores=used, cpu_limit_cores=limit, cpu_throttled_ratio=throttled)
+    return advise(make_diagnosis(finding, of=case(saturated(), container)), Policy(**policy))
+
+
+@pytest.mark.parametrize("throttled", [0.3, 0.9, None])
+@pytest.mark.parametrize("limit", [0.1, 0.5])
+def test_throttled_cpu_limit_at_least_doubles(limit, throttled):
+    assert 2.0 * limit <= advise_cpu(limit, limit, throttled, LIMITED).cpu_cores.value <= POLICY.max_cpu_cores
+
+
+def test_more_workers_get_more_cpu_only_if_the_limit_would_stop_them():
+    assert advise_cpu(0.03, 0.1, 0.0).cpu_cores.direction is Direction.RAISE
+    assert advise_cpu(0.03, 1.0, 0.0).cpu_cores.direction is Direction.KEEP
+
+
+def test_cpu_headroom_is_configurable():
+    tight, ample = (advise_cpu(0.03, 0.1, 0.0, cpu_headroom=share).cpu_cores.value for share in (1.0, 0.25))
+    assert tight < ample
+
+
+@pytest.mark.parametrize(("used", "limit", "throttled"), [(0.05, None, 0.0), (None, 0.1, None), (0.05, 0.0, None)])
+def test_cpu_is_kept_without_a_limit_or_a_known_use(used, limit, throttled):
+    knob = advise_cpu(used, limit, throttled).cpu_cores
+    assert (knob.direction, knob.value) == (Direction.KEEP, limit)
+
+
+def test_cpu_that_the_workers_need_is_in_the_patch_if_the_limit_is_unknown():
+    advice = advise_cpu(0.05, None)
+    assert (advice.cpu_cores.current, advice.cpu_cores.value) == (None, advice.min_cpu_cores)
+    assert f"cpu: {advice.min_cpu_cores * 1000:.0f}m" in advice.patches[0].text
+    assert "cpu_cores" not in advice.risk.rollback
+
+
+def test_unknown_cpu_limit_is_left_alone_if_the_charts_default_would_do():
+    assert advise_cpu(0.001, None).cpu_cores.direction is Direction.KEEP

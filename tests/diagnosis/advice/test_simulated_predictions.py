@@ -4,9 +4,9 @@ from dataclasses import replace
 
 import pytest
 
-from advisor.diagnosis.advice.capacity import Sizing
-from advisor.diagnosis.advice.search import search_settings
-from advisor.diagnosis.advice.simulated_predictions import simulate_load
+from advisor.diagnosis.advice.search import SETTINGS, Sizing, list_values, search_settings
+from advisor.diagnosis.advice.simulated_predictions import Reproduction, SimulatedLoad, rate_run, reproduce_load
+from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
 from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.workload import Arrival, Existing, Workload
@@ -16,14 +16,22 @@ ONE = OperatorSettings(concurrency=1)
 NOW = Sizing(1.0, 100.0, math.inf)
 
 
-def simulate(at, **policy):
-    current = Sizing(at.settings.concurrency, at.settings.qps, math.inf)
-    return simulate_load([at], current, lambda qps: 2.0 * qps, Policy(**policy), random.Random)
+def simulate(at, delays=(), **policy):
+    return reproduce_load([at], delays, Policy(**policy), random.Random)
+
+
+def load_at(at):
+    return SimulatedLoad(simulate(at), random.Random, Objective(), lambda qps: round(2.0 * qps))
 
 
 def predict(at, **values):
-    load = simulate(at)
-    return {item.quantity: item for item in load.list_predictions(load.forecast(replace(load.current, **values)))}
+    load, current = load_at(at), Sizing(at.settings.concurrency, at.settings.qps, math.inf)
+    return {item.quantity: item for item in load.list_predictions(load.forecast(replace(current, **values)), None)}
+
+
+def search(at, highest, current=NOW):
+    values = {name: list_values(name, current.get(name), highest.get(name)) for name in SETTINGS}
+    return search_settings([load_at(at).get_outcome], values, Policy(), [current])
 
 
 def clusters(count, workers):
@@ -35,6 +43,8 @@ def test_interval_for_more_workers_contains_the_true_ready_time():
     ready = by_name["ready_seconds_mean"]
     assert ready.now == point(ONE).measured.ready_seconds_mean
     assert ready.low <= simulate_point(replace(ONE, concurrency=4)).ready_seconds_mean <= ready.high
+    delay = by_name["delay_seconds_mean"]
+    assert delay.low <= simulate_point(replace(ONE, concurrency=4)).delay_seconds_mean <= delay.high < delay.now
     assert by_name["drain_seconds"].then < 0.5 * by_name["drain_seconds"].now
     assert by_name["api_requests_per_second"].then > 2.0 * by_name["api_requests_per_second"].now
     assert by_name["cpu_cores"].then > by_name["cpu_cores"].now
@@ -48,37 +58,10 @@ def test_more_qps_shortens_limiter_wait_and_drain_time():
     assert by_name["drain_seconds"].then < 0.6 * by_name["drain_seconds"].now
 
 
-def test_search_finds_the_smallest_settings_with_the_same_effect():
-    assert search_settings(
-        simulate(point(ONE, clusters(2, 40))), NOW, Sizing(8.0, 300.0, math.inf), Policy()
-    ) == replace(NOW, concurrency=2.0)
-
-
-def test_search_keeps_the_workers_of_other_loads():
-    lowest = replace(NOW, concurrency=6.0)
-    assert (
-        search_settings(simulate(point(ONE, clusters(2, 40))), lowest, replace(NOW, concurrency=8.0), Policy())
-        == lowest
-    )
-
-
-def test_search_keeps_the_settings_for_a_small_gain():
-    assert search_settings(simulate(point(ONE, clusters(3, 2))), NOW, replace(NOW, concurrency=3.0), Policy()) == NOW
-
-
-def test_setting_that_gains_nothing_stays():
-    current = replace(NOW, cpu_cores=1.0)
-    at = point(replace(ONE, cpu_limit_cores=1.0), clusters(20, 3))
-    load = simulate_load([at], current, lambda qps: 2.0 * qps, Policy(), random.Random)
-    chosen = search_settings(load, current, Sizing(32.0, 400.0, 4.0), Policy())
-    assert chosen.concurrency > 1
-    assert (chosen.qps, chosen.cpu_cores) == (100.0, 1.0)
-
-
 def test_next_point_is_taken_if_the_first_is_not_reproduced():
     at = point(ONE)
     wrong = replace(at, measured=replace(at.measured, ready_seconds_mean=5.0 * at.measured.ready_seconds_mean))
-    assert simulate_load([wrong, at], NOW, lambda qps: 2.0 * qps, Policy(), random.Random).point is at
+    assert reproduce_load([wrong, at], (), Policy(), random.Random).point is at
 
 
 @pytest.mark.parametrize("figure", ["queue_wait_seconds_mean", "ready_seconds_mean"])
@@ -96,3 +79,41 @@ def test_empty_or_huge_load_is_not_simulated():
 
 def test_simulation_can_be_turned_off():
     assert simulate(point(ONE), most_simulated_pods=0.0) is None
+
+
+def test_two_clusters_get_few_workers_and_no_more_qps():
+    assert search(point(ONE, clusters(2, 40)), Sizing(32.0, 300.0, math.inf)) == replace(NOW, concurrency=8.0)
+
+
+def test_search_keeps_the_settings_for_a_small_gain():
+    assert search(point(ONE, clusters(3, 2)), replace(NOW, concurrency=32.0)) == NOW
+
+
+def test_setting_that_gains_nothing_stays():
+    at = point(replace(ONE, cpu_limit_cores=1.0), clusters(20, 3))
+    chosen = search(at, Sizing(32.0, 400.0, 4.0), replace(NOW, cpu_cores=1.0))
+    assert chosen.concurrency > 1
+    assert (chosen.qps, chosen.cpu_cores) == (100.0, 1.0)
+
+
+def test_load_is_not_simulated_if_its_requests_waited_much_longer():
+    delays = simulate_point(ONE).delay_seconds
+    assert simulate(point(ONE), delays) is not None
+    assert simulate(point(ONE), [3.0 * seconds for seconds in delays]) is None
+
+
+def test_reproduction_survives_json_and_one_of_another_version_is_dropped():
+    reproduction = simulate(point(ONE))
+    assert Reproduction.decode(reproduction.encode()) == reproduction
+    assert Reproduction.decode('{"point": 1}') is None
+
+
+def test_burst_within_its_headroom_meets_the_objective_and_a_much_larger_one_does_not():
+    four = replace(ONE, concurrency=4)
+    load = load_at(point(ONE, clusters(20, 3)))
+    headroom = load.estimate_headroom(load.forecast(replace(NOW, concurrency=4.0)).result)
+    within, beyond = (
+        rate_run(simulate_point(four, clusters(int(20 * headroom * share), 3)), Objective()) for share in (0.9, 2.0)
+    )
+    assert headroom > 1.0
+    assert within.strain <= 1.0 < beyond.strain

@@ -1,0 +1,137 @@
+"""A load: all that the choice of settings needs to know of one episode, without its samples."""
+
+from collections.abc import Iterable, Sequence
+from statistics import fmean
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from advisor.diagnosis import causes
+from advisor.diagnosis.advice.capacity import Queue, Rates, measure_queues, measure_rates
+from advisor.diagnosis.advice.rulings import Effect, Rulings, lacks_capacity, read_rulings
+from advisor.diagnosis.advice.search import SETTINGS
+from advisor.diagnosis.case import Case
+from advisor.diagnosis.engine import Diagnosis
+from advisor.model.finding import FindingCode
+from advisor.model.incident import Request
+from advisor.model.inputs.policy import Policy
+from advisor.model.inputs.settings import Setting, Settings, SettingSource
+from advisor.model.signal import Window
+
+if TYPE_CHECKING:
+    from advisor.simulator.fitting.calibration import RandomSource
+    from advisor.simulator.fitting.operating_point import OperatingPoint
+
+_MAX_BURST_SECONDS: Final = 300.0
+"""A backlog that has lasted longer is a load of its own, whatever follows. It is the usual time between analyses."""
+
+
+class Load(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """One episode as a load to choose settings for. It can be stored as JSON; new fields need a default."""
+
+    window: Window
+    cause: FindingCode
+    subject: str = ""  # the controller that the cause is about; "" if it is about no single one
+    settings: Settings  # those under which it was measured
+    rulings: Rulings
+    delay_seconds: float | None = None  # mean operator delay of its requests; None where only metrics were seen
+    request_count: int | None = None
+    has_just_begun: bool = False  # whether it is a burst whose backlog was still there when the data ended
+    lacks_beginning: bool = False  # whether it is a burst that was under way when the data began
+    queues: tuple[Queue, ...] = ()
+    rates: Rates = Rates()
+    # The calibrated run that reproduces it, as JSON: the simulator's types change more often than loads are forgotten.
+    reproduction: str = ""
+    hides_request_time: bool = False  # whether the client limiter hides what a forecast needs
+    largest_fanout_pods: float = 0.0
+    memory_bytes: float | None = None  # memory in use, over the whole observation
+    oom_kills: float = 0.0
+
+    @property
+    def is_cut(self) -> bool:
+        """Whether the data has only a part of it."""
+        return self.has_just_begun or self.lacks_beginning
+
+    @property
+    def can_size(self) -> bool:
+        """Whether its findings call for a higher setting."""
+        has_shortage = self.rulings.concurrency.may_help and any(queue.is_short for queue in self.queues)
+        return has_shortage or any(self.rulings.get(name).effect is Effect.NEEDED for name in SETTINGS)
+
+
+def make_load(
+    diagnosis: Diagnosis,
+    policy: Policy,
+    *,
+    points: Iterable["OperatingPoint"] = (),
+    requests: Sequence[Request] = (),
+    random: "RandomSource | None" = None,
+) -> Load:
+    """Return the load of an episode.
+
+    Args:
+        diagnosis: of the episode.
+        policy: the bounds of the advice.
+        points: the episode in forms that can be simulated, the most precise first; read only as far as needed.
+        requests: those of the whole observation, if object changes show them.
+        random: the source of the simulator's random numbers; without it nothing is simulated.
+    """
+    case, window = diagnosis.case, diagnosis.case.episode.window
+    delays = [
+        request.get_delay_seconds(case.whole.window.end)
+        for request in requests
+        if any(start < window.end and end >= window.start for start, end in request.list_turns(case.whole.window.end))
+    ]
+    reproduction, hides_request_time = "", False
+    if random is not None and case.scrapes is not None and policy.most_simulated_pods:
+        # Imported here: most reports simulate nothing, and are faster without.
+        from advisor.diagnosis.advice.simulated_predictions import reproduce_load
+
+        if (found := reproduce_load(points, delays, policy, random)) is not None:
+            hides_request_time = not found.can_forecast
+            reproduction = "" if hides_request_time else found.encode()
+    queues = measure_queues(case, policy, lacks_capacity=lacks_capacity(diagnosis))
+    is_burst = case.scrapes is not None and case.backlogged and window.seconds < _MAX_BURST_SECONDS
+    is_first, is_last = window.start <= case.whole.window.start, window.end >= case.whole.window.end
+    return Load(
+        window=window,
+        cause=diagnosis.primary.code,
+        subject=diagnosis.primary.subject if case.signals.controller(diagnosis.primary.subject) else "",
+        settings=_get_settings(case, queues),
+        rulings=read_rulings(diagnosis, policy, is_simulated=bool(reproduction)),
+        delay_seconds=fmean(delays) if delays else None,
+        request_count=len(delays) or None,
+        has_just_begun=is_burst and is_last and not is_first and _ends_with_backlog(case),
+        lacks_beginning=is_burst and is_first and not is_last,
+        queues=queues,
+        rates=measure_rates(case),
+        reproduction=reproduction,
+        hides_request_time=hides_request_time,
+        largest_fanout_pods=case.signals.demand.largest_fanout_pods.or_else(0.0),
+        memory_bytes=case.whole.process.memory_bytes.value,
+        oom_kills=case.whole.process.oom_kills.or_else(0.0),
+    )
+
+
+def _ends_with_backlog(case: Case) -> bool:
+    """Whether more keys wait at the end than the workers can be working on."""
+    return any(
+        controller.depth_end.at_least(controller.max_concurrent_reconciles.or_else(0.0) + 1.0)
+        for controller in case.served
+    )
+
+
+def _get_settings(case: Case, queues: Sequence[Queue]) -> Settings:
+    """Return the episode's settings with the limits of its process, and the workers of the controller that is short."""
+    settings = case.signals.settings
+
+    def update(setting: Setting, value: float | None) -> Setting:
+        return setting if value in (None, setting.value) else Setting(value, SettingSource.METRIC)
+
+    short = (queue for queue in queues if queue.is_short and causes.flag_reaches(case.signals, queue.controller))
+    return msgspec.structs.replace(
+        settings,
+        concurrency=update(settings.concurrency, next((queue.workers for queue in short), None)),
+        cpu_limit_cores=update(settings.cpu_limit_cores, case.signals.process.cpu_limit_cores.value),
+        memory_limit_bytes=update(settings.memory_limit_bytes, case.whole.process.memory_limit_bytes.value),
+    )

@@ -1,0 +1,253 @@
+"""What the findings of an episode say about a higher value of each setting.
+
+This is the only place where findings call for a setting or forbid it. The search then chooses within these rulings.
+"""
+
+import enum
+
+import msgspec
+
+from advisor.diagnosis import causes
+from advisor.diagnosis.case import Case
+from advisor.diagnosis.engine import Diagnosis, rule_for
+from advisor.diagnosis.rule import Resource, Role, Rule
+from advisor.knowledge.versions import lookup
+from advisor.model.advice import Direction
+from advisor.model.finding import FindingCode, Severity
+from advisor.model.inputs.policy import Policy
+from advisor.model.signals import EpisodeKind
+
+_MIN_FULL_WRITES_PER_SECOND = 20.0
+"""An API server that fewer writes slow down is not full, but has a problem of its own."""
+
+
+class Effect(enum.StrEnum):
+    """What a higher value of a setting would do for a load."""
+
+    NEEDED = "needed"  # a finding shows that the setting is short
+    POSSIBLE = "possible"  # it may be short once others are higher
+    USELESS = "useless"  # this load gains nothing, but it may rise for another
+    HARMFUL = "harmful"  # it must not rise, for any load
+    UNKNOWN = "unknown"  # the data allows no advice
+
+
+class Ruling(msgspec.Struct, frozen=True, omit_defaults=True):
+    """The effect of more of one setting, and why it is needed or else why it stays."""
+
+    effect: Effect
+    reason: str
+    lower_value: float | None = None  # where the findings call for less
+    is_for_memory: bool = False  # whether the harm ends with a higher memory limit
+
+    @property
+    def may_help(self) -> bool:
+        """Whether the load may gain from a higher value."""
+        return self.effect in (Effect.NEEDED, Effect.POSSIBLE)
+
+
+class Rulings(msgspec.Struct, frozen=True, kw_only=True):
+    """A ruling for each setting; burst follows QPS."""
+
+    concurrency: Ruling
+    qps: Ruling
+    cpu_cores: Ruling
+    memory_bytes: Ruling = Ruling(Effect.POSSIBLE, "")  # its use decides
+
+    def get(self, name: str) -> Ruling:
+        """Return a ruling by the name of its setting."""
+        ruling: Ruling = getattr(self, name)
+        return ruling
+
+
+def read_rulings(diagnosis: Diagnosis, policy: Policy, *, is_simulated: bool) -> Rulings:
+    """Return the rulings of an episode.
+
+    A simulation has the API server's queue and the resyncs. So if the episode ``is_simulated``, the search finds out
+    by itself what these leave room for.
+    """
+    case = diagnosis.case
+    if _has_no_cause(diagnosis) and not lacks_capacity(diagnosis):
+        return Rulings(
+            concurrency=_refuse(diagnosis, "concurrency"),
+            qps=_refuse(diagnosis, "limiter"),
+            cpu_cores=_refuse(diagnosis, "cpu"),
+            memory_bytes=_refuse(diagnosis, "memory"),
+        )
+    rulings = Rulings(
+        concurrency=_rule_on_workers(diagnosis, policy, is_simulated=is_simulated),
+        qps=_rule_on_qps(diagnosis, policy),
+        cpu_cores=_rule_on_cpu(diagnosis),
+    )
+    if is_simulated or not (is_resync(diagnosis) or _is_harmless(case)):
+        return rulings
+    reason = rule_for(FindingCode.RESYNC_LOAD).keep_workers if is_resync(diagnosis) else "nothing waits for long"
+    needless = {
+        name: Ruling(Effect.USELESS, reason)
+        for name in ("concurrency", "qps", "cpu_cores")
+        if rulings.get(name).effect is Effect.NEEDED
+    }
+    return msgspec.structs.replace(rulings, **needless)
+
+
+def keep_everything(reason: str) -> Rulings:
+    """Return the rulings for a time in which no setting would help."""
+    ruling = Ruling(Effect.USELESS, reason)
+    return Rulings(concurrency=ruling, qps=ruling, cpu_cores=ruling)
+
+
+def lacks_capacity(diagnosis: Diagnosis) -> bool:
+    """Whether higher settings fix the first finding, or each of the causes that the data leaves open."""
+    case = diagnosis.case
+    if diagnosis.is_undecided:
+        # Stated figures may be from different times, so they have to prove a cause. Samples show the backlog itself.
+        waits = case.scrapes is not None and case.backlogged and case.harm is not Severity.INFO
+        return waits and all(_can_be_overcome(rule_for(cause.code), case) for cause in diagnosis.open_causes)
+    rule = rule_for(diagnosis.primary.code)
+    is_problem = diagnosis.primary.severity is not Severity.INFO and not diagnosis.refuses
+    return is_problem and (rule.is_bottleneck or rule.is_latency(case))
+
+
+def is_short_of_something(diagnosis: Diagnosis) -> bool:
+    """Whether any finding calls for a higher setting, so that a simulation of the episode is worth its time."""
+    if _has_no_cause(diagnosis):
+        return lacks_capacity(diagnosis)
+    return lacks_capacity(diagnosis) or _limiter_binds(diagnosis) or bool(causes.cpu_bound(diagnosis.case))
+
+
+def is_resync(diagnosis: Diagnosis) -> bool:
+    """Whether an episode is a start or a resync, which settings are not sized for."""
+    is_named = any(finding.code is FindingCode.RESYNC_LOAD for finding in diagnosis.findings)
+    return diagnosis.case.scrapes is not None and (is_named or diagnosis.case.episode.kind is EpisodeKind.STARTUP)
+
+
+def loads_server_fully(case: Case) -> bool:
+    """Whether the operator writes enough to fill an API server."""
+    return case.signals.client.write_requests_per_second.at_least(_MIN_FULL_WRITES_PER_SECOND)
+
+
+def _has_no_cause(diagnosis: Diagnosis) -> bool:
+    return diagnosis.refuses or diagnosis.primary.code is FindingCode.INSUFFICIENT_DATA
+
+
+def _can_be_overcome(rule: Rule, case: Case) -> bool:
+    """Whether more workers help under a possible cause; behind a limiter only if QPS can rise with them."""
+    if rule.fixed_by == "limiter":
+        return case.signals.settings.qps.known
+    return rule.is_bottleneck or rule.is_latency(case)
+
+
+def _refuse(diagnosis: Diagnosis, resource: Resource) -> Ruling:
+    """Rule without a cause: a setting can stay if none of the possible causes depends on it."""
+    if diagnosis.is_undecided and all(rule_for(cause.code).fixed_by != resource for cause in diagnosis.open_causes):
+        return Ruling(Effect.USELESS, "another value would fix none of the possible causes")
+    return Ruling(Effect.UNKNOWN, diagnosis.primary.summary)
+
+
+def _is_harmless(case: Case) -> bool:
+    """Whether a reached limit delays nobody: waits are short, and nothing is created."""
+    is_passive = case.signals.client.post_requests_per_second.value == 0.0
+    return case.scrapes is not None and case.waiting_is_short and is_passive
+
+
+def _rule_on_workers(diagnosis: Diagnosis, policy: Policy, *, is_simulated: bool) -> Ruling:
+    case, primary = diagnosis.case, diagnosis.primary
+    rule, harm = rule_for(primary.code), _find_harm(diagnosis)
+    if rule.lower_workers is not None:
+        advice = rule.lower_workers(case, case.signals.settings.concurrency.value, policy)
+        ruling = harm or Ruling(Effect.POSSIBLE if rule.role is Role.ALL_CLEAR else Effect.USELESS, "")
+        lower_value = advice.value if advice.direction is Direction.LOWER else None
+        return msgspec.structs.replace(ruling, reason=advice.reason, lower_value=lower_value)
+    if not lacks_capacity(diagnosis):
+        reason = rule.keep_workers or primary.summary
+        is_calm = primary.severity is Severity.INFO and (rule.role is Role.ALL_CLEAR or rule.is_bottleneck)
+        ruling = harm or Ruling(Effect.POSSIBLE if is_calm else Effect.USELESS, "")
+        return msgspec.structs.replace(ruling, reason=reason)
+    if (futility := _find_futility(diagnosis)) is not None:
+        return Ruling(Effect.USELESS, futility)
+    if harm is not None:
+        return harm
+    if causes.is_congested(case) and not is_simulated:
+        reason = "requests already queue at the API server; more reconcile workers would queue there as well"
+        return Ruling(Effect.HARMFUL if loads_server_fully(case) else Effect.USELESS, reason)
+    if rule.fixed_by in ("limiter", "cpu"):
+        return Ruling(Effect.POSSIBLE, rule.keep_workers)
+    return Ruling(Effect.NEEDED, "all reconcile workers are busy")
+
+
+def _find_harm(diagnosis: Diagnosis) -> Ruling | None:
+    """Return the ruling of the first finding that forbids more workers; None if none does."""
+    case = diagnosis.case
+    for finding in diagnosis.findings:
+        rule = rule_for(finding.code)
+        if finding.severity is Severity.INFO or not rule.forbids_more_workers or rule.is_latency(case):
+            continue
+        # A server that is slow for a reason of its own says nothing about the loads of other days.
+        is_full = causes.server_sheds_load(case) or (causes.is_congested(case) and loads_server_fully(case))
+        effect = Effect.USELESS if rule.is_about_capacity and not is_full else Effect.HARMFUL
+        return Ruling(effect, rule.keep_workers or finding.summary, is_for_memory=rule.fixed_by == "memory")
+    return None
+
+
+def _find_futility(diagnosis: Diagnosis) -> str | None:
+    """Return why more workers would not help even with more QPS and CPU; None if they would."""
+    case = diagnosis.case
+    stuck = max(map(causes.stuck_workers, case.signals.controllers), default=0.0)
+    if stuck >= 1.0:
+        return f"reconciles that never end block {stuck:.0f} of the reconcile workers; more would be blocked as well"
+    if causes.calls_never_end(case):
+        return "calls to others time out; more reconcile workers would wait for them as well"
+    for controller in case.signals.controllers:
+        if causes.levelled_off(controller, case.thresholds):
+            return f"by the measured points {controller.controller} gets no more done with more reconcile workers"
+    # Workers are reported as short only without these two, but QPS and CPU also with them.
+    if rule_for(diagnosis.primary.code).fixed_by in ("limiter", "cpu"):
+        if causes.retries_dominate(case):
+            return "much of the work is retries; more reconcile workers would only fail faster"
+        if causes.one_key_decides(case):
+            return "one object takes the time, and it is never reconciled twice at the same time"
+    return None
+
+
+def _rule_on_qps(diagnosis: Diagnosis, policy: Policy) -> Ruling:
+    case = diagnosis.case
+    settings, client = case.signals.settings, case.signals.client
+    if settings.limiter_off:
+        return Ruling(
+            Effect.USELESS, "the client limiter is off; the API server's own priority and fairness is the limit"
+        )
+    if causes.requests_refused(case, policy.refused_ratio):
+        refused = f"the API server answers {client.too_many_requests_ratio.or_else(0.0):.1%} of the requests with 429"
+        return Ruling(Effect.HARMFUL, f"{refused} already and would refuse additional ones as well")
+    if _limiter_binds(diagnosis):
+        return Ruling(Effect.NEEDED, "the client limiter takes the time")
+    if client.limiter_wait_seconds_mean.known:
+        return Ruling(Effect.POSSIBLE, "requests do not wait in the client limiter")
+    version = lookup(settings.version)
+    lacks_series = version is not None and not version.has_client_histograms
+    unknown = "this release does not expose its wait" if lacks_series else "the data lacks its wait"
+    return Ruling(
+        Effect.POSSIBLE, f"nothing shows that the client limiter is the limit; {unknown}, so this is inferred"
+    )
+
+
+def _limiter_binds(diagnosis: Diagnosis) -> bool:
+    return any(
+        rule_for(finding.code).fixed_by == "limiter" and finding.severity is not Severity.INFO
+        for finding in diagnosis.findings
+    )
+
+
+def _rule_on_cpu(diagnosis: Diagnosis) -> Ruling:
+    process = diagnosis.case.signals.process
+    limit, used, throttled = process.cpu_limit_cores.value, process.cpu_cores.value, process.cpu_throttled_ratio.value
+    if used is None:
+        return Ruling(Effect.USELESS, "CPU use is not known" if limit else "no CPU limit is known")
+    if not limit:
+        # A container without a limit is never throttled.
+        has_none = limit is not None or throttled == 0.0
+        return Ruling(Effect.USELESS if has_none else Effect.POSSIBLE, "no CPU limit is known")
+    if not causes.cpu_bound(diagnosis.case):
+        return Ruling(Effect.POSSIBLE, "CPU is not the limit")
+    if throttled is None:
+        return Ruling(Effect.NEEDED, f"{used / limit:.0%} of the limit is in use")
+    return Ruling(Effect.NEEDED, f"{throttled:.0%} of the CPU periods are throttled")
