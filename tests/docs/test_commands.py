@@ -3,15 +3,9 @@
 import os
 import re
 import shlex
-import shutil
-import signal
 import subprocess
-import sys
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import ExitStack
-from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -19,116 +13,45 @@ import click
 import pytest
 
 from advisor.cli.commands import cli
-from advisor.service.store.store import Store
+from tests.docs.examples import list_sections, run_section
 from tests.docs.pages import BLOCK, PAGES, read_section
-from tests.ports import free_port
-from tests.support import HANG_SECONDS, PATIENT_MAIN, ROOT, find_tool, run
+from tests.support import ROOT, find_tool, golden_from, run
 
 pytestmark = pytest.mark.slow
 
-SECTIONS: Final = {
-    f"{page.stem}: {text.splitlines()[0]}": text
-    for page in PAGES
-    for text in page.read_text(encoding="utf-8").split("\n## ")
-    if "```console" in text
-}
-PROGRAM: Final = f'kuberay-advisor() {{ "{sys.executable}" -Pc "{PATIENT_MAIN}" "$@"; }}\n'
-SIDECAR_PORT: Final = 8090
-PORTS: Final = (8080, SIDECAR_PORT, 8095, 9090)
-TIMEOUT_SECONDS: Final = 2 * HANG_SECONDS
-RETRIES: Final = 20
-"""Retries for a command that reads a sidecar, which needs longer to collect its data on a slow machine."""
-
-
-def matches(shown: str, printed: str, mark: str) -> bool:
-    """Whether the output equals the lines shown; ``...`` matches any lines."""
-    if mark == "numbers vary":
-        shown, printed = (re.sub(r"\d[\d,.]*", "0", text) for text in (shown, printed))
-    pattern = "".join(r"(?:.*\n)*" if line == "..." else rf"{re.escape(line)} *\n" for line in shown.splitlines())
-    return re.fullmatch(pattern, printed.rstrip() + "\n") is not None
-
-
-def interrupt(process: subprocess.Popen[bytes]) -> None:
-    """Press Ctrl-C in a command that must still be running."""
-    assert process.poll() is None, f"{process.args} ended by itself"
-    os.killpg(process.pid, signal.SIGINT)
-    try:
-        process.wait(TIMEOUT_SECONDS)
-    except subprocess.TimeoutExpired:
-        os.killpg(process.pid, signal.SIGKILL)
-        raise
-
-
-def run_command(command: str, shown: str, mark: str, log: Path, background: ExitStack) -> None:
-    """Run a command in its log's folder and check its output.
-
-    Wait until it exits or, if it ends with ``&``, until it has printed the lines shown.
-    """
-    # The package that these tests import, be it the wheel or the source tree.
-    environ = {**os.environ, "COLUMNS": "120", "PYTHONPATH": str(Path(sys.modules["advisor"].__path__[0]).parent)}
-    shell = ["bash", "-c", PROGRAM + command.removesuffix("&")]
-    with log.open("wb") as file:
-        options = {"cwd": log.parent, "env": environ, "stdin": subprocess.DEVNULL, "stdout": file, "stderr": file}
-        if command.endswith("&"):
-            process = subprocess.Popen(shell, start_new_session=True, **options)
-            background.callback(interrupt, process)
-            shown, deadline = f"{shown}...", time.monotonic() + TIMEOUT_SECONDS
-            while not matches(shown, log.read_text(), mark) and process.poll() is None and time.monotonic() < deadline:
-                time.sleep(0.05)
-        else:
-            done = subprocess.run(shell, timeout=TIMEOUT_SECONDS, check=False, **options)
-            assert done.returncode == 0, f"$ {command}\n{log.read_text()}"
-    assert matches(shown or "...", log.read_text(), mark), f"$ {command}\n{log.read_text()}"
-
-
-def reads_sidecar(command: str, port: int) -> bool:
-    return f"http://127.0.0.1:{port}" in command and not command.endswith("&")
-
-
-def retry(attempt: Callable[[], None], retries: int) -> None:
-    for _ in range(retries):
-        try:
-            return attempt()
-        except AssertionError:
-            time.sleep(3.0)
-    return attempt()
-
-
-def run_section(text: str, folder: Path) -> None:
-    """Run the commands in order, as in a checkout but on free ports."""
-    for name in ("advisor/examples", "tests/data/recordings"):
-        (folder / name).parent.mkdir(parents=True)
-        (folder / name).symlink_to(ROOT / name)
-    shutil.copy(ROOT / "tests/data/inject/kustomize-install.yaml", folder / "operator.yaml")
-    Store.open(folder / "history.db", now=time.time()).close()
-    ports = {port: free_port() for port in PORTS}
-    for port, free in ports.items():
-        text = re.sub(rf"\b{port}\b", str(free), text)
-    with ExitStack() as background:
-        for number, (mark, language, block) in enumerate(BLOCK.findall(text.replace("\\\n", ""))):
-            if mark.startswith("file: "):
-                (folder / mark.removeprefix("file: ")).write_text(block, encoding="utf-8")
-            if language == "console":
-                assert block.startswith("$ "), block
-                for step, (command, shown) in enumerate(re.findall(r"\$ (.*)\n((?:(?!\$ ).*\n)*)", block)):
-                    attempt = partial(
-                        run_command, command, shown, mark, folder / f".output-{number}-{step}", background
-                    )
-                    retry(attempt, RETRIES if shown and reads_sidecar(command, ports[SIDECAR_PORT]) else 0)
+SECTIONS: Final = list_sections()
 
 
 @pytest.fixture(scope="module")
-def runs(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, Future[None]]]:
-    """Sections run in parallel, since the long ones mostly wait."""
+def runs(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, Future[str]]]:
+    """The selected sections run in parallel, since the long ones mostly wait."""
     for program in ("curl", "prometheus", "promtool", "sqlite3"):
         find_tool(program)
+    update = golden_from(os.environ, ROOT).update
+    selected = [item for item in request.session.items if item.name.startswith("test_commands_print_what_is_shown[")]
+    names = [item.callspec.params["name"] for item in selected]
     with ThreadPoolExecutor(3) as pool:
-        yield {name: pool.submit(run_section, text, tmp_path_factory.mktemp("docs")) for name, text in SECTIONS.items()}
+        yield {
+            name: pool.submit(run_section, SECTIONS[name].text, tmp_path_factory.mktemp("docs"), update=update)
+            for name in names
+        }
 
 
 @pytest.mark.parametrize("name", SECTIONS)
-def test_commands_print_what_is_shown(runs: dict[str, Future[None]], name: str) -> None:
-    runs[name].result()
+def test_commands_print_what_is_shown(runs: dict[str, Future[str]], name: str) -> None:
+    page, text = SECTIONS[name]
+    updated = runs[name].result()
+    if updated != text:  # only with UPDATE_GOLDEN=1
+        page.write_text(page.read_text(encoding="utf-8").replace(text, updated), encoding="utf-8")
+
+
+@pytest.mark.parametrize(
+    ("shown", "updated"),
+    [("old\n", "first line\nsecond line\n"), ("...\nsecond lime\n", "...\nsecond line\n"), ("", "")],
+)
+def test_update_shows_the_new_output_and_keeps_omissions(tmp_path: Path, shown: str, updated: str) -> None:
+    block = "```console\n$ echo first line; \\\n  echo second line\n{}```\n"
+    assert run_section(block.format(shown), tmp_path, update=True) == block.format(updated)
 
 
 @pytest.mark.parametrize("block", ["$ echo 1\n2", "$ seq 2\n1", "$ seq 2\n...\n2\n...\n1", "$ false", "$ true &\nup"])
