@@ -97,8 +97,15 @@ These are the limits that may differ between platforms. Further constants in the
 _PROFILES_HEAD = """\
 # Built-in profiles
 
-A profile holds the flags and defaults of [an operator](analyze.md#other-operators). `kuberay-advisor profiles NAME`
-shows their sources, and you can [write your own](formats.md#profile). A QPS of `off` means no client rate limit."""
+Look here to see whether the advisor knows [your operator](analyze.md#other-operators). A profile tells it which flags
+set concurrency, QPS and burst, and what their defaults are. It is chosen automatically, by the names in the second
+column. To see a profile with the source of each default, run:
+
+```console
+$ kuberay-advisor profiles flux
+```
+
+If your operator is missing, [write its profile](formats.md#profile). A QPS of `off` means no client rate limit."""
 
 
 def pages() -> Iterator[tuple[str, str]]:

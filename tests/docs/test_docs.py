@@ -73,6 +73,11 @@ def test_relative_links_and_anchors_exist(page: Path) -> None:
             assert anchor in anchors(found), f"{target}#{anchor}"
 
 
+@pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
+def test_no_merge_conflict_is_left(page: Path) -> None:
+    assert not re.findall(r"^(?:<{7}|>{7}) .*", page.read_text(encoding="utf-8"), re.MULTILINE)
+
+
 def test_decision_table_lists_every_finding_except_metrics_missing() -> None:
     page = read_section("report", "decision-table")
     for rule in RULES:

@@ -117,7 +117,7 @@ def format_results(trials: Sequence[Trial], failures: Sequence[str]) -> str:
         f"Right: {right} of {len(trials)}. Results inside the forecast's interval: {inside} of {len(forecasts)}.",
         *(f"Not completed: {name}." for name in failures),
         "",
-        "| KubeRay | scenario | verdict | advice | before (s) | forecast (s) | with the advice (s) | right |",
+        "| KubeRay | scenario | main finding | advice | before (s) | forecast (s) | with the advice (s) | right |",
         f"|{' --- |' * 8}",
         *map(format_row, trials),
     )

@@ -41,7 +41,7 @@ from advisor.sources.specs import KubernetesSpec, PrometheusSpec, SourceSpec
 @click.option(
     "--fail-on",
     type=click.Choice([Severity.WARNING.value, Severity.CRITICAL.value]),
-    help="Exit with code 1 if the verdict has a finding of this severity or above.",
+    help="Exit with code 1 if the report has a finding of this severity or above.",
 )
 @click.option(
     "--write-patch",

@@ -235,7 +235,7 @@ KEYS: Final = (
         _DEFAULT_RETENTION.each_report_seconds,
         HOUR,
         180 * DAY,
-        "how long all reports are kept; later only the last of each hour, and those with a new verdict",
+        "how long all reports are kept; later only each hour's last, and those with a new finding, state or advice",
     ),
     _duration(
         "store.keep_reports", _DEFAULT_RETENTION.reports_seconds, HOUR, 180 * DAY, "how long reports are kept at all"

@@ -175,7 +175,7 @@ def _findings(verdicts: list[tuple[str, FleetVerdict]]) -> Iterator[Metric]:
     ongoing = _gauge("kuberay_advisor_finding", "Findings of the last report: 1 if ongoing, 0 if over.", *labels)
     lost = _gauge(
         "kuberay_advisor_finding_lost_time_ratio",
-        "Share of lost time that the finding explains, in the episode of the verdict.",
+        "Share of lost time that the finding explains, in the report's main episode.",
         *labels,
     )
     ended = _gauge("kuberay_advisor_finding_end_timestamp_seconds", "Time by which the finding was over.", *labels)

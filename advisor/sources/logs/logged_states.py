@@ -1,6 +1,7 @@
 """Failures in the fields of lines below error level, where an operator logs the status that it writes.
 
-Such a field is a state and not an error: it holds until the same field is logged without the failure.
+Such a field is a state and not an error: it holds until the same field is logged without the failure. It counts only
+if nothing else in a paste states a cause, since an error or an Event is the more direct evidence.
 """
 
 import re
