@@ -3,67 +3,55 @@
 Each parameter is changed until a simulated run reproduces the measured figure that depends on it. Times without load
 come from the point with the fewest workers, contention from the one with the most, or else from a burst of requests.
 Parameters without data get a default and wide bounds.
+
+Runs are what a report spends most of its time on. So a step whose figure is already reproduced changes nothing, and the
+next step can then use the same run.
 """
 
 import math
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
-from statistics import median
+from typing import Final
 
-from advisor.knowledge.reconcile_programs import WRITE_VERBS
 from advisor.model.formatting import format_workers
-from advisor.simulator.fitting.burst_contention import MIN_STARTERS, BurstContention, infer_starters
+from advisor.simulator.fitting.burst_contention import MIN_STARTERS, BurstContention
 from advisor.simulator.fitting.calibration_result import (
     UNKNOWN_REQUEST_SECONDS,
     Calibration,
     Parameter,
     describe_assumed_capacity,
 )
-from advisor.simulator.fitting.numerics import exponential, shape, solve
+from advisor.simulator.fitting.first_estimate import MANY_STARTERS, MIN_RECONCILE_SECONDS, MIN_WORK_SHARE, FirstEstimate
+from advisor.simulator.fitting.numerics import adjust, solve
 from advisor.simulator.fitting.operating_point import OperatingPoint
-from advisor.simulator.fitting.process_fit import fit_dashboard, scale_cpu, spread_cpu, with_dashboard
-from advisor.simulator.parameters import Faults, WorldParameters
+from advisor.simulator.fitting.process_fit import fit_dashboard, scale_cpu
+from advisor.simulator.parameters import WorldParameters
 from advisor.simulator.run_result import RunResult
 from advisor.simulator.simulation import Simulation, simulate
 from advisor.simulator.world.api_client import Random
 
 RandomSource = Callable[[int], Random]
-# Least and greatest share of a write's time that is work of the API server, used without data on contention.
-_WORK_SHARE = (0.01, 0.3)
-# Assumed work as a share of a quick binding and of a write; the smaller result counts. The shares are those of the
-# servers whose capacity was measured; larger servers are faster.
-_LIKELY_WORK_SHARES = (0.95, 0.18)
-# Likely and most work of a write where no Pod shows it. The lab's server, on two shared cores, takes about 6 ms.
-_LIKELY_WORK_SECONDS, _MAX_WORK_SECONDS = 0.002, 0.008
-# A server may well be this many times as fast as assumed: a binding's time is mostly not its work.
-_FASTER_FACTOR = 3.0
-# A slower binding waited for the scheduler, and says nothing about the API server.
-_MAX_BINDING_SECONDS = 0.012
-# A figure that a run reproduces within this share is not fitted again.
-_FITTED_RATIO = 0.02
-# Factor by which times of the same system differ between runs (docs/validation/fidelity.md#noise-of-equal-runs).
-_RUN_TO_RUN = 1.08
-# Watch lag if no conflicts were measured. About one in five changes then reaches the cache too late for the next
-# reconcile, as in recordings of clusters that arrive at a steady pace (docs/validation/fidelity.md).
-_UNKNOWN_LAG_SECONDS = 0.0006
-_MAX_LAG_SECONDS = 0.05
-# Least time between two reconciles of a cluster: the way through queue and cache.
-_MIN_RECONCILE_SECONDS = 0.001
-_DEFAULT_WRITE_SECONDS = 0.02
-# Requests that occupy no worker.
-_BACKGROUND_KINDS = frozenset({"Event", "Lease"})
-_LAG_QUANTILES = 32
-# Up to this share of limiter wait, the interval between Pods gives the time of a request.
-_UNLIMITED_SHARE = 0.1
-# Pods get their own request time if they take this many times as long as the mean POST request.
-_SLOWER_POD = 1.25
-_MANY_STARTERS = 1000
-_STARTERS = (1, 2, 3, 4, 5, 6, 7, 8, 10, 12, 16, 24, 32, 64, _MANY_STARTERS)
-_ROUNDS = 2
-# With a longer queue, in writes, the API server certainly was at its capacity.
-_SATURATED_WRITES = 2.0
-# Two points show contention if one has at least this many times the workers of the other.
-_MORE_WORKERS = 1.5
+_RUN_TO_RUN: Final = 1.08
+"""Factor by which times of the same system differ between runs (docs/validation/fidelity.md#noise-of-equal-runs)."""
+_FITTED_RATIO: Final = 0.02
+"""A time that a run reproduces within this share is not fitted again: a quarter of the noise between real runs."""
+_FITTED_PROCESS_RATIO: Final = 0.05
+"""The same for CPU time and the time of polls. They depend on the number of reconciles, which differs by 3 % between
+simulated runs with nearly equal parameters."""
+_ROUNDS: Final = 2
+_FASTER_FACTOR: Final = 3.0
+"""A server may well be this many times as fast as assumed: a binding's time is mostly not its work."""
+_MAX_FITTED_WORK_SHARE: Final = 0.9
+"""Even where contention shows, a part of a write's time is the way to the server and back."""
+_MIN_EXPLAINED_SHARE: Final = 0.5
+"""A load is taken for the cause of slow writes only if it can explain most of their extra time."""
+_MAX_LAG_SECONDS: Final = 0.05
+"""Upper bound of the watch lag where no binding of a Pod gives one."""
+_MAX_WATCH_SHARE: Final = 1.5
+_STARTERS: Final = (1, 2, 3, 4, 5, 6, 7, 8, 10, 12, 16, 24, 32, 64, MANY_STARTERS)
+_SATURATED_WRITES: Final = 2.0
+"""With a longer queue, in writes, the API server certainly was at its capacity. A wait of a write or two also arises
+where etcd commits in batches."""
 
 
 def calibrate(points: Sequence[OperatingPoint], random: RandomSource) -> Calibration:
@@ -77,258 +65,77 @@ def calibrate(points: Sequence[OperatingPoint], random: RandomSource) -> Calibra
     """
     if not points:
         raise ValueError("a calibration needs at least one operating point")
-    fit = _Fit([point.as_measured() for point in points], random)
+    points = [point.as_measured() for point in points]
+    fit = _Fit(FirstEstimate(points), random)
+    if fit.is_queueing_unexplained():
+        fit = _Fit(FirstEstimate(points, trusts_queueing=False), random)
     fit.run()
-    return fit.calibration()
+    return _make_calibration(fit.first, fit.world)
 
 
 class _Fit:
-    def __init__(self, points: Sequence[OperatingPoint], random: RandomSource) -> None:
-        # Without a limiter QPS is negative, which counts as the highest.
-        ordered = sorted(
-            points, key=lambda point: (point.settings.concurrency, point.settings.qps >= 0, -point.settings.qps)
-        )
-        # Without a series of its waits a limiter hides the API server; other points show more.
-        shown = [point for point in ordered if not point.measured.is_limiter_hidden]
-        self.left_out = [point for point in ordered if shown and point.measured.is_limiter_hidden]
-        self.points = ordered = shown or sorted(ordered, key=lambda point: point.measured.write_seconds is None)[:1]
-        self.low = ordered[0]
-        self.high = ordered[-1]
-        self.random = random
+    """Changes ``world`` step by step."""
+
+    def __init__(self, first: FirstEstimate, random: RandomSource) -> None:
+        self.first = first
+        self.world = first.make_world()
+        self._low = first.low
+        self._high = first.high
+        self._random = random
         self._runs: dict[tuple[int, str], RunResult] = {}
-        self.sees_contention = self.high.settings.concurrency >= _MORE_WORKERS * self.low.settings.concurrency
-        self.write_seconds = self.low.measured.write_seconds or _DEFAULT_WRITE_SECONDS
-        quick_seconds = self.low.measured.quick_bound_seconds
-        self.has_bindings = quick_seconds is not None and quick_seconds <= _MAX_BINDING_SECONDS
-        self.work_bounds = self._work_bounds()
-        self.queueing = None if self.sees_contention else self.low.measured.queueing_seconds
-        self.burst = None if self.sees_contention or self.queueing else self.low.measured.burst
-        self.write_seconds -= self.queueing or 0.0
-        if self.burst and self.low.measured.is_limiter_hidden:
-            self.write_seconds -= self.burst.queue_seconds
-        self.is_limited = (self.low.measured.limiter_wait_seconds_mean or 0.0) > _UNLIMITED_SHARE * self.write_seconds
-        quick_seconds = min((self.has_bindings and quick_seconds) or _LIKELY_WORK_SECONDS, self.work_bounds[1])
-        self.work_seconds = min(_LIKELY_WORK_SHARES[0] * quick_seconds, _LIKELY_WORK_SHARES[1] * self.write_seconds)
-        if self.low.measured.is_limiter_hidden:
-            # The request time was measured during a burst, so it includes queueing.
-            self.work_seconds = math.sqrt(self.work_bounds[0] * self.work_bounds[1])
-        self.starters = infer_starters(self.low.measured.pod_bound_seconds, self.low.measured.pod_running_seconds)
-        self.has_quota = self.low.settings.cpu_limit_cores is not None and bool(self.low.measured.cpu_seconds)
-        self.world = spread_cpu(self._first_world()) if self.has_quota else self._first_world()
-        if polling := self.low.measured.polling:
-            self.world = with_dashboard(self.world, polling.reconcile_seconds_mean)
+        self._max_work_seconds = _MAX_FITTED_WORK_SHARE * first.write_seconds
 
-    def _work_bounds(self) -> tuple[float, float]:
-        """Return the least and greatest work of a write, without data on contention.
+    def is_queueing_unexplained(self) -> bool:
+        """Whether writes were slower in busy times than this load could make them, even at the slowest possible server.
 
-        Binding a Pod is a write by a client close to the server, so its time is an upper bound.
+        They were then held up by something else, such as a CPU limit that is not known, and show nothing of the
+        server's capacity. A single worker, for example, cannot queue behind itself.
         """
-        bindings = [point.measured.pod_bound_seconds or math.inf for point in self.points]
-        most = min(_WORK_SHARE[1] * self.write_seconds, *(bindings if self.has_bindings else [_MAX_WORK_SECONDS]))
-        if self.low.measured.is_limiter_hidden:
-            # Measured while every worker sent requests, which the server handles one after another.
-            most = min(most, self.write_seconds / self.low.settings.concurrency)
-        return min(_WORK_SHARE[0] * self.write_seconds, most / 2.0), most
+        if not self.first.queueing_seconds:
+            return False
+        result = self._simulate(self._low, self._with_work(self._max_work_seconds))
+        longest_queue_seconds = (result.request_seconds_mean or 0.0) - self.first.write_seconds
+        return longest_queue_seconds < _MIN_EXPLAINED_SHARE * self.first.queueing_seconds
 
     def run(self) -> None:
-        """Fit the parameters one by one, in two rounds, since they depend on each other."""
-        if self.burst:
-            self._fit_burst(self.burst)
+        """Fit the parameters one by one, in several rounds, since they depend on each other."""
+        if self.first.burst:
+            self._fit_burst(self.first.burst)
         for _ in range(_ROUNDS):
-            # First, so that the work after conflicts is not fitted as time of a reconcile.
-            self._fit_watch_lag()
             self._fit_low_point()
-            if self.sees_contention:
-                self._fit_contention()
-                self._fit_watch_share()
-            elif self.queueing or (not self.low.measured.is_limiter_hidden and self._is_server_queue_too_long()):
-                self._fit_server_work(self.low)
-        self._fit_watch_lag()
+            self._fit_server()
         self._fit_low_point()
 
     def _simulate(self, point: OperatingPoint, world: WorldParameters) -> RunResult:
-        """Run a point. A step often begins with the world that an earlier one has run, so runs are reused."""
+        """Run a point, or return the earlier run of it in the same world."""
         key = (id(point), repr(world))  # a world cannot be hashed
         if key not in self._runs:
-            self._runs[key] = simulate(point.workload, point.settings, world, self.random(1))
+            self._runs[key] = simulate(point.workload, point.settings, world, self._random(1))
         return self._runs[key]
 
-    def _first_world(self) -> WorldParameters:
-        low = self.low.measured
-        throttled = max((point.measured.throttled_ratio or 0.0 for point in self.points), default=0.0)
-        lag = _UNKNOWN_LAG_SECONDS
-        return WorldParameters(
-            request_seconds=self._delays(self.work_seconds),
-            request_spread=shape(() if self.is_limited else low.interval_quantiles),
-            server_work_seconds=self.work_seconds,
-            pod_work_seconds=self.work_seconds,
-            pod_start_seconds=self._pod_start(self.work_seconds, lag),
-            pod_start_spread=shape(low.running_quantiles),
-            pod_starters=self.starters or _MANY_STARTERS,
-            watch_lag_seconds=lag,
-            # Most changes arrive immediately and a few late: a reconcile that follows its own status write usually
-            # finds it in the cache, but not always.
-            watch_lag_spread=exponential(_LAG_QUANTILES),
-            watch_share=0.3,
-            reconcile_seconds=0.002,
-            read_seconds=_MIN_RECONCILE_SECONDS,
-            faults=Faults(throttled_ratio=throttled),
-            counts_arrivals=True,
-        )
-
-    def _delays(self, work_seconds: float) -> dict[str, float]:
-        """Return the delays outside the server's queue by verb, which give the measured times at the low point."""
-        measured = self.low.measured
-        by_verb = dict(measured.api_seconds_by_verb)
-        pod_seconds = median(measured.interval_quantiles or (0.0,))
-        if not self.is_limited and pod_seconds > _SLOWER_POD * by_verb.get("POST", math.inf):
-            # The mean of POST hides that Pods take longer to admit than Services and Events.
-            by_verb |= {"POST Pod": pod_seconds, "POST": min(by_verb.values())}
-        queueing = self.queueing or 0.0
-        seconds = dict.fromkeys(WRITE_VERBS, self.write_seconds) | {
-            verb: max(value - queueing, min(value, self.write_seconds))
-            for verb, value in by_verb.items()
-            if verb != "GET"
-        }
-        return {verb: max(0.0, value - work_seconds) for verb, value in seconds.items()}
-
-    def _pod_start(self, work_seconds: float, lag_seconds: float) -> float:
-        running = self.low.measured.pod_running_seconds
-        if self.burst and self.burst.pod_starters:
-            running = self.burst.quiet_running_seconds
-        elif running is not None and self.queueing and self.starters:
-            return 0.0  # such Pods only wait for the API server
-        return 0.0 if running is None else max(0.0, running - work_seconds - lag_seconds)
-
     def _fit_low_point(self) -> None:
-        """Fit the delay of a request and the CPU time of a reconcile; each depends on one figure alone."""
-        point, measured = self.low, self.low.measured
-        if self.has_quota or measured.polling:
+        """Fit the times without load. Each step's figure depends on the parameters of the steps before it."""
+        measured = self._low.measured
+        # First, so that the work after conflicts is not fitted as time of a reconcile.
+        self._fit_watch_lag()
+        shows_quiet_writes = not (measured.is_limiter_hidden or self.first.queueing_seconds)
+        has_request_times = bool(measured.api_seconds_by_verb)
+        if shows_quiet_writes and has_request_times:
+            self._fit_delay_by_request_time()
+        if self.first.has_quota or measured.polling:
             self._fit_process()
-        if measured.is_limiter_hidden or self.queueing:
-            return
-        if not measured.api_seconds_by_verb:
+        if shows_quiet_writes and not has_request_times:
             self._fit_delay_by_busy_time()
-            return
-        result = self._simulate(point, self.world)
-        simulated = result.request_seconds_mean
-        if simulated and measured.write_seconds:
-            change = measured.write_seconds - simulated
-            delays = {verb: max(0.0, delay + change) for verb, delay in self.world.request_seconds.items()}
-            self.world = replace(self.world, request_seconds=delays)
-            result = self._simulate(point, self.world)
-        reconciles = result.count_reconciles("raycluster")
-        if self.has_quota or measured.busy_worker_seconds is None or not reconciles:
-            return
-        missing = measured.busy_worker_seconds - result.busy_worker_seconds("raycluster")
-        seconds = self.world.reconcile_seconds + missing / reconciles
-        if measured.burst and measured.cpu_seconds and self.is_limited:
-            # Workers that wait for the limiter are equally busy whatever a reconcile takes.
-            seconds = min(seconds, measured.cpu_seconds / reconciles)
-        self.world = replace(self.world, reconcile_seconds=max(_MIN_RECONCILE_SECONDS, seconds))
+        elif shows_quiet_writes and not self.first.has_quota:
+            self._fit_reconcile_time()
 
-    def _fit_process(self) -> None:
-        """Fit CPU times under a quota by the CPU time of the process, and the dashboards by their callers' time."""
-        measured, result = self.low.measured, self._simulate(self.low, self.world)
-        if self.has_quota and measured.cpu_seconds and result.cpu_seconds:
-            self.world = scale_cpu(self.world, measured.cpu_seconds / result.cpu_seconds)
-        if measured.polling:
-            self.world = fit_dashboard(self.world, result, measured.polling)
-
-    def _fit_delay_by_busy_time(self) -> None:
-        """Fit the delay of a request by the workers' busy time, where no series has the time of requests."""
-        wanted = self.low.measured.busy_worker_seconds
-        if wanted is None:
-            return
-
-        def with_delay(delay: float) -> WorldParameters:
-            return replace(self.world, request_seconds=dict.fromkeys(self.world.request_seconds, delay))
-
-        def busy(delay: float) -> float:
-            return self._simulate(self.low, with_delay(delay)).busy_worker_seconds("raycluster")
-
-        if abs(busy(self.world.request_seconds["POST"]) - wanted) <= _FITTED_RATIO * wanted:
-            return
-        delay = solve(busy, wanted, 0.0, 2.0 * self.write_seconds)
-        # The busy time has random jumps, which can mislead the bisection; one step along the slope corrects it.
-        result = self._simulate(self.low, with_delay(delay))
-        waited_for = sum(request.requests for request in result.requests if request.kind not in _BACKGROUND_KINDS)
-        nearer = max(0.0, delay + (wanted - result.busy_worker_seconds("raycluster")) / max(1, waited_for))
-        errors = {value: abs(busy(value) - wanted) for value in (delay, nearer)}
-        self.world = with_delay(min(errors, key=errors.__getitem__))
-
-    def _is_server_queue_too_long(self) -> bool:
-        """Return whether requests take longer than measured even without a delay outside the server's queue."""
-        wanted = self.low.measured.write_seconds
-        if not wanted or self.world.request_seconds["POST"] > 0.0:
-            return False
-        return (self._simulate(self.low, self.world).request_seconds_mean or 0.0) > wanted
-
-    def _fit_server_work(self, point: OperatingPoint) -> None:
-        """Fit the work of a request by the time of requests at a point, or else by its busy time."""
-        measured = point.measured
-        by_time = bool(measured.api_seconds_by_verb)
-        wanted = measured.write_seconds if by_time else measured.busy_worker_seconds
-        if wanted is None:
-            return
-
-        def figure(work: float) -> float:
-            result = self._simulate(point, self._with_work(work))
-            return result.request_seconds_mean or 0.0 if by_time else result.busy_worker_seconds("raycluster")
-
-        low, high = (share * self.write_seconds for share in (_WORK_SHARE[0], 0.9))
-        self.world = self._with_work(solve(figure, wanted, low, high))
-
-    def _fit_burst(self, burst: BurstContention) -> None:
-        """Fit the work of a request by how much longer Pods queued at the API server during a burst than after it.
-
-        The work is at most the time of a write that finds no queue.
-        """
-        self.world = replace(self.world, pod_starters=burst.pod_starters or _MANY_STARTERS)
-        # Waits for the CPU quota would count as a queue at the server.
-        settings = replace(self.low.settings, cpu_limit_cores=None)
-
-        def queue_seconds(work: float) -> float:
-            # Without a spread of the delays, a few Pods show the queue.
-            world = replace(self._with_work(work), request_spread=(1.0,))
-            run = Simulation(self.low.workload, settings, world, self.random(1))
-            pods, seconds = _run_pod_requests(run, burst.end_seconds)
-            all_pods, all_seconds = _run_pod_requests(run, None)
-            if not 0 < pods < all_pods:
-                return 0.0 if pods else math.inf
-            return seconds / pods - (all_seconds - seconds) / (all_pods - pods)
-
-        self.world = self._with_work(solve(queue_seconds, burst.queue_seconds, 0.0, burst.quiet_bound_seconds))
-
-    def _with_work(self, work: float) -> WorldParameters:
-        """Return the world with this server work per request; the request time without load stays the same."""
-        shift = work - self.world.server_work_seconds
-        delays = {verb: max(0.0, delay - shift) for verb, delay in self.world.request_seconds.items()}
-        return replace(self.world, request_seconds=delays, server_work_seconds=work, pod_work_seconds=work)
-
-    def _fit_contention(self) -> None:
-        """Fit the work of a request and the number of Pods that can start in parallel, at the point with most workers.
-
-        The fewer Pods can start, the longer they wait, so their number is found by bisection. Both parameters change
-        both figures, so the work is fitted again for each number.
-        """
-        wanted = self.high.measured.pod_running_seconds
-        best, best_error = None, math.inf
-        fewest, most = 0, len(_STARTERS) - 1
-        while fewest <= most:
-            middle = (fewest + most) // 2
-            self.world = replace(self.world, pod_starters=_STARTERS[middle])
-            self._fit_server_work(self.high)
-            simulated = self._simulate(self.high, self.world).pod_running_seconds_mean
-            if wanted is None or simulated is None:
-                return
-            if abs(simulated - wanted) < best_error:
-                best, best_error = self.world, abs(simulated - wanted)
-            if simulated > wanted:
-                fewest = middle + 1
-            else:
-                most = middle - 1
-        self.world = best or self.world
+    def _fit_server(self) -> None:
+        """Fit how the API server slows down under load, if anything shows that."""
+        if self.first.sees_contention:
+            self._fit_contention()
+            self._fit_watch_share()
+        elif self.first.queueing_seconds or self._is_server_queue_too_long():
+            self._fit_server_work(self._low)
 
     def _fit_watch_lag(self) -> None:
         """Fit the watch lag by the number of conflicts at the point with the least load.
@@ -336,109 +143,169 @@ class _Fit:
         A conflict occurs when a reconcile immediately follows its own status write. Without conflicts the lag keeps its
         default.
         """
-        measured = self.low.measured
+        measured = self._low.measured
         if not measured.conflicts or measured.conflicts < 1.0:
             return
 
-        def conflicts(lag: float) -> float:
-            return float(self._simulate(self.low, replace(self.world, watch_lag_seconds=lag)).conflicts)
+        def count_conflicts(lag_seconds: float) -> float:
+            return self._simulate(self._low, replace(self.world, watch_lag_seconds=lag_seconds)).conflicts
 
-        # A count of chance events varies by its square root.
-        if abs(conflicts(self.world.watch_lag_seconds) - measured.conflicts) < math.sqrt(measured.conflicts):
+        bounds = (0.0, measured.pod_bound_seconds or _MAX_LAG_SECONDS)
+        noise = math.sqrt(measured.conflicts)  # of a count of chance events
+        lag_seconds = adjust(count_conflicts, measured.conflicts, noise, self.world.watch_lag_seconds, bounds)
+        if lag_seconds != self.world.watch_lag_seconds:
+            start_seconds = self.first.estimate_pod_start(self.world.pod_work_seconds, lag_seconds)
+            self.world = replace(self.world, watch_lag_seconds=lag_seconds, pod_start_seconds=start_seconds)
+
+    def _fit_delay_by_request_time(self) -> None:
+        """Shift the delays of all requests by what their simulated mean lacks of the measured one."""
+        wanted = self._low.measured.write_seconds
+        simulated = self._simulate(self._low, self.world).request_seconds_mean
+        if not (wanted and simulated) or _is_fitted(simulated, wanted):
             return
-        most = measured.pod_bound_seconds or _MAX_LAG_SECONDS
-        lag = solve(conflicts, measured.conflicts, 0.0, most)
-        start = self._pod_start(self.world.pod_work_seconds, lag)
-        self.world = replace(self.world, watch_lag_seconds=lag, pod_start_seconds=start)
+        delays = {verb: max(0.0, delay + wanted - simulated) for verb, delay in self.world.request_seconds.items()}
+        self.world = replace(self.world, request_seconds=delays)
 
-    def _fit_watch_share(self) -> None:
-        """Fit the watch lag behind a busy server by the number of conflicts at the point with most workers."""
-        wanted = self.high.measured.conflicts
+    def _fit_delay_by_busy_time(self) -> None:
+        """Fit the delay of a request by the workers' busy time, where no series has the time of requests."""
+        wanted = self._low.measured.busy_worker_seconds
         if wanted is None:
             return
 
-        def conflicts(share: float) -> float:
-            return float(self._simulate(self.high, replace(self.world, watch_share=share)).conflicts)
+        def with_delay(delay_seconds: float) -> WorldParameters:
+            return replace(self.world, request_seconds=dict.fromkeys(self.world.request_seconds, delay_seconds))
 
-        self.world = replace(self.world, watch_share=solve(conflicts, wanted, 0.0, 1.5))
+        def get_busy_seconds(delay_seconds: float) -> float:
+            return self._simulate(self._low, with_delay(delay_seconds)).busy_worker_seconds("raycluster")
 
-    def _count_parallel_requests(self) -> float:
-        """Return how many workers waited for the API server on average; 0 if they waited for the limiter.
+        start, bounds = self.world.request_seconds["POST"], (0.0, 2.0 * self.first.write_seconds)
+        self.world = with_delay(adjust(get_busy_seconds, wanted, _FITTED_RATIO * wanted, start, bounds))
 
-        Their requests may have queued behind each other, so the time of a request with fewer workers is unknown.
+    def _fit_process(self) -> None:
+        """Fit CPU times under a quota by the CPU time of the process, and the dashboards by their callers' time."""
+        measured, result = self._low.measured, self._simulate(self._low, self.world)
+        has_cpu_times = self.first.has_quota and result.cpu_seconds > 0.0
+        if has_cpu_times and not _is_fitted(result.cpu_seconds, measured.cpu_seconds, _FITTED_PROCESS_RATIO):
+            self.world = scale_cpu(self.world, (measured.cpu_seconds or 0.0) / result.cpu_seconds)
+        if measured.polling and (polls := result.controller(measured.polling.controller)):
+            wanted = measured.polling.reconcile_seconds_mean
+            if not _is_fitted(polls.reconcile_seconds_mean or 0.0, wanted, _FITTED_PROCESS_RATIO):
+                self.world = fit_dashboard(self.world, result, measured.polling)
+
+    def _fit_reconcile_time(self) -> None:
+        """Take the busy time that requests do not explain for CPU time of the reconciles."""
+        measured, result = self._low.measured, self._simulate(self._low, self.world)
+        reconciles, busy_seconds = result.count_reconciles("raycluster"), result.busy_worker_seconds("raycluster")
+        if measured.busy_worker_seconds is None or not reconciles:
+            return
+        if _is_fitted(busy_seconds, measured.busy_worker_seconds):
+            return
+        seconds = self.world.reconcile_seconds + (measured.busy_worker_seconds - busy_seconds) / reconciles
+        if measured.burst and measured.cpu_seconds and self.first.is_limited:
+            # Workers that wait for the limiter are equally busy whatever a reconcile takes.
+            seconds = min(seconds, measured.cpu_seconds / reconciles)
+        if measured.polling and measured.cpu_seconds:
+            # Every poll takes this time too, and polls are many: together they cannot take more than the process did.
+            all_reconciles = sum(sum(controller.reconciles.values()) for controller in result.controllers)
+            seconds = min(seconds, measured.cpu_seconds / all_reconciles)
+        seconds = max(MIN_RECONCILE_SECONDS, seconds)
+        if not _is_fitted(self.world.reconcile_seconds, seconds, _FITTED_PROCESS_RATIO):
+            self.world = replace(self.world, reconcile_seconds=seconds)
+
+    def _is_server_queue_too_long(self) -> bool:
+        """Return whether requests take longer than measured even without a delay outside the server's queue."""
+        measured = self._low.measured
+        has_delay = self.world.request_seconds["POST"] > 0.0
+        if has_delay or measured.is_limiter_hidden or not measured.write_seconds:
+            return False
+        return (self._simulate(self._low, self.world).request_seconds_mean or 0.0) > measured.write_seconds
+
+    def _fit_server_work(self, point: OperatingPoint) -> None:
+        """Fit the work of a request by the time of requests at a point, or else by its busy time."""
+        has_request_times = bool(point.measured.api_seconds_by_verb)
+        wanted = point.measured.write_seconds if has_request_times else point.measured.busy_worker_seconds
+        if wanted is None:
+            return
+
+        def get_seconds(work_seconds: float) -> float:
+            result = self._simulate(point, self._with_work(work_seconds))
+            if has_request_times:
+                return result.request_seconds_mean or 0.0
+            return result.busy_worker_seconds("raycluster")
+
+        start = self.world.server_work_seconds
+        bounds = (MIN_WORK_SHARE * self.first.write_seconds, self._max_work_seconds)
+        self.world = self._with_work(adjust(get_seconds, wanted, _FITTED_RATIO * wanted, start, bounds))
+
+    def _fit_burst(self, burst: BurstContention) -> None:
+        """Fit the work of a request by how much longer Pods queued at the API server during a burst than after it.
+
+        The work is at most the time of a write that finds no queue.
         """
-        measured = self.low.measured
-        if self.is_limited or measured.is_limiter_hidden or not measured.makespan_seconds:
-            return 0.0
-        return min(self.low.settings.concurrency, (measured.busy_worker_seconds or 0.0) / measured.makespan_seconds)
+        self.world = replace(self.world, pod_starters=burst.pod_starters or MANY_STARTERS)
+        # Waits for the CPU quota would count as a queue at the server.
+        settings = replace(self._low.settings, cpu_limit_cores=None)
 
-    def calibration(self) -> Calibration:
-        """Return the parameters with their bounds."""
-        world, low, high = self.world, self.low, self.high
-        work, starters, share = world.server_work_seconds, world.pod_starters, world.watch_share
+        def get_queue_seconds(work_seconds: float) -> float:
+            # Without a spread of the delays, a few Pods show the queue.
+            world = replace(self._with_work(work_seconds), request_spread=(1.0,))
+            run = Simulation(self._low.workload, settings, world, self._random(1))
+            burst_pods, burst_seconds = _run_pod_requests(run, burst.end_seconds)
+            all_pods, all_seconds = _run_pod_requests(run, None)
+            if burst_pods == 0:
+                return math.inf  # the server is so slow that the burst passes without a Pod
+            if burst_pods == all_pods:
+                return 0.0  # it is so fast that no Pod is left for the time after it
+            return burst_seconds / burst_pods - (all_seconds - burst_seconds) / (all_pods - burst_pods)
 
-        def near(name: str, value: float, factor: float, origin: str) -> Parameter:
-            return Parameter(name, value, value / factor, value * factor, origin)
+        self.world = self._with_work(solve(get_queue_seconds, burst.queue_seconds, 0.0, burst.quiet_bound_seconds))
 
-        is_hidden, is_unknown = low.measured.is_limiter_hidden, low.measured.write_seconds is None
-        floor = f"request times at {format_workers(low.settings.concurrency)} ({low.name})"
-        busy = f"busy worker seconds less requests ({low.name})"
-        if is_hidden:
-            floor = "default" if is_unknown else f"Pods created before the client's burst was used up ({low.name})"
-            busy = "default"
-        least, most = self.work_bounds
-        likely_work = (min(work / _FASTER_FACTOR, math.sqrt(least * most)), max(work, most))
-        parameters = [
-            # The first seconds show fewer requests than a whole run.
-            near("request_seconds", world.request_seconds["POST"], _RUN_TO_RUN ** (2 if is_hidden else 1), floor),
-            Parameter("server_work_seconds", work, *likely_work, "default: a share of a request"),
-            near("reconcile_seconds", world.reconcile_seconds, _RUN_TO_RUN**4, busy),
-            Parameter("pod_starters", starters, MIN_STARTERS, _MANY_STARTERS, "default: no limit"),
-            Parameter("watch_share", share, share / 2, min(1.5, share * 2), "default"),
-        ]
-        if self.sees_contention:
-            contention = f"request times at {format_workers(high.settings.concurrency)} ({high.name})"
-            parameters[1] = near("server_work_seconds", work, _RUN_TO_RUN**2, contention)
-            parameters[3] = near("pod_starters", starters, _RUN_TO_RUN, f"start of Pods ({high.name})")
-            parameters[4] = replace(parameters[4], origin=f"conflicts ({high.name})")
-        elif self.queueing:
-            parameters[1] = near("server_work_seconds", work, _RUN_TO_RUN**3, f"busy and quiet times ({low.name})")
-        elif self.burst:
-            fitted = near("server_work_seconds", work, _RUN_TO_RUN**3, f"the first seconds of the load ({low.name})")
-            # A wait of a write or two also arises where etcd commits in batches, far below the server's capacity.
-            is_saturated = self.burst.queue_seconds > _SATURATED_WRITES * self.burst.quiet_bound_seconds
-            parameters[1] = fitted if is_saturated else replace(fitted, low=min(fitted.low, likely_work[0]))
-        if not self.sees_contention and starters < _MANY_STARTERS:
-            parameters[3] = near("pod_starters", starters, _RUN_TO_RUN**4, f"nodes of kwok ({low.name})")
-        is_assumed = not (self.sees_contention or self.burst or self.queueing)
-        return Calibration(
-            world=world,
-            parameters=tuple(parameters),
-            points=tuple(point.name for point in self.points),
-            fewest_workers=low.settings.concurrency,
-            most_workers=high.settings.concurrency,
-            look_on_seconds=sum(point.look_on_seconds for point in self.points) / len(self.points),
-            notes=tuple(self._list_notes()),
-            only_settings=low.settings if is_hidden and is_unknown else None,
-            is_capacity_assumed=is_assumed,
-            fewest_trusted_workers=self._count_parallel_requests() if is_assumed else 0.0,
+    def _fit_contention(self) -> None:
+        """Fit the work of a request and the number of Pods that can start in parallel, at the point with most workers.
+
+        The fewer Pods can start, the longer they wait, so their number is found by bisection. Both parameters change
+        both figures, so the work is fitted again for each number.
+        """
+        wanted = self._high.measured.pod_running_seconds
+        best, best_error = self.world, math.inf
+        first, last = 0, len(_STARTERS) - 1
+        while first <= last:
+            middle = (first + last) // 2
+            self.world = replace(self.world, pod_starters=_STARTERS[middle])
+            self._fit_server_work(self._high)
+            simulated = self._simulate(self._high, self.world).pod_running_seconds_mean
+            if wanted is None or simulated is None:
+                return
+            if abs(simulated - wanted) < best_error:
+                best, best_error = self.world, abs(simulated - wanted)
+            if simulated > wanted:
+                first = middle + 1
+            else:
+                last = middle - 1
+        self.world = best
+
+    def _fit_watch_share(self) -> None:
+        """Fit the watch lag behind a busy server by the number of conflicts at the point with most workers."""
+        wanted = self._high.measured.conflicts
+        if wanted is None:
+            return
+
+        def count_conflicts(share: float) -> float:
+            return self._simulate(self._high, replace(self.world, watch_share=share)).conflicts
+
+        self.world = replace(self.world, watch_share=solve(count_conflicts, wanted, 0.0, _MAX_WATCH_SHARE))
+
+    def _with_work(self, work_seconds: float) -> WorldParameters:
+        """Return the world with this server work per request; the request time without load stays the same."""
+        shift = work_seconds - self.world.server_work_seconds
+        delays = {verb: max(0.0, delay - shift) for verb, delay in self.world.request_seconds.items()}
+        return replace(
+            self.world, request_seconds=delays, server_work_seconds=work_seconds, pod_work_seconds=work_seconds
         )
 
-    def _list_notes(self) -> Iterator[str]:
-        """Yield what the operating points do not show."""
-        if not self.sees_contention:
-            shown = "little" if self.burst or self.queueing else "nothing"
-            yield (
-                f"all points have {format_workers(self.low.settings.concurrency)}, which shows {shown} of how "
-                f"the API server slows down under more: {describe_assumed_capacity(self.world)}"
-            )
-        if self.low.measured.is_limiter_hidden and self.low.measured.write_seconds is None:
-            yield UNKNOWN_REQUEST_SECONDS
-        if self.left_out:
-            yield (
-                f"not calibrated on {', '.join(point.name for point in self.left_out)}: the client limiter held "
-                "requests up there, and no series shows for how long"
-            )
+
+def _is_fitted(simulated: float, measured: float | None, ratio: float = _FITTED_RATIO) -> bool:
+    return measured is None or abs(simulated - measured) <= ratio * measured
 
 
 def _run_pod_requests(run: Simulation, to_seconds: float | None) -> tuple[int, float]:
@@ -446,3 +313,119 @@ def _run_pod_requests(run: Simulation, to_seconds: float | None) -> tuple[int, f
     run.advance(to_seconds)
     posts = [request for request in run.result().requests if (request.verb, request.kind) == ("POST", "Pod")]
     return sum(post.requests for post in posts), sum(post.api_seconds for post in posts)
+
+
+def _make_calibration(first: FirstEstimate, world: WorldParameters) -> Calibration:
+    """Return the fitted parameters with their bounds."""
+    low = first.low
+    is_capacity_assumed = not (first.sees_contention or first.burst or first.queueing_seconds)
+    return Calibration(
+        world=world,
+        parameters=(
+            _bound_request_time(first, world),
+            _bound_server_work(first, world),
+            _bound_reconcile_time(first, world),
+            _bound_starters(first, world),
+            _bound_watch_share(first, world),
+        ),
+        points=tuple(point.name for point in first.points),
+        fewest_workers=low.settings.concurrency,
+        most_workers=first.high.settings.concurrency,
+        look_on_seconds=sum(point.look_on_seconds for point in first.points) / len(first.points),
+        notes=tuple(_list_notes(first, world)),
+        only_settings=low.settings if _is_request_time_unknown(low) else None,
+        is_capacity_assumed=is_capacity_assumed,
+        fewest_trusted_workers=_count_parallel_requests(first) if is_capacity_assumed else 0.0,
+    )
+
+
+def _is_request_time_unknown(point: OperatingPoint) -> bool:
+    return point.measured.is_limiter_hidden and point.measured.write_seconds is None
+
+
+def _widen(name: str, value: float, origin: str, *, noises: int) -> Parameter:
+    """Return a measured parameter whose bounds are some multiples of the noise between equal runs away.
+
+    The less directly a figure shows the parameter, the more it takes for the intervals of docs/validation/fidelity.md
+    to hold.
+    """
+    factor = _RUN_TO_RUN**noises
+    return Parameter(name, value, value / factor, value * factor, origin)
+
+
+def _describe_request_times(point: OperatingPoint) -> str:
+    return f"request times at {format_workers(point.settings.concurrency)} ({point.name})"
+
+
+def _bound_request_time(first: FirstEstimate, world: WorldParameters) -> Parameter:
+    name, seconds, low = "request_seconds", world.request_seconds["POST"], first.low
+    if _is_request_time_unknown(low):
+        return _widen(name, seconds, "default", noises=2)
+    if low.measured.is_limiter_hidden:
+        # The first seconds show fewer requests than a whole run.
+        return _widen(name, seconds, f"Pods created before the client's burst was used up ({low.name})", noises=2)
+    return _widen(name, seconds, _describe_request_times(low), noises=1)
+
+
+def _bound_server_work(first: FirstEstimate, world: WorldParameters) -> Parameter:
+    name, seconds = "server_work_seconds", world.server_work_seconds
+    if first.sees_contention:
+        return _widen(name, seconds, _describe_request_times(first.high), noises=2)
+    if first.queueing_seconds:
+        return _widen(name, seconds, f"busy and quiet times ({first.low.name})", noises=3)
+    fast_seconds = min(seconds / _FASTER_FACTOR, math.sqrt(first.min_work_seconds * first.max_work_seconds))
+    if first.burst is None:
+        slow_seconds = max(seconds, first.max_work_seconds)
+        return Parameter(name, seconds, fast_seconds, slow_seconds, "default: a share of a request")
+    fitted = _widen(name, seconds, f"the first seconds of the load ({first.low.name})", noises=3)
+    was_saturated = first.burst.queue_seconds > _SATURATED_WRITES * first.burst.quiet_bound_seconds
+    return fitted if was_saturated else replace(fitted, low=min(fitted.low, fast_seconds))
+
+
+def _bound_reconcile_time(first: FirstEstimate, world: WorldParameters) -> Parameter:
+    low = first.low
+    origin = "default" if low.measured.is_limiter_hidden else f"busy worker seconds less requests ({low.name})"
+    return _widen("reconcile_seconds", world.reconcile_seconds, origin, noises=4)
+
+
+def _bound_starters(first: FirstEstimate, world: WorldParameters) -> Parameter:
+    name, starters = "pod_starters", world.pod_starters
+    if first.sees_contention:
+        return _widen(name, starters, f"start of Pods ({first.high.name})", noises=1)
+    if starters < MANY_STARTERS:
+        return _widen(name, starters, f"nodes of kwok ({first.low.name})", noises=4)
+    return Parameter(name, starters, MIN_STARTERS, MANY_STARTERS, "default: no limit")
+
+
+def _bound_watch_share(first: FirstEstimate, world: WorldParameters) -> Parameter:
+    share = world.watch_share
+    origin = f"conflicts ({first.high.name})" if first.sees_contention else "default"
+    return Parameter("watch_share", share, share / 2, min(_MAX_WATCH_SHARE, share * 2), origin)
+
+
+def _count_parallel_requests(first: FirstEstimate) -> float:
+    """Return how many workers waited for the API server on average; 0 if they waited for the limiter.
+
+    Their requests may have queued behind each other, so the time of a request with fewer workers is unknown.
+    """
+    measured = first.low.measured
+    if first.is_limited or measured.is_limiter_hidden or not measured.makespan_seconds:
+        return 0.0
+    return min(first.low.settings.concurrency, (measured.busy_worker_seconds or 0.0) / measured.makespan_seconds)
+
+
+def _list_notes(first: FirstEstimate, world: WorldParameters) -> Iterator[str]:
+    """Yield what the operating points do not show."""
+    if not first.sees_contention:
+        shown = "little" if first.burst or first.queueing_seconds else "nothing"
+        yield (
+            f"all points have {format_workers(first.low.settings.concurrency)}, which shows {shown} of how "
+            f"the API server slows down under more: {describe_assumed_capacity(world)}"
+        )
+    if _is_request_time_unknown(first.low):
+        yield UNKNOWN_REQUEST_SECONDS
+    if first.left_out:
+        yield (
+            f"not calibrated on {', '.join(point.name for point in first.left_out)}: the client limiter held "
+            "requests up there, and no series shows for how long"
+        )

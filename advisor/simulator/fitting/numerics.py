@@ -6,7 +6,12 @@ from collections.abc import Callable
 # Distribution of a time of which only the mean is known: most of it fixed, the rest exponential.
 _FIXED_SHARE = 0.7
 _SHAPE_QUANTILES = 16
+# Seven bisections find an argument within 1 % of its range.
 _STEPS = 7
+# With its start and a bound, `adjust` then needs no more calls than those.
+_INTERPOLATIONS = 5
+# Queues grow far from linearly, so plain interpolation would creep along from one end.
+_MIN_STEP_SHARE = 0.15
 
 
 def exponential(count: int) -> tuple[float, ...]:
@@ -35,3 +40,34 @@ def solve(figure: Callable[[float], float], wanted: float, low: float, high: flo
         else:
             high = middle
     return (low + high) / 2
+
+
+def adjust(
+    figure: Callable[[float], float], wanted: float, tolerance: float, start: float, bounds: tuple[float, float]
+) -> float:
+    """Move an argument until an increasing function is within a tolerance of a value, with few calls of the function.
+
+    It takes one call if the start fits, and two if the value is out of reach; the result is then the nearer bound.
+    Otherwise it interpolates between the two, and returns the best argument that it has tried.
+    """
+    errors = {start: figure(start) - wanted}
+    if abs(errors[start]) <= tolerance:
+        return start
+    bound = bounds[1] if errors[start] < 0.0 else bounds[0]
+    errors[bound] = figure(bound) - wanted
+    is_in_reach = errors[start] * errors[bound] < 0.0
+    if not is_in_reach:
+        return bound
+    below, above = sorted(errors, key=errors.__getitem__)
+    for _ in range(_INTERPOLATIONS):
+        if min(-errors[below], errors[above]) <= tolerance:
+            break
+        share = errors[below] / (errors[below] - errors[above])
+        share = min(max(share, _MIN_STEP_SHARE), 1.0 - _MIN_STEP_SHARE)
+        middle = below + share * (above - below)
+        errors[middle] = figure(middle) - wanted
+        if errors[middle] < 0.0:
+            below = middle
+        else:
+            above = middle
+    return min(errors, key=lambda argument: abs(errors[argument]))

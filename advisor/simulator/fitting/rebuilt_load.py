@@ -19,7 +19,7 @@ from advisor.model.inputs.demand_trace import ClusterTrace, DemandTrace, PodTime
 from advisor.signals.metrics.activity import Activity
 from advisor.signals.operator_signals import OperatorSignals
 from advisor.simulator.fitting.calibration import RandomSource
-from advisor.simulator.fitting.numerics import shape
+from advisor.simulator.fitting.numerics import adjust, shape
 from advisor.simulator.fitting.operating_point import OperatingPoint, get_settings, make_operating_point
 from advisor.simulator.fitting.reduced_load import FIXED_WRITES, ReducedLoad
 
@@ -40,7 +40,8 @@ _POD_START_SPREAD: Final = (0.8, 1.0, 1.2)
 _SLOWEST_POD_FACTOR: Final = 1.15
 """A cluster waits for the slowest of its Pods."""
 _CLOSE_RATIO: Final = 0.1
-_EARLINESS_STEPS: Final = (0.25, 0.125, 0.0625, 0.0625)
+"""Queue waits differ about this much between equal runs (docs/validation/fidelity.md#noise-of-equal-runs)."""
+_USUAL_EARLINESS: Final = 0.5
 
 
 def rebuild_point(
@@ -72,16 +73,16 @@ def rebuild_point(
         # Arrivals that are known only by their scrape were not delayed by the API server.
         return replace(point, measured=measured, is_rebuilt=True).as_measured()
 
-    point = make_point(earliness := 0.5)
+    point = make_point(_USUAL_EARLINESS)
     if not work.sizes:
         return None if point.measured.polling is None else point
     load, waited_seconds = ReducedLoad(point, random), point.measured.waiting_key_seconds or 0.0
-    for step in _EARLINESS_STEPS:
-        simulated_seconds = load.estimate_waiting_seconds(point)
-        if abs(simulated_seconds - waited_seconds) <= _CLOSE_RATIO * waited_seconds:
-            break
-        point = make_point(earliness := earliness + math.copysign(step, waited_seconds - simulated_seconds))
-    return point
+
+    def estimate_waiting_seconds(earliness: float) -> float:
+        return load.estimate_waiting_seconds(make_point(earliness))
+
+    tolerance = _CLOSE_RATIO * waited_seconds
+    return make_point(adjust(estimate_waiting_seconds, waited_seconds, tolerance, _USUAL_EARLINESS, (0.0, 1.0)))
 
 
 def add_polled(trace: DemandTrace, activity: Activity) -> DemandTrace:
