@@ -102,15 +102,23 @@ def _list_kinds(workload: Workload) -> set[str]:
 
 
 def _choose_factor(workload: Workload) -> int:
-    """Return n; 1 with new RayJobs or RayServices, whose number decides how often the operator polls."""
-    if any(arrival.kind != "RayCluster" for arrival in workload.arrivals):
-        return 1
+    """Return the largest n that leaves a load with the same behaviour.
+
+    A sweep of RayJobs or RayServices stays whole: their number decides how often the operator polls. A few of them
+    beside a large load are a steady stream, of which a shorter run has fewer.
+    """
     sizes = list_sizes(workload)
-    pods, scaled = sum(sizes) + len(sizes), len({scaling.key for scaling in workload.scalings})
+    pods = sum(sizes) + len(sizes)
+    owned_pods = sum(arrival.workers + 1 for arrival in workload.arrivals if arrival.kind != "RayCluster")
+    if owned_pods > _MINOR_SHARE * pods:
+        return 1
+    scaled_count = len({scaling.key for scaling in workload.scalings})
     for factor in range(pods // _PODS, 1, -1):
         large = [arrival.workers for arrival in workload.arrivals if _is_large(arrival.workers, factor)]
-        small = len(workload.arrivals) - len(large) + scaled
-        if small >= factor * _MIN_SMALL_CLUSTERS or pods - sum(large) <= _MINOR_SHARE * pods:
+        small_count = len(workload.arrivals) - len(large) + scaled_count
+        leaves_enough_small = small_count >= factor * _MIN_SMALL_CLUSTERS
+        are_small_minor = pods - sum(large) <= _MINOR_SHARE * pods
+        if leaves_enough_small or are_small_minor:
             return factor
     return 1
 
