@@ -1,64 +1,66 @@
-"""Judges the advice for drawn loads: ``python -m benchmarks.regret [LOADS [FIRST_SEED]]``.
+"""Scores the advice for drawn loads beside fixed settings: ``python -m benchmarks.regret --help``.
 
-It prints each miss, and a table that it also writes into the manual if it ran the usual seeds.
+It prints each miss, and tables that it also writes into the manual if it ran the published seeds.
 """
 
-import statistics
-import sys
-from collections.abc import Callable, Iterator, Sequence
+import argparse
 from concurrent.futures import ProcessPoolExecutor
+from functools import partial
 from pathlib import Path
 from typing import Final
 
-from benchmarks.regret.trial import Outcome, try_load
+from benchmarks.regret.loads import draw_platform
+from benchmarks.regret.table import format_tables
+from benchmarks.regret.trial import Outcome, run_trial
 from benchmarks.regret.world import LEVELS
 
-LOADS, FIRST_SEED = 120, 3600
-"""The advice was developed with lower seeds."""
-_DOCUMENT: Final = Path(__file__).parents[2] / "docs" / "validation" / "regret.md"
+PUBLISHED_SEEDS: Final = range(3600, 3660)
+"""The advice was developed with seeds below 100."""
+_ROOT: Final = Path(__file__).parents[2]
+_DOCUMENT: Final = _ROOT / "docs" / "validation" / "regret.md"
 _BEGIN, _END = "<!-- regret: begin -->\n", "<!-- regret: end -->\n"
 
 
-def format_table(outcomes: Sequence[Outcome]) -> str:
-    """Return the results at each level of evidence as Markdown."""
-    columns = [dict(_summarise([outcome for outcome in outcomes if outcome.level == level])) for level in LEVELS]
-    rows = [("", *LEVELS), ("---",) * (1 + len(LEVELS))]
-    rows += [(name, *(column[name] for column in columns)) for name in columns[0]]
-    return "".join(f"| {' | '.join(row)} |\n" for row in rows)
+def _parse_seeds(text: str) -> range:
+    first, _, last = text.partition("-")
+    seeds = range(int(first), int(last or first) + 1)
+    if not seeds:
+        raise argparse.ArgumentTypeError(f"{text} ends before it begins")
+    return seeds
 
 
-def _summarise(outcomes: Sequence[Outcome]) -> Iterator[tuple[str, str]]:
-    def count(among: Sequence[Outcome], is_counted: Callable[[Outcome], bool]) -> str:
-        counted = sum(map(is_counted, among))
-        return f"{100 * counted / len(among):.0f} % ({counted} of {len(among)})" if among else "none"
+def _parse_arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(
+        prog="python -m benchmarks.regret", description="Score the advice for drawn loads."
+    )
+    parser.add_argument("seeds", nargs="*", type=_parse_seeds, help="such as 7 or 0-29; by default the published ones")
+    parser.add_argument("--level", action="append", choices=LEVELS, help="only this evidence; may be repeated")
+    parser.add_argument(
+        "--other-noise", action="store_true", help="record CRITICAL loads again, and compare the advice"
+    )
+    parser.add_argument("--cache", type=Path, default=_ROOT / ".regret-cache", help="folder for recordings and runs")
+    parser.add_argument("--jobs", type=int, help="processes; by default one for each core")
+    return parser.parse_args()
 
-    advised = [outcome for outcome in outcomes if not outcome.is_request]
-    yield "asks for more evidence", count(outcomes, lambda outcome: outcome.is_request)
-    yield "within 25 % or 2 s of the best", count(advised, lambda outcome: outcome.is_close)
-    troubled = [outcome for outcome in advised if not outcome.was_close]
-    yield "the same, of loads that were not before", count(troubled, lambda outcome: outcome.is_close)
-    yield "no setting above three times what sufficed", count(advised, lambda outcome: not outcome.oversized)
-    yield "worse, or changed without trouble", count(advised, lambda outcome: outcome.is_harmful)
-    critical = [outcome for outcome in advised if outcome.is_critical]
-    yield "CRITICAL, and other noise turns the advice", count(critical, lambda outcome: outcome.is_turned)
-    changed = [outcome for outcome in advised if outcome.advised != outcome.start]
-    yield "changes with a simulated forecast", count(changed, lambda outcome: outcome.forecast is not None)
-    for name, quantity in (("time until ready", "ready_seconds_mean"), ("queue wait", "queue_wait_seconds_mean")):
-        made = [item for item in changed if item.forecast and item.forecast.quantity == quantity]
-        errors = [outcome.forecast_error for outcome in made if outcome.forecast_error is not None]
-        yield f"{name}: median error", f"{100 * statistics.median(errors):.0f} %" if errors else "none"
-        yield f"{name}: intervals that hold", count(made, lambda outcome: outcome.interval_holds)
+
+def _try_seed(given: argparse.Namespace, seed: int) -> list[Outcome]:
+    outcomes = run_trial(draw_platform(seed), given.cache, given.level or LEVELS, tries_other_noise=given.other_noise)
+    for outcome in outcomes:
+        if outcome.column in LEVELS and (misses := outcome.describe_misses()):
+            print(misses, flush=True)
+    return outcomes
 
 
 def main() -> None:
-    """Run the loads on all cores."""
-    count, first = (*map(int, sys.argv[1:]), *(LOADS, FIRST_SEED)[len(sys.argv) - 1 :])
-    with ProcessPoolExecutor() as pool:
-        table = format_table([item for items in pool.map(try_load, range(first, first + count)) for item in items])
-    print(table, end="")
-    if (count, first) == (LOADS, FIRST_SEED):
+    """Run the trials in parallel."""
+    given = _parse_arguments()
+    seeds = [seed for seeds in given.seeds or [PUBLISHED_SEEDS] for seed in seeds]
+    with ProcessPoolExecutor(given.jobs) as pool:
+        tables = format_tables([item for items in pool.map(partial(_try_seed, given), seeds) for item in items])
+    print(tables, end="")
+    if not (given.seeds or given.level):
         text = _DOCUMENT.read_text(encoding="utf-8")
-        _DOCUMENT.write_text(text.partition(_BEGIN)[0] + _BEGIN + table + text[text.index(_END) :], encoding="utf-8")
+        _DOCUMENT.write_text(text.partition(_BEGIN)[0] + _BEGIN + tables + text[text.index(_END) :], encoding="utf-8")
 
 
 if __name__ == "__main__":

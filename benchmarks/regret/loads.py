@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from random import Random
 from typing import Final
 
+from advisor.service.demo.ordinary_life import Rates
 from advisor.simulator.parameters import OperatorSettings, QueueKind
 from advisor.simulator.workload import Arrival, Existing, Restart, Scaling, Workload, Writer
 
@@ -50,6 +51,7 @@ class DrawnLoad:
     settings: OperatorSettings
     server: Server
     observed_share: float  # below 1 the report is made while the load goes on
+    life: Rates | None = None  # the ordinary life beside it; None for an otherwise empty cluster
 
     @property
     def name(self) -> str:
@@ -157,6 +159,20 @@ class _Shapes:
         """A load for which one worker is mostly idle."""
         return self.trickle(0.02, 0.3)
 
+    def sweep(self) -> Workload:
+        """RayJobs that a script submits within seconds. By their name, their Pods take 10 to 70 s to start."""
+        count = round(_draw_log(self._random, min(30, self._size.polled // 2), self._size.polled))
+        times = self._draw_times(count, self._random.choice((2.0, 10.0, 30.0)))
+        run_seconds = min(self._size.seconds, self._random.uniform(60.0, 180.0))
+        jobs = _arrive("sweep", times, self._random.choice((1, 2, 4)))
+        return Workload(arrivals=tuple(replace(job, kind="RayJob", run_seconds=run_seconds) for job in jobs))
+
+    def large_clusters(self) -> Workload:
+        """Large clusters within seconds. If they share a saturated API server, all of them are late."""
+        workers = min(self._random.choice((16, 24, 40)), self._size.pods // 20)
+        count = min(self._random.randint(16, 48), self._size.pods // (workers + 1))
+        return Workload(arrivals=_arrive("large", self._draw_times(count, self._random.choice((0.0, 10.0))), workers))
+
     def _draw_workers(self) -> int:
         return self._random.choice((1, 2, 3, 5, 8, 16))
 
@@ -212,6 +228,45 @@ def draw_load(seed: int, size: Size = SIMULATED) -> DrawnLoad:
     workload = SHAPES[shape](_Shapes(random, size, server))
     observed_share = 0.7 if random.random() < 0.2 else 1.0
     return DrawnLoad(seed, shape.removeprefix("second-"), workload, settings, server, observed_share)
+
+
+_WEAK_SERVER_SHAPES: Final = {"weak-large": _Shapes.large_clusters, "weak-scale-ups": _Shapes.scale_ups}
+PLATFORM_SHAPES: Final = (*SHAPES, "sweep", *_WEAK_SERVER_SHAPES)
+"""The shapes of `draw_platform`, which consecutive seeds take in turn."""
+_LIFE: Final = Rates()
+"""That of the demo: 144 jobs and 90 scalings an hour."""
+
+
+def draw_platform(seed: int, size: Size = SIMULATED) -> DrawnLoad:
+    """Draw a load beside the ordinary life of a platform.
+
+    Two shapes meet a weak API server, which generous settings overload. Its administrator has already given the
+    operator a few workers and some CPU, and may have lowered its QPS.
+    """
+    turn, place = divmod(seed, len(PLATFORM_SHAPES))
+    load = replace(draw_load(turn * len(SHAPES) + place % len(SHAPES), size), seed=seed, life=_LIFE)
+    if place < len(SHAPES):
+        return load
+    shape = PLATFORM_SHAPES[place]
+    random = Random(f"{shape}-{seed}")
+    server, settings = replace(load.server, pod_start_seconds=0.05), _draw_settings(random)
+    if shape == "sweep":
+        workload = _Shapes(random, size, server).sweep()
+    else:
+        # The lab's server, on two cores that it shares, handles about 170 writes a second.
+        server = replace(
+            server, write_seconds=_draw_log(random, 0.03, 0.08), writes_per_second=_draw_log(random, 40.0, 100.0)
+        )
+        qps = random.choice((20.0, 50.0, 100.0))
+        settings = replace(
+            settings,
+            concurrency=random.choice((2, 4, 8)),
+            qps=qps,
+            burst=round(2.0 * qps),
+            cpu_limit_cores=random.choice((0.5, 1.0)),
+        )
+        workload = _WEAK_SERVER_SHAPES[shape](_Shapes(random, replace(size, pods=min(size.pods, 1500)), server))
+    return replace(load, shape=shape, workload=workload, settings=settings, server=server)
 
 
 def _draw_settings(random: Random) -> OperatorSettings:

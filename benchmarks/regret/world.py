@@ -1,9 +1,10 @@
 """A drawn load in the simulator: what users wait with any settings, and what an advisor gets to see of it."""
 
+import math
+import tempfile
 from array import array
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
-from itertools import product
 from pathlib import Path
 from random import Random
 from statistics import fmean
@@ -12,14 +13,16 @@ from typing import Final
 import msgspec
 
 from advisor.analysis.inputs.simulated_operator import DEFAULT_START, RecordingPlan, record_simulation
+from advisor.model.incident import Request, RequestKind
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, ReadNote, Selection, Series, SeriesStore, Setup
-from advisor.model.signal import Window
+from advisor.service.demo.ordinary_life import EXISTING, HOUR_SECONDS, LifeDraws, PodStatuses
 from advisor.signals.samples.series_names import SELECTION, SERIES, Scope
 from advisor.simulator.fitting.numerics import exponential
 from advisor.simulator.fitting.process_fit import scale_cpu, spread_cpu
 from advisor.simulator.parameters import Faults, OperatorSettings, WorldParameters
+from advisor.simulator.queueing.types import to_ns
 from advisor.simulator.run_result import RunResult
-from advisor.simulator.simulation import simulate
+from advisor.simulator.simulation import Simulation
 from advisor.simulator.workload import Workload
 from advisor.sources.files.workload_file import WorkloadFile
 from advisor.sources.recordings.recording import RecordingSource
@@ -28,20 +31,51 @@ from benchmarks.regret.loads import DrawnLoad
 LEVELS: Final = ("everything", "metrics alone", "every 30 s")
 _QUIET_SECONDS: Final = 90.0
 """Observed before and after a load."""
+_WARM_UP_SECONDS: Final = 240.0
+"""Observed before a load on a platform with ordinary life: about as long as one of its jobs lives."""
 _SPARSE_SECONDS: Final = 30.0
-_GRID_WORKERS: Final = (2, 4, 8, 16, 32, 64)
-_GRID_QPS: Final = (100.0, 400.0)
-_GRID_CORES: Final = 4.0
+_MAX_DRAIN_SECONDS: Final = 3600.0
+"""Requests that still wait this long after the load count with what they have waited."""
+_TAIL_SECONDS: Final = 2.0
+_OVERLOAD_NS: Final = to_ns(1.0)
+"""Kubernetes promises writes within a second (kubernetes/community, sig-scalability/slos/api_call_latency.md)."""
+
+
+class Run(msgspec.Struct, frozen=True, kw_only=True):
+    """What came of one load with one set of settings. Times are seconds since the recording's start."""
+
+    delay_seconds: float  # mean operator delay of the load's requests; if it has none, of the ordinary ones beside it
+    poll_wait_seconds: float  # mean queue wait of the load's RayJobs or RayServices
+    overloaded_seconds: float  # time in which a write of any client would have queued for over a second
+    pod_write_seconds: float  # mean time to create a Pod, with the wait in the client's limiter
+    end_seconds: float  # when the load was over and served
+    queue_wait_seconds: dict[str, float]  # by controller, from the load's begin on
+    requests: tuple[tuple[float, float], ...]  # begin and operator delay of every request
+
+    @property
+    def wait_seconds(self) -> float:
+        """The figure by which settings are compared."""
+        return self.delay_seconds + self.poll_wait_seconds
 
 
 class World:
-    """Runs one drawn load. Another `noise` gives other response times from the same distributions."""
+    """Runs one drawn load. Another `noise` gives other response times from the same distributions.
 
-    def __init__(self, load: DrawnLoad, noise: int = 0) -> None:
+    Runs are kept in `folder`, if there is one, and are read from there the next time.
+    """
+
+    def __init__(self, load: DrawnLoad, noise: int = 0, folder: Path | None = None) -> None:
         self.load = load
+        self._folder = folder
         self._seed = 1000 * load.seed + noise
-        self._lead_seconds = _QUIET_SECONDS + Random(self._seed).uniform(0.0, _SPARSE_SECONDS)
-        self._runs: dict[OperatorSettings, RunResult] = {}
+        self._runs: dict[OperatorSettings, Run] = {}
+        lead_seconds = _QUIET_SECONDS if load.life is None else _WARM_UP_SECONDS
+        self._begin_seconds = lead_seconds + Random(self._seed).uniform(0.0, _SPARSE_SECONDS)
+        own = load.workload
+        times = [item.at_seconds for item in own.arrivals] + [item.at_seconds for item in own.scalings]
+        self._end_seconds = self._begin_seconds + max([own.duration_seconds or 0.0, *times])
+        self._subjects = {f"{item.kind} {item.key}" for item in own.arrivals}
+        self._subjects |= {f"RayCluster {item.key}" for item in own.scalings}
         server, work_seconds = load.server, 1.0 / load.server.writes_per_second
         parameters = WorldParameters(
             request_seconds=dict.fromkeys(("POST", "PUT", "PATCH", "DELETE"), server.write_seconds - work_seconds),
@@ -59,52 +93,21 @@ class World:
         )
         self._parameters = scale_cpu(spread_cpu(parameters), server.cpu_factor)
 
-    def run(self, settings: OperatorSettings) -> RunResult:
-        """Run the load until all of it is ready."""
+    def run(self, settings: OperatorSettings) -> Run:
+        """Run the load until it is over and all its requests are served."""
         if settings not in self._runs:
-            workload = self.load.workload
-            self._runs[settings] = result = self._simulate(workload, settings)
-            if (workload.arrivals or workload.scalings) and result.makespan_seconds is None:
-                self._runs[settings] = self._simulate(replace(workload, duration_seconds=None), settings)
+            self._runs[settings] = self._read_or_simulate(settings)
         return self._runs[settings]
 
-    def run_period(self, settings: OperatorSettings, period: Window) -> RunResult:
-        """Run only what is created or scaled in a period of the recording."""
-        workload, begin = self.load.workload, DEFAULT_START + self._lead_seconds
-        if self.load.polled:
-            return self.run(settings)
-        arrivals = tuple(item for item in workload.arrivals if begin + item.at_seconds in period)
-        scalings = tuple(item for item in workload.scalings if begin + item.at_seconds in period)
-        return self._simulate(replace(workload, arrivals=arrivals, scalings=scalings, duration_seconds=None), settings)
-
-    def get_wait_seconds(self, settings: OperatorSettings) -> float:
-        """Return the mean time until a new or scaled object is ready, plus the queue wait of a poll."""
-        result = self.run(settings)
-        times = (*result.ready_seconds, *result.scaled_seconds)
-        polls = (result.controller(name) for name in self.load.polled)
-        return fmean(times or (0.0,)) + max(
-            (poll.queue_wait_seconds_mean or 0.0 for poll in polls if poll), default=0.0
-        )
-
-    def get_best_seconds(self) -> float:
-        """Return the shortest wait of the grid and of the starting settings."""
-        start = self.load.settings
-        grid = (
-            replace(start, concurrency=workers, qps=qps, burst=round(2.0 * qps), cpu_limit_cores=_GRID_CORES)
-            for workers, qps in product(_GRID_WORKERS, _GRID_QPS)
-        )
-        return min(map(self.get_wait_seconds, (start, *grid)))
-
     def record(self, folder: Path) -> list["Evidence"]:
-        """Record the load with its starting settings in a new folder; return the evidence of each level."""
-        load = self.load
-        seconds = self.run(load.settings).run_seconds
-        is_cut = load.observed_share < 1.0 or bool(load.polled)
-        seconds = load.observed_share * seconds if is_cut else seconds + _QUIET_SECONDS
-        interval_seconds = 2.0 if seconds <= 300.0 else 6.0 if seconds <= 1200.0 else 15.0
-        workload = replace(_delay(load.workload, self._lead_seconds), duration_seconds=self._lead_seconds + seconds)
-        file = WorkloadFile(_unbounded(workload), self._parameters, load.settings, self._seed)
-        record_simulation(file, folder, RecordingPlan(interval_seconds))
+        """Return the evidence of each level, from a recording with the starting settings that is made if missing."""
+        if not (folder / "setup.json").exists():
+            folder.parent.mkdir(parents=True, exist_ok=True)
+            # Renamed when complete, so that an interrupted benchmark leaves no half.
+            with tempfile.TemporaryDirectory(dir=folder.parent) as parent:
+                self._write_recording(Path(parent, "recording"))
+                if not (folder / "setup.json").exists():
+                    Path(parent, "recording").rename(folder)
         source = RecordingSource(folder)
         store, setup = source.series(SELECTION), source.setup()
         sparse = (_thin(series) for series in store if _get_scope(series) is not Scope.CONTAINER)
@@ -114,10 +117,123 @@ class World:
             Evidence(SeriesStore(filter(len, sparse), origin=store.origin), msgspec.structs.replace(setup, end=None)),
         ]
 
-    def _simulate(self, workload: Workload, settings: OperatorSettings) -> RunResult:
-        if not (workload.arrivals or workload.scalings or workload.duration_seconds):
-            workload = replace(workload, duration_seconds=_QUIET_SECONDS)
-        return simulate(_unbounded(workload), settings, self._parameters, Random(self._seed))
+    def _write_recording(self, folder: Path) -> None:
+        load = self.load
+        seconds = self.run(load.settings).end_seconds - self._begin_seconds
+        goes_on = load.observed_share < 1.0 or bool(load.polled and load.workload.duration_seconds)
+        seconds = load.observed_share * seconds if goes_on else seconds + _QUIET_SECONDS
+        # Each divides 30 s. The lab records every 2 s, and the sidecar every 5 s.
+        if seconds > 1200.0:
+            interval_seconds = 15.0
+        elif load.life is not None:
+            interval_seconds = 5.0
+        else:
+            interval_seconds = 2.0 if seconds <= 300.0 else 6.0
+        workload, get_pod_delay_ns = self._add_life()
+        workload = replace(workload, duration_seconds=self._begin_seconds + seconds)
+        plan = RecordingPlan(interval_seconds, has_details=load.life is not None, get_pod_delay_ns=get_pod_delay_ns)
+        record_simulation(WorkloadFile(workload, self._parameters, load.settings, self._seed), folder, plan)
+
+    def _add_life(self) -> tuple[Workload, Callable[[str], int] | None]:
+        """Return the load with all that happens before and beside it, and the start times of those Pods."""
+        seconds = self._end_seconds + _MAX_DRAIN_SECONDS + _QUIET_SECONDS
+        workload = replace(_delay(self.load.workload, self._begin_seconds), duration_seconds=seconds)
+        workload = replace(workload, limit_seconds=seconds)
+        if self.load.life is None:
+            return workload, None
+        # All hours are drawn before the run, so that all settings meet the same jobs.
+        draws = LifeDraws(self.load.life, self.load.seed)
+        hours = [draws.draw_hour(hour * HOUR_SECONDS) for hour in range(math.ceil(seconds / HOUR_SECONDS))]
+        workload = replace(
+            workload,
+            existing=(*workload.existing, *EXISTING),
+            arrivals=(*workload.arrivals, *(item for hour in hours for item in hour.arrivals)),
+            scalings=(*workload.scalings, *(item for hour in hours for item in hour.scalings)),
+            deletions=tuple(item for hour in hours for item in hour.deletions),
+        )
+        return workload, draws.draw_pod_delay_ns
+
+    def _read_or_simulate(self, settings: OperatorSettings) -> Run:
+        if self._folder is None:
+            return self._simulate(settings)
+        path = (
+            self._folder / f"{settings.concurrency}-{settings.qps:g}-{settings.burst}-{settings.cpu_limit_cores}.json"
+        )
+        if not path.exists():
+            encoded = msgspec.json.encode(self._simulate(settings))
+            self._folder.mkdir(parents=True, exist_ok=True)
+            with tempfile.NamedTemporaryFile(dir=self._folder, delete=False) as file:
+                file.write(encoded)
+            Path(file.name).replace(path)
+        return msgspec.json.decode(path.read_bytes(), type=Run)
+
+    def _simulate(self, settings: OperatorSettings) -> Run:
+        workload, get_pod_delay_ns = self._add_life()
+        simulation = Simulation(workload, settings, self._parameters, Random(self._seed))
+        simulation.clusters.pods.get_delay_ns = get_pod_delay_ns
+        simulation.advance(self._begin_seconds)
+        before, overload = simulation.result(), _OverloadProbe(simulation)
+        result = self._serve_load(simulation)
+        counted = self._list_own(result) or self._list_ordinary(result)
+        last_turns = (request.list_turns(result.run_seconds)[-1] for request in self._list_own(result))
+        queue_waits = {item.controller: _get_queue_wait(item.controller, before, result) for item in result.controllers}
+        pod_writes = [item for item in result.requests if (item.verb, item.kind) == ("POST", "Pod")]
+        pod_seconds = sum(item.api_seconds + item.limiter_seconds for item in pod_writes)
+        return Run(
+            delay_seconds=fmean([request.get_delay_seconds(result.run_seconds) for request in counted] or [0.0]),
+            poll_wait_seconds=max((queue_waits[name] for name in self.load.polled), default=0.0),
+            overloaded_seconds=overload.seconds,
+            pod_write_seconds=pod_seconds / max(1, sum(item.requests for item in pod_writes)),
+            end_seconds=max([self._end_seconds, *(end + _TAIL_SECONDS for _, end in last_turns)]),
+            queue_wait_seconds=queue_waits,
+            requests=tuple(zip(map(_get_begin, result.user_requests), result.delay_seconds, strict=True)),
+        )
+
+    def _serve_load(self, simulation: Simulation) -> RunResult:
+        """Run to the end of the load, and on in growing steps while one of its requests is open."""
+        drain_seconds = _TAIL_SECONDS
+        while True:
+            simulation.advance(self._end_seconds + min(drain_seconds, _MAX_DRAIN_SECONDS))
+            result = simulation.result()
+            if drain_seconds >= _MAX_DRAIN_SECONDS or all(map(_is_finished, self._list_own(result))):
+                return result
+            drain_seconds += max(2.0, 0.1 * drain_seconds)
+
+    def _list_own(self, result: RunResult) -> list[Request]:
+        return [request for request in result.user_requests if request.subject in self._subjects]
+
+    def _list_ordinary(self, result: RunResult) -> list[Request]:
+        return [item for item in result.user_requests if self._begin_seconds <= _get_begin(item) <= self._end_seconds]
+
+
+class _OverloadProbe:
+    """Looks at the API server's queue each second from now on, and counts those in which it is too long."""
+
+    def __init__(self, simulation: Simulation) -> None:
+        self.seconds = 0.0
+        self._simulation = simulation
+        self._look(None)
+
+    def _look(self, _: object) -> None:
+        engine = self._simulation.engine
+        if self._simulation.line.free_ns - engine.now_ns > _OVERLOAD_NS:
+            self.seconds += 1.0
+        engine.at(engine.now_ns + to_ns(1.0), self._look)
+
+
+def _get_begin(request: Request) -> float:
+    return request.list_turns(math.inf)[0][0]
+
+
+def _is_finished(request: Request) -> bool:
+    """Whether a request has had all its turns: one for a scale-up, two for a new object."""
+    return len(request.turns) == (1 if request.kind is RequestKind.SCALE_UP else 2)
+
+
+def _get_queue_wait(controller: str, before: RunResult, after: RunResult) -> float:
+    """Return the mean queue wait of a controller between two results of one run."""
+    reconciles = after.count_reconciles(controller) - before.count_reconciles(controller)
+    return (after.waiting_key_seconds(controller) - before.waiting_key_seconds(controller)) / max(1, reconciles)
 
 
 @dataclass(frozen=True, slots=True)
@@ -140,16 +256,12 @@ class Evidence:
         return self.recording.log() if self.recording else ()
 
     def changes(self) -> Iterable[ObjectChange]:
-        """Return the object changes."""
-        return self.recording.changes() if self.recording else ()
+        """Return the object changes, with the statuses of Pods that wait for a node."""
+        return map(PodStatuses().add_status, self.recording.changes()) if self.recording else ()
 
     def setup(self) -> Setup:
         """Return version and arguments."""
         return self.stated
-
-
-def _unbounded(workload: Workload) -> Workload:
-    return replace(workload, limit_seconds=86_400.0)
 
 
 def _delay(workload: Workload, seconds: float) -> Workload:

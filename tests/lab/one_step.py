@@ -18,7 +18,7 @@ from advisor import Options, RecordingSource, analyse
 from advisor.model.advice import Prediction
 from advisor.model.report import Report
 from benchmarks.regret.loads import DrawnLoad
-from benchmarks.regret.trial import is_close
+from benchmarks.regret.scoring import is_close
 from tests.lab.binaries import Toolbox
 from tests.lab.drawn_scenario import make_scenario
 from tests.lab.laboratory import Laboratory

@@ -55,6 +55,8 @@ class RecordingPlan:
     start: float = DEFAULT_START  # Unix time at which the run begins
     selection: Selection | None = SELECTION  # the samples to keep; None for all
     has_details: bool = False  # whether object changes have owners and specs, from which all requests can be followed
+    # Takes a cluster's key, and returns how much longer than usual one of its Pods takes to start.
+    get_pod_delay_ns: Callable[[str], int] | None = None
 
 
 def make_operator(file: WorkloadFile, start: float, *, keeps_lines: bool = True) -> SimulatedOperator:
@@ -119,6 +121,7 @@ def _write_recording(file: WorkloadFile, folder: Path, plan: RecordingPlan, prog
     operator = make_operator(file, plan.start)
     simulation, watcher = operator.simulation, operator.watcher
     watcher.objects.has_details = plan.has_details
+    simulation.clusters.pods.get_delay_ns = plan.get_pod_delay_ns
     with (
         closing(SampleSpool(folder / _METRICS)) as spool,
         closing(GzipLines(folder / _LOG)) as log,

@@ -28,7 +28,7 @@ EXISTING: Final = (
     Existing(f"{TEAMS[0]}/model", 2, kind="RayService"),
 )
 """What runs from the beginning."""
-_HOUR_SECONDS: Final = 3600.0
+HOUR_SECONDS: Final = 3600.0
 _START_SECONDS: Final = (10.0, 70.0)
 _WORKERS: Final = (1, 1, 1, 2, 2, 4, 4, 8, 16)
 _DEV_WORKERS: Final = (0, 1, 2, 3, 4, 8)
@@ -85,14 +85,27 @@ class OrdinaryLife:
 
     def __init__(self, operator: SimulatedOperator, rates: Rates, seed: int) -> None:
         self._simulation = simulation = operator.simulation
-        self._rates = rates
-        self._random = Random(seed)
-        self._numbers = count()
+        self._draws = LifeDraws(rates, seed)
         operator.watcher.objects.has_details = True
-        simulation.clusters.pods.get_delay_ns = self._get_delay_ns
+        simulation.clusters.pods.get_delay_ns = self._draws.draw_pod_delay_ns
         simulation.engine.at(0, self._plan_hour, 0.0)
 
     def _plan_hour(self, begin: float) -> None:
+        self._simulation.plan(self._draws.draw_hour(begin))
+        end = begin + HOUR_SECONDS
+        self._simulation.engine.at(to_ns(end), self._plan_hour, end)
+
+
+class LifeDraws:
+    """Draws what users do, and how long their Pods take to start."""
+
+    def __init__(self, rates: Rates, seed: int) -> None:
+        self._rates = rates
+        self._random = Random(seed)
+        self._numbers = count()
+
+    def draw_hour(self, begin: float) -> Workload:
+        """Return the jobs and scalings of the hour from a time on, and the later deletion of those jobs."""
         rates, choose = self._rates, self._random.choice
         jobs = [self._make_job("train", time) for time in self._draw_times(rates.jobs, begin)]
         jobs += [self._make_job("gpu", time) for time in self._draw_times(rates.jobs_on_new_nodes, begin)]
@@ -106,17 +119,13 @@ class OrdinaryLife:
             deletions.append(Deletion(job.at_seconds + self._random.uniform(*_MISTAKE_SECONDS), job.key, job.kind))
         times = self._draw_times(rates.scalings, begin)
         scalings = [Scaling(time, choose(_DEV_CLUSTERS), choose(_DEV_WORKERS)) for time in times]
-        self._simulation.plan(
-            Workload(arrivals=(*jobs, *mistakes), scalings=tuple(scalings), deletions=tuple(deletions))
-        )
-        end = begin + _HOUR_SECONDS
-        self._simulation.engine.at(to_ns(end), self._plan_hour, end)
+        return Workload(arrivals=(*jobs, *mistakes), scalings=tuple(scalings), deletions=tuple(deletions))
 
     def _draw_times(self, per_hour: float, begin: float) -> Iterator[float]:
         """Yield the times of a Poisson process within one hour."""
         hours = 0.0
         while per_hour and (hours := hours + self._random.expovariate(per_hour)) < 1.0:
-            yield begin + hours * _HOUR_SECONDS
+            yield begin + hours * HOUR_SECONDS
 
     def _make_batch(self, prefix: str, time: float, team: str = "") -> list[Arrival]:
         """Return the jobs of a script that submits two each second."""
@@ -135,7 +144,7 @@ class OrdinaryLife:
             fails=random.random() < _FAILED_SHARE,
         )
 
-    def _get_delay_ns(self, key: str) -> int:
+    def draw_pod_delay_ns(self, key: str) -> int:
         """Return how much longer a Pod of a cluster takes to start; all its Pods wait equally long for a node."""
         prefix = _get_prefix(key.partition("/")[2])
         if prefix not in _PREFIXES:
