@@ -207,15 +207,14 @@ class _LoadModel:
         # A load without requests has only the waits of its polls.
         if (delay := made.estimate(_DELAY) or made.estimate(_QUEUE_WAIT)) is None:
             return _Effects(predictions, notes, None)
-        headroom = simulated.estimate_headroom(made.result)
         forecast = DelayForecast(
             now_seconds=self._get_present_delay(current),
             seconds=delay.value,
             low_seconds=delay.low,
             high_seconds=delay.high,
-            meets_objective=headroom >= 1.0,
+            meets_objective=simulated.get_strain(made) <= 1.0,
             is_simulated=True,
-            headroom=headroom,
+            headroom=simulated.estimate_headroom(made),
         )
         return _Effects(predictions, notes, forecast)
 

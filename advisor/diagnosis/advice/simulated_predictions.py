@@ -156,12 +156,17 @@ class SimulatedLoad:
         }
         return name == "raycluster" or name in map(str.lower, kinds)
 
-    def estimate_headroom(self, result: RunResult) -> float:
-        """Return the factor by which the load of a whole run can grow until it misses the objective.
+    def get_strain(self, made: Forecast) -> float:
+        """Return how much of the objective's time the slow requests of a forecast use."""
+        return rate_run(made.result, self._objective).strain
+
+    def estimate_headroom(self, made: Forecast) -> float:
+        """Return the factor by which the load can grow until it misses the objective, at the slow end of a forecast.
 
         The delay of a burst grows in proportion to its size. That of a steady load stays short until the busiest of
         workers, CPU, Pods' bucket and API server is full.
         """
+        result, delay = made.result, made.estimate("delay_seconds_mean")
         settings, world = result.settings, self.calibration.world
         posted = sum(request.attempts for request in result.requests if request.kind == "Pod")
         busy_seconds = max(
@@ -171,7 +176,8 @@ class SimulatedLoad:
             result.server_requests * world.server_work_seconds,
         )
         allowed_seconds = result.run_seconds + self._objective.delay_seconds
-        return 1.0 / max(rate_run(result, self._objective).strain, busy_seconds / allowed_seconds)
+        strain = self.get_strain(made) * (delay.high / delay.value if delay is not None and delay.value else 1.0)
+        return 1.0 / max(strain, busy_seconds / allowed_seconds)
 
     def get_capacity_if_reached(self, sizing: Sizing) -> float | None:
         """Return the API server's likely writes per second; None unless these settings saturate it."""

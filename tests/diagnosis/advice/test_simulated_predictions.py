@@ -111,7 +111,7 @@ def test_reproduction_survives_json_and_one_of_another_version_is_dropped():
 def test_burst_within_its_headroom_meets_the_objective_and_a_much_larger_one_does_not():
     four = replace(ONE, concurrency=4)
     load = load_at(point(ONE, clusters(20, 3)))
-    headroom = load.estimate_headroom(load.forecast(replace(NOW, concurrency=4.0)).result)
+    headroom = load.estimate_headroom(load.forecast(replace(NOW, concurrency=4.0)))
     within, beyond = (
         rate_run(simulate_point(four, clusters(int(20 * headroom * share), 3)), Objective()) for share in (0.9, 2.0)
     )
