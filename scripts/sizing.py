@@ -70,7 +70,7 @@ and encloses KubeRay's `benchmark/memory_benchmark`.
 
 ## Compared with the real operator
 
-KubeRay 1.8.0 ran the loads with three worker Pods in the lab, once each, at the defaults and as advised above. The
+KubeRay 1.8.0 ran the loads with three worker Pods in the lab, once each, at the defaults and with higher settings. The
 lab's control plane shares two cores with the operator, so it is simulated with the pace at which it accepted the
 clusters and `--request-ms {request_ms} --api-writes-per-second {capacity}
 --pod-start {pod_start:g}s --pod-bytes {pod_bytes}`. Write time and capacity

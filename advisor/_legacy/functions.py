@@ -13,8 +13,10 @@ from advisor.knowledge.recognition import ProfileChoice, SeenOperator, list_matc
 from advisor.model.advice import Advice, Direction
 from advisor.model.formatting import format_names, format_setting_change
 from advisor.simulator.forecast import (
+    Cell,
     Forecast,
     ForecastTask,
+    Grid,
     forecast,
 )
 from advisor.simulator.queueing.outcome import ReconcileOutcome, make_error_outcome
@@ -76,3 +78,18 @@ def end_process(process: "subprocess.Popen[bytes]") -> None:
 def run_forecast(task: ForecastTask) -> Forecast:
     """Run one forecast with its own random number generator."""
     return forecast(task, Random)
+
+
+def find_smallest_cell(grid: Grid, target_seconds: float) -> Cell | None:
+    """Return the smallest settings whose queue wait certainly meets a target, None without any.
+
+    Settings within the calibrated range have priority; incomplete runs do not count.
+    """
+    enough = [
+        cell
+        for cell in grid.cells
+        if cell.is_complete
+        and (estimate := cell.forecast.estimate("queue_wait_seconds_mean")) is not None
+        and estimate.high <= target_seconds
+    ]
+    return next((cell for cell in enough if not cell.is_beyond), enough[0] if enough else None)

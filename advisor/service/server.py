@@ -19,7 +19,7 @@ from advisor.analysis.comparing.setting_changes import ChangeRules
 from advisor.analysis.whatif.job_queue import JobQueueRules
 from advisor.analysis.whatif.runner import RunLimits, WhatIfRunner
 from advisor.errors import OutputError
-from advisor.service.configuration.settings import Config, WhatIfSettings
+from advisor.service.configuration.settings import Config
 from advisor.service.scheduling.incident_checks import IncidentChecks
 from advisor.service.scheduling.scheduler import Scheduler
 from advisor.service.scheduling.sidecar_checks import SidecarChecks
@@ -71,7 +71,7 @@ class Advisor:
         self._checks = IncidentChecks(self.sink, self._scheduler.cancel, self._scheduler.hurry)
         self._sidecar_checks = SidecarChecks()
         self._history = SampleHistory(self.store)
-        self._whatifs = _whatifs(config.whatif)
+        self._whatifs = _whatifs(config)
         self._kinds: dict[str, str] = {}
         self._webhooks: dict[WebhookSettings, Webhook] = {}
         self._scraping = threading.Event()
@@ -270,11 +270,12 @@ def _get_link_host(host: str) -> str:
     return "localhost" if host in _ALL_ADDRESSES else f"[{host}]" if ":" in host else host
 
 
-def _whatifs(settings: WhatIfSettings) -> WhatIfRunner | None:
+def _whatifs(config: Config) -> WhatIfRunner | None:
     """Create the runner of what-if runs; None if they are disabled."""
+    settings, options = config.whatif, config.analysis
     if not settings.at_a_time:
         return None
-    limits = RunLimits(seconds=settings.timeout_seconds)
+    limits = RunLimits(seconds=settings.timeout_seconds, objective=options.objective, policy=options.policy)
     rules = JobQueueRules(at_a_time=settings.at_a_time, limit_seconds=WhatIfRunner.limit_seconds(limits), most_kept=128)
     return WhatIfRunner(rules, limits, per_minute=settings.per_minute)
 

@@ -369,20 +369,6 @@ class Grid:
         """The cell of the current settings; None until it is finished."""
         return next((cell for cell in self.cells if cell.is_now), None)
 
-    def smallest(self, target_seconds: float) -> Cell | None:
-        """Return the smallest settings whose queue wait certainly meets a target, None without any.
-
-        Settings within the calibrated range have priority; incomplete runs do not count.
-        """
-        enough = [
-            cell
-            for cell in self.cells
-            if cell.is_complete
-            and (estimate := cell.forecast.estimate("queue_wait_seconds_mean")) is not None
-            and estimate.high <= target_seconds
-        ]
-        return next((candidate for candidate in enough if not candidate.is_beyond), enough[0] if enough else None)
-
     def best(self, quantity: str) -> Cell | None:
         """Return the smallest settings within `GAIN` of the lowest value, None if no cell has the quantity.
 

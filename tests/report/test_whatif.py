@@ -59,9 +59,9 @@ def test_a_terminal_gets_colour() -> None:
     assert "\x1b[1;32m" in capture.get()
 
 
-def test_summary_names_the_smallest_sufficient_settings() -> None:
+def test_summary_names_the_chosen_settings() -> None:
     assert summarise_result(example()) == Mentions(
-        "smallest ... 5 s ... 4 workers ... QPS 100 ... burst 200 ... 2 s (1.6-2.6) ... now 8.7 s"
+        "Choose ... 4 workers ... QPS 100 ... burst 200 ... 2 s (1.6-2.6) ... now 8.7 s"
     )
     assert summarise_result(changed(smallest=1)) == Mentions("in force ... 5 s ... 8.7 s")
     assert summarise_result(changed(measured=())) == Mentions("now 9 s (7.2-12) in the model")

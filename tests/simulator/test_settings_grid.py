@@ -5,6 +5,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from advisor._legacy.functions import find_smallest_cell
 from advisor.simulator.forecast import OFF, Estimate, Forecast, ForecastTask, Grid, GridAxes, get_size, grid_tasks
 from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.run_result import RunResult
@@ -117,7 +118,7 @@ def test_partial_grid_has_the_finished_cells() -> None:
     assert now.settings == NOW
 
 
-def test_smallest_cell_whose_upper_bound_meets_target_is_chosen() -> None:
+def test_released_method_returns_the_smallest_cell_whose_upper_bound_meets_a_target() -> None:
     cells = [
         make_forecast(NOW, 30.0),
         make_forecast(replace(NOW, concurrency=2), 4.0, high=6.0),
@@ -125,10 +126,11 @@ def test_smallest_cell_whose_upper_bound_meets_target_is_chosen() -> None:
         make_forecast(replace(NOW, concurrency=4, qps=20.0), 4.0, high=5.0),
         make_forecast(replace(NOW, concurrency=8, qps=1.0), 1.0),
     ]
-    chosen = grid(cells).smallest(5.0)
+    with pytest.deprecated_call():
+        chosen = grid(cells).smallest(5.0)
     assert chosen is not None
     assert (chosen.settings.concurrency, chosen.settings.qps) == (4, 20.0)
-    assert grid(cells).smallest(0.5) is None
+    assert find_smallest_cell(grid(cells), 0.5) is None
 
 
 def test_guesses_and_unfinished_runs_are_chosen_last_or_never() -> None:
@@ -137,22 +139,22 @@ def test_guesses_and_unfinished_runs_are_chosen_last_or_never() -> None:
     reliable = make_forecast(replace(NOW, concurrency=8), 2.0)
     assert [cell.is_complete for cell in grid([incomplete, extrapolated, reliable]).cells] == [False, True, True]
     for chosen in (
-        grid([incomplete, extrapolated, reliable]).smallest(5.0),
+        find_smallest_cell(grid([incomplete, extrapolated, reliable]), 5.0),
         grid([incomplete, extrapolated, reliable]).best(WAIT),
     ):
         assert chosen is not None
         assert chosen.settings.concurrency == 8
-    only = grid([incomplete, extrapolated]).smallest(5.0)
+    only = find_smallest_cell(grid([incomplete, extrapolated]), 5.0)
     assert only is not None
     assert only.is_beyond
-    assert grid([incomplete]).smallest(5.0) is None
+    assert find_smallest_cell(grid([incomplete]), 5.0) is None
     assert grid([incomplete]).best(WAIT) is None
 
 
 @pytest.mark.parametrize(("created_seconds", "is_chosen"), [(9.5, True), (5.0, False)])
 def test_a_cluster_created_just_before_the_end_is_not_waited_for(created_seconds: float, is_chosen: bool) -> None:
     workload = Workload(arrivals=(Arrival(0.0, "a/b", 1), Arrival(created_seconds, "a/c", 1)), duration_seconds=10.0)
-    assert (grid([make_forecast(NOW, 1.0, ready=(1.0,))], workload).smallest(5.0) is not None) == is_chosen
+    assert grid([make_forecast(NOW, 1.0, ready=(1.0,))], workload).now.is_complete == is_chosen
 
 
 def test_deleted_cluster_is_not_waited_for() -> None:

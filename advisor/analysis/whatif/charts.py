@@ -43,7 +43,7 @@ class _HeatMap(NamedTuple):
     link: CellLink | None
 
     def is_chosen(self, cell: SettingsCell) -> bool:
-        """Whether a cell has the smallest settings that meet the wait target."""
+        """Whether a cell has the settings to choose."""
         return self.result.smallest is not None and cell is self.result.cells[self.result.smallest]
 
     def is_candidate(self, cell: SettingsCell) -> bool:

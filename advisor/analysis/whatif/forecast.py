@@ -1,15 +1,17 @@
 """Forecasts of many settings on one load."""
 
 from collections.abc import Iterator, Mapping
-from dataclasses import asdict, dataclass, replace
-from operator import gt
+from dataclasses import asdict, dataclass, field, replace
 from random import Random
 from typing import Any
 
 from advisor.analysis.engines.base import Engine
 from advisor.analysis.inputs.loading import Progress, ignore_progress
 from advisor.analysis.whatif.scenario import Scenario
+from advisor.diagnosis.advice.grid_choice import choose_cell
 from advisor.model.formatting import format_value
+from advisor.model.incident import Objective
+from advisor.model.inputs.policy import Policy
 from advisor.model.results.whatif import (
     BestSettings,
     CalibratedParameter,
@@ -29,7 +31,6 @@ from advisor.simulator.forecast import (
     GridAxes,
     RunCache,
     forecast,
-    get_size,
     grid_tasks,
 )
 from advisor.simulator.parameters import OperatorSettings
@@ -73,6 +74,8 @@ class ForecastRequest:
     draws: int  # simulations for each interval; 0 for no intervals
     seed: int
     wait_target_seconds: float
+    objective: Objective = field(default_factory=Objective)
+    policy: Policy = field(default_factory=Policy)
 
 
 class WhatIfInterruptedError(KeyboardInterrupt):
@@ -125,7 +128,8 @@ def _result(
     cpu_scale = _cpu_scale(scenario, finished.get(0))
     grid = Grid.from_forecasts(tasks, {place: _mark_above_cpu_limit(run, cpu_scale) for place, run in finished.items()})
     places = {id(cell): index for index, cell in enumerate(grid.cells)}
-    smallest = _find_smallest(scenario, grid, request.wait_target_seconds)
+    waits = (measured.value for measured in scenario.measured if measured.quantity == "queue_wait_seconds_mean")
+    chosen = choose_cell(grid, request.objective, request.policy, request.wait_target_seconds, next(waits, 0.0))
     best = ((quantity, grid.best(quantity)) for quantity in _MINIMISED)
     return WhatIf(
         load=_load(scenario.name, scenario.workload),
@@ -134,7 +138,7 @@ def _result(
         measured=scenario.measured,
         cells=tuple(_cell(cell, cpu_scale, has_draws=request.draws > 0) for cell in grid.cells),
         wait_target_seconds=request.wait_target_seconds,
-        smallest=None if smallest is None else places[id(smallest)],
+        smallest=None if chosen is None else places[id(chosen)],
         best=tuple(
             BestSettings(quantity=quantity, cell=places[id(cell)]) for quantity, cell in best if cell is not None
         ),
@@ -143,16 +147,6 @@ def _result(
         cells_wanted=grid.wanted,
         notes=(*scenario.notes, *_notes(scenario, request, grid, cpu_scale)),
     )
-
-
-def _find_smallest(scenario: Scenario, grid: Grid, target_seconds: float) -> Cell | None:
-    """Return the smallest settings that meet the target; only larger ones if the current were measured to miss it."""
-    waits = (measured.value for measured in scenario.measured if measured.quantity == "queue_wait_seconds_mean")
-    if grid.now is not None and next(waits, 0.0) > target_seconds:
-        now = get_size(grid.now.settings)
-        larger = (cell for cell in grid.cells if any(map(gt, get_size(cell.settings), now)))
-        grid = replace(grid, cells=tuple(larger))
-    return grid.smallest(target_seconds)
 
 
 def _get_axes(settings: OperatorSettings) -> dict[str, Any]:

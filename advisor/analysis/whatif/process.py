@@ -18,8 +18,9 @@ from advisor.analysis.engines.worker import ChildProcess, connect_to_parent
 from advisor.analysis.whatif.candidate_settings import CandidateSettings
 from advisor.analysis.whatif.forecast import ForecastRequest, forecast_settings
 from advisor.analysis.whatif.scenario import WhatIfSnapshot, scenario_from_snapshot
-from advisor.diagnosis.thresholds import Thresholds
 from advisor.errors import AdvisorError
+from advisor.model.incident import Objective
+from advisor.model.inputs.policy import Policy
 from advisor.model.results.whatif import WhatIf
 from advisor.simulator.forecast import GridAxes
 
@@ -37,6 +38,8 @@ class WhatIfTask(msgspec.Struct, frozen=True, kw_only=True):
     draws: int
     draws_around: int
     seconds: float  # no further combination starts after this time
+    objective: Objective = Objective()
+    policy: Policy = Policy()
 
 
 class ProgressMessage(msgspec.Struct, frozen=True, kw_only=True, tag="step"):
@@ -84,16 +87,16 @@ def main() -> None:
 def run(task: WhatIfTask, report: Callable[[WorkerMessage], None], clock: Callable[[], float] = time.monotonic) -> None:
     """Run a task and report its progress and results."""
     end = clock() + task.seconds
-    engine, target = LocalEngine(1), Thresholds().wait_target_seconds
+    engine, goal = LocalEngine(1), (task.policy.wait_target_seconds, task.objective, task.policy)
 
     def progress(text: str) -> None:
         report(ProgressMessage(text=text))
 
     try:
         scenario = scenario_from_snapshot(task.snapshot, progress)
-        request = ForecastRequest(task.candidate.axes(), task.draws, _SEED, target)
+        request = ForecastRequest(task.candidate.axes(), task.draws, _SEED, *goal)
         report(ResultMessage(result=forecast_settings(scenario, request, engine, progress)))
-        request = ForecastRequest(task.around, task.draws_around, _SEED, target)
+        request = ForecastRequest(task.around, task.draws_around, _SEED, *goal)
         bounded = BoundedEngine(engine, lambda: clock() >= end)
         around = forecast_settings(scenario, request, bounded, lambda text: progress(f"map: {text}"))
         report(ResultMessage(result=around, is_around=True))

@@ -3,7 +3,7 @@
 import logging
 import threading
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Final
 
 from advisor.analysis.whatif.candidate_settings import CandidateSettings, make_axes_around, make_run_id
@@ -11,6 +11,8 @@ from advisor.analysis.whatif.job_queue import JobQueue, JobQueueRules, Phase
 from advisor.analysis.whatif.process import FailureMessage, ProgressMessage, WhatIfTask, WorkerMessage, WorkerProcess
 from advisor.analysis.whatif.scenario import WhatIfSnapshot
 from advisor.errors import AdvisorError
+from advisor.model.incident import Objective
+from advisor.model.inputs.policy import Policy
 from advisor.model.results.whatif import WhatIf
 from advisor.simulator.queueing.rate_limiters import TokenBucket
 from advisor.simulator.queueing.types import to_ns
@@ -68,6 +70,8 @@ class RunLimits:
     draws_around: int = 4
     workers: int = 6
     qps_values: int = 5  # maximum number of QPS values in the heat map
+    objective: Objective = field(default_factory=Objective)
+    policy: Policy = field(default_factory=Policy)  # bounds the settings that a run marks as its choice
 
     def make_task(
         self, snapshot: WhatIfSnapshot, candidate: CandidateSettings, advised: tuple[float | None, float | None]
@@ -81,6 +85,8 @@ class RunLimits:
             draws=self.draws,
             draws_around=self.draws_around,
             seconds=self.seconds,
+            objective=self.objective,
+            policy=self.policy,
         )
 
 

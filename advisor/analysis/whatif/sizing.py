@@ -3,17 +3,21 @@
 import math
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from functools import cache
 from random import Random
 from typing import Final
 
 import msgspec
 
 from advisor.analysis.inputs.loading import Progress, ignore_progress
+from advisor.diagnosis.advice import search
+from advisor.diagnosis.advice.resources import size_burst
+from advisor.diagnosis.advice.simulated_predictions import rate_run
 from advisor.knowledge import defaults
 from advisor.knowledge.reconcile_programs import WRITE_VERBS
 from advisor.model.formatting import format_value
+from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
-from advisor.simulator.forecast import GAIN
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
 from advisor.simulator.run_result import RunResult
 from advisor.simulator.simulation import Simulation, simulate
@@ -21,12 +25,8 @@ from advisor.simulator.workload import Arrival, Deletion, Existing, Workload
 
 MAX_PODS: Final = 100_000
 MAX_PODS_PER_DAY: Final = 10_000_000
-# No recording of a real operator has more workers that write.
-_MAX_WORKERS = 16
-_MAX_POLLING_WORKERS = 1000
-# Four times KubeRay's default: whether the API server can take more is unknown here.
-_MAX_QPS = 400.0
-_BURST_PER_QPS = 2
+_OBJECTIVE: Final = Objective()
+_POLICY: Final = Policy()
 _REQUEST_SPREAD = (0.5, 0.8, 1.0, 1.2, 1.5)
 _POD_START_SPREAD = (0.8, 1.0, 1.2)
 _MAX_RUN_SECONDS = 7 * 86_400.0
@@ -95,15 +95,29 @@ class Sizing(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def size_operator(load: PlannedLoad, progress: Progress = ignore_progress) -> Sizing:
-    """Find the smallest settings that serve the load."""
-    now = simulate_settings(load, OperatorSettings(), progress)
-    best = _size_steady_load(load, now, progress) if load.kind in _POLLS else _size_burst(load, now, progress)
+    """Find the settings for a load, with the search and the limits of every other advice."""
+    chart = OperatorSettings()
+    start = search.Sizing(chart.concurrency, chart.qps, math.inf)  # the CPU follows from the load, as a range
+
+    @cache
+    def run(sizing: search.Sizing) -> tuple[SizedSettings, search.Outcome]:
+        burst = max(chart.burst, size_burst(sizing.qps, 0.0, _POLICY))
+        return _run(load, OperatorSettings(concurrency=int(sizing.concurrency), qps=sizing.qps, burst=burst), progress)
+
+    workers = _count_polling_workers(load, progress) if load.kind in _POLLS else 0.0
+    most_workers = search.get_highest("concurrency", start.concurrency, _POLICY, is_late=False, needed=workers)
+    values = {
+        "concurrency": search.list_values("concurrency", start.concurrency, min(most_workers, load.clusters)),
+        "qps": search.list_values("qps", start.qps, search.get_highest("qps", start.qps, _POLICY, is_late=False)),
+        "cpu_cores": (start.cpu_cores,),
+    }
+    best = run(search.search_settings([lambda sizing: run(sizing)[1]], values, _POLICY, [start]))[0]
     cpu, memory = estimate_cpu(best), estimate_memory(load)
     return Sizing(
         clusters=load.clusters,
         workers=load.workers,
         per_second=load.per_second,
-        defaults=now,
+        defaults=run(start)[0],
         advised=best,
         cpu_cores=cpu,
         memory_bytes=memory,
@@ -112,33 +126,12 @@ def size_operator(load: PlannedLoad, progress: Progress = ignore_progress) -> Si
     )
 
 
-def _size_burst(load: PlannedLoad, best: SizedSettings, progress: Progress) -> SizedSettings:
-    """Double workers, QPS or both until the makespan stops improving."""
-    while True:
-        tried = (simulate_settings(load, settings, progress) for settings in _raise_settings(best))
-        larger = next((result for result in tried if _is_gain(best, result)), None)
-        if larger is None:
-            return best
-        best = larger
-
-
-def _size_steady_load(load: PlannedLoad, now: SizedSettings, progress: Progress) -> SizedSettings:
-    """Measure what the load uses without any limit, and leave the usual headroom above it."""
+def _count_polling_workers(load: PlannedLoad, progress: Progress) -> float:
+    """Return the workers that the polls use without any limit, with the usual headroom above them."""
     progress("simulating without limits")
-    unlimited = OperatorSettings(concurrency=max(load.clusters, _MAX_WORKERS), qps=-1.0)
+    unlimited = OperatorSettings(concurrency=max(load.clusters, int(_POLICY.max_workers)), qps=-1.0)
     sample = _sample_steady_load(replace(load, server_writes_per_second=math.inf), unlimited)
-    target = Policy().target_utilisation
-    workers = max(
-        min(_MAX_WORKERS, math.ceil(sample.get_busy_workers("raycluster") / target)),
-        min(_MAX_POLLING_WORKERS, load.clusters, math.ceil(sample.get_busy_workers(load.kind.lower()) / target)),
-        now.concurrency,
-    )
-    # Each kind has its own bucket, and that of Pods is used most.
-    qps = min(_MAX_QPS, now.qps * max(1, math.ceil(load.per_second * (load.workers + 1) / target / now.qps)))
-    if (workers, qps) == (now.concurrency, now.qps):
-        return now
-    settings = OperatorSettings(concurrency=workers, qps=qps, burst=round(_BURST_PER_QPS * qps))
-    return simulate_settings(load, settings, progress)
+    return sample.get_busy_workers(load.kind.lower()) / _POLICY.target_utilisation
 
 
 def estimate_cpu(settings: SizedSettings) -> Range:
@@ -178,9 +171,14 @@ def simulate_settings(
     load: PlannedLoad, settings: OperatorSettings, progress: Progress = ignore_progress
 ) -> SizedSettings:
     """Run the load with given settings."""
+    return _run(load, settings, progress)[0]
+
+
+def _run(load: PlannedLoad, settings: OperatorSettings, progress: Progress) -> tuple[SizedSettings, search.Outcome]:
     progress(f"simulating {settings.concurrency} workers, QPS {settings.qps:g}")
     if load.kind in _POLLS:
-        return _sample_steady_load(load, settings).summarise(load)
+        sized = _sample_steady_load(load, settings).summarise(load)
+        return sized, _rate_steady_load(load, sized)
     workload = Workload(
         arrivals=tuple(
             Arrival(index / load.per_second, f"default/planned-{index}", load.workers) for index in range(load.clusters)
@@ -188,13 +186,26 @@ def simulate_settings(
         limit_seconds=_MAX_RUN_SECONDS,
     )
     result = simulate(workload, settings, _make_world(load), Random(1))
-    return SizedSettings(
+    sized = SizedSettings(
         concurrency=settings.concurrency,
         qps=settings.qps,
         burst=settings.burst,
         makespan_seconds=result.makespan_seconds,
         requests_per_second=result.request_count / result.run_seconds,
     )
+    return sized, rate_run(result, _OBJECTIVE)
+
+
+def _rate_steady_load(load: PlannedLoad, sized: SizedSettings) -> search.Outcome:
+    """Rate a sample of a steady load. It is too short for a backlog to grow, so a nearly full limit is a miss too."""
+    delay_seconds = max(0.0, (sized.ready_seconds_mean or _MAX_RUN_SECONDS) - load.pod_start_seconds)
+    # Each kind has its own bucket, and that of Pods is used most.
+    bucket_share = load.per_second * (load.workers + 1) / sized.qps if sized.qps > 0 else 0.0
+    strain = max(
+        delay_seconds / _OBJECTIVE.get_allowed_seconds(load.workers + 1),
+        max(sized.utilisation or 0.0, bucket_share) / _POLICY.target_utilisation,
+    )
+    return search.Outcome(delay_seconds + (sized.poll_wait_seconds_mean or 0.0), strain)
 
 
 def _make_world(load: PlannedLoad) -> WorldParameters:
@@ -289,24 +300,6 @@ def _sample_steady_load(load: PlannedLoad, settings: OperatorSettings) -> _Sampl
     return _Sample(before, after, None if ready is None else ready + load.pod_start_seconds - pod_start_seconds)
 
 
-def _raise_settings(now: SizedSettings) -> Iterator[OperatorSettings]:
-    """Yield the next larger settings: more workers, a higher QPS, and both, since each can hide the other."""
-    workers, qps = 2 * now.concurrency, 2.0 * now.qps
-    burst = round(_BURST_PER_QPS * qps)
-    if workers <= _MAX_WORKERS:
-        yield OperatorSettings(concurrency=workers, qps=now.qps, burst=now.burst)
-    if qps <= _MAX_QPS:
-        yield OperatorSettings(concurrency=now.concurrency, qps=qps, burst=burst)
-        if workers <= _MAX_WORKERS:
-            yield OperatorSettings(concurrency=workers, qps=qps, burst=burst)
-
-
-def _is_gain(before: SizedSettings, after: SizedSettings) -> bool:
-    if after.makespan_seconds is None:
-        return False
-    return before.makespan_seconds is None or after.makespan_seconds < before.makespan_seconds * (1.0 - GAIN)
-
-
 def _list_notes(load: PlannedLoad, advised: SizedSettings, cpu: Range, memory: Range) -> Iterator[str]:
     write, start = (format_value(value, "seconds") for value in (load.request_seconds, load.pod_start_seconds))
     assumed = f"a write takes {write} without load, and a Pod runs {start} after its creation"
@@ -338,5 +331,5 @@ def _list_polling_notes(load: PlannedLoad, advised: SizedSettings) -> Iterator[s
         yield f"they arrive at random, and go with their clusters after {lifetime}; for a batch, try --clusters"
     if (advised.utilisation or 0.0) > _OVERLOADED or advised.ready_seconds_mean is None:
         yield "even these settings fall behind: split the load between operators, or check the response times"
-    elif workers > _MAX_WORKERS:
+    elif workers > _POLICY.max_workers:
         yield f"the flag also gives RayClusters {workers} workers: keep QPS, which protects the API server in a burst"

@@ -10,14 +10,16 @@ from advisor.model.signal import Unit
 INTERVAL_NOTE = "Values are means; parentheses hold the 80 % interval."
 MARKS = {
     ">": "the settings in force, in the model",
-    "*": "the smallest settings that meet the wait target",
+    "*": "the settings to choose: the cheapest that are about as good as the best",
     "=": "an increase that gains less than 5 %: the next smaller value does as well",
     "!": "some clusters were not ready when the simulation ended: means leave out the slowest",
     "?": "a guess: outside the calibrated range, or above the CPU limit",
 }
 """Marks of table rows, with their meaning."""
 
+_DELAY = "delay_seconds_mean"
 _COLUMNS = (
+    (_DELAY, "delay"),
     ("makespan_seconds", "makespan"),
     ("ready_seconds_mean", "ready"),
     ("queue_wait_seconds_mean", "queue wait"),
@@ -49,15 +51,14 @@ def summarise_result(result: WhatIf) -> str:
         fastest = None if best is None else result.cells[best]
         least = "" if fastest is None else f"; the least is {_wait(fastest)} with {describe_settings(fastest)}"
         # Settings meet the target only if the upper end of their interval does.
-        return f"None of the settings is sure to keep the mean queue wait within {target}{today}{least}."
+        return f"None of the settings to choose from is sure to keep the mean queue wait within {target}{today}{least}."
     cell = result.cells[result.smallest]
     if cell.is_now:
-        return f"The settings in force keep the mean queue wait within {target}: {now}."
+        return f"The settings in force keep the mean queue wait within {target}: {now}. Others would gain little."
     guess = ", as far as a guess beyond the calibrated range can tell" if cell.is_beyond else ""
-    return (
-        f"The smallest settings that keep the mean queue wait within {target} are {describe_settings(cell)}: "
-        f"{_wait(cell)}{today}{guess}."
-    )
+    delay = cell.estimate(_DELAY)
+    delayed = "" if delay is None else f"a mean operator delay of {format_interval(delay)}, and "
+    return f"Choose {describe_settings(cell)}: {delayed}a mean queue wait of {_wait(cell)}{today}{guess}."
 
 
 def describe_now(result: WhatIf, quantity: str) -> str:
@@ -130,15 +131,21 @@ def _shows_limits(result: WhatIf) -> bool:
     return any(cell.cpu_limit_cores is not None for cell in result.cells)
 
 
+def _list_columns(result: WhatIf) -> tuple[tuple[str, str], ...]:
+    """Return quantity and title of each column; a load without requests has no operator delay."""
+    has_delay = any(cell.estimate(_DELAY) for cell in result.cells)
+    return tuple(column for column in _COLUMNS if has_delay or column[0] != _DELAY)
+
+
 def make_heads(result: WhatIf) -> tuple[str, ...]:
     """Return the column headings, without that of the marks."""
     limits = ("limit",) if _shows_limits(result) else ()
-    return ("workers", "QPS", "burst", *limits, *(title for _, title in _COLUMNS))
+    return ("workers", "QPS", "burst", *limits, *(title for _, title in _list_columns(result)))
 
 
 def make_rows(result: WhatIf) -> Iterator[Row]:
     """Yield a row for each cell, and one for the measured values."""
-    limits = _shows_limits(result)
+    limits, columns = _shows_limits(result), _list_columns(result)
     for index, cell in enumerate(result.cells):
         limit = _NOTHING if cell.cpu_limit_cores is None else f"{cell.cpu_limit_cores:g}"
         settings = (
@@ -147,13 +154,13 @@ def make_rows(result: WhatIf) -> Iterator[Row]:
             _NOTHING if cell.qps < 0 else str(cell.burst),
             *((limit,) if limits else ()),
         )
-        values = (cell.estimate(name) for name, _ in _COLUMNS)
+        values = (cell.estimate(name) for name, _ in columns)
         cells = (*settings, *(_NOTHING if value is None else _cell_text(value) for value in values))
         yield Row(cell, _mark(result, index), cells)
         if cell.is_now and result.measured:
             known = {figure.quantity: _cell_text(figure) for figure in result.measured}
             blank = ("",) * (len(settings) - 1)
-            yield Row(None, "", ("measured", *blank, *(known.get(name, _NOTHING) for name, _ in _COLUMNS)))
+            yield Row(None, "", ("measured", *blank, *(known.get(name, _NOTHING) for name, _ in columns)))
 
 
 def _cell_text(figure: Interval | MeasuredValue) -> str:

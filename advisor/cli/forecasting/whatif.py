@@ -155,14 +155,14 @@ def _parse_positive(text: str) -> float:
 @click.option(
     "--concurrency",
     type=_List(int, "whole numbers such as 1,2,4"),
-    default="1,2,4,8,16",
+    default="1,2,4,8,16,32",
     show_default=True,
     help="Workers to try.",
 )
 @click.option(
     "--qps",
     type=_List(_parse_qps, "rates such as 20,100,off"),
-    default="20,50,100,200,off",
+    default="20,50,100,200,300,off",
     show_default=True,
     help="QPS to try; off is no limiter.",
 )
@@ -178,7 +178,7 @@ def _parse_positive(text: str) -> float:
     default=Options().thresholds.wait_target_seconds,
     show_default=True,
     metavar="SECONDS",
-    help="Mean queue wait that is good enough.",
+    help="Mean queue wait that the chosen settings have to stay within.",
 )
 @click.option("--engine", type=click.Choice(ENGINES), default="local", show_default=True, help="Where forecasts run.")
 @click.option("--workers", type=click.IntRange(1, 1024), help="Forecasts at a time.  [default: as many as cores]")

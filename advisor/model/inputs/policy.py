@@ -16,30 +16,33 @@ class Policy(msgspec.Struct, frozen=True, kw_only=True):
     cautious: bool = False
     """Whether to advise a small step for one bottleneck at a time: tighter bounds for the same search."""
     good_wait_seconds: float = 0.25
-    """Mean queue wait that settings are sized for: a quarter of what is worth a warning, so that the load can grow."""
+    """Mean queue wait below which formulas see no further gain: a quarter of what is worth a warning."""
     close_ratio: float = 0.1
-    """Fraction by which smaller settings may be slower than the best ones: equal runs differ by almost as much."""
+    """Fraction by which a lower value of a setting may lengthen the operator delay, and twice that for QPS: equal runs
+    differ by almost as much."""
     close_seconds: float = 0.5
-    """Time by which they may be slower in any case: half of the queue wait that is worth a warning."""
+    """Time by which less CPU may lengthen it in any case, and twice that for QPS: half of the queue wait that is worth
+    a warning."""
     noticed_gain_ratio: float = 0.2
     """Fraction of what users wait for that new settings have to save, or else the wait target."""
     noticed_gain_seconds: float = 1.0
     """Time that new settings have to save at least: a change costs a restart of the operator."""
     max_workers: float = 32.0
-    """Most workers to advise for a burst, unless the largest step gives more. With 30 ms for a write they can send
-    1,000 requests a second."""
+    """Most workers to advise for a burst, unless it is late with more than half as many. With 30 ms for a write they
+    can send 1,000 requests a second."""
     max_qps: float = 300.0
-    """Highest QPS to advise, unless the largest step gives more: three times the default of KubeRay."""
+    """Highest QPS to advise, unless a load is late with more than half of it: three times the default of KubeRay."""
     max_cpu_cores: float = 2.0
-    """Highest CPU limit to advise, unless the largest step gives more."""
+    """Highest CPU limit to advise, unless a load is late with more than half of it."""
     wait_target_seconds: Positive = 5.0
     """Alias of `thresholds.wait_target_seconds`."""
     target_utilisation: Factor = 0.7
     """Alias of `thresholds.target_utilisation`."""
     largest_step: Factor = 4.0
-    """Largest factor of a cautious step: a single measurement does not show how contention grows with the workers."""
+    """Largest factor of a cautious step, and of one beyond the limits: a single measurement does not show how
+    contention grows with the workers."""
     smallest_gain_ratio: float = 0.05
-    """Fraction of the wait target by which one more worker has to shorten the longest wait to be worth it."""
+    """Fraction of the wait target by which more workers have at least to shorten the operator delay to be worth it."""
     qps_headroom: Factor = 1.3
     """QPS above the largest demand on one kind's bucket, so that bursts do not empty it immediately."""
     bucket_full_ratio: float = 0.85

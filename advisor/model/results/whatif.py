@@ -94,7 +94,7 @@ class WhatIf(msgspec.Struct, frozen=True, kw_only=True):
     measured: tuple[MeasuredValue, ...]
     cells: tuple[SettingsCell, ...]  # from the smallest settings to the largest
     wait_target_seconds: float
-    # The smallest cell whose upper bound of the mean queue wait is within the target; null for none.
+    # The cell to choose, by the rule of all advice; null if the upper bound of its mean queue wait misses the target.
     smallest: int | None
     best: tuple[BestSettings, ...]
     draws: int

@@ -109,7 +109,8 @@ class LocalOperators:
         if isinstance(snapshot, str):
             raise NothingToAnalyseError(f"no load to simulate is known: {snapshot}")
         axes = parse_candidate(settings, snapshot.settings).axes()
-        request = ForecastRequest(axes, RunLimits().draws, _SEED, self._options.thresholds.wait_target_seconds)
+        objective, policy = self._options.objective, self._options.policy
+        request = ForecastRequest(axes, RunLimits().draws, _SEED, policy.wait_target_seconds, objective, policy)
         return forecast_settings(scenario_from_snapshot(snapshot), request, LocalEngine(1))
 
     def get_last_change(self, name: str, changed_at: float | None) -> LastChange:

@@ -19,6 +19,7 @@ from advisor.analysis.whatif.scenario import (
 )
 from advisor.errors import InputError, NothingToAnalyseError
 from advisor.model.inputs.facts import Facts
+from advisor.model.inputs.policy import Policy
 from advisor.model.results.whatif import MeasuredValue
 from advisor.simulator.forecast import OFF, GridAxes
 from advisor.sources.recordings.recording import RecordingSource
@@ -88,17 +89,6 @@ def test_snapshot_of_newer_format_is_rejected() -> None:
         decode_snapshot(msgspec.json.encode(document | {"form": 2}))
 
 
-def test_settings_measured_to_miss_the_target_are_not_the_smallest() -> None:
-    scenario = scenario_from_inputs([("x", load_recording())], None, lambda _: None)
-    now = scenario.settings
-    request = ForecastRequest(GridAxes((now.concurrency, 8), (now.qps,), (now.burst,)), 0, 1, wait_target_seconds=60.0)
-    missed = replace(
-        scenario, measured=(MeasuredValue(quantity="queue_wait_seconds_mean", unit="seconds", value=70.0),)
-    )
-    results = (forecast_settings(given, request, get_engine("local", workers=1)) for given in (scenario, missed))
-    assert [result.cells[result.smallest].concurrency for result in results] == [now.concurrency, 8]
-
-
 def test_analysis_and_whatif_give_the_same_forecast() -> None:
     loaded = load_recording()
     report = make_report(loaded, Options())
@@ -118,3 +108,30 @@ def test_analysis_and_whatif_give_the_same_forecast() -> None:
     for quantity in ("queue_wait_seconds_mean", "ready_seconds_mean"):
         assert predicted[quantity] == forecasts[quantity]
     assert predicted["drain_seconds"] == forecasts["makespan_seconds"]
+
+
+def choose_among(scenario, axes, wait_target_seconds=5.0, **given):
+    request = ForecastRequest(axes, 0, 1, wait_target_seconds, **given)
+    result = forecast_settings(scenario, request, get_engine("local", workers=1))
+    return None if result.smallest is None else result.cells[result.smallest]
+
+
+def test_choice_is_that_of_the_report_and_has_its_limits() -> None:
+    loaded = load_recording()
+    scenario = scenario_from_inputs([("x", loaded)], None, lambda _: None)
+    advice, axes = make_report(loaded, Options()).advice, GridAxes((8, 16, 32, 64), (50.0, 100.0, OFF))
+    chosen = choose_among(scenario, axes)
+    assert advice.concurrency.value / 2 <= chosen.concurrency <= advice.concurrency.value
+    assert chosen.qps == advice.qps.value
+    assert choose_among(scenario, GridAxes((4, 8), (100.0,)), policy=Policy(max_workers=4.0)).concurrency == 4
+
+
+def test_settings_measured_to_miss_the_target_are_not_chosen() -> None:
+    scenario = scenario_from_inputs([("x", load_recording())], None, lambda _: None)
+    now = scenario.settings
+    axes = GridAxes((now.concurrency,), (now.qps,), (now.burst,))
+    missed = replace(
+        scenario, measured=(MeasuredValue(quantity="queue_wait_seconds_mean", unit="seconds", value=70.0),)
+    )
+    assert choose_among(scenario, axes, 60.0).is_now
+    assert choose_among(missed, axes, 60.0) is None
