@@ -87,7 +87,9 @@ def check_advice(advice, findings):
                 yield f"{name}: {knob.direction} from {knob.current:g} to {knob.value:g}"
         if knob.moves and any(float(n) != (workers.value or workers.current) for n in WORKERS.findall(knob.reason)):
             yield f"{name}: the advice is {workers.value} reconcile workers, but the reason: {knob.reason}"
-    if any(finding.refuses for finding in findings) and any(knob.moves for _, knob in advice.knobs()):
+    # More workers may help under each of several possible causes.
+    is_undecided = findings[0].code is FindingCode.INSUFFICIENT_DATA and workers.moves
+    if any(finding.refuses for finding in findings) and advice.changes_settings and not is_undecided:
         yield "advice though no cause is claimed"
 
 

@@ -340,8 +340,9 @@ def _is_short(name: str, models: Sequence[_LoadModel], current: Sizing) -> bool:
 
 
 def _is_late(models: Sequence[_LoadModel], current: Sizing) -> bool:
-    """Whether a load misses the objective by its own figures, or these do not show its delay."""
-    return any(model.main_queue is None or model.calculated.get_outcome(current).strain > 1.0 for model in models)
+    """Whether a load that is short of something misses the objective by its own figures, or these do not show its delay."""
+    short = (model for model in models if model.load.can_size)
+    return any(model.main_queue is None or model.calculated.get_outcome(current).strain > 1.0 for model in short)
 
 
 def _get_least_cpu_limit(models: Sequence[_LoadModel], target: Target, policy: Policy) -> float:

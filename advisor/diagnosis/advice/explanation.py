@@ -55,6 +55,8 @@ def _explain_increase(name: str, ruling: Ruling, load: Load, chosen: Sizing, cur
     workers, is_short = _count_workers(chosen), ruling.effect is Effect.NEEDED
     if name == "concurrency":
         main = next((queue for queue in load.queues if queue.is_short), None)
+        if not load.can_size:
+            return "requests of a burst wait for each other, if only for seconds"
         if main is None or main.wait_seconds_mean is None:
             return "the load keeps the reconcile workers nearly always busy"
         return f"{format_kind(main.controller)}s wait {format_value(main.wait_seconds_mean, 'seconds')} on average"

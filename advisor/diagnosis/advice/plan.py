@@ -14,6 +14,7 @@ from advisor.diagnosis.advice.load import Load, make_load
 from advisor.diagnosis.advice.patches import Target, add_patches
 from advisor.diagnosis.advice.resources import advise_memory_after_kill
 from advisor.diagnosis.advice.rulings import (
+    has_queued_calmly,
     is_resync,
     is_short_of_something,
     keep_everything,
@@ -119,6 +120,8 @@ def _get_decisive_diagnosis(diagnoses: Sequence[Diagnosis], verdict: Diagnosis) 
         for diagnosis in diagnoses
         if lacks_capacity(diagnosis) and diagnosis.case.episode.kind is EpisodeKind.LOAD
     ]
+    if not asking and verdict.primary.severity is Severity.INFO and not is_short_of_something(verdict):
+        asking = list(filter(has_queued_calmly, diagnoses))
     return max(asking, key=lambda diagnosis: diagnosis.case.lost_seconds, default=verdict)
 
 
@@ -128,9 +131,10 @@ def _list_loads(diagnoses: Sequence[Diagnosis], basis: Diagnosis, operator: Oper
     Only the first is simulated, since that takes most of a report's time. It then stands for the others, unless they
     waited much longer.
     """
-    points = operator.list_points(basis.case.episode.window) if is_short_of_something(basis) else ()
-    random = operator.random if is_short_of_something(basis) else None
-    first = make_load(basis, policy, points=points, requests=operator.requests, random=random)
+    if not (is_short_of_something(basis) or has_queued_calmly(basis)):
+        return [make_load(basis, policy, requests=operator.requests)]
+    points = operator.list_points(basis.case.episode.window)
+    first = make_load(basis, policy, points=points, requests=operator.requests, random=operator.random)
     if not lacks_capacity(basis):
         return [first]
     others = (

@@ -19,6 +19,10 @@ from advisor.model.signals import EpisodeKind
 
 _MIN_FULL_WRITES_PER_SECOND = 20.0
 """An API server that fewer writes slow down is not full, but has a problem of its own."""
+_MIN_QUEUED_SECONDS = 30.0
+"""Total queue wait of RayClusters below which no burst can have lost seconds: that of ten requests of 3 s."""
+_QUEUED_MEAN_SECONDS, _QUEUED_PEAK_SECONDS = 0.1, 1.0
+"""Waits of a burst that meets the objective: a tenth of those that are worth a warning, and a fifth."""
 
 
 class Effect(enum.StrEnum):
@@ -107,8 +111,22 @@ def lacks_capacity(diagnosis: Diagnosis) -> bool:
     return is_problem and (rule.is_bottleneck or rule.is_latency(case))
 
 
+def has_queued_calmly(diagnosis: Diagnosis) -> bool:
+    """Whether requests queued in an episode without any warning.
+
+    A request passes the queues several times, so waits that are too short for a finding can add up to seconds. Only a
+    simulation shows whether other settings would save these.
+    """
+    clusters = diagnosis.case.signals.controller("raycluster")
+    if clusters is None or not _is_calm(diagnosis) or is_resync(diagnosis) or diagnosis.case.scrapes is None:
+        return False
+    is_long = clusters.queue_wait_seconds_mean.at_least(_QUEUED_MEAN_SECONDS)
+    is_long |= clusters.oldest_wait_seconds_peak.at_least(_QUEUED_PEAK_SECONDS)
+    return is_long and clusters.waiting_key_seconds.at_least(_MIN_QUEUED_SECONDS)
+
+
 def is_short_of_something(diagnosis: Diagnosis) -> bool:
-    """Whether any finding calls for a higher setting, so that a simulation of the episode is worth its time."""
+    """Whether any finding calls for a higher setting."""
     if _has_no_cause(diagnosis):
         return lacks_capacity(diagnosis)
     return lacks_capacity(diagnosis) or _limiter_binds(diagnosis) or bool(causes.cpu_bound(diagnosis.case))
@@ -127,6 +145,12 @@ def loads_server_fully(case: Case) -> bool:
 
 def _has_no_cause(diagnosis: Diagnosis) -> bool:
     return diagnosis.refuses or diagnosis.primary.code is FindingCode.INSUFFICIENT_DATA
+
+
+def _is_calm(diagnosis: Diagnosis) -> bool:
+    """Whether the first finding is neither a problem, nor about anything but the operator's capacity."""
+    rule = rule_for(diagnosis.primary.code)
+    return diagnosis.primary.severity is Severity.INFO and (rule.role is Role.ALL_CLEAR or rule.is_bottleneck)
 
 
 def _can_be_overcome(rule: Rule, case: Case) -> bool:
@@ -154,13 +178,12 @@ def _rule_on_workers(diagnosis: Diagnosis, policy: Policy, *, is_simulated: bool
     rule, harm = rule_for(primary.code), _find_harm(diagnosis)
     if rule.lower_workers is not None:
         advice = rule.lower_workers(case, case.signals.settings.concurrency.value, policy)
-        ruling = harm or Ruling(Effect.POSSIBLE if rule.role is Role.ALL_CLEAR else Effect.USELESS, "")
+        ruling = harm or Ruling(Effect.POSSIBLE if _is_calm(diagnosis) else Effect.USELESS, "")
         lower_value = advice.value if advice.direction is Direction.LOWER else None
         return msgspec.structs.replace(ruling, reason=advice.reason, lower_value=lower_value)
     if not lacks_capacity(diagnosis):
         reason = rule.keep_workers or primary.summary
-        is_calm = primary.severity is Severity.INFO and (rule.role is Role.ALL_CLEAR or rule.is_bottleneck)
-        ruling = harm or Ruling(Effect.POSSIBLE if is_calm else Effect.USELESS, "")
+        ruling = harm or Ruling(Effect.POSSIBLE if _is_calm(diagnosis) else Effect.USELESS, "")
         return msgspec.structs.replace(ruling, reason=reason)
     if (futility := _find_futility(diagnosis)) is not None:
         return Ruling(Effect.USELESS, futility)

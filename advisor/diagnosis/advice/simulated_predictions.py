@@ -36,6 +36,8 @@ _ROUGH_RATIO = 0.7
 _NOISE_SECONDS = 0.2
 _MIN_DELAY_SHARE = 0.5
 """Least share of the measured delay that a run must have. With less, it lacks what held the requests up."""
+_HELD_UP_SHARE = 0.5
+"""A request was held up if it had this share of the mean delay. The ordinary requests around a burst have less."""
 _POLLED_SHARE = 0.25
 """The queue wait of polled objects is predicted if it is at least this share of a cluster's: they wait at each poll."""
 _FULL_SERVER_RATIO = 0.7
@@ -55,6 +57,7 @@ class Reproduction:
     requests_per_second: float
     cpu_cores: float
     run_seconds: float
+    held_up_ratio: float = 1.0  # the share of its requests that the load held up
 
     @property
     def can_forecast(self) -> bool:
@@ -94,11 +97,23 @@ def reproduce_load(
         workload = make_forecast_task(point.as_measured(), calibration, 0).workload
         now = simulate(workload, point.settings, calibration.world, random(1))
         if _reproduces_work(now, point) and _reproduces_delay(now, delays):
-            rates = (total / now.run_seconds for total in (now.request_count, now.cpu_seconds))
-            found = Reproduction(point, calibration, now.delay_seconds_mean, next(rates), next(rates), now.run_seconds)
+            found = _make_reproduction(point, calibration, now)
             if found.can_forecast:
                 break
     return found
+
+
+def _make_reproduction(point: OperatingPoint, calibration: Calibration, now: RunResult) -> Reproduction:
+    least_seconds = _HELD_UP_SHARE * (now.delay_seconds_mean or 0.0)
+    return Reproduction(
+        point=point,
+        calibration=calibration,
+        delay_seconds=now.delay_seconds_mean,
+        requests_per_second=now.request_count / now.run_seconds,
+        cpu_cores=now.cpu_seconds / now.run_seconds,
+        run_seconds=now.run_seconds,
+        held_up_ratio=fmean([seconds >= least_seconds for seconds in now.delay_seconds] or [1.0]),
+    )
 
 
 def rate_run(result: RunResult, objective: Objective) -> Outcome:
@@ -107,14 +122,18 @@ def rate_run(result: RunResult, objective: Objective) -> Outcome:
     return _rate(result, result.delay_seconds, pod_counts, objective)
 
 
-def _rate(result: RunResult, delays: Sequence[float], pod_counts: Sequence[int], objective: Objective) -> Outcome:
+def _rate(
+    result: RunResult, delays: Sequence[float], pod_counts: Sequence[int], objective: Objective, ratio: float = 1.0
+) -> Outcome:
+    """Return the outcome of a run; its mean delay is that of the slowest ``ratio`` of the requests."""
     poll_seconds = max(map(result.get_queue_wait_seconds, _POLLING))
     if not delays:
         return Outcome(poll_seconds, poll_seconds / objective.delay_seconds)
     strains = sorted(
         delay / objective.get_allowed_seconds(pods) for delay, pods in zip(delays, pod_counts, strict=True)
     )
-    return Outcome(fmean(delays) + poll_seconds, strains[math.ceil(objective.ratio * len(strains)) - 1])
+    slowest = sorted(delays)[-math.ceil(ratio * len(delays)) :]
+    return Outcome(fmean(slowest) + poll_seconds, strains[math.ceil(objective.ratio * len(strains)) - 1])
 
 
 class SimulatedLoad:
@@ -139,10 +158,11 @@ class SimulatedLoad:
         self._runs: dict[Sizing, RunResult] = {}
 
     def get_outcome(self, sizing: Sizing) -> Outcome:
-        """Return how the whole load goes with other settings."""
+        """Return how the whole load goes with other settings; ordinary requests around it do not dilute its delay."""
         result = self._run(sizing)
         pod_counts = [self._pod_counts.get(request.subject, request.pod_count) for request in result.user_requests]
-        return _rate(result, self._reduced.list_delay_seconds(result), pod_counts, self._objective)
+        delays = self._reduced.list_delay_seconds(result)
+        return _rate(result, delays, pod_counts, self._objective, self._reproduction.held_up_ratio)
 
     def get_delay_seconds(self, sizing: Sizing) -> float:
         """Return the mean operator delay with other settings; without requests, the queue wait of a poll."""
@@ -244,6 +264,11 @@ class SimulatedLoad:
         Objects arrive at their measured times. Otherwise settings that overload the API server would delay the
         creation of objects, and so seem to shorten their waits.
         """
+        for other, result in self._runs.items():
+            # A run in which no request waited for the limiter is the same with a higher QPS.
+            is_unlimited = other.qps < sizing.qps and result.limiter_wait_seconds_mean == 0.0
+            if is_unlimited and other.with_value("qps", sizing.qps) == sizing:
+                return result
         if sizing not in self._runs:
             world = self._limited_world if self._is_limit_new(sizing) else self._world
             inputs = self._reduced.reduce(self._measured_load, self._get_settings(sizing, is_limit_assumed=True), world)
