@@ -175,8 +175,13 @@ class Case:
     @cached_property
     def idle(self) -> bool:
         """Whether workers are known to be idle and no key waits for one."""
-        known = any(controller.busy_workers_mean.known for controller in self.signals.controllers)
-        return known and self.busy_workers < self.thresholds.idle_workers and not self.backlogged
+        controllers = self.signals.controllers
+        is_any_known = any(controller.busy_workers_mean.known for controller in controllers)
+        # The sum of busy workers leaves out what is unknown, so one quiet controller must not speak for the others.
+        is_work_unseen = any(map(_works_unmeasured, controllers))
+        if not is_any_known or is_work_unseen:
+            return False
+        return self.busy_workers < self.thresholds.idle_workers and not self.backlogged
 
     @cached_property
     def backlogged(self) -> bool:
@@ -213,8 +218,11 @@ class Case:
 
     @property
     def effect(self) -> Severity:
-        """Severity of a proven cause: that of the queue wait, or a warning if the wait is unknown."""
-        return self.harm if self.waiting_is_known or self.harm is not Severity.INFO else Severity.WARNING
+        """Severity of a proven cause: that of the queue wait, or a warning if keys may wait unseen."""
+        may_wait_unseen = not self.waiting_is_known and not self.idle
+        if self.harm is Severity.INFO and may_wait_unseen:
+            return Severity.WARNING
+        return self.harm
 
     def harm_of(self, controller: ControllerSignals) -> Severity:
         """Severity of one controller's queue wait; a lasting backlog of unknown wait is a warning."""
@@ -408,7 +416,13 @@ def _never_ran(controller: ControllerSignals) -> bool:
     return controller.reconciles_per_second.value == 0.0 and bool(values) and not any(values)
 
 
+def _works_unmeasured(controller: ControllerSignals) -> bool:
+    """Whether a controller is seen to have keys, but not how busy they keep its workers."""
+    signs = (controller.reconciles_per_second, controller.adds_per_second, controller.depth_mean)
+    has_keys = any(sign.or_else(0.0) > 0.0 for sign in signs)
+    return has_keys and not controller.busy_workers_mean.known
+
+
 def _may_hang(controller: ControllerSignals) -> bool:
-    """Whether no reconcile ends, or one runs for long and the rate of completed ones is unknown."""
-    rate, longest = controller.reconciles_per_second.value, controller.longest_running_seconds
-    return rate == 0.0 or (rate is None and longest.at_least(STUCK_SECONDS))
+    """Whether no reconcile ends, or one runs for longer than the API server lets any request take."""
+    return controller.reconciles_per_second.value == 0.0 or controller.longest_running_seconds.at_least(STUCK_SECONDS)

@@ -24,6 +24,8 @@ _USABLE_SPREAD = 1.5
 """Largest factor between the ends of a range that can replace a figure."""
 _FULL_TOLERANCE = 0.15
 """How far the request rate has to be below QPS for a bucket that is seldom empty."""
+_MOSTLY_BUSY = 0.5
+"""Utilisation below which workers are more often idle than busy."""
 _LOWER_BOUNDS: Final = frozenset({"backlog_mean", "backlog_peak", "conflict_ratio", "oldest_wait_seconds_peak"})
 """Figures for which a lower bound is useful."""
 _MINIMUMS: Final = {"max_concurrent_reconciles": 0.5, "cpu_limit_cores": 0.001}
@@ -384,7 +386,9 @@ def _batch(part: str, ranges: Ranges) -> Iterator[Law]:
     items, rate = "demand.items_in_burst", f"{part}.reconciles_per_second"
     if ranges[rate].is_open:
         yield Relation((items,), (rate, "demand.drain_seconds"), "items of the batch = reconciles while it drained")
-    if ranges[f"{part}.depth_mean"].is_open:
+    # The queue holds a batch only while all workers are busy. Beside idle workers, it waits somewhere else.
+    are_workers_idle = ranges[f"{part}.utilisation"].high < _MOSTLY_BUSY
+    if ranges[f"{part}.depth_mean"].is_open and not are_workers_idle:
         yield Relation((f"{part}.depth_mean",), (_HALF, items), "half of a batch waits on average")
 
 

@@ -140,3 +140,82 @@ def test_facts_without_counts_give_none(figures):
     assert not re.search(r"of \d|\d (reconciles|conflicts|Pods)", text)
     assert report.keys == ()
     assert "controllers.raycluster.reconciles" not in report.figures
+
+
+BACKLOG = "max_concurrent_reconciles: 4, utilisation: 1, depth_mean: 100, error_ratio: 0"
+IDLE = "max_concurrent_reconciles: 10, utilisation: 0.02, reconciles_per_second: 2, error_ratio: 0"
+
+
+def list_warnings(report):
+    return [finding.code.value for finding in report.findings if finding.severity is not Severity.INFO]
+
+
+@pytest.mark.parametrize(
+    ("process", "code"),
+    [("cpu_limit_cores: 1", "insufficient-data"), ("cpu_limit_cores: 1, cpu_cores: 0.1", "workers-saturated")],
+)
+def test_slow_reconciles_under_a_cpu_limit_need_a_figure_of_the_cpu(process, code):
+    client = "client: {limiter_wait_seconds_mean: 0, request_seconds_mean: 0.02}"
+    report = analyse(f"controllers: {{a: {{{BACKLOG}, reconcile_seconds_mean: 8}}}}, {client}, process: {{{process}}}")
+    assert report.findings[0].code == code
+    assert (report.advice.concurrency.direction is Direction.RAISE) == (code == "workers-saturated")
+
+
+def test_one_idle_controller_does_not_speak_for_another():
+    process = "process: {cpu_cores: 1.9, cpu_limit_cores: 2, cpu_throttled_ratio: 0.4}"
+    other = "reconciles_per_second: 3, queue_wait_seconds_mean: 0.2"
+    report = analyse(f"controllers: {{a: {{{IDLE}, queue_wait_seconds_mean: 0}}, b: {{{other}}}}}, {process}")
+    assert list_warnings(report) == ["cpu-limited"]
+
+
+def test_backlog_at_the_rate_of_qps_is_the_limiter_although_the_cpu_is_unknown():
+    controller = "max_concurrent_reconciles: 1, utilisation: 1, depth_mean: 100, error_ratio: 0"
+    client = "qps: 50, requests_per_second: 50, limiter_wait_seconds_mean: 0.01, request_seconds_mean: 0.02"
+    assert list_warnings(analyse(f"controllers: {{a: {{{controller}}}}}, client: {{{client}}}")) == ["client-throttled"]
+
+
+@pytest.mark.parametrize("more", ["", ", requests_per_second: 8"])
+def test_limiter_waits_beside_idle_workers_are_no_warning(more):
+    client = f"qps: 20, limiter_wait_seconds_mean: 0.3, limited_share: 0.4{more}"
+    assert "client-throttled" not in list_warnings(analyse(f"controllers: {{a: {{{IDLE}}}}}, client: {{{client}}}"))
+
+
+@pytest.mark.parametrize(("rate", "is_throttled"), [(20, False), (50, True)])
+def test_large_batch_is_throttled_only_if_its_requests_reach_qps(rate, is_throttled):
+    demand = "demand: {items_in_burst: 2000, api_calls_per_item: 2}"
+    report = analyse(f"client: {{qps: 50, burst: 100, requests_per_second: {rate}}}, {demand}")
+    assert ("client-throttled" in list_warnings(report)) is is_throttled
+
+
+def test_slow_batch_beside_idle_workers_is_no_backlog():
+    report = analyse(f"controllers: {{a: {{{IDLE}}}}}, demand: {{items_in_burst: 400, drain_seconds: 200}}, {QUIET}")
+    assert "workers-saturated" not in list_warnings(report)
+
+
+def test_slow_requests_refute_too_few_workers_without_a_time_of_writes():
+    figures = "reconcile_seconds_mean: 5, api_calls_per_reconcile: 2"
+    client = "client: {qps: 50, request_seconds_mean: 2.4}, process: {cpu_throttled_ratio: 0}"
+    assert "workers-saturated" not in list_warnings(analyse(f"controllers: {{a: {{{BACKLOG}, {figures}}}}}, {client}"))
+
+
+def test_reconcile_that_runs_for_hours_waits_outside_while_others_end():
+    figures = "reconciles_per_second: 0.3, longest_running_seconds: 20000"
+    assert analyse(f"controllers: {{a: {{{BACKLOG}, {figures}}}}}, {QUIET}").findings[0].code == "external-call-slow"
+
+
+def test_one_busy_object_of_unknown_rate_is_not_healthy():
+    figures = "max_concurrent_reconciles: 1, utilisation: 0.6, queue_wait_seconds_mean: 0.04, hottest_key_share: 1"
+    report = analyse(f"controllers: {{a: {{{figures}, error_ratio: 0}}}}, {QUIET}")
+    assert list_candidates(report)[0] == "hot-key"
+
+
+def test_ten_retries_a_second_point_to_the_retry_bucket_without_other_rates():
+    figures = "queue_wait_seconds_mean: 0.05, retries_per_second: 10, error_ratio: 0"
+    report = analyse(f"operator: {{name: other, queue: classic}}, controllers: {{a: {{{figures}}}}}, {QUIET}")
+    assert list_candidates(report)[0] == "queue-limiter-bound"
+
+
+@pytest.mark.parametrize(("controller", "may_be_limiter"), [("rayservice", False), ("raycluster", True)])
+def test_few_reconciles_exclude_the_limiter_unless_each_may_create_many_pods(controller, may_be_limiter):
+    report = analyse(f"controllers: {{{controller}: {{{BACKLOG}, reconcile_seconds_mean: 30}}}}, client: {{qps: 100}}")
+    assert ("client-throttled" in list_candidates(report)) is may_be_limiter

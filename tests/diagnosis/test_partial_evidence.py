@@ -25,12 +25,16 @@ from tests.diagnosis import generated
 from tests.diagnosis.generated import KINDS, Kind, without_each, without_several
 
 REFUSALS = ("insufficient-data", "metrics-missing")
+UNDECIDED = ("p02", "p04", "p05", "p06", "p13")
+"""Small reports with a backlog and no figure of the limiter or the CPU, each of which would give the same backlog."""
 
 
 def analyse_facts(facts: generated.Facts) -> Report:
     """Analyse the facts of an unknown operator; assert there are no contradictions."""
     report = make_report(load_facts(msgspec.convert(facts | {"operator": {"name": "made-up"}}, Facts)), Options())
     assert find_contradictions(report) == [], facts
+    if report.candidates:  # whatever rises might be forbidden by one of them
+        assert [name for name, knob in report.advice.knobs() if knob.direction is Direction.RAISE] == [], facts
     return report
 
 
@@ -147,12 +151,11 @@ def _answer(figure: str, complete: dict[str, Any], known: dict[str, Any]) -> boo
     return key in source
 
 
-def test_small_reports_get_no_wrong_verdict(all_shared: Path) -> None:
-    tool = runpy.run_path(str(all_shared / "tools" / "partial.py"))
-    tally = Counter[str]()
-    for path in sorted((all_shared / "partial").glob("*.facts.yaml")):
+def test_small_reports_get_their_cause_or_name_it_as_a_candidate(shared: Path) -> None:
+    tool = runpy.run_path(str(shared / "tools" / "partial.py"))
+    words = {}
+    for path in sorted((shared / "partial").glob("*.facts.yaml")):
         report = json.loads(render_json(make_report(load_facts(read_facts(path)), Options())))
-        word, _ = tool["judge"](report, yaml.load(path.read_bytes(), yaml.CSafeLoader)["expected"])
-        tally[word] += 1
-    assert tally["wrong"] == 0
-    assert tally["right"] + tally["narrowed"] >= tally.total() - 1
+        case = yaml.load(path.read_bytes(), yaml.CSafeLoader)
+        words[case["id"]], _ = tool["judge"](report, case["expected"])
+    assert {name: word for name, word in words.items() if word != "right"} == dict.fromkeys(UNDECIDED, "narrowed")

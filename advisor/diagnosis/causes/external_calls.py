@@ -61,7 +61,7 @@ def _are_slower_than_their_writes(case: Case) -> bool:
     seconds_per_write = max(
         case.thresholds.slow_write_seconds,
         client.inferred_write_seconds_mean.or_else(0.0),
-        client.update_seconds_median.or_else(0.0),
+        case.update_seconds.or_else(0.0),
     )
     writing_seconds = writes_per_second * case.signals.window.seconds * seconds_per_write
     explained_seconds = writing_seconds + case.signals.process.cpu_seconds.or_else(0.0)

@@ -1,8 +1,11 @@
 """Whether the client's own rate limiter (QPS and Burst) holds the operator back."""
 
+import math
+
 from advisor.diagnosis.case import Case
 from advisor.knowledge.defaults import ZERO_QPS_MEANS
 from advisor.knowledge.logs import THROTTLE_LINE_INTERVAL_SECONDS
+from advisor.model.signals import ControllerSignals
 
 _NEGLIGIBLE_WAIT_SECONDS = 0.0005
 """A mean wait in the limiter that nobody notices. Assumed: a tenth of the 5 ms that a quick write takes."""
@@ -24,8 +27,9 @@ def limiter_bound(case: Case) -> bool | None:
         return True
     if _few_requests_wait(case):
         return False
-    waiting_share = _estimate_waiting_share(case)
-    if waiting_share is not None and waiting_share >= case.thresholds.limiter_share:
+    waiting_share = _estimate_waiting_share(case) or 0.0
+    # Beside idle workers, the requests that wait are those of other callers.
+    if waiting_share >= case.thresholds.limiter_share and not case.idle:
         return True
 
     # Last, the rate of requests is compared with QPS.
@@ -46,6 +50,10 @@ def _measured_share_is_large(case: Case) -> bool:
     """Whether workers spend much time in the limiter; less is enough if its bucket is often empty."""
     share, thresholds = case.signals.budget.client_limiter, case.thresholds
     if share.at_least(thresholds.limiter_share):
+        return True
+    # The estimate leaves room for every part of the time that is not measured, and is too low if those are small.
+    may_be_large = (share.high or 0.0) >= thresholds.limiter_share
+    if may_be_large and _is_at_ceiling(case):
         return True
     is_often_empty = case.signals.client.limited_share.at_least(thresholds.limited_requests_share)
     return is_often_empty and share.at_least(thresholds.limiter_noticed_share)
@@ -112,7 +120,8 @@ def batch_seconds_at_qps(case: Case) -> float | None:
 
     observed_seconds = demand.drain_seconds.value
     if observed_seconds is None:
-        is_cause = needed_seconds >= thresholds.batch_seconds
+        # If requests go out more slowly than QPS allows, something else holds the batch up.
+        is_cause = needed_seconds >= thresholds.batch_seconds and not _rate_is_below_qps(case)
     else:
         is_cause = needed_seconds >= (1.0 - thresholds.batch_tolerance) * observed_seconds
     return needed_seconds if is_cause else None
@@ -155,4 +164,17 @@ def _estimate_busiest_rate(case: Case) -> float:
     for rate in (case.signals.demand.sustained_pods_per_second, case.signals.client.post_requests_per_second):
         if rate.value is not None:
             return rate.value
-    return case.ranges["client.requests_per_second"].high
+    by_programs = sum(_bound_rate_by_program(case, controller) for controller in case.signals.controllers)
+    return min(case.ranges["client.requests_per_second"].high, by_programs or math.inf)
+
+
+def _bound_rate_by_program(case: Case, controller: ControllerSignals) -> float:
+    """Return the requests a second of a controller if each reconcile made every request that it can make."""
+    program = case.signals.profile.program(controller.controller)
+    reconciles_per_second = controller.reconciles_per_second.value
+    if program is None or not reconciles_per_second:
+        return math.inf
+    grows_with_pods = any(cost.count_per_worker_pod for cost in program.requests)
+    if grows_with_pods:
+        return math.inf
+    return reconciles_per_second * sum(cost.count for cost in program.requests)

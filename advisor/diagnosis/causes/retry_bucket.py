@@ -14,7 +14,8 @@ def retry_bucket_bound(case: Case, controller: ControllerSignals) -> bool | None
     """Whether adds have just the rate of the classic queue's retry bucket while workers are idle."""
     has_bucket = case.signals.queue != "priority"
     are_workers_busy = controller.backlog_mean.at_least(1.0) or controller.utilisation.at_least(_HALF_BUSY)
-    adds_per_second = controller.adds_per_second.value or controller.reconciles_per_second.value
+    all_adds_per_second = controller.adds_per_second.value or controller.reconciles_per_second.value
+    adds_per_second = all_adds_per_second or controller.delayed_adds_per_second.value
     if not has_bucket or are_workers_busy or adds_per_second is None:
         return False
 
@@ -26,7 +27,7 @@ def retry_bucket_bound(case: Case, controller: ControllerSignals) -> bool | None
 
     # The rate fits. It proves the cause only if these adds are retries, since timers do not pass the bucket.
     min_retries = (1.0 - tolerance) * bucket_rate
-    if _estimate_retries_per_second(case, controller) >= min_retries:
+    if all_adds_per_second and _estimate_retries_per_second(case, controller) >= min_retries:
         return True
 
     # An operator with unknown timers may have its own limit at that rate.

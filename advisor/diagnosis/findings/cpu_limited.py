@@ -74,20 +74,31 @@ def _examine(case: Case) -> Finding | None:
 def _suspect(case: Case) -> Candidate | None:
     if causes.cpu_bound(case) is not None:
         return None
-    quota = case.signals.process.cpu_limit_cores.value
-    slow = estimate_request_seconds(case) >= case.thresholds.slow_write_seconds and not case.backlogged
-    slow |= _time_is_unexplained(case) and not case.signals.external.call_seconds_mean.known
-    if causes.api_slow(case) and not causes.server_sheds_load(case):
-        weight = EVEN  # both make requests look slow
-    elif slow and not case.seems_idle:
-        weight = _HALF_EXPLAINED
-    else:
-        weight = SLIGHT if quota is not None and quota <= _SMALL_QUOTA_CORES else REMOTE
-    known = f"the CPU limit is {quota:g} cores" if quota else "CPU limit and use are not known"
+    limit_cores = case.signals.process.cpu_limit_cores.value
+    known = f"the CPU limit is {limit_cores:g} cores" if limit_cores else "CPU limit and use are not known"
     reason = f"{known}, and it is not known whether the process is throttled"
-    return Candidate(
-        _PAGE.code, weight, reason, ("process.cpu_throttled_ratio", "process.cpu_cores"), get_support(weight)
-    )
+    weight = _weigh_suspicion(case, limit_cores)
+    figures = ("process.cpu_throttled_ratio", "process.cpu_cores")
+    return Candidate(_PAGE.code, weight, reason, figures, get_support(weight))
+
+
+def _weigh_suspicion(case: Case, limit_cores: float | None) -> float:
+    """Return how likely throttling is, by how much time of the reconciles lacks another explanation."""
+    if causes.api_slow(case) and not causes.server_sheds_load(case):
+        return EVEN  # both make requests look slow
+
+    may_be_cpu = not case.seems_idle and not case.signals.external.call_seconds_mean.known
+    are_reconciles_slow = estimate_request_seconds(case) >= case.thresholds.slow_write_seconds
+    is_time_unexplained = may_be_cpu and _time_is_unexplained(case)
+    if limit_cores is not None and may_be_cpu and (are_reconciles_slow or is_time_unexplained):
+        return EVEN
+
+    # There may be no limit at all, and a backlog is more often due to too few workers.
+    is_slow_without_backlog = are_reconciles_slow and not case.backlogged and not case.seems_idle
+    if is_time_unexplained or is_slow_without_backlog:
+        return _HALF_EXPLAINED
+    is_limit_small = limit_cores is not None and limit_cores <= _SMALL_QUOTA_CORES
+    return SLIGHT if is_limit_small else REMOTE
 
 
 def _time_is_unexplained(case: Case) -> bool:

@@ -215,8 +215,10 @@ def _summary(case: Case, key: KeyLoad | None, name: str) -> str:
 
 
 def _suspect(case: Case) -> Candidate | None:
-    if case.hottest is not None or case.backlogged or not case.signals.controllers:
+    if case.backlogged or not case.signals.controllers:
         return None
+    if case.hottest is not None:
+        return _suspect_known_key(case, case.hottest)
     limits, objects = case.thresholds, case.all_objects
     least = objects * limits.hot_key_per_second if objects else limits.hot_key_loop_per_second
     by_timers = sum(
@@ -231,6 +233,19 @@ def _suspect(case: Case) -> Candidate | None:
         weight, reason = LIKELY, "the operator computes all the time, as it does when an object is reconciled in a loop"
     figures = name_figures(case, "hottest_key_share", "reconciles_per_second", "distinct_keys")
     return Candidate(_PAGE.code, weight, reason, figures, get_support(weight))
+
+
+def _suspect_known_key(case: Case, key: KeyLoad) -> Candidate | None:
+    """Likely if one key keeps a worker busy, and only its rate is missing to tell a loop from one long job."""
+    controller = case.signals.controller(key.controller)
+    if controller is None or controller.reconciles_per_second.known:
+        return None
+    takes_most_time = key.busy_share >= case.thresholds.hot_key_share
+    keeps_worker_busy = key.busy_share * case.busy_workers >= case.thresholds.idle_workers
+    if not (takes_most_time and keeps_worker_busy):
+        return None
+    reason = f"one object of {key.controller} keeps a reconcile worker busy, and may be reconciled in a loop"
+    return Candidate(_PAGE.code, LIKELY, reason, (f"controllers.{key.controller}.reconciles_per_second",))
 
 
 RULE = Rule(

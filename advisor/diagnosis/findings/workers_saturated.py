@@ -96,9 +96,11 @@ def _limiter_answer(case: Case) -> str | Evidence:
 
 def _slow_api_refutes(case: Case) -> bool | None:
     """Whether a slow API server refutes the finding; latency does not, since more workers overlap it."""
-    if causes.write_seconds(case) is None:
-        return None
-    return causes.api_slow(case) and not causes.is_latency(case)
+    is_slow = causes.api_slow(case)
+    if is_slow:
+        return not causes.is_latency(case)
+    # Quick requests of all kinds together do not show that writes are quick.
+    return None if causes.write_seconds(case) is None else is_slow
 
 
 def _write_time(client: ClientSignals) -> Evidence:
