@@ -11,11 +11,19 @@ from advisor.diagnosis.case import Case
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.signals import ControllerSignals
 
-LIKELY, EVEN, SLIGHT, REMOTE = 0.8, 0.5, 0.2, 0.1
+# The weights are assumed. A finding is a guess if the weights of its open rivals add up to about a half (engine.py).
+LIKELY = 0.8
+"""A figure points to this cause more than to any other."""
+EVEN = 0.5
+"""A figure fits this cause as well as another. One such rival is enough to prevent a claim."""
+SLIGHT = 0.2
+"""No figure points to this cause, but it is common."""
+REMOTE = 0.1
+"""No figure points to this cause, and another explains the figures better."""
 LONG_RECONCILE_SECONDS = 10.0
-"""A reconcile this long waits for another service: CPU and API server seldom take so long."""
+"""A reconcile this long waits for another service: CPU and API server seldom take so long. Assumed."""
 USUAL_CALLS = 5.0
-"""Usual largest number of requests of a reconcile, if unknown."""
+"""Usual largest number of requests of a reconcile, if unknown. Assumed; a RayCluster without workers needs three."""
 
 
 class Support(enum.Enum):

@@ -11,13 +11,13 @@ from advisor.signals.laws import Ranges, derive_ranges
 from advisor.signals.operator_signals import OperatorSignals
 
 STUCK_SECONDS = 600.0
-"""A reconcile this long while none is known to end is stuck: no client waits that long for an answer."""
+"""A reconcile this long may never end. Assumed: no client is set to wait ten minutes for an answer."""
 _ROLLOUT_SECONDS = 120.0
-"""How long the initial list after a rollout may take before its waits count as harm."""
+"""How long the initial list after a rollout may take before its waits count as harm. Assumed."""
 _MANY_RESTARTS = 3.0
 """As in the alert KubeRayOperatorRestartsOften; a container that keeps exiting has as many within two minutes."""
 _FEW_OBJECTS = 10.0
-"""Fewer objects than this are no load for any setting."""
+"""Fewer objects than this are no load for any setting. Assumed."""
 
 
 @dataclass(frozen=True)
@@ -43,7 +43,8 @@ class Case:
     @cached_property
     def is_standby(self) -> bool:
         """Whether this replica is known not to lead, and did no work."""
-        return self.signals.process.leader.below(0.5) and self.reconciles <= 0.0
+        is_mostly_follower = self.signals.process.leader.below(0.5)  # the share of the time in which it led
+        return is_mostly_follower and self.reconciles <= 0.0
 
     @property
     def keeps_restarting(self) -> bool:
@@ -61,7 +62,9 @@ class Case:
 
     def count_reconciles(self, controller: ControllerSignals) -> float | None:
         """Return the reconciles that were really counted; None for facts, whose hour is only nominal."""
-        return (controller.counted_reconciles if self.scrapes is None else controller.reconciles).value
+        if self.scrapes is None:
+            return controller.counted_reconciles.value
+        return controller.reconciles.value
 
     def count_objects(self, controller: ControllerSignals) -> float | None:
         """Return the objects of a controller: of its own kind if that is known, else of all; None if unknown."""
@@ -78,13 +81,13 @@ class Case:
     @cached_property
     def unserved(self) -> tuple[ControllerSignals, ...]:
         """Controllers with waiting keys, of which no worker has taken any."""
-        return tuple(
-            controller
-            for controller in self.signals.controllers
-            if controller.depth_mean.at_least(1.0)
-            and not controller.depth_end.below(1.0)
-            and _never_ran(self.whole.controller(controller.controller) or controller)
-        )
+        return tuple(filter(self._is_unserved, self.signals.controllers))
+
+    def _is_unserved(self, controller: ControllerSignals) -> bool:
+        keys_still_wait = controller.depth_mean.at_least(1.0) and not controller.depth_end.below(1.0)
+        # One reconcile in any episode shows that its workers have started.
+        over_all_episodes = self.whole.controller(controller.controller) or controller
+        return keys_still_wait and _never_ran(over_all_episodes)
 
     @cached_property
     def served(self) -> tuple[ControllerSignals, ...]:
@@ -144,7 +147,9 @@ class Case:
         server, limits = self.signals.api_server, self.thresholds
         if server is None or server.write_seconds_mean.below(limits.usual_write_seconds):
             return None  # many quick writes are those of other clients
-        return server if server.writes_in_flight.at_least(limits.api_share * self.busy_workers) else None
+        # A worker has at most one request in flight.
+        holds_most_workers = server.writes_in_flight.at_least(limits.api_share * self.busy_workers)
+        return server if holds_most_workers else None
 
     @property
     def has_slow_untimed_writes(self) -> bool:
@@ -195,16 +200,15 @@ class Case:
             return False
         if backlog.known:
             return backlog.at_least(1.0)
-        waited = controller.queue_wait_seconds_mean.at_least(limits.wait_warning_seconds)
-        return waited and controller.utilisation.at_least(limits.target_utilisation)
+        # A long wait alone is not enough: a key also waits for its own running reconcile.
+        is_wait_long = controller.queue_wait_seconds_mean.at_least(limits.wait_warning_seconds)
+        return is_wait_long and controller.utilisation.at_least(limits.target_utilisation)
 
     @cached_property
     def operator_seconds(self) -> float:
         """Time of waiting keys and busy workers."""
-        return (
-            sum(controller.waiting_key_seconds.or_else(0.0) for controller in self.signals.controllers)
-            + self.busy_seconds
-        )
+        waiting_seconds = sum(controller.waiting_key_seconds.or_else(0.0) for controller in self.signals.controllers)
+        return waiting_seconds + self.busy_seconds
 
     @cached_property
     def lost_seconds(self) -> float:
@@ -226,14 +230,16 @@ class Case:
 
     def harm_of(self, controller: ControllerSignals) -> Severity:
         """Severity of one controller's queue wait; a lasting backlog of unknown wait is a warning."""
-        if self.is_usual_rollout:
+        # These waits are for a start, which no setting shortens.
+        if self.is_usual_rollout or controller in self.unserved or self.waited_for_start(controller):
             return Severity.INFO
-        limits, lasts = self.thresholds, self.signals.window.seconds >= self.thresholds.wait_target_seconds
-        if controller in self.unserved or self.waited_for_start(controller):
-            return Severity.INFO
+
+        limits = self.thresholds
         backlog = controller.backlog_mean if controller.backlog_mean.known else controller.backlog_peak
-        if lasts and not controller.queue_wait_seconds_mean.known and backlog.at_least(1.0):
+        has_lasting_backlog = backlog.at_least(1.0) and self.signals.window.seconds >= limits.wait_target_seconds
+        if has_lasting_backlog and not controller.queue_wait_seconds_mean.known:
             return Severity.WARNING
+
         mean_seconds = controller.queue_wait_seconds_mean.or_else(0.0)
         oldest_seconds = controller.oldest_wait_seconds_peak.or_else(0.0)
         if mean_seconds >= limits.wait_target_seconds:
@@ -252,28 +258,30 @@ class Case:
 
     def cannot_queue(self, controller: ControllerSignals) -> bool:
         """Whether a controller's keys are too few to wait noticeably for each other."""
-        keys = controller.distinct_keys.value if self.scrapes is None else None
-        own = self.signals.demand.objects.get(controller.controller)
-        keys = max(keys or 0.0, 0.0 if own is None else own.or_else(0.0))
+        stated_keys = controller.distinct_keys.or_else(0.0) if self.scrapes is None else 0.0
+        own_objects = self.signals.demand.objects.get(controller.controller)
+        keys = max(stated_keys, 0.0 if own_objects is None else own_objects.or_else(0.0))
+        if not keys:
+            return False
+
+        # At worst all keys come at the same time, and the last waits for all rounds of the workers.
         rounds = keys / controller.max_concurrent_reconciles.or_else(1.0)
-        work = controller.work_seconds_mean.value
-        is_quick = work is not None and rounds * work < self.thresholds.wait_warning_seconds
-        return bool(keys) and (rounds <= 1.0 or is_quick)
+        if rounds <= 1.0:
+            return True
+        work_seconds = controller.work_seconds_mean.value
+        return work_seconds is not None and rounds * work_seconds < self.thresholds.wait_warning_seconds
 
     @cached_property
     def shows_delay(self) -> bool:
         """Whether a figure shows that keys wait, that workers are mostly busy, or that a batch takes long."""
-        limits = self.thresholds
-        return (
-            self.harm is not Severity.INFO
-            or self.backlogged
-            or self.signals.demand.drain_seconds.at_least(limits.wait_target_seconds)
-            or any(
-                controller.utilisation.at_least(limits.target_utilisation)
-                or (controller.depth_mean.at_least(1.0) and not controller.queue_wait_seconds_mean.known)
-                for controller in self.served
-            )
-        )
+        keys_wait = self.harm is not Severity.INFO or self.backlogged
+        is_batch_slow = self.signals.demand.drain_seconds.at_least(self.thresholds.wait_target_seconds)
+        return keys_wait or is_batch_slow or any(map(self._looks_overloaded, self.served))
+
+    def _looks_overloaded(self, controller: ControllerSignals) -> bool:
+        is_mostly_busy = controller.utilisation.at_least(self.thresholds.target_utilisation)
+        has_queue_of_unknown_wait = controller.depth_mean.at_least(1.0) and not controller.queue_wait_seconds_mean.known
+        return is_mostly_busy or has_queue_of_unknown_wait
 
     @cached_property
     def seems_idle(self) -> bool:
@@ -284,7 +292,8 @@ class Case:
     def may_be_loaded(self) -> bool:
         """Whether no figure shows that the operator has little to do: idle workers, or a handful of objects."""
         objects = self.all_objects + self.signals.demand.items_in_burst.or_else(0.0)
-        return not self.seems_idle and not 0.0 < objects < _FEW_OBJECTS
+        has_few_objects = 0.0 < objects < _FEW_OBJECTS  # 0 means unknown
+        return not self.seems_idle and not has_few_objects
 
     @property
     def waiting_is_short(self) -> bool:
@@ -293,37 +302,45 @@ class Case:
 
     @cached_property
     def waiting_is_known(self) -> bool:
-        """Whether the queue wait of every controller is known, or it had no keys.
+        """Whether the queue wait of every controller is known, or it had no keys that could wait."""
+        controllers = self.signals.controllers
+        return bool(controllers) and all(map(self._is_wait_known, controllers))
 
-        A controller without reconciles had none only if its operator's queues are seen: workers may never have started.
-        """
-        sees_queues = any(
+    def _is_wait_known(self, controller: ControllerSignals) -> bool:
+        if controller.waiting_key_seconds.known or controller.queue_wait_seconds_mean.known:
+            return True
+        if controller.adds_per_second.value == 0.0:
+            return True
+        # Without any series of a queue, no reconcile may also mean that the workers never started.
+        if controller.reconciles.value == 0.0 and self._sees_queues:
+            return True
+        # A key can still wait for its own reconcile, so that has to be quick too.
+        is_quick = controller.work_seconds_mean.below(self.thresholds.wait_warning_seconds)
+        return is_quick and self.cannot_queue(controller)
+
+    @property
+    def _sees_queues(self) -> bool:
+        return any(
             controller.depth_mean.known or controller.adds_per_second.known or controller.queue_wait_seconds_mean.known
             for controller in self.signals.controllers
         )
-        return bool(self.signals.controllers) and all(
-            controller.waiting_key_seconds.known
-            or controller.queue_wait_seconds_mean.known
-            or controller.adds_per_second.value == 0.0
-            or (controller.reconciles.value == 0.0 and sees_queues)
-            or (
-                controller.work_seconds_mean.below(self.thresholds.wait_warning_seconds)
-                and self.cannot_queue(controller)
-            )
-            for controller in self.signals.controllers
-        )
+
+    @property
+    def has_external_timeouts(self) -> bool:
+        """Whether calls to other services time out."""
+        return self.signals.external.timeouts_per_second.or_else(0.0) > 0.0
 
     @cached_property
     def external_controllers(self) -> tuple[ControllerSignals, ...]:
-        """Controllers that call other services, with unknown ones if such calls were seen."""
-        external, profile = self.signals.external, self.signals.profile
-        seen = external.call_seconds_mean.known or external.timeouts_per_second.at_least(0.001)
-        return tuple(
-            controller
-            for controller in self.signals.controllers
-            if controller.controller in profile.external_callers
-            or (controller.controller not in profile.known_callers and (seen or _may_hang(controller)))
-        )
+        """Controllers that call other services: by the profile, or else by a sign of such calls."""
+        return tuple(filter(self._calls_outside, self.signals.controllers))
+
+    def _calls_outside(self, controller: ControllerSignals) -> bool:
+        profile = self.signals.profile
+        if controller.controller in profile.known_callers:
+            return controller.controller in profile.external_callers
+        are_calls_seen = self.signals.external.call_seconds_mean.known or self.has_external_timeouts
+        return are_calls_seen or _may_hang(controller)
 
     @cached_property
     def hottest(self) -> KeyLoad | None:
@@ -338,12 +355,14 @@ class Case:
     @cached_property
     def errors(self) -> float | None:
         """Failed reconciles of all controllers; None if unknown."""
-        known = [
-            controller.errors_per_second.value
+        rates = [
+            controller.errors_per_second.or_else(0.0)
             for controller in self.signals.controllers
             if controller.errors_per_second.known and (self.scrapes is not None or controller.error_ratio.known)
         ]
-        return sum(rate or 0.0 for rate in known) * self.signals.window.seconds if known else None
+        if not rates:
+            return None
+        return sum(rates) * self.signals.window.seconds
 
     @cached_property
     def conflicts(self) -> float:
@@ -367,53 +386,73 @@ class Case:
 
     @cached_property
     def failed_ratio(self) -> float | None:
-        """Share of failed reconciles: counted, else the largest known error ratio."""
-        if all(controller.reconciles.value == 0.0 for controller in self.signals.controllers):
-            return 0.0 if self.signals.controllers else None
+        """Share of failed reconciles, from the best figures that there are; None if unknown."""
+        controllers = self.signals.controllers
+        if not controllers:
+            return None
+        if all(controller.reconciles.value == 0.0 for controller in controllers):
+            return 0.0
         if self.true_errors is not None and self.reconciles:
             return self.true_errors / self.reconciles
+
+        # Saved scrapes have no rates, but their totals can weigh each controller's ratio.
         counted = [
             (count, controller.error_ratio.or_else(0.0))
-            for controller in self.signals.controllers
+            for controller in controllers
             if (count := controller.counted_reconciles.value) and controller.error_ratio.known
         ]
         if counted:
             return sum(count * ratio for count, ratio in counted) / sum(count for count, _ in counted)
-        ratios = (
-            *(controller.error_ratio for controller in self.signals.controllers),
-            self.signals.external.refused_ratio,
-        )
-        return max((ratio.or_else(0.0) for ratio in ratios if ratio.known), default=None)
+
+        # Without weights, the worst ratio stands for all.
+        ratios = (*(controller.error_ratio for controller in controllers), self.signals.external.refused_ratio)
+        return max((ratio.value for ratio in ratios if ratio.value is not None), default=None)
 
     @property
     def failures(self) -> str:
         """Text of how many reconciles failed, for a check."""
         if self.scrapes is not None and self.errors is not None and self.true_errors is not None:
-            errors, harmless = round(self.errors), round(self.errors) - round(self.true_errors)
-            why = f", {harmless} of them for a conflict or only to run again" if harmless else ""
-            total = round(self.reconciles)
-            return f"{errors} of {total} reconciles failed{why}" if total else "no reconcile ended"
-        known = any(controller.error_ratio.known for controller in self.signals.controllers)
-        if not known or self.failed_ratio is None:
+            return _describe_counted_failures(round(self.errors), round(self.true_errors), round(self.reconciles))
+        is_ratio_known = any(controller.error_ratio.known for controller in self.signals.controllers)
+        if not is_ratio_known or self.failed_ratio is None:
             return "how many reconciles fail is not known"
-        apart = " without a conflict" if self.conflicts and self.reconciles else ""
-        return f"{self.failed_ratio:.0%} of the reconciles failed{apart}"
+        if self.conflicts and self.reconciles:
+            return f"{self.failed_ratio:.0%} of the reconciles failed without a conflict"
+        return f"{self.failed_ratio:.0%} of the reconciles failed"
+
+    @property
+    def are_conflicts_counted(self) -> bool:
+        """Whether the log or the client's series give the number of conflicts."""
+        return self.signals.log.conflicts.known or self.signals.client.conflicts_per_second.known
 
     @property
     def conflicts_text(self) -> str:
         """Text of how many writes were refused with 409, for a check."""
+        if self.scrapes is not None and self.are_conflicts_counted:
+            count = round(self.conflicts)
+            return "1 conflict" if count == 1 else f"{count} conflicts"
         ratio = self.signals.client.conflict_ratio.value
-        is_counted = self.signals.log.conflicts.known or self.signals.client.conflicts_per_second.known
-        if self.scrapes is not None and is_counted:
-            return f"{self.conflicts:.0f} conflict{'s' * (round(self.conflicts) != 1)}"
-        return "conflicts are not known" if ratio is None else f"{ratio:.0%} of the updates had a conflict"
+        if ratio is None:
+            return "conflicts are not known"
+        return f"{ratio:.0%} of the updates had a conflict"
+
+
+def _describe_counted_failures(errors: int, true_errors: int, reconciles: int) -> str:
+    if not reconciles:
+        return "no reconcile ended"
+    text = f"{errors} of {reconciles} reconciles failed"
+    if harmless := errors - true_errors:
+        text += f", {harmless} of them for a conflict or only to run again"
+    return text
 
 
 def _never_ran(controller: ControllerSignals) -> bool:
-    """Whether no reconcile ended, and none is known to run."""
+    """Whether no reconcile ended, and it is measured that none runs."""
     running = (controller.busy_workers_mean, controller.active_workers_peak, controller.longest_running_seconds)
-    values = [signal.value for signal in running if signal.known and signal.quality is not Quality.ESTIMATED]
-    return controller.reconciles_per_second.value == 0.0 and bool(values) and not any(values)
+    # An estimate would only repeat that no reconcile ended, which is also so when one hangs.
+    measured = [signal.value for signal in running if signal.known and signal.quality is not Quality.ESTIMATED]
+    none_runs = bool(measured) and not any(measured)
+    return controller.reconciles_per_second.value == 0.0 and none_runs
 
 
 def _works_unmeasured(controller: ControllerSignals) -> bool:
@@ -424,5 +463,5 @@ def _works_unmeasured(controller: ControllerSignals) -> bool:
 
 
 def _may_hang(controller: ControllerSignals) -> bool:
-    """Whether no reconcile ends, or one runs for longer than the API server lets any request take."""
+    """Whether no reconcile ends, or one has run for so long that it may never end."""
     return controller.reconciles_per_second.value == 0.0 or controller.longest_running_seconds.at_least(STUCK_SECONDS)

@@ -23,6 +23,12 @@ from advisor.diagnosis.causes.external_calls import calls_never_end, external_bo
 from advisor.diagnosis.causes.failures import MAX_CONFLICT_RATIO, errors_dominate, foreign_writer, retries_dominate
 from advisor.diagnosis.causes.hot_keys import MIN_LOOP_SECONDS, get_key_rate, one_key_decides, others_wait
 from advisor.diagnosis.causes.limiter import batch_seconds_at_qps, limiter_bound, throttled_in_log
+from advisor.diagnosis.causes.resyncs import (
+    get_period_seconds,
+    has_just_started,
+    is_periodic_backlog,
+    is_wave_without_writes,
+)
 from advisor.diagnosis.causes.retry_bucket import retry_bucket_bound
 from advisor.diagnosis.causes.workers import (
     best_workers,
@@ -50,8 +56,12 @@ __all__ = [
     "flag_reaches",
     "foreign_writer",
     "get_key_rate",
+    "get_period_seconds",
+    "has_just_started",
     "is_congested",
     "is_latency",
+    "is_periodic_backlog",
+    "is_wave_without_writes",
     "levelled_off",
     "limiter_bound",
     "more_workers_are_slower",

@@ -55,21 +55,27 @@ _PAGE = Page(
     ),
 )
 _DEEP_KEYS = 10.0
+"""Mean depth from which a queue is more than a few keys that arrive together. Assumed."""
 _MANY_CONTROLLERS = 3
+"""Controllers with deep queues from which a common cause is likelier than one of each. Assumed."""
 _MIN_WEBHOOK_SHARE = 0.1
-"""Calls in flight for each busy worker, below which a webhook is not what the workers wait for."""
+"""Calls in flight for each busy worker, below which a webhook is not what the workers wait for. Assumed."""
 
 
 def _severity(case: Case) -> Severity:
+    """By the queue wait; a server that refuses requests, or may be full, is a warning even without one."""
     if causes.one_at_a_time(case) and causes.is_latency(case):
         return Severity.INFO  # a single worker waits for latency, and a second one would help
-    is_explained = causes.is_congested(case) is not None and not causes.server_sheds_load(case)
-    if case.harm is not Severity.INFO or (is_explained and case.waiting_is_known):
+    if case.harm is not Severity.INFO:
         return case.harm
-    mostly_busy = any(
+    if causes.server_sheds_load(case):
+        return Severity.WARNING
+
+    is_known_harmless = case.waiting_is_known and causes.is_congested(case) is not None
+    are_workers_mostly_busy = any(
         controller.utilisation.at_least(case.thresholds.target_utilisation) for controller in case.signals.controllers
     )
-    return Severity.WARNING if mostly_busy or causes.server_sheds_load(case) else Severity.INFO
+    return Severity.WARNING if are_workers_mostly_busy and not is_known_harmless else Severity.INFO
 
 
 def _confidence(case: Case) -> Confidence:
@@ -146,7 +152,8 @@ def _find_slow_webhook(case: Case) -> str | None:
     server = case.signals.api_server
     if server is None or server.webhook_calls_in_flight.below(_MIN_WEBHOOK_SHARE * case.busy_workers):
         return None
-    return server.slowest_webhook if server.webhook_seconds_mean.at_least(case.thresholds.slow_write_seconds) else None
+    is_slow = server.webhook_seconds_mean.at_least(case.thresholds.slow_write_seconds)
+    return server.slowest_webhook if is_slow else None
 
 
 def _summarise(case: Case) -> str:
@@ -201,14 +208,16 @@ def _server_evidence(case: Case) -> tuple[tuple[Evidence, ...], tuple[Evidence, 
 def _suspect(case: Case) -> Candidate | None:
     if causes.api_slow(case) is not None:
         return None
-    client, weight, reason = case.signals.client, SLIGHT, "how long the API server takes for a request is not known"
+    client = case.signals.client
+    deep_queues = sum(controller.depth_mean.at_least(_DEEP_KEYS) for controller in case.served)
+    weight, reason = SLIGHT, "how long the API server takes for a request is not known"
     if causes.one_at_a_time(case):
         weight = REMOTE  # a single worker waits for latency, and another one would help
     elif client.request_seconds_mean.at_least(case.thresholds.slow_write_seconds):
         weight, reason = LIKELY, "requests take long, at the API server or in the client's limiter"
     elif client.request_seconds_p99.at_least(case.thresholds.wait_warning_seconds):
         weight, reason = LIKELY, "some requests take seconds"
-    elif sum(controller.depth_mean.at_least(_DEEP_KEYS) for controller in case.served) >= _MANY_CONTROLLERS:
+    elif deep_queues >= _MANY_CONTROLLERS:
         weight, reason = LIKELY, "the queues of several controllers are deep, and all of them use the API server"
     elif estimate_request_seconds(case) >= case.thresholds.slow_write_seconds and not case.seems_idle:
         weight, reason = EVEN, "each request takes long, and the API server may be why"

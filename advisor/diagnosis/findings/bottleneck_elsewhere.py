@@ -84,20 +84,20 @@ def _examine(case: Case) -> Finding | None:
 def _examine_facts(case: Case) -> Finding | None:
     """Objects are pending by the facts, and keys do not wait, or Pods do, which the operator cannot start."""
     demand = case.signals.demand
-    pending = demand.clusters_pending.at_least(1.0) or demand.pods_pending.at_least(1.0)
-    lasting = demand.pending_seconds.at_least(case.thresholds.elsewhere_seconds)
-    is_outside = case.waiting_is_short or (demand.pods_pending.at_least(1.0) and not case.shows_delay)
-    if not pending or not lasting or not is_outside:
+    if not demand.pending_seconds.at_least(case.thresholds.elsewhere_seconds):
+        return None
+    if demand.pods_pending.at_least(1.0) and (case.waiting_is_short or not case.shows_delay):
+        summary = "Pods exist and have been pending for long: the operator has created them, and cannot start them."
+    elif demand.clusters_pending.at_least(1.0) and case.waiting_is_short:
+        # A pending cluster may wait for the operator too, so the queue has to be known.
+        summary = "Clusters have been pending for long, although objects do not wait in the operator's queue."
+    else:
         return None
     return finding(
         case,
         _PAGE,
         confidence=Confidence.MEDIUM,
-        summary=(
-            "Pods exist and have been pending for long: the operator has created them, and cannot start them."
-            if demand.pods_pending.at_least(1.0)
-            else "Clusters have been pending for long, although objects do not wait in the operator's queue."
-        ),
+        summary=summary,
         shown=(
             evidence("clusters pending", demand.clusters_pending),
             evidence("Pods pending", demand.pods_pending),
@@ -117,8 +117,13 @@ def _examine_timeline(case: Case) -> Finding | None:
     slow = [start for start in demand.slow_starts if _was_slow_elsewhere(case, start)]
     if not stuck and not slow:
         return None
-    groups = [group for group in demand.unready.groups if stuck and not group.is_suspended]
-    summary, shown, steps = _explain_unready(case, groups) if stuck else _explain_starts(slow)
+
+    if stuck:
+        groups = [group for group in demand.unready.groups if not group.is_suspended]
+        summary, shown, steps = _explain_unready(case, groups)
+    else:
+        groups = []
+        summary, shown, steps = _explain_starts(slow)
     window_seconds = case.signals.window.seconds
     lost_seconds = sum(group.sum_seconds_within(window_seconds) for group in stuck)
     lost_seconds += sum(min(start.seconds, window_seconds) for start in slow)
@@ -198,10 +203,13 @@ def _explain_starts(starts: list[ClusterStart]) -> _Explanation:
 
 def _checks(case: Case) -> tuple[Check, ...]:
     may_be_refused = bool(case.true_errors) and any(not group.has_pods for group in case.signals.demand.unready.groups)
-    waited = f"they waited {case.backlog_key_seconds:.1f} s in all, {case.busy_workers:.2g} reconcile workers busy"
     is_known = case.scrapes is not None or case.waiting_is_known
-    if case.scrapes is None:
-        waited = "their wait is short" if is_known else "their wait is not known"
+    if case.scrapes is not None:
+        waited = f"they waited {case.backlog_key_seconds:.1f} s in all, {case.busy_workers:.2g} reconcile workers busy"
+    elif is_known:
+        waited = "their wait is short"
+    else:
+        waited = "their wait is not known"
     return (
         check("Do objects wait for the operator?", waited, refuted=False if is_known else None),
         check(
@@ -216,7 +224,9 @@ def _checks(case: Case) -> tuple[Check, ...]:
 def _suspect(case: Case) -> Candidate | None:
     demand = case.signals.demand
     waiting = max(demand.clusters_pending.or_else(0.0), demand.pods_pending.or_else(0.0))
-    if not waiting or (case.waiting_is_known and (demand.pending_seconds.known or not case.waiting_is_short)):
+    waits_for_operator = case.waiting_is_known and not case.waiting_is_short
+    is_decided = case.waiting_is_known and demand.pending_seconds.known
+    if not waiting or waits_for_operator or is_decided:
         return None
     reason = f"objects exist and are pending ({waiting:.0f}), which the operator cannot change"
     figures = ("demand.pending_seconds", *name_figures(case, "queue_wait_seconds_mean"))

@@ -5,7 +5,7 @@ from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.knowledge.defaults import RAYCLUSTER_SETTLE_SECONDS
 from advisor.model.finding import Confidence, Finding, FindingCode
-from advisor.model.start import StartPhase
+from advisor.model.start import StartPhase, UnreadyGroup
 
 _PAGE = Page(
     code=FindingCode.CACHE_LAG,
@@ -61,6 +61,11 @@ def _surplus(case: Case) -> Finding | None:
     created = rate.or_else(0.0) * seconds
     if created <= (1.0 + case.thresholds.surplus_ratio) * wanted:
         return None
+
+    if case.signals.profile.is_kuberay:
+        next_step = "upgrade: from KubeRay 1.3 on scale expectations wait for the cache"
+    else:
+        next_step = "look whether the operator waits until its cache shows what it has just created"
     return finding(
         case,
         _PAGE,
@@ -76,13 +81,26 @@ def _surplus(case: Case) -> Finding | None:
             evidence("time they took", demand.drain_seconds),
         ),
         checks=(check("Are these events or retries?", "conflicts and errors are not what is counted", refuted=None),),
-        next_steps=(
-            "upgrade: from KubeRay 1.3 on scale expectations wait for the cache"
-            if case.signals.profile.is_kuberay
-            else "look whether the operator waits until its cache shows what it has just created",
-        ),
+        next_steps=(next_step,),
         lost_seconds=case.lost_seconds,
     )
+
+
+def _estimate_unexplained_seconds(case: Case, *, is_in_log: bool) -> float:
+    """Return the time for which clusters lacked Pods, less what the operator's work and other waits explain."""
+    demand = case.signals.demand
+    settling_seconds = RAYCLUSTER_SETTLE_SECONDS * demand.clusters_created.or_else(0.0)
+    # Where the log names the cache, no other explanation is looked for.
+    other_waits = () if is_in_log else filter(_lacks_pods_for_another_reason, demand.unready.groups)
+    other_seconds = sum(group.sum_seconds_within(case.signals.window.seconds) for group in other_waits)
+    lacking_seconds = demand.missing_pod_cluster_seconds.or_else(0.0)
+    return max(0.0, lacking_seconds - case.operator_seconds - settling_seconds - other_seconds)
+
+
+def _lacks_pods_for_another_reason(group: UnreadyGroup) -> bool:
+    """Whether RayClusters have no Pod that the cache could lack, or a quota refuses their Pods."""
+    is_counted_as_lacking = not group.is_suspended and not group.pod_seconds
+    return is_counted_as_lacking and (not group.has_pods or group.phase is StartPhase.ADMISSION)
 
 
 def _skipped_groups(case: Case) -> Finding | None:
@@ -90,27 +108,23 @@ def _skipped_groups(case: Case) -> Finding | None:
     if case.busy_workers >= limits.idle_workers:
         return None
     lacking = demand.missing_pod_cluster_seconds
-    settling = RAYCLUSTER_SETTLE_SECONDS * demand.clusters_created.or_else(0.0)
-    from_log = log.blocked_seconds_peak.at_least(limits.blocked_group_seconds)
-    # A RayCluster without any Pod has none that the cache could lack, and a quota's refusal has its own cause.
-    unrelated = sum(
-        group.sum_seconds_within(case.signals.window.seconds)
-        for group in demand.unready.groups
-        if not (from_log or group.is_suspended or group.pod_seconds)
-        and (not group.has_pods or group.phase is StartPhase.ADMISSION)
-    )
-    lost = max(0.0, lacking.or_else(0.0) - case.operator_seconds - settling - unrelated)
+    is_in_log = log.blocked_seconds_peak.at_least(limits.blocked_group_seconds)
+    lost_seconds = _estimate_unexplained_seconds(case, is_in_log=is_in_log)
     failing = causes.errors_dominate(case)
-    # Each start and each scale-up lacks Pods for a moment, which adds up on a busy platform.
-    is_each_short = demand.missing_pod_seconds_max.below(limits.blocked_group_seconds)
-    is_long = lost >= limits.elsewhere_seconds and not is_each_short
-    from_objects = is_long and not failing and bool(case.signals.controllers)
-    if not from_objects and not (from_log and not lacking.known):
+
+    if lacking.known:
+        # Each start and each scale-up lacks Pods for a moment, which adds up on a busy platform.
+        is_each_short = demand.missing_pod_seconds_max.below(limits.blocked_group_seconds)
+        is_long = lost_seconds >= limits.elsewhere_seconds and not is_each_short
+        is_found = is_long and not failing and bool(case.signals.controllers)
+    else:
+        is_found = is_in_log
+    if not is_found:
         return None
     return finding(
         case,
         _PAGE,
-        confidence=Confidence.HIGH if from_log else Confidence.MEDIUM,
+        confidence=Confidence.HIGH if is_in_log else Confidence.MEDIUM,
         summary=(
             "Clusters lack Pods although the operator is idle and free of errors: it waits until its cache shows Pods "
             "that it created or deleted, and skips their groups until then."
@@ -135,7 +149,7 @@ def _skipped_groups(case: Case) -> Finding | None:
             "look for Terminating Pods, then at their finalizers and nodes",
             "kubectl get pods --all-namespaces",
         ),
-        lost_seconds=lost,
+        lost_seconds=lost_seconds,
     )
 
 

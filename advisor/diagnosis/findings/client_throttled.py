@@ -62,77 +62,49 @@ _MEASURED = (
 )
 _BATCH = "The batch needs more requests than QPS lets through in reasonable time."
 _INFERRED = "The wait itself is not in the data."
+_MAX_WEIGHT = 0.9
+"""Weight of the candidate if workers can send far more than QPS. Assumed: a setting alone is never certain."""
 
 
 def _severity(case: Case, share: float) -> Severity:
     """Info where no key waits, workers are idle and no reconcile takes noticeably longer."""
     if case.effect is not Severity.INFO:
         return case.effect
-    working = case.busy_workers >= case.thresholds.idle_workers
-    longest = max(
+    are_workers_busy = case.busy_workers >= case.thresholds.idle_workers
+    longest_seconds = max(
         (
-            max(
-                signal.or_else(0.0) for signal in (controller.longest_running_seconds, controller.reconcile_seconds_p99)
-            )
+            signal.or_else(0.0)
             for controller in case.signals.controllers
+            for signal in (controller.longest_running_seconds, controller.reconcile_seconds_p99)
         ),
         default=0.0,
     )
-    stretched = share * longest >= case.thresholds.wait_warning_seconds
-    return Severity.WARNING if working or stretched else Severity.INFO
+    is_reconcile_stretched = share * longest_seconds >= case.thresholds.wait_warning_seconds
+    return Severity.WARNING if are_workers_busy or is_reconcile_stretched else Severity.INFO
 
 
 def _examine(case: Case) -> Finding | None:
     if not causes.limiter_bound(case):
         return None
     signals = case.signals
-    measured = signals.budget.client_limiter.known or signals.client.limiter_wait_seconds_mean.known
-    batch = causes.batch_seconds_at_qps(case)
     share = signals.budget.client_limiter.or_else(1.0)
-    if _severity(case, share) is Severity.INFO and signals.budget.client_limiter.low == 0.0:
-        return None  # nothing is delayed, and all waits may be those of other callers
-    qps = format_setting("qps", signals.settings.qps.value, UNKNOWN_SIGNAL)
-    burst = format_setting("burst", signals.settings.burst.value, UNKNOWN_SIGNAL)
-    shown = [
-        evidence("limiter share of reconcile time", signals.budget.client_limiter),
-        evidence("limiter wait of a request, mean", signals.client.limiter_wait_seconds_mean),
-        evidence("requests that waited", signals.client.limited_share),
-        Evidence(
-            text=f"QPS {qps}, Burst {burst}",
-            value=signals.settings.qps.value,
-            unit=Unit.PER_SECOND.value,
-            origin=signals.settings.qps.detail,
-        ),
-    ]
-    if not measured:
-        shown = [
-            evidence("Pods created, sustained", signals.demand.sustained_pods_per_second),
-            evidence("POST requests", signals.client.post_requests_per_second),
-            evidence("time of a write by the time of reconciles", signals.client.inferred_write_seconds_mean),
-            evidence("limiter wait of a request, 0.99 quantile", signals.client.limiter_wait_seconds_p99),
-            evidence("longest limiter wait in the log", signals.log.throttle_wait_seconds_peak),
-            evidence("throttling lines in the log", signals.log.throttle_lines),
-            shown[-1],
-        ]
-    if batch is not None:
-        text = f"requests of the batch at QPS: {format_value(batch, Unit.SECONDS)} at least"
-        shown.insert(
-            0, Evidence(text=text, value=batch, unit=Unit.SECONDS.value, origin="items x calls per item / QPS")
-        )
-    proven = measured or causes.throttled_in_log(case) or batch is not None
-    plateau = signals.demand.sustained_pods_per_second.known
+    severity = _severity(case, share)
+    may_be_other_callers = signals.budget.client_limiter.low == 0.0
+    if severity is Severity.INFO and may_be_other_callers:
+        return None
+
     return finding(
         case,
         _PAGE,
-        severity=_severity(case, share),
-        confidence=Confidence.HIGH if proven else Confidence.MEDIUM if plateau else Confidence.LOW,
-        summary=_MEASURED if measured else _BATCH if batch is not None else _describe_signs(case),
-        shown=tuple(shown),
+        severity=severity,
+        confidence=_confidence(case),
+        summary=_summarise(case),
+        shown=_list_evidence(case),
         checks=(
             check(
                 "Is the API server slow instead?",
                 evidence("mean time of a request at the API server", signals.client.api_seconds_mean),
-                refuted=False if measured else None,
+                refuted=False if _is_wait_measured(case) else None,
                 cause=FindingCode.API_SERVER_SLOW,
             ),
         ),
@@ -140,6 +112,58 @@ def _examine(case: Case) -> Finding | None:
         subject=signals.log.throttled_kind,
         lost_seconds=share * case.worker_bound_seconds,
     )
+
+
+def _is_wait_measured(case: Case) -> bool:
+    return case.signals.budget.client_limiter.known or case.signals.client.limiter_wait_seconds_mean.known
+
+
+def _confidence(case: Case) -> Confidence:
+    """High for a wait that is seen or follows from arithmetic; a rate at QPS is less, and slow writes least."""
+    if _is_wait_measured(case) or causes.throttled_in_log(case) or causes.batch_seconds_at_qps(case) is not None:
+        return Confidence.HIGH
+    if case.signals.demand.sustained_pods_per_second.known:
+        return Confidence.MEDIUM
+    return Confidence.LOW
+
+
+def _list_evidence(case: Case) -> tuple[Evidence, ...]:
+    signals = case.signals
+    shown = []
+    if (batch_seconds := causes.batch_seconds_at_qps(case)) is not None:
+        text = f"requests of the batch at QPS: {format_value(batch_seconds, Unit.SECONDS)} at least"
+        origin = "items x calls per item / QPS"
+        shown.append(Evidence(text=text, value=batch_seconds, unit=Unit.SECONDS.value, origin=origin))
+
+    if _is_wait_measured(case):
+        shown += [
+            evidence("limiter share of reconcile time", signals.budget.client_limiter),
+            evidence("limiter wait of a request, mean", signals.client.limiter_wait_seconds_mean),
+            evidence("requests that waited", signals.client.limited_share),
+        ]
+    else:
+        shown += [
+            evidence("Pods created, sustained", signals.demand.sustained_pods_per_second),
+            evidence("POST requests", signals.client.post_requests_per_second),
+            evidence("time of a write by the time of reconciles", signals.client.inferred_write_seconds_mean),
+            evidence("limiter wait of a request, 0.99 quantile", signals.client.limiter_wait_seconds_p99),
+            evidence("longest limiter wait in the log", signals.log.throttle_wait_seconds_peak),
+            evidence("throttling lines in the log", signals.log.throttle_lines),
+        ]
+
+    qps = signals.settings.qps
+    qps_text = format_setting("qps", qps.value, UNKNOWN_SIGNAL)
+    burst_text = format_setting("burst", signals.settings.burst.value, UNKNOWN_SIGNAL)
+    text = f"QPS {qps_text}, Burst {burst_text}"
+    return (*shown, Evidence(text=text, value=qps.value, unit=Unit.PER_SECOND.value, origin=qps.detail))
+
+
+def _summarise(case: Case) -> str:
+    if _is_wait_measured(case):
+        return _MEASURED
+    if causes.batch_seconds_at_qps(case) is not None:
+        return _BATCH
+    return _describe_signs(case)
 
 
 def _describe_signs(case: Case) -> str:
@@ -161,8 +185,8 @@ def _describe_signs(case: Case) -> str:
 
 def _name_remedy(case: Case) -> str:
     settings = case.signals.settings
-    target = find_qps_upgrade(settings.version) if settings.is_kuberay else None
-    return f"{'raise QPS and Burst' if target is None else 'upgrade KubeRay'} as advised"
+    needs_upgrade = settings.is_kuberay and find_qps_upgrade(settings.version) is not None
+    return "upgrade KubeRay as advised" if needs_upgrade else "raise QPS and Burst as advised"
 
 
 def _suspect(case: Case) -> Candidate | None:
@@ -170,17 +194,30 @@ def _suspect(case: Case) -> Candidate | None:
     if causes.limiter_bound(case) is not None:
         return None
     qps = case.signals.settings.qps.value
-    quick = 0.0 < estimate_request_seconds(case) < case.thresholds.slow_write_seconds
-    weight, reason = SLIGHT if quick else EVEN, "QPS and the limiter's wait are not known"
+    request_seconds = estimate_request_seconds(case)
+    are_requests_slow = request_seconds >= case.thresholds.slow_write_seconds
+
     if qps:
         workers = sum(controller.max_concurrent_reconciles.or_else(1.0) for controller in case.signals.controllers)
-        most = max(1.0, workers) / case.thresholds.usual_write_seconds
-        weight = 0.9 * most / (most + qps)
-        reason = f"{workers:.0f} reconcile workers can send some {most:.0f} requests a second, and QPS is {qps:g}"
-    figures: tuple[str, ...] = ("client.limiter_wait_seconds_mean", "client.requests_per_second")
-    figures += name_figures(case, "api_calls_per_reconcile")
-    is_slow = estimate_request_seconds(case) >= case.thresholds.slow_write_seconds and not case.seems_idle
-    support = Support.FIGURE if is_slow else Support.SETTING if qps else Support.NONE
+        max_rate = max(1.0, workers) / case.thresholds.usual_write_seconds
+        weight = _MAX_WEIGHT * max_rate / (max_rate + qps)
+        reason = f"{workers:.0f} reconcile workers can send some {max_rate:.0f} requests a second, and QPS is {qps:g}"
+    else:
+        are_requests_quick = request_seconds > 0.0 and not are_requests_slow
+        weight = SLIGHT if are_requests_quick else EVEN
+        reason = "QPS and the limiter's wait are not known"
+
+    if are_requests_slow and not case.seems_idle:
+        support = Support.FIGURE
+    elif qps:
+        support = Support.SETTING
+    else:
+        support = Support.NONE
+    figures = (
+        "client.limiter_wait_seconds_mean",
+        "client.requests_per_second",
+        *name_figures(case, "api_calls_per_reconcile"),
+    )
     return Candidate(_PAGE.code, weight, reason, figures, support)
 
 

@@ -29,6 +29,7 @@ _PAGE = Page(
     thresholds=("slower_with_more_ratio",),
 )
 _MANY_WORKERS = 8.0
+"""Workers from which slow reconciles are as likely due to each other as to their work. Assumed."""
 
 
 def _list_best_workers(case: Case) -> list[tuple[ControllerSignals, float]]:
@@ -71,7 +72,9 @@ def _suspect(case: Case) -> Candidate | None:
         return None
     for controller in case.signals.controllers:
         workers = controller.max_concurrent_reconciles.or_else(1.0)
-        if workers > 1.0 and controller.work_seconds_mean.at_least(LONG_RECONCILE_SECONDS) and not controller.scaling:
+        are_reconciles_long = controller.work_seconds_mean.at_least(LONG_RECONCILE_SECONDS)
+        # Measured points would have proven or excluded it.
+        if workers > 1.0 and are_reconciles_long and not controller.scaling:
             work = format_value(controller.work_seconds_mean.or_else(0.0), "seconds")
             reason = f"{workers:.0f} reconcile workers may slow each other down: a reconcile takes {work}"
             weight = EVEN if workers >= _MANY_WORKERS else SLIGHT

@@ -37,29 +37,30 @@ _PAGE = Page(
     thresholds=("cpu_used_ratio", "cpu_throttled_ratio", "idle_workers"),
 )
 _HALF_EXPLAINED = 0.4
-"""A weight that is enough for a question, but not to put a finding by exclusion in doubt."""
+"""A weight that is enough for a question, but not to put a finding by exclusion in doubt by itself."""
 _SMALL_QUOTA_CORES = 0.2
+"""A limit that any burst reaches. Assumed: twice that of KubeRay's chart, which 100 new RayClusters exhaust."""
 
 
 def _examine(case: Case) -> Finding | None:
     if not causes.cpu_bound(case):
         return None
     process = case.signals.process
+    shown = [evidence("CPU used", process.cpu_cores), evidence("CPU limit", process.cpu_limit_cores)]
+    if case.signals.controllers:
+        worst = case.longest_waiting or case.signals.controllers[0]
+        shown += [
+            evidence("CFS periods throttled", process.cpu_throttled_ratio),
+            evidence("time throttled", process.cpu_throttled_seconds),
+            evidence("queue wait, mean", worst.queue_wait_seconds_mean),
+        ]
     return finding(
         case,
         _PAGE,
         severity=Severity.INFO if case.idle else warning_at_least(case.harm),
         confidence=Confidence.HIGH if process.cpu_throttled_ratio.known else Confidence.MEDIUM,
         summary="The operator reaches its CPU limit and is stopped by the kernel, which stretches everything it does.",
-        shown=(
-            evidence("CPU used", process.cpu_cores),
-            evidence("CPU limit", process.cpu_limit_cores),
-            evidence("CFS periods throttled", process.cpu_throttled_ratio),
-            evidence("time throttled", process.cpu_throttled_seconds),
-            evidence("queue wait, mean", (case.longest_waiting or case.signals.controllers[0]).queue_wait_seconds_mean),
-        )
-        if case.signals.controllers
-        else (evidence("CPU used", process.cpu_cores), evidence("CPU limit", process.cpu_limit_cores)),
+        shown=tuple(shown),
         checks=(
             check(
                 "Is the process only seldom stopped?",
@@ -103,13 +104,16 @@ def _weigh_suspicion(case: Case, limit_cores: float | None) -> float:
 
 def _time_is_unexplained(case: Case) -> bool:
     """Whether reconciles take long and known requests explain less than half of it."""
-    client = case.signals.client
-    return client.request_seconds_mean.known and any(
-        controller.work_seconds_mean.at_least(USUAL_CALLS * case.thresholds.slow_write_seconds)
-        and controller.api_calls_per_reconcile.or_else(USUAL_CALLS) * client.request_seconds_mean.or_else(0.0)
-        < (1.0 - case.thresholds.external_share) * controller.work_seconds_mean.or_else(0.0)
-        for controller in case.signals.controllers
-    )
+    request_seconds = case.signals.client.request_seconds_mean.value
+    if request_seconds is None:
+        return False
+    long_seconds = USUAL_CALLS * case.thresholds.slow_write_seconds
+    for controller in case.signals.controllers:
+        work_seconds = controller.work_seconds_mean.or_else(0.0)
+        explained_seconds = controller.api_calls_per_reconcile.or_else(USUAL_CALLS) * request_seconds
+        if work_seconds >= long_seconds and explained_seconds < (1.0 - case.thresholds.external_share) * work_seconds:
+            return True
+    return False
 
 
 RULE = Rule(

@@ -4,7 +4,7 @@ from advisor.diagnosis import causes
 from advisor.diagnosis.candidates import EVEN, REMOTE, SLIGHT, Candidate, get_support, name_figures
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
-from advisor.model.finding import Confidence, Evidence, Finding, FindingCode, Severity
+from advisor.model.finding import Check, Confidence, Evidence, Finding, FindingCode, Severity
 from advisor.model.formatting import format_names
 from advisor.model.reason import ReasonKind
 from advisor.model.signals import ControllerSignals
@@ -36,53 +36,60 @@ _PAGE = Page(
     thresholds=("error_ratio", "fewest_errors"),
 )
 _CRITICAL_RATIO = 0.5
+"""Share of failed reconciles from which a retry more often fails than succeeds, so that the delays keep growing."""
 _ALL_FAIL_RATIO = 0.95
+"""Share of failed reconciles that means all of them, as rates and rounded figures show it. Assumed."""
 _MAX_NAMED = 3
 ERROR_LABEL = "most frequent error: "
 """Begins the evidence whose rest is text of the operator's log."""
 
 
 def _examine(case: Case) -> Finding | None:
-    signals, dominate = case.signals, bool(causes.errors_dominate(case))
+    signals = case.signals
+    do_errors_dominate = bool(causes.errors_dominate(case))
     failing = [controller for controller in signals.controllers if _fails(case, controller)]
-    if not signals.controllers or not (failing or dominate):
+    if not signals.controllers or not (failing or do_errors_dominate):
         return None
+
     worst = max(failing or signals.controllers, key=lambda controller: _rank_failures(case, controller))
-    overall = case.failed_ratio or 0.0
-    ratio = _get_failed_ratio(case, worst) if failing else overall
-    from_log = signals.log.control_flow_errors.known
-    whose = f" of {worst.controller}" if failing or len(signals.controllers) == 1 else ""
-    others = [controller.controller for controller in failing if controller is not worst]
+    overall_ratio = case.failed_ratio or 0.0
+    ratio = _get_failed_ratio(case, worst) if failing else overall_ratio
+    most_fail = ratio >= _CRITICAL_RATIO
     # A small controller's failures do not outrank the keys that wait for another one.
-    is_critical = ratio >= _CRITICAL_RATIO and (dominate or case.harm is Severity.INFO)
-    control_flow = f"{signals.log.control_flow_errors.or_else(0.0):.0f} control flow"
+    is_critical = most_fail and (do_errors_dominate or case.harm is Severity.INFO)
+    has_log = signals.log.control_flow_errors.known
+
+    whose = f" of {worst.controller}" if failing or len(signals.controllers) == 1 else ""
+    summary = f"{ratio:.0%} of the reconciles{whose} fail and are retried with a growing delay."
+    if others := [controller.controller for controller in failing if controller is not worst]:
+        summary += f" Those of {format_names(others, _MAX_NAMED)} fail as well."
+    if signals.log.commonest_error:
+        next_step = "fix the cause of the most frequent error; the operator then recovers by itself"
+    else:
+        next_step = f'read the errors{whose} in the operator\'s log ("Reconciler error"), or give that log to analyze'
+
     return finding(
         case,
         _PAGE,
         title=f"Reconciles{whose} fail and are retried",
         severity=Severity.CRITICAL if is_critical else Severity.WARNING,
-        confidence=Confidence.HIGH if from_log or ratio >= _CRITICAL_RATIO else Confidence.MEDIUM,
-        summary=(
-            f"{ratio:.0%} of the reconciles{whose} fail and are retried with a growing delay."
-            + (f" Those of {format_names(others, _MAX_NAMED)} fail as well." if others else "")
-        ),
+        confidence=Confidence.HIGH if has_log or most_fail else Confidence.MEDIUM,
+        summary=summary,
         shown=_list_evidence(case, worst, ratio, whose),
-        checks=(
-            check(
-                "Are the errors conflicts or control flow?",
-                f"{case.conflicts_text}, {control_flow if from_log else 'control flow is not known without the log'}",
-                refuted=False if from_log else None,
-                cause=FindingCode.WRITE_CONFLICTS,
-            ),
-        ),
-        next_steps=(
-            "fix the cause of the most frequent error; the operator then recovers by itself"
-            if signals.log.commonest_error
-            else f'read the errors{whose} in the operator\'s log ("Reconciler error"), or give that log to analyze',
-        ),
+        checks=(_check_harmless_errors(case),),
+        next_steps=(next_step,),
         subject=worst.controller,
-        lost_seconds=overall * max(signals.demand.unready_cluster_seconds.or_else(0.0), case.lost_seconds),
+        lost_seconds=overall_ratio * case.lost_seconds,
     )
+
+
+def _check_harmless_errors(case: Case) -> Check:
+    question, cause = "Are the errors conflicts or control flow?", FindingCode.WRITE_CONFLICTS
+    control_flow_errors = case.signals.log.control_flow_errors.value
+    if control_flow_errors is None:
+        answer = f"{case.conflicts_text}, control flow is not known without the log"
+        return check(question, answer, refuted=None, cause=cause)
+    return check(question, f"{case.conflicts_text}, {control_flow_errors:.0f} control flow", cause=cause)
 
 
 def _get_failed_ratio(case: Case, controller: ControllerSignals) -> float:
@@ -96,18 +103,24 @@ def _get_failed_ratio(case: Case, controller: ControllerSignals) -> float:
     if not reconciles:
         return ratio
     if ratio >= _ALL_FAIL_RATIO:
-        conflicts -= max(0.0, (case.errors or 0.0) - ratio * reconciles)
+        errors_of_others = max(0.0, (case.errors or 0.0) - ratio * reconciles)
+        conflicts -= errors_of_others
     return max(0.0, ratio - max(0.0, conflicts) / reconciles)
 
 
 def _fails(case: Case, controller: ControllerSignals) -> bool:
     """Whether many of a controller's reconciles fail, or all of however few: backoff makes them few."""
-    limits = case.thresholds
-    ratio, count = _get_failed_ratio(case, controller), case.count_reconciles(controller)
-    if ratio < (causes.MAX_CONFLICT_RATIO if case.has_uncounted_conflicts else limits.error_ratio):
+    ratio = _get_failed_ratio(case, controller)
+    min_ratio = causes.MAX_CONFLICT_RATIO if case.has_uncounted_conflicts else case.thresholds.error_ratio
+    if ratio < min_ratio:
         return False
-    count = controller.reconciles.value if count is None else count
-    return count is None or ratio >= _ALL_FAIL_RATIO or ratio * count >= limits.fewest_errors - 0.5
+    if ratio >= _ALL_FAIL_RATIO:
+        return True
+
+    count = case.count_reconciles(controller)
+    if count is None:
+        count = controller.reconciles.value
+    return count is None or round(ratio * count) >= case.thresholds.fewest_errors
 
 
 def _rank_failures(case: Case, controller: ControllerSignals) -> tuple[float, float]:
@@ -139,8 +152,10 @@ def _list_evidence(case: Case, worst: ControllerSignals, ratio: float, whose: st
 def _suspect(case: Case) -> Candidate | None:
     if causes.errors_dominate(case) is not None:
         return None
-    weight, reason = REMOTE if case.backlogged else SLIGHT, "how many reconciles fail is not known"
-    if case.signals.external.timeouts_per_second.at_least(0.001):
+    # Keys in back-off are in no queue, so a backlog speaks against failures.
+    weight = REMOTE if case.backlogged else SLIGHT
+    reason = "how many reconciles fail is not known"
+    if case.has_external_timeouts:
         weight, reason = EVEN, "calls to other services fail"
     return Candidate(_PAGE.code, weight, reason, name_figures(case, "error_ratio"), get_support(weight))
 

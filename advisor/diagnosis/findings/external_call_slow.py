@@ -11,8 +11,9 @@ from advisor.diagnosis.candidates import (
     name_figures,
 )
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
+from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding, warning_at_least
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
+from advisor.model.signals import ControllerSignals
 
 _PAGE = Page(
     code=FindingCode.EXTERNAL_CALL_SLOW,
@@ -58,8 +59,9 @@ _OTHER_STEPS = (
 
 def _severity(case: Case) -> Severity:
     """By the queue wait; calls that time out are a warning even without one."""
-    hurting = case.signals.external.timeouts_per_second.or_else(0.0) > 0.0 or causes.calls_never_end(case)
-    return Severity.WARNING if hurting and case.effect is Severity.INFO else case.effect
+    if case.has_external_timeouts or causes.calls_never_end(case):
+        return warning_at_least(case.effect)
+    return case.effect
 
 
 def _examine(case: Case) -> Finding | None:
@@ -113,15 +115,15 @@ def _suspect(case: Case) -> Candidate | None:
     weight, reason = REMOTE, "the operator may call other services, and no series shows it"
     if signals.external.call_seconds_mean.known:
         weight, reason = LIKELY, "reconciles call something outside the cluster's API"
-    elif any(
-        controller.work_seconds_mean.at_least(LONG_RECONCILE_SECONDS)
-        or controller.reconcile_seconds_p99.at_least(LONG_RECONCILE_SECONDS)
-        or controller.longest_running_seconds.at_least(LONG_RECONCILE_SECONDS)
-        for controller in outside
-    ):
+    elif any(map(_has_long_reconciles, outside)):
         weight, reason = EVEN, "reconciles run for longer than requests and CPU usually explain"
     figures = ("external.call_seconds_mean", *name_figures(case, "reconcile_seconds_mean"))
     return Candidate(_PAGE.code, weight, reason, figures, get_support(weight))
+
+
+def _has_long_reconciles(controller: ControllerSignals) -> bool:
+    durations = (controller.work_seconds_mean, controller.reconcile_seconds_p99, controller.longest_running_seconds)
+    return any(duration.at_least(LONG_RECONCILE_SECONDS) for duration in durations)
 
 
 RULE = Rule(

@@ -24,7 +24,9 @@ _PAGE = Page(
 )
 _KUBERAY_CONTROLLERS = ("raycluster", "rayjob", "rayservice")
 _SELDOM_PER_SECOND = 0.05
+"""Reconciles so seldom that they would have to take 20 s each to keep one worker busy. Assumed to be rare."""
 _NOTICEABLE_ERROR_RATIO = 0.01
+"""Errors that a reader would wonder about beside an all-clear. It decides only whether they get a sentence."""
 
 
 def _examine(case: Case) -> Finding | None:
@@ -32,30 +34,15 @@ def _examine(case: Case) -> Finding | None:
         return None
     controllers = case.signals.controllers
     busiest = max(controllers, key=lambda controller: _get_work(case, controller))
+    # A known 0 comes before an unknown figure.
     slowest = max(controllers, key=lambda controller: controller.queue_wait_seconds_mean.or_else(-1.0))
     failing = max(controllers, key=lambda controller: (controller.error_ratio.or_else(-1.0), controller is busiest))
-    count = sum(case.count_reconciles(controller) or 0.0 for controller in controllers) if case.is_excerpt else None
-    is_enough = (case.reconciles if count is None else count) >= case.thresholds.fewest_reconciles
-    unseen, obstacle = _list_unseen_controllers(case), "Nothing"
-    summary = "Objects are reconciled without delay."
-    if case.waited_for_start(slowest) and slowest.queue_wait_seconds_mean.at_least(
-        case.thresholds.wait_warning_seconds
-    ):
-        summary += f" Those of {slowest.controller} waited only for that controller to start."
-    if count == 0.0:
-        summary = f"No object waits, and no controller {'in the input ' if unseen else ''}has had anything to do."
-    elif not failing.error_ratio.known and case.failed_ratio is None:
-        obstacle = "No queue"
-        summary += " Whether reconciles fail is not known."
-    elif failing.error_ratio.at_least(_NOTICEABLE_ERROR_RATIO):
-        summary += f" {_explain_errors(case, failing)}"
-    if unseen:
-        summary += f" The input has no figure of {' or '.join(unseen)}."
-    seen = " or ".join(controller.controller for controller in controllers) if unseen else "the operator"
+    title, summary = _describe(case, slowest, failing)
+    is_enough = _count_reconciles(case) >= case.thresholds.fewest_reconciles
     return finding(
         case,
         _PAGE,
-        title=f"{obstacle} holds {seen} back",
+        title=title,
         severity=Severity.INFO,
         confidence=Confidence.HIGH if is_enough else Confidence.MEDIUM,
         summary=summary,
@@ -66,6 +53,37 @@ def _examine(case: Case) -> Finding | None:
             evidence(f"time of one {busiest.controller} reconcile, mean", busiest.work_seconds_mean),
         ),
     )
+
+
+def _count_reconciles(case: Case) -> float:
+    if case.is_excerpt:
+        return sum(case.count_reconciles(controller) or 0.0 for controller in case.signals.controllers)
+    return case.reconciles
+
+
+def _describe(case: Case, slowest: ControllerSignals, failing: ControllerSignals) -> tuple[str, str]:
+    """Return a title and a summary that claim no more than was seen."""
+    unseen = _list_unseen_controllers(case)
+    obstacle, subject = "Nothing", "the operator"
+    sentences = ["Objects are reconciled without delay."]
+
+    is_wait_long = slowest.queue_wait_seconds_mean.at_least(case.thresholds.wait_warning_seconds)
+    if is_wait_long and case.waited_for_start(slowest):
+        sentences.append(f"Those of {slowest.controller} waited only for that controller to start.")
+
+    if case.is_excerpt and _count_reconciles(case) == 0.0:
+        nobody = "no controller in the input" if unseen else "no controller"
+        sentences = [f"No object waits, and {nobody} has had anything to do."]
+    elif not failing.error_ratio.known and case.failed_ratio is None:
+        obstacle = "No queue"
+        sentences.append("Whether reconciles fail is not known.")
+    elif failing.error_ratio.at_least(_NOTICEABLE_ERROR_RATIO):
+        sentences.append(_explain_errors(case, failing))
+
+    if unseen:
+        subject = " or ".join(controller.controller for controller in case.signals.controllers)
+        sentences.append(f"The input has no figure of {' or '.join(unseen)}.")
+    return f"{obstacle} holds {subject} back", " ".join(sentences)
 
 
 def _list_unseen_controllers(case: Case) -> list[str]:

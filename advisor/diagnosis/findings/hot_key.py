@@ -51,10 +51,11 @@ _PAGE = Page(
 _CHAIN_RECONCILES = 2.0
 """A reconcile that writes causes another one."""
 _MANY_PODS = 10.0
+"""Pods of one object from which their events alone can reconcile it every second. Assumed."""
 _BUSY_CORES = 2.0
-"""CPU that an operator which mostly waits for the API server does not use."""
+"""CPU that an operator which mostly waits for the API server does not use. Assumed."""
 _MAX_CREATING_SHARE = 0.1
-"""Creations for each reconcile from which the reconciles are real work."""
+"""Creations for each reconcile from which the reconciles are real work. Assumed."""
 
 _SHOW_WRITERS = ("--output=yaml", "--show-managed-fields")
 
@@ -64,20 +65,37 @@ def _severity(case: Case, key: KeyLoad | None) -> Severity | None:
 
     No other key waits for it, so it is critical only if its own Pods do.
     """
-    limits = case.thresholds
-    if case.blocked_key_seconds > 0 and case.harm is not Severity.INFO:
-        return case.harm if key is not None and key.pods_created > key.reconciles else Severity.WARNING
     if key is None:
         return Severity.WARNING
-    rate = causes.get_key_rate(case, key)
-    controller = case.signals.controller(key.controller)
-    is_derived = not key.name and controller is not None and not controller.hottest_key_share.known
-    works = controller is not None and controller.api_calls_per_reconcile.at_least(1.0)
-    fastest = limits.hot_key_loop_per_second if works or is_derived else limits.hot_key_per_second
-    if rate >= fastest and key.reconciles >= limits.fewest_reconciles:
+    waits_for_itself = case.blocked_key_seconds > 0 and case.harm is not Severity.INFO
+    if waits_for_itself:
+        return case.harm if _is_scaling_up(key) else Severity.WARNING
+
+    is_too_frequent = causes.get_key_rate(case, key) >= _get_suspicious_rate(case, key)
+    if is_too_frequent and key.reconciles >= case.thresholds.fewest_reconciles:
         return Severity.WARNING
-    busy = key.busy_share * case.busy_workers
-    return Severity.INFO if busy >= limits.idle_workers else None
+    return Severity.INFO if _keeps_worker_busy(case, key) else None
+
+
+def _keeps_worker_busy(case: Case, key: KeyLoad) -> bool:
+    return key.busy_share * case.busy_workers >= case.thresholds.idle_workers
+
+
+def _is_scaling_up(key: KeyLoad) -> bool:
+    """Whether a key's time goes into creating many Pods, and not into many reconciles."""
+    return key.pods_created > key.reconciles
+
+
+def _get_suspicious_rate(case: Case, key: KeyLoad) -> float:
+    """Return the reconciles a second from which a key is hot; more where they may be real work or not all its own."""
+    controller = case.signals.controller(key.controller)
+    if controller is None:
+        return case.thresholds.hot_key_per_second
+    is_share_a_guess = not key.name and not controller.hottest_key_share.known
+    makes_requests = controller.api_calls_per_reconcile.at_least(1.0)
+    if is_share_a_guess or makes_requests:
+        return case.thresholds.hot_key_loop_per_second
+    return case.thresholds.hot_key_per_second
 
 
 def _examine(case: Case) -> Finding | None:
@@ -90,21 +108,29 @@ def _count_keys(case: Case, controller: ControllerSignals) -> float | None:
 
 def _is_looping(case: Case, controller: ControllerSignals) -> bool:
     """Whether keys are reconciled more often on average than any timer, failure or new object explains."""
-    limits, demand = case.thresholds, case.signals.demand
+    demand = case.signals.demand
     keys, rate = _count_keys(case, controller), controller.reconciles_per_second.or_else(0.0)
     if not keys or case.signals.window.seconds < causes.MIN_LOOP_SECONDS or case.has_backlog(controller):
         return False
-    creates = case.signals.client.post_requests_per_second.at_least(_MAX_CREATING_SHARE * rate)
-    if creates or demand.items_in_burst.known or demand.pods_created.at_least(1.0):
+
+    posts_often = case.signals.client.post_requests_per_second.at_least(_MAX_CREATING_SHARE * rate)
+    creates_objects = posts_often or demand.items_in_burst.known or demand.pods_created.at_least(1.0)
+    retries_failures = controller.error_ratio.at_least(case.thresholds.error_ratio)
+    if creates_objects or retries_failures:
         return False
-    if controller.error_ratio.at_least(limits.error_ratio):
-        return False
-    fastest = _CHAIN_RECONCILES * limits.hot_key_per_second
+    resync_rate = _CHAIN_RECONCILES / demand.resync_seconds.or_else(math.inf)
+    return rate / keys >= max(_estimate_usual_rate(case, controller, keys), resync_rate)
+
+
+def _estimate_usual_rate(case: Case, controller: ControllerSignals, keys: float) -> float:
+    """Return the most reconciles a second that timers and their consequences cause for one key."""
+    timer_rate = case.thresholds.hot_key_per_second
     if controller.api_calls_per_reconcile.below(1.0):
-        fastest = limits.hot_key_per_second
-    elif "pod" in demand.objects and demand.objects["pod"].at_least(_MANY_PODS * keys):
-        fastest = limits.hot_key_loop_per_second  # each Pod has events of its own
-    return rate / keys >= max(fastest, _CHAIN_RECONCILES / demand.resync_seconds.or_else(math.inf))
+        return timer_rate  # without a write, no reconcile causes another
+    pods = case.signals.demand.objects.get("pod")
+    if pods is not None and pods.at_least(_MANY_PODS * keys):
+        return case.thresholds.hot_key_loop_per_second  # each Pod has events of its own
+    return _CHAIN_RECONCILES * timer_rate
 
 
 def _examine_loop(case: Case) -> Finding | None:
@@ -145,19 +171,9 @@ def _examine_one_key(case: Case) -> Finding | None:
         return None
     own = None if key is None else case.signals.controller(key.controller)
     worst = case.longest_waiting or own or case.signals.controllers[0]
-    shown: list[Evidence] = []
-    name = ""
-    if key is not None:
-        name = _name(key)
-        counts = f", {key.reconciles} reconciles, {key.pods_created} Pods created" if key.name else ""
-        shown.append(
-            Evidence(
-                text=f"{key.controller + ' ' if key.name else ''}{name}: {key.busy_share:.0%} of the busy time{counts}",
-                value=key.busy_share,
-                unit="ratio",
-                origin="operator log" if key.name else "facts file",
-            )
-        )
+    busy_share = 1.0 if key is None else key.busy_share
+    name = "" if key is None else _name(key)
+    shown = [] if key is None else [_describe_key(key)]
     shown += [
         evidence("objects in the backlog, peak", worst.backlog_peak),
         evidence("scrapes with objects waiting while reconcile workers were idle", worst.blocked_ratio),
@@ -181,12 +197,21 @@ def _examine_one_key(case: Case) -> Finding | None:
         ),
         next_steps=_list_steps(key),
         subject=name,
-        lost_seconds=case.blocked_key_seconds + (key.busy_share if key is not None else 1.0) * case.busy_seconds,
+        lost_seconds=case.blocked_key_seconds + busy_share * case.busy_seconds,
         since=None if key is None else key.since,
     )
     last = None if key is None else key.last
     has_ended = last is not None and case.signals.window.end - last > causes.MIN_LOOP_SECONDS
     return replace(found, until=last) if has_ended else found
+
+
+def _describe_key(key: KeyLoad) -> Evidence:
+    """Return a key's share of the time, with its counts where the log gives them."""
+    text = f"{_name(key)}: {key.busy_share:.0%} of the busy time"
+    if not key.name:
+        return Evidence(text=text, value=key.busy_share, unit="ratio", origin="facts file")
+    text = f"{key.controller} {text}, {key.reconciles} reconciles, {key.pods_created} Pods created"
+    return Evidence(text=text, value=key.busy_share, unit="ratio", origin="operator log")
 
 
 def _name(key: KeyLoad) -> str:
@@ -197,7 +222,7 @@ def _name(key: KeyLoad) -> str:
 def _list_steps(key: KeyLoad | None) -> tuple[str, ...]:
     if key is None or not key.name:
         return ("add the operator's log (--log), which names the object",)
-    if key.pods_created > key.reconciles:
+    if _is_scaling_up(key):
         why = f"{key.namespace}/{key.name} gets its Pods one after another ({key.pods_created} here)"
         return (f"split the worker group over several clusters, or make the API server faster: {why}",)
     words = ("kubectl", "get", f"{key.controller}/{key.name}", f"--namespace={key.namespace}", *_SHOW_WRITERS)
@@ -208,7 +233,8 @@ def _summary(case: Case, key: KeyLoad | None, name: str) -> str:
     if key is None:
         return "Objects wait although reconcile workers are idle, so they wait for their own running reconcile."
     rate = causes.get_key_rate(case, key)
-    name = name if key.name else name[0].upper() + name[1:]
+    if not key.name:  # a description begins the sentence, and not an object's name
+        name = name[0].upper() + name[1:]
     if rate >= case.thresholds.hot_key_per_second:
         return f"{name} is reconciled {format_value(rate, 'per_second')}, far more often than any timer causes."
     return f"{name} takes most of the time by itself, and its reconciles cannot run in parallel."
@@ -219,20 +245,30 @@ def _suspect(case: Case) -> Candidate | None:
         return None
     if case.hottest is not None:
         return _suspect_known_key(case, case.hottest)
-    limits, objects = case.thresholds, case.all_objects
-    least = objects * limits.hot_key_per_second if objects else limits.hot_key_loop_per_second
-    by_timers = sum(
-        controller.reconciles.or_else(0.0) * controller.requeue_after_ratio.or_else(0.0)
-        for controller in case.signals.controllers
-        if case.signals.profile.program(controller.controller) is not None
-    )
+
+    shows_load = case.shows_delay or case.all_objects > 0.0
+    computes_without_load = case.signals.process.cpu_cores.at_least(_BUSY_CORES) and not shows_load
     weight, reason = REMOTE, "the load of single objects is not known"
-    if case.reconciles - by_timers >= least * case.signals.window.seconds and causes.foreign_writer(case):
+    if _has_many_events(case) and causes.foreign_writer(case):
         weight, reason = LIKELY, "reconciles come far more often than the operator writes"
-    elif case.signals.process.cpu_cores.at_least(_BUSY_CORES) and not case.shows_delay and not objects:
+    elif computes_without_load:
         weight, reason = LIKELY, "the operator computes all the time, as it does when an object is reconciled in a loop"
     figures = name_figures(case, "hottest_key_share", "reconciles_per_second", "distinct_keys")
     return Candidate(_PAGE.code, weight, reason, figures, get_support(weight))
+
+
+def _has_many_events(case: Case) -> bool:
+    """Whether the reconciles that no known timer causes are enough to make a key hot."""
+    by_timers = sum(
+        controller.reconciles.or_else(0.0) * controller.requeue_after_ratio.or_else(0.0)
+        for controller in case.signals.controllers
+        if case.is_known_controller(controller)
+    )
+    if case.all_objects:
+        min_rate = case.all_objects * case.thresholds.hot_key_per_second
+    else:
+        min_rate = case.thresholds.hot_key_loop_per_second
+    return case.reconciles - by_timers >= min_rate * case.signals.window.seconds
 
 
 def _suspect_known_key(case: Case, key: KeyLoad) -> Candidate | None:
@@ -240,9 +276,7 @@ def _suspect_known_key(case: Case, key: KeyLoad) -> Candidate | None:
     controller = case.signals.controller(key.controller)
     if controller is None or controller.reconciles_per_second.known:
         return None
-    takes_most_time = key.busy_share >= case.thresholds.hot_key_share
-    keeps_worker_busy = key.busy_share * case.busy_workers >= case.thresholds.idle_workers
-    if not (takes_most_time and keeps_worker_busy):
+    if key.busy_share < case.thresholds.hot_key_share or not _keeps_worker_busy(case, key):
         return None
     reason = f"one object of {key.controller} keeps a reconcile worker busy, and may be reconciled in a loop"
     return Candidate(_PAGE.code, LIKELY, reason, (f"controllers.{key.controller}.reconciles_per_second",))

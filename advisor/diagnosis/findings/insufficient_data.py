@@ -32,20 +32,19 @@ _PAGE = Page(
 
 
 _MAX_SHOWN = 3
+_MAX_NAMED = 2
 
 
 def _examine(case: Case) -> Finding | None:
-    few = case.too_few_scrapes
-    blind = not case.signals.controllers and not case.is_standby
-    if not few and not blind:
+    has_no_controller = not case.signals.controllers and not case.is_standby
+    if has_no_controller and case.scrapes is None:
+        reason = "the input has no figure of any controller"
+    elif has_no_controller:
+        reason = "no controller and no work queue series was found"
+    elif case.too_few_scrapes:
+        reason = f"{case.scrapes} scrapes in all; rates need at least {case.thresholds.fewest_scrapes}"
+    else:
         return None
-    reason = (
-        f"{case.scrapes} scrapes in all; rates need at least {case.thresholds.fewest_scrapes}"
-        if not blind
-        else "no controller and no work queue series was found"
-        if case.scrapes is not None
-        else "the input has no figure of any controller"
-    )
     return finding(
         case,
         _PAGE,
@@ -69,17 +68,16 @@ def undecided(case: Case, supported: Sequence[Candidate], possible: Sequence[Can
         if candidate.support is Support.FIGURE and candidate.code is not FindingCode.HEALTHY
     ]
     is_harmed = case.shows_delay or bool(signs)
-    shown = [candidate for candidate in supported[:_MAX_SHOWN] if is_harmed or candidate.support is Support.SETTING]
-    names = " or ".join(candidate.code.value for candidate in shown[:2])
+    shown = list(supported[:_MAX_SHOWN])
     if is_harmed:
         title = "More than one cause is possible" if len(supported) > 1 else "The cause is not proven"
-        summary = f"The figures do not decide why. Most likely: {names or 'a cause that no figure here shows'}."
+        summary = _describe_likeliest(shown)
     else:
-        title, summary = (
-            "No figure shows a problem",
-            "No figure shows a delay or a failure, but too little is known to rule one out.",
-        )
-        summary += f" If the operator is slow, its settings point to {names}." if names else ""
+        shown = [candidate for candidate in shown if candidate.support is Support.SETTING]
+        title = "No figure shows a problem"
+        summary = "No figure shows a delay or a failure, but too little is known to rule one out."
+        if shown:
+            summary += f" If the operator is slow, its settings point to {_name_likeliest(shown)}."
     if not case.shows_delay and any(sign.code is FindingCode.OPERATOR_FAILS for sign in signs):
         title = "The operator restarts, and the data does not say why"
     return finding(
@@ -98,6 +96,15 @@ def undecided(case: Case, supported: Sequence[Candidate], possible: Sequence[Can
     )
 
 
+def _name_likeliest(candidates: Sequence[Candidate]) -> str:
+    return " or ".join(candidate.code.value for candidate in candidates[:_MAX_NAMED])
+
+
+def _describe_likeliest(candidates: Sequence[Candidate]) -> str:
+    names = _name_likeliest(candidates) or "a cause that no figure here shows"
+    return f"The figures do not decide why. Most likely: {names}."
+
+
 def _shows_trouble(case: Case, signs: Sequence[Candidate]) -> bool:
     """Whether there is more than a doubt. Samples show how long keys wait, and a moment of backlog is no trouble."""
     if case.scrapes is None or not case.waiting_is_short:
@@ -107,13 +114,9 @@ def _shows_trouble(case: Case, signs: Sequence[Candidate]) -> bool:
 
 def leave_open(case: Case, supported: Sequence[Candidate], possible: Sequence[Candidate]) -> Finding:
     """Return the finding for an incident whose cause the figures do not prove."""
-    names = " or ".join(
-        candidate.code.value for candidate in supported[:2] if candidate.code is not FindingCode.HEALTHY
-    )
+    problems = [candidate for candidate in supported[:_MAX_NAMED] if candidate.code is not FindingCode.HEALTHY]
     return msgspec.structs.replace(
-        undecided(case, supported, possible),
-        title="The cause is not proven",
-        summary=f"The figures do not decide why. Most likely: {names or 'a cause that no figure here shows'}.",
+        undecided(case, supported, possible), title="The cause is not proven", summary=_describe_likeliest(problems)
     )
 
 

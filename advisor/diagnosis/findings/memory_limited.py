@@ -35,6 +35,7 @@ _PAGE = Page(
     thresholds=("memory_used_ratio",),
 )
 _NEAR_RATIO = 0.8
+"""Used share of the limit from which a peak between two readings may have exceeded it. Assumed."""
 _FIGURES = ("process.oom_kills", "process.memory_bytes")
 _KEEP_WORKERS = "each busy reconcile worker needs memory of its own; raise the memory limit first"
 
@@ -43,18 +44,19 @@ def _examine(case: Case) -> Finding | None:
     process = case.whole.process
     killed = process.oom_kills.at_least(1.0)
     limit, used = process.memory_limit_bytes.value, process.memory_bytes.value
-    close = bool(limit) and used is not None and used >= case.thresholds.memory_used_ratio * (limit or 0.0)
-    if not killed and not close:
+    if killed:
+        severity = Severity.CRITICAL
+        summary = "The kernel kills the operator for memory; each restart puts every object into the queue again."
+    elif limit and used is not None and used >= case.thresholds.memory_used_ratio * limit:
+        severity = Severity.WARNING
+        summary = "The operator's working set is close to its memory limit; a burst may get it killed."
+    else:
         return None
     return finding(
         case,
         _PAGE,
-        severity=Severity.CRITICAL if killed else Severity.WARNING,
-        summary=(
-            "The kernel kills the operator for memory; each restart puts every object into the queue again."
-            if killed
-            else "The operator's working set is close to its memory limit; a burst may get it killed."
-        ),
+        severity=severity,
+        summary=summary,
         shown=(
             evidence("memory used", process.memory_bytes),
             evidence("memory limit", process.memory_limit_bytes),
@@ -77,9 +79,11 @@ def _examine(case: Case) -> Finding | None:
 def _suspect(case: Case) -> Candidate | None:
     process = case.signals.process
     limit, used = process.memory_limit_bytes.value, process.memory_bytes.value
-    if process.oom_kills.known or (limit and used is not None and used < _NEAR_RATIO * limit):
+    if process.oom_kills.known:
         return None
     if limit and used is not None:
+        if used < _NEAR_RATIO * limit:
+            return None
         weight, reason = LIKELY, f"{used / limit:.0%} of the memory limit is in use, and a peak may exceed it"
     elif case.signals.absent_series and not case.signals.controllers:
         weight, reason = EVEN, "no controller has any series, as if the process never started to work"
@@ -103,7 +107,7 @@ def _is_usual_restart(case: Case) -> bool:
 def _lower_workers(case: Case, current: float | None, policy: Policy) -> KnobAdvice:
     """Advise no more workers than the load needs after a kill for memory."""
     busy = max((controller.busy_workers_mean.or_else(0.0) for controller in case.signals.controllers), default=0.0)
-    needed = math.ceil(busy / policy.target_utilisation - 1e-9)
+    needed = math.ceil(busy / policy.target_utilisation - 1e-9)  # a rounding error must not add a worker
     killed = case.whole.process.oom_kills.at_least(1.0)
     if not killed or current is None or needed <= 1 or needed >= current:
         return keep_setting(current, _KEEP_WORKERS)

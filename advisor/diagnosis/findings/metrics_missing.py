@@ -43,11 +43,12 @@ def _examine(case: Case) -> Finding | None:
     absent = signals.absent_series
     if case.is_standby and not signals.controllers:
         return None  # a standby has no such series by design
-    client_known = signals.client.request_seconds_mean.known or not signals.client.requests_per_second.at_least(0.001)
-    if not absent and client_known:
+    makes_requests = signals.client.requests_per_second.or_else(0.0) > 0.0
+    lacks_request_times = makes_requests and not signals.client.request_seconds_mean.known
+    if not absent and not lacks_request_times:
         return None
     shown = [Evidence(text=f"absent: {name}") for name in absent]
-    if not client_known:
+    if lacks_request_times:
         shown.append(evidence("request duration", signals.client.request_seconds_mean))
         if not signals.settings.limiter_off:
             shown.append(evidence("limiter wait", signals.client.limiter_wait_seconds_mean))

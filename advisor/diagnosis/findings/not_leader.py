@@ -40,12 +40,14 @@ _HANDOVER_SECONDS = 60.0
 def _examine(case: Case) -> Finding | None:
     if case.is_standby:
         return _standby(case)
-    losses = case.signals.process.lease_errors_per_hour
-    fewest = case.thresholds.lease_errors_per_hour
-    lost_in_log = case.signals.log.lease_losses
-    often = max(1.0, fewest * case.signals.window.seconds / _HOUR_SECONDS)
+    min_per_hour = case.thresholds.lease_errors_per_hour
+    if case.signals.process.lease_errors_per_hour.at_least(min_per_hour):
+        return _losing_the_lease(case)
+
+    min_losses = max(1.0, min_per_hour * case.signals.window.seconds / _HOUR_SECONDS)
+    # One loss after which another process took the lease is a handover that worked.
     is_superseded = case.whole.log.has_later_leader and not case.whole.log.lease_losses.at_least(2.0)
-    if losses.at_least(fewest) or (lost_in_log.at_least(often) and not is_superseded):
+    if case.signals.log.lease_losses.at_least(min_losses) and not is_superseded:
         return _losing_the_lease(case)
     return None
 
@@ -108,7 +110,8 @@ def _suspect(case: Case) -> Candidate | None:
     if process.lease_errors_per_hour.or_else(0.0) > 0.0 and not case.waiting_is_known:
         reason = "the operator has lost its lease, though seldom, and restarts each time"
         return Candidate(_PAGE.code, LIKELY, reason, ("process.oom_kills", "client.request_seconds_mean"))
-    if process.leader.known or not process.replicas.at_least(2.0) or case.reconciles > 0:
+    may_be_standby = process.replicas.at_least(2.0) and not process.leader.known and case.reconciles <= 0
+    if not may_be_standby:
         return None
     weight, reason = EVEN, "only one of the replicas works"
     if any(controller.reconciles.value == 0.0 for controller in case.signals.controllers):

@@ -30,7 +30,7 @@ _PAGE = Page(
 )
 
 _BELOW_MEMORY = 0.45
-"""Under load, memory is the commoner reason for restarts."""
+"""A weight just below that of `memory-limited`. Assumed: under load, memory is the commoner reason for restarts."""
 READ_PREVIOUS_LOG = "read why its last container ended: kubectl logs --previous POD, and give that log to analyze"
 
 
@@ -60,13 +60,16 @@ def _suspect(case: Case) -> Candidate | None:
     """Likely after restarts that neither memory, the lease nor a load explains."""
     process = case.signals.process
     restarts = process.restarts.or_else(0.0)
-    if not restarts or process.oom_kills.at_least(1.0) or process.lease_errors_per_hour.or_else(0.0) > 0.0:
+    is_explained = process.oom_kills.at_least(1.0) or process.lease_errors_per_hour.or_else(0.0) > 0.0
+    if not restarts or is_explained:
         return None
     weight = _BELOW_MEMORY if case.may_be_loaded else LIKELY
     is_seldom = restarts <= 1.0 or (case.scrapes is not None and not case.keeps_restarting)
-    if is_seldom and (case.shows_delay or case.waiting_is_short):
+    is_seen_working = case.shows_delay or case.waiting_is_short
+    if is_seldom and is_seen_working:
         weight = REMOTE  # a rollout, or one incident that is over
-    reason = f"the operator restarted {'once' if restarts <= 1.0 else f'{restarts:.0f} times'}, for an unknown reason"
+    how_often = "once" if restarts <= 1.0 else f"{restarts:.0f} times"
+    reason = f"the operator restarted {how_often}, for an unknown reason"
     figures = ("process.oom_kills", "process.lease_errors_per_hour")
     return Candidate(_PAGE.code, weight, reason, figures)
 

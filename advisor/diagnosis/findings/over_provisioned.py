@@ -48,15 +48,18 @@ def _examine(case: Case) -> Finding | None:
     workers = max((controller.max_concurrent_reconciles.or_else(0.0) for controller in controllers), default=0.0)
     if workers < limits.over_provisioned_workers or case.harm is not Severity.INFO or case.is_excerpt:
         return None
-    peak = max(
-        workers if (seen := causes.peak_workers(controller, limits)) is None else seen for controller in controllers
-    )
-    long_wait = any(
+    peaks = [causes.peak_workers(controller, limits) for controller in controllers]
+    # A controller whose peak is unknown may have used every worker.
+    peak = max(workers if seen is None else seen for seen in peaks)
+    are_many_used = peak > limits.over_provisioned_ratio * workers
+    has_long_wait = any(
         controller.queue_wait_seconds_mean.at_least(limits.wait_warning_seconds) for controller in controllers
     )
+    # Only a count that is known can be too small.
     reconciles = sum(controller.reconciles.or_else(math.inf) for controller in controllers)
-    if peak > limits.over_provisioned_ratio * workers or long_wait or reconciles < limits.fewest_reconciles:
+    if are_many_used or has_long_wait or reconciles < limits.fewest_reconciles:
         return None
+
     largest = [controller for controller in controllers if controller.max_concurrent_reconciles.value == workers]
     busiest = max(largest, key=lambda controller: controller.busy_workers_mean.or_else(0.0))
     used = f"at most {math.ceil(peak)} were seen busy"

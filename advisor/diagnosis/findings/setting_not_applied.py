@@ -4,6 +4,7 @@ from advisor.diagnosis import causes
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding, warning_at_least
 from advisor.model.finding import Finding, FindingCode
+from advisor.model.signals import ControllerSignals
 
 _PAGE = Page(
     code=FindingCode.SETTING_NOT_APPLIED,
@@ -28,38 +29,39 @@ _PAGE = Page(
 )
 
 
+def _differs_from_flag(case: Case, controller: ControllerSignals) -> bool:
+    configured, actual = controller.configured_concurrency.value, controller.max_concurrent_reconciles.value
+    is_fixed_by_design = controller.controller in case.signals.profile.fixed_workers
+    if configured is None or actual is None or is_fixed_by_design:
+        return False
+    return configured != actual
+
+
 def _examine(case: Case) -> Finding | None:
-    differing = [
-        controller
-        for controller in case.signals.controllers
-        if controller.configured_concurrency.value is not None
-        and controller.max_concurrent_reconciles.value is not None
-        and controller.configured_concurrency.value != controller.max_concurrent_reconciles.value
-        and controller.controller not in case.signals.profile.fixed_workers
-    ]
+    differing = [controller for controller in case.signals.controllers if _differs_from_flag(case, controller)]
     if not differing:
         return None
     worst = max(differing, key=lambda controller: controller.waiting_key_seconds.or_else(0.0))
-    unreached = not causes.flag_reaches(case.signals, worst.controller)
+
+    difference = f"{worst.controller} has another number of reconcile workers than the flag sets"
+    if causes.flag_reaches(case.signals, worst.controller):
+        summary = f"{difference}."
+        next_step = "look at the Deployment's arguments, --config and the time of the last rollout"
+    else:
+        summary = f"{difference}; in this release the flag does not reach it."
+        next_step = "upgrade: from KubeRay 1.2 on the flag reaches RayJobs and RayServices"
     return finding(
         case,
         _PAGE,
         severity=warning_at_least(case.harm_of(worst)),
-        summary=(
-            f"{worst.controller} has another number of reconcile workers than the flag sets"
-            + ("; in this release the flag does not reach it." if unreached else ".")
-        ),
+        summary=summary,
         shown=(
             evidence("reconcile workers configured", worst.configured_concurrency),
             evidence(f"reconcile workers of {worst.controller}", worst.max_concurrent_reconciles),
             evidence("queue wait, mean", worst.queue_wait_seconds_mean),
         ),
         checks=(check("Does the metric agree with the flag?", "it does not"),),
-        next_steps=(
-            "upgrade: from KubeRay 1.2 on the flag reaches RayJobs and RayServices"
-            if unreached
-            else "look at the Deployment's arguments, --config and the time of the last rollout",
-        ),
+        next_steps=(next_step,),
         subject=worst.controller,
         lost_seconds=worst.waiting_key_seconds.or_else(0.0),
     )

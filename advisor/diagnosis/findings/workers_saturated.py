@@ -3,7 +3,6 @@
 from advisor.diagnosis import causes
 from advisor.diagnosis.candidates import LIKELY, SLIGHT, Candidate, Support, get_main_controller, name_figures
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.findings.resync_load import is_periodic_backlog
 from advisor.diagnosis.rule import Decision, Page, Rule, check, describe_throttling, evidence, finding
 from advisor.model.finding import Check, Evidence, Finding, FindingCode, Severity
 from advisor.model.signals import ClientSignals, ControllerSignals
@@ -39,6 +38,9 @@ _PAGE = Page(
     thresholds=("wait_warning_seconds", "wait_target_seconds", "error_ratio", "fewest_errors", "hot_key_share"),
 )
 _MOSTLY_CPU = 0.5
+"""Share of the busy time from which twice the workers would not fit into a CPU limit that is reached already."""
+_HALVING_WORKERS = 4.0
+"""Further workers at which it is half as likely as with one that they are too few. Assumed."""
 
 
 def _checks(case: Case) -> tuple[Check, ...]:
@@ -65,7 +67,7 @@ def _checks(case: Case) -> tuple[Check, ...]:
         check(
             "Does one object carry the backlog?",
             _describe_busiest_object(case),
-            refuted=causes.one_key_decides(case) or (None if case.hottest is None else False),
+            refuted=_one_key_refutes(case),
             cause=FindingCode.HOT_KEY,
         ),
         check(
@@ -77,11 +79,20 @@ def _checks(case: Case) -> tuple[Check, ...]:
     )
 
 
+def _one_key_refutes(case: Case) -> bool | None:
+    """Whether one key causes the backlog; only figures of single keys can exclude that."""
+    if causes.one_key_decides(case):
+        return True
+    return None if case.hottest is None else False
+
+
 def _describe_busiest_object(case: Case) -> str:
     if case.hottest is None:
         return "the time of single objects is not known"
-    is_hot = case.hottest.busy_share >= case.thresholds.hot_key_share
-    return f"the busiest one takes {case.hottest.busy_share:.0%} of the time{', but others wait, too' * is_hot}"
+    text = f"the busiest one takes {case.hottest.busy_share:.0%} of the time"
+    if case.hottest.busy_share >= case.thresholds.hot_key_share:
+        text += ", but others wait, too"
+    return text
 
 
 def _limiter_answer(case: Case) -> str | Evidence:
@@ -113,16 +124,29 @@ def _lasting_backlog(case: Case, controller: ControllerSignals) -> bool:
     """Whether keys wait most of the time, or sometimes while workers are mostly busy; not after one burst."""
     if not case.has_backlog(controller):
         return False
-    busy = controller.utilisation
-    return controller.backlog_mean.at_least(1.0) or not busy.below(case.thresholds.target_utilisation)
+    are_workers_often_idle = controller.utilisation.below(case.thresholds.target_utilisation)
+    return controller.backlog_mean.at_least(1.0) or not are_workers_often_idle
 
 
 def _worst(case: Case) -> ControllerSignals | None:
     """Return the controller whose keys wait longest in total, among those with a noticeable wait."""
-    backlogged = [controller for controller in case.signals.controllers if _lasting_backlog(case, controller)]
-    backlogged = [controller for controller in backlogged if is_periodic_backlog(case, controller) is False]
-    noticed = [controller for controller in backlogged if case.harm_of(controller) is not Severity.INFO]
-    return max(noticed, key=lambda controller: controller.waiting_key_seconds.or_else(0.0), default=None)
+    short_of_workers = [
+        controller
+        for controller in case.signals.controllers
+        if _lasting_backlog(case, controller)
+        and causes.is_periodic_backlog(case, controller) is False  # None leaves a resync open
+        and case.harm_of(controller) is not Severity.INFO
+    ]
+    return max(short_of_workers, key=lambda controller: controller.waiting_key_seconds.or_else(0.0), default=None)
+
+
+def _estimate_lost_seconds(case: Case) -> float:
+    """Return the wait for workers, less the part that slow requests, a CPU limit or external calls explain."""
+    # For a single worker slow requests are latency, which a second worker overlaps.
+    server_share = 0.0 if causes.one_at_a_time(case) else causes.excess_share(case)
+    cpu_share = causes.cpu_share(case) if causes.cpu_bound(case) else 0.0
+    explained_share = server_share + cpu_share + case.signals.budget.external.or_else(0.0)
+    return case.backlog_key_seconds * max(0.0, 1.0 - explained_share)
 
 
 def _examine(case: Case) -> Finding | None:
@@ -132,10 +156,11 @@ def _examine(case: Case) -> Finding | None:
     checks = _checks(case)
     if any(result.refuted for result in checks) or causes.cause_hidden(case) or causes.more_workers_are_slower(case):
         return None
-    excess = 0.0 if causes.one_at_a_time(case) else causes.excess_share(case)
-    stopped = causes.cpu_share(case) if causes.cpu_bound(case) else 0.0
-    elsewhere = excess + stopped + case.signals.budget.external.or_else(0.0)
-    lost = case.backlog_key_seconds * max(0.0, 1.0 - elsewhere)
+
+    if worst.controller in case.signals.profile.fixed_workers:
+        next_step = "this controller's reconcile workers are fixed; find out why its reconciles take so long"
+    else:
+        next_step = "raise concurrency as advised, then compare queue wait and errors before and after"
     return finding(
         case,
         _PAGE,
@@ -150,47 +175,47 @@ def _examine(case: Case) -> Finding | None:
             evidence("objects in the backlog, peak", worst.backlog_peak),
         ),
         checks=checks,
-        next_steps=(
-            ("this controller's reconcile workers are fixed; find out why its reconciles take so long",)
-            if worst.controller in case.signals.profile.fixed_workers
-            else ("raise concurrency as advised, then compare queue wait and errors before and after",)
-        ),
+        next_steps=(next_step,),
         subject=worst.controller,
-        lost_seconds=lost,
+        lost_seconds=_estimate_lost_seconds(case),
     )
 
 
 def _suspect(case: Case) -> Candidate | None:
+    """Likely with few workers, unless the figures show that more would gain nothing."""
     main = get_main_controller(case)
-    if case.waiting_is_short or (main is not None and causes.levelled_off(main, case.thresholds)):
+    if case.waiting_is_short or (main is not None and _has_enough_workers(case, main)):
         return None
-    if main is not None and not case.backlogged and all(map(case.cannot_queue, case.served)):
-        return None
-    workers = 1.0 if main is None else main.max_concurrent_reconciles.or_else(1.0)
-    weight = LIKELY * min(1.0, 4.0 / (3.0 + workers))
-    is_known = main is not None and main.max_concurrent_reconciles.known
+
+    workers = None if main is None else main.max_concurrent_reconciles.value
+    further_workers = max(0.0, (workers or 1.0) - 1.0)
+    weight = LIKELY * (_HALVING_WORKERS / (_HALVING_WORKERS + further_workers))
     if case.backlogged:
         reason = "objects wait for a reconcile worker"
     elif main is not None and main.utilisation.below(case.thresholds.target_utilisation):
         weight, reason = SLIGHT, "reconcile workers are idle on average, but may be short at times"
-    elif not is_known:
+    elif workers is None:
         reason = "the number of reconcile workers is not known"
     elif workers <= 1.0:
         reason = "a single reconcile worker serves all objects, one after the other"
     else:
         reason = f"{workers:.0f} reconcile workers may be too few"
-    figures = name_figures(case, "queue_wait_seconds_mean", "utilisation")
-    # One worker is the default: it points here only beside a load, or beside another limit.
-    demand = case.signals.demand
-    limits = (case.signals.settings.qps, case.signals.settings.cpu_limit_cores)
-    has_context = any(limit.known for limit in limits) or bool(demand.objects) or demand.items_in_burst.known
-    return Candidate(
-        _PAGE.code,
-        weight,
-        reason,
-        figures,
-        Support.SETTING if is_known and has_context and weight > SLIGHT else Support.NONE,
-    )
+
+    is_setting_a_sign = workers is not None and weight > SLIGHT and _knows_load_or_limits(case)
+    support = Support.SETTING if is_setting_a_sign else Support.NONE
+    return Candidate(_PAGE.code, weight, reason, name_figures(case, "queue_wait_seconds_mean", "utilisation"), support)
+
+
+def _has_enough_workers(case: Case, main: ControllerSignals) -> bool:
+    """Whether more workers were measured to gain nothing, or there are too few keys for a queue."""
+    has_too_few_keys = not case.backlogged and all(map(case.cannot_queue, case.served))
+    return causes.levelled_off(main, case.thresholds) or has_too_few_keys
+
+
+def _knows_load_or_limits(case: Case) -> bool:
+    """Whether more is known than the workers. One worker is the default, and by itself points to nothing."""
+    demand, settings = case.signals.demand, case.signals.settings
+    return settings.qps.known or settings.cpu_limit_cores.known or bool(demand.objects) or demand.items_in_burst.known
 
 
 RULE = Rule(

@@ -1,12 +1,10 @@
 """Writes are refused because the object has changed since it was read."""
 
-import math
-
 from advisor.diagnosis import causes
 from advisor.diagnosis.candidates import EVEN, LIKELY, REMOTE, SLIGHT, Candidate, get_support
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
-from advisor.model.finding import Confidence, Evidence, Finding, FindingCode, Severity
+from advisor.model.finding import Check, Confidence, Evidence, Finding, FindingCode, Severity
 
 _PAGE = Page(
     code=FindingCode.WRITE_CONFLICTS,
@@ -38,62 +36,71 @@ _PAGE = Page(
     ),
     thresholds=("conflict_ratio", "fewest_errors", "passive_reconciles_per_write"),
 )
+_MAX_NAMED = 3
+_BY_OTHER_WRITER = (
+    "A material part of the operator's updates is refused because another client writes to the same objects, "
+    "and the work is done again."
+)
+_BY_STALE_CACHE = (
+    "A material part of the operator's updates is refused: under load its next pass reads the cache "
+    "before its own last write has come back."
+)
 
 
 def _examine(case: Case) -> Finding | None:
-    client, limits = case.signals.client, case.thresholds
-    conflicts = case.conflicts
-    counted = case.signals.log.conflicts.known or client.conflicts_per_second.known
-    if case.is_excerpt:  # each conflict fails a reconcile, and those are counted
-        conflicts = min(conflicts if counted else math.inf, _count_failures(case))
-    if (counted or case.is_excerpt) and conflicts < limits.fewest_errors:
+    client = case.signals.client
+    if not client.conflict_ratio.at_least(case.thresholds.conflict_ratio) or _are_too_few(case):
         return None
-    if not client.conflict_ratio.at_least(limits.conflict_ratio):
-        return None
-    keys = sorted(case.signals.keys, key=lambda key: -key.conflicts)[:3]
-    named = ", ".join(f"{key.namespace}/{key.name} ({key.conflicts})" for key in keys if key.conflicts)
+
+    checks = [check("Are these objects that exist already (409 on POST)?", "409 on POST is counted apart and left out")]
+    next_steps = ["look at managedFields of the named objects for a second writer"]
+    writes = client.write_requests_per_second.or_else(0.0) * case.signals.window.seconds
+    has_other_writer = _has_other_writer(case, writes)
+    if has_other_writer:
+        checks.append(_check_own_writes(case, writes))
+        next_steps.append("check whether two operators watch the same namespaces")
+
+    is_harmless = not has_other_writer and _is_explained(case)
+    # Each conflict costs the reconcile that it ends.
+    reconcile_seconds = case.busy_seconds / case.reconciles if case.reconciles else 0.0
+    return finding(
+        case,
+        _PAGE,
+        severity=Severity.INFO if is_harmless else Severity.WARNING,
+        confidence=Confidence.HIGH if has_other_writer else Confidence.MEDIUM,
+        summary=_BY_OTHER_WRITER if has_other_writer else _BY_STALE_CACHE,
+        shown=_list_evidence(case),
+        checks=tuple(checks),
+        next_steps=tuple(next_steps),
+        lost_seconds=case.conflicts * reconcile_seconds,
+    )
+
+
+def _are_too_few(case: Case) -> bool:
+    """Whether the conflicts are known to be so few that their share means nothing."""
+    fewest = case.thresholds.fewest_errors
+    if case.are_conflicts_counted and case.conflicts < fewest:
+        return True
+    # Each conflict fails a reconcile, and saved scrapes count those.
+    return case.is_excerpt and _count_failures(case) < fewest
+
+
+def _list_evidence(case: Case) -> tuple[Evidence, ...]:
+    client = case.signals.client
     shown = [
         evidence("PUT and PATCH refused with 409", client.conflict_ratio),
         evidence("conflicts", client.conflicts_per_second),
         evidence("reconciles that ended in a conflict", case.signals.log.conflicts),
     ]
-    if named:
+    keys = sorted(case.signals.keys, key=lambda key: -key.conflicts)[:_MAX_NAMED]
+    if named := ", ".join(f"{key.namespace}/{key.name} ({key.conflicts})" for key in keys if key.conflicts):
         shown.append(Evidence(text=f"most conflicts: {named}", origin="operator log"))
-    writes = client.write_requests_per_second.or_else(0.0) * case.signals.window.seconds
-    foreign = _has_other_writer(case, writes)
-    mean_work = case.busy_seconds / case.reconciles if case.reconciles else 0.0
-    return finding(
-        case,
-        _PAGE,
-        severity=Severity.INFO if not foreign and _is_explained(case) else Severity.WARNING,
-        confidence=Confidence.HIGH if foreign else Confidence.MEDIUM,
-        summary=(
-            "A material part of the operator's updates is refused because another client writes to the same objects, "
-            "and the work is done again."
-            if foreign
-            else "A material part of the operator's updates is refused: under load its next pass reads the cache "
-            "before its own last write has come back."
-        ),
-        shown=tuple(shown),
-        checks=(
-            check("Are these objects that exist already (409 on POST)?", "409 on POST is counted apart and left out"),
-            *(
-                (
-                    check(
-                        "Does the operator conflict with itself?",
-                        f"{case.reconciles / max(writes, 1.0):.3g} reconciles for each write of its own",
-                    ),
-                )
-                if foreign
-                else ()
-            ),
-        ),
-        next_steps=(
-            "look at managedFields of the named objects for a second writer",
-            *(("check whether two operators watch the same namespaces",) if foreign else ()),
-        ),
-        lost_seconds=case.conflicts * mean_work,
-    )
+    return tuple(shown)
+
+
+def _check_own_writes(case: Case, writes: float) -> Check:
+    answer = f"{case.reconciles / max(writes, 1.0):.3g} reconciles for each write of its own"
+    return check("Does the operator conflict with itself?", answer)
 
 
 def _has_other_writer(case: Case, writes: float) -> bool:
@@ -129,19 +136,24 @@ def _count_failures(case: Case) -> float:
 
 def _suspect(case: Case) -> Candidate | None:
     """Likely if a moderate part of the reconciles fails: a retry after a conflict usually succeeds."""
-    known = case.ranges["client.conflict_ratio"].at_least(case.thresholds.conflict_ratio)
-    if known is not None or case.signals.log.conflicts.known:
+    is_ratio_decided = case.ranges["client.conflict_ratio"].at_least(case.thresholds.conflict_ratio) is not None
+    if is_ratio_decided or case.signals.log.conflicts.known:
         return None
-    least, failed = case.thresholds.surplus_ratio, case.failed_ratio
-    if case.conflicts and case.conflicts >= least * case.reconciles:
+    min_share = case.thresholds.surplus_ratio
+    if case.conflicts and case.conflicts >= min_share * case.reconciles:
         reason = "writes are refused with 409; how many writes there are is not known"
         return Candidate(_PAGE.code, LIKELY, reason, ("client.write_requests_per_second",))
-    if failed == 0.0:
-        return None
-    weight = REMOTE if failed or case.backlogged else SLIGHT
+
+    failed_ratio = case.failed_ratio
+    if failed_ratio == 0.0:
+        return None  # each conflict fails a reconcile
     reason = "how many writes are refused with 409 is not known"
-    if failed is not None and least <= failed < causes.MAX_CONFLICT_RATIO:
+    if failed_ratio is None:
+        weight = REMOTE if case.backlogged else SLIGHT
+    elif min_share <= failed_ratio < causes.MAX_CONFLICT_RATIO:
         weight, reason = EVEN, "reconciles fail, and conflicts may be why"
+    else:
+        weight = REMOTE  # too few reconciles fail for conflicts to matter, or too many for conflicts to be why
     return Candidate(_PAGE.code, weight, reason, ("client.conflict_ratio",), get_support(weight))
 
 
