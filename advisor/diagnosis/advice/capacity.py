@@ -243,8 +243,12 @@ def _measure_qps(case: Case, policy: Policy) -> float | None:
 
 
 def _measure_cores(case: Case) -> float | None:
+    """Return the cores that the work used."""
     process = case.signals.process
     limit = process.cpu_limit_cores.value or None
+    # The mean hides bursts. A limit that often throttles was fully used when it mattered.
+    if limit is not None and process.cpu_throttled_ratio.at_least(case.thresholds.cpu_throttled_ratio):
+        return limit
     if process.cpu_cores.value is None:
         return limit if causes.cpu_bound(case) else 0.0
     return min(process.cpu_cores.value, limit or math.inf)

@@ -253,13 +253,16 @@ class _LoadModel:
 def _select_sizing_models(models: Sequence[_LoadModel]) -> list[_LoadModel]:
     """Return the loads that the settings are sized for.
 
-    A part of a burst says little about the whole, so it counts only if no whole load does. If the burst has just
-    begun, the formulas would take its first backlog for a lasting load; a run replays only what has arrived.
+    A part of a burst says little about the whole, so it does not count beside a harder load that is whole. If it has
+    just begun, the formulas would take its first backlog for a lasting load; a run replays only what has arrived.
     """
-    usable = [model for model in models if model.load.can_size or model.simulated is not None]
-    if any(model.load.can_size and not model.load.is_cut for model in usable):
-        return [model for model in usable if not model.load.is_cut]
-    return [model for model in usable if model.simulated is not None or not model.load.has_just_begun]
+    selected: list[_LoadModel] = []
+    for model in models:
+        follows_whole = any(other.load.can_size and not other.load.is_cut for other in selected)
+        is_calculable = model.load.can_size and not model.load.has_just_begun
+        if (model.simulated is not None or is_calculable) and not (model.load.is_cut and follows_whole):
+            selected.append(model)
+    return selected
 
 
 def _search(
@@ -293,7 +296,9 @@ def _search(
         if all(sizing.get(name) >= values[name][0] for name in binding)
         and all(sizing.get(name) <= max(values[name][-1], current.get(name)) for name in SETTINGS)
     ]
-    chosen = search_settings([model.get_outcome for model in sizing_models], values, policy, kept)
+    outcomes = [model.get_outcome for model in sizing_models]
+    lacks_workers = _is_short("concurrency", sizing_models, current)
+    chosen = search_settings(outcomes, values, policy, kept, lacks_workers=lacks_workers)
     if chosen in kept or target.settings.cpu_limit_cores.known:
         return chosen
     # Nothing shows that an unknown CPU limit binds now, so it is set only for what other settings add to its use.

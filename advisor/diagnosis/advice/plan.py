@@ -137,6 +137,9 @@ def _list_loads(diagnoses: Sequence[Diagnosis], basis: Diagnosis, operator: Oper
     first = make_load(basis, policy, points=points, requests=operator.requests, random=operator.random)
     if not lacks_capacity(basis):
         return [first]
+    start = basis.case.episode.window.start
+    if any(diagnosis.case.episode.window.end == start and lacks_capacity(diagnosis) for diagnosis in diagnoses):
+        first = replace(first, has_just_begun=False)  # the trouble is older than its last episode
     others = (
         make_load(diagnosis, policy, requests=operator.requests)
         for diagnosis in diagnoses
@@ -145,7 +148,7 @@ def _list_loads(diagnoses: Sequence[Diagnosis], basis: Diagnosis, operator: Oper
         and not is_resync(diagnosis)
         and diagnosis.case.signals.settings == basis.case.signals.settings
     )
-    least_seconds = _WORSE_FACTOR * _get_longest_wait(first) if first.reproduction and not first.is_cut else 0.0
+    least_seconds = _WORSE_FACTOR * _get_longest_wait(first) if first.reproduction else 0.0
     helped = (load for load in others if load.rulings.concurrency.may_help)
     return [first, *(load for load in helped if _get_longest_wait(load) > least_seconds)]
 

@@ -105,7 +105,12 @@ def list_values(name: str, lowest: float, highest: float) -> tuple[float, ...]:
 
 
 def search_settings(
-    models: Sequence[Model], values: Mapping[str, Sequence[float]], policy: Policy, kept: Sequence[Sizing] = ()
+    models: Sequence[Model],
+    values: Mapping[str, Sequence[float]],
+    policy: Policy,
+    kept: Sequence[Sizing] = (),
+    *,
+    lacks_workers: bool = False,
 ) -> Sizing:
     """Return the cheapest settings with which all loads go about as well as with the highest.
 
@@ -114,10 +119,13 @@ def search_settings(
         values: the values that each setting may have, in rising order.
         policy: says which loss is small.
         kept: settings that are returned instead unless a load would gain noticeably, the preferred first.
+        lacks_workers: whether a finding shows that the lowest number of workers leaves no room.
     """
     chosen = Sizing(*(values[name][-1] for name in SETTINGS))
     for name in _SEARCH_ORDER:
         chosen = _lower(models, chosen, name, values[name], policy)
+    if lacks_workers or chosen.concurrency > values["concurrency"][0]:
+        chosen = _add_workers(models, chosen, values["concurrency"], policy)
     for sizing in kept:
         if sizing == chosen or not any(is_noticed_gain(model(sizing), model(chosen), policy) for model in models):
             return sizing
@@ -134,21 +142,21 @@ def is_noticed_gain(before: Outcome, after: Outcome, policy: Policy) -> bool:
 
 def _lower(models: Sequence[Model], start: Sizing, name: str, values: Sequence[float], policy: Policy) -> Sizing:
     """Lower one setting as far as all loads stay close to how they go at the start."""
-    ratio, seconds = _get_tolerance(name, policy)
 
-    def is_close(value: float, reference: Sizing = start) -> bool:
-        sizing = start.with_value(name, value)
-        return all(_is_close(model(sizing), model(reference), ratio, seconds) for model in models)
+    def is_close(value: float) -> bool:
+        return _is_close(models, start.with_value(name, value), start, _get_tolerance(name, policy))
 
     # Most loads need neither more QPS nor more CPU, which a single run shows.
     if len(values) == 1 or (name != "concurrency" and is_close(values[0])):
         return start.with_value(name, values[0])
-    index = bisect_left(values, True, hi=len(values) - 1, key=is_close)
-    sufficient = start.with_value(name, values[index])
-    # The next load may be larger. But where the API server is full, more workers make each request slower.
-    if name == "concurrency" and 0 < index < len(values) - 1 and is_close(values[index + 1], sufficient):
-        return start.with_value(name, values[index + 1])
-    return sufficient
+    return start.with_value(name, values[bisect_left(values, True, hi=len(values) - 1, key=is_close)])
+
+
+def _add_workers(models: Sequence[Model], sufficient: Sizing, values: Sequence[float], policy: Policy) -> Sizing:
+    """Go one step higher for the next, larger load; but where the API server is full, more workers are slower."""
+    workers = next((value for value in values if value > sufficient.concurrency), sufficient.concurrency)
+    more = sufficient.with_value("concurrency", workers)
+    return more if _is_close(models, more, sufficient, _get_tolerance("concurrency", policy)) else sufficient
 
 
 def _get_tolerance(name: str, policy: Policy) -> tuple[float, float]:
@@ -159,7 +167,12 @@ def _get_tolerance(name: str, policy: Policy) -> tuple[float, float]:
     return factor * policy.close_ratio, factor * policy.close_seconds
 
 
-def _is_close(outcome: Outcome, best: Outcome, ratio: float, seconds: float) -> bool:
-    """Whether an outcome is little slower than the best, and meets the objective or comes about as near."""
-    allowed_strain = 1.0 if best.strain <= 1.0 else (1.0 + ratio) * best.strain
-    return outcome.strain <= allowed_strain and outcome.seconds - best.seconds <= max(seconds, ratio * best.seconds)
+def _is_close(models: Sequence[Model], sizing: Sizing, reference: Sizing, tolerance: tuple[float, float]) -> bool:
+    """Whether each load is little slower than with the reference, and meets the objective or comes about as near."""
+    ratio, seconds = tolerance
+    for model in models:
+        outcome, best = model(sizing), model(reference)
+        allowed_strain = 1.0 if best.strain <= 1.0 else (1.0 + ratio) * best.strain
+        if outcome.strain > allowed_strain or outcome.seconds - best.seconds > max(seconds, ratio * best.seconds):
+            return False
+    return True

@@ -123,12 +123,12 @@ def test_burst_that_has_just_begun_gets_a_direction_but_no_value():
     assert (advice.concurrency.direction, advice.patches, advice.is_settled) == (Direction.RAISE, (), False)
 
 
-def test_cut_burst_does_not_size_beside_a_whole_one():
+def test_cut_burst_does_not_size_beside_a_harder_whole_one():
     whole = signals(saturated(), window=Window(WINDOW.start, WINDOW.end + 600.0))
     cut = load_of(saturated(oldest_wait_seconds_peak=90.0), loaded_client(), whole=whole)
     for part in (cut, begun_burst()):
         assert part.is_cut
-        assert get_changes(choose_for([part, burst(8.0)]).advice) == get_changes(choose_for([burst(8.0)]).advice)
+        assert get_changes(choose_for([burst(8.0), part]).advice) == get_changes(choose_for([burst(8.0)]).advice)
 
 
 @pytest.mark.parametrize(
