@@ -1,7 +1,7 @@
 """Makes operating points of observations, and predicts one from others."""
 
 import random
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
@@ -20,6 +20,7 @@ from advisor.simulator.fitting.rebuilt_load import add_polled, rebuild_point
 from advisor.simulator.forecast import Forecast, forecast, make_forecast_task
 
 _MAIN = "raycluster"
+_LEAD_SCRAPES = 2
 _MAX_POSTS = 1000.0
 """POST requests of the part of a long load that is simulated: each run then takes some hundredths of a second."""
 
@@ -52,6 +53,9 @@ def list_points(name: str, loaded: LoadedInput, within: Window) -> Iterator[Meas
     observed = loaded.observed
     if not isinstance(observed, Observations) or not observed.choice.profile.is_kuberay:
         return
+    # An episode begins at the first scrape that shows its waits. The objects that cause them came before that.
+    earlier = observed.scrapes[: bisect_left(observed.scrapes, within.start)][-_LEAD_SCRAPES:]
+    within = Window(min(earlier, default=within.start), within.end)
     if len(scrapes := select_scrapes(observed.scrapes, within)) < 2:  # an interval has two ends
         return
     part = observed.activity.find_worst_part(scrapes, _MAX_POSTS)

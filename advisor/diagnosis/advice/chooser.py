@@ -329,7 +329,8 @@ def _list_values(name: str, models: Sequence[_LoadModel], target: Target, policy
         return (value,)
     queues = [queue for model in models for queue in model.queues]
     needed = max((queue.steady_workers for queue in queues), default=0.0) if name == "concurrency" else 0.0
-    highest = get_highest(name, value, policy, is_late=_is_late(models, current), needed=needed)
+    is_binding = bool(short) and name != "concurrency"
+    highest = get_highest(name, value, policy, is_late=is_binding or _is_late(models, current), needed=needed)
     if name == "concurrency":
         keys = (queue.keys or math.inf for queue in queues if queue.is_short or queue.steady_speedup)
         return list_values(name, value, min(highest, max(keys, default=math.inf)))

@@ -93,3 +93,9 @@ def test_cpu_that_the_workers_need_is_in_the_patch_if_the_limit_is_unknown():
 
 def test_unknown_cpu_limit_is_left_alone_if_the_charts_default_would_do():
     assert advise_cpu(0.001, None).cpu_cores.direction is Direction.KEEP
+
+
+def test_cpu_limit_that_binds_rises_beyond_the_highest_usual_value():
+    brief = saturated(queue_wait_seconds_mean=2.0, oldest_wait_seconds_peak=2.0)
+    episode = case(brief, process(cpu_cores=2.0, cpu_limit_cores=2.0, cpu_throttled_ratio=0.5))
+    assert advise(make_diagnosis(LIMITED, of=episode)).cpu_cores.value >= 4.0
