@@ -39,6 +39,8 @@ _KEPT_SECONDS: Final = 7200.0
 _MISTAKE_SECONDS: Final = (300.0, 2400.0)
 """Time until a user deletes a job that cannot start."""
 _BATCH_JOBS: Final = (5, 20)
+_WORKING_DAYS: Final = 5
+_WORKING_HOURS: Final = 10
 
 
 class _Obstacle(NamedTuple):
@@ -78,6 +80,7 @@ class Rates:
     sweeps: float = 0.0  # batches of jobs of one team
     full_pools: float = 0.0  # batches of jobs of all teams that queue for a pool
     wrong_images: float = 0.0
+    off_hours_share: float = 1.0  # of all these rates, at night and at the weekend
 
 
 class OrdinaryLife:
@@ -123,6 +126,8 @@ class LifeDraws:
 
     def _draw_times(self, per_hour: float, begin: float) -> Iterator[float]:
         """Yield the times of a Poisson process within one hour."""
+        if not _is_office_hour(begin):
+            per_hour *= self._rates.off_hours_share
         hours = 0.0
         while per_hour and (hours := hours + self._random.expovariate(per_hour)) < 1.0:
             yield begin + hours * HOUR_SECONDS
@@ -151,6 +156,12 @@ class LifeDraws:
             return 0
         held_seconds = Random(key).uniform(*_OBSTACLES[prefix].seconds) if prefix in _OBSTACLES else 0.0
         return to_ns(held_seconds + self._random.uniform(*_START_SECONDS))
+
+
+def _is_office_hour(seconds: float) -> bool:
+    """Whether people are at work; a run begins with the first hour of a working week."""
+    day, hour = divmod(seconds // HOUR_SECONDS, 24)
+    return day % 7 < _WORKING_DAYS and hour < _WORKING_HOURS
 
 
 def _get_prefix(name: str) -> str:

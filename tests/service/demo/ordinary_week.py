@@ -50,6 +50,8 @@ _FIRST_SECONDS: Final = 300
 _DOWN_SECONDS: Final = (15.0, 25.0)
 """In a rollout, the new process waits until the lease of the old one has expired."""
 _SETTINGS: Final = OperatorSettings(concurrency=4, qps=100.0, burst=200, cpu_limit_cores=1.0)
+_RATES: Final = Rates(sweeps=0.5, full_pools=0.2, wrong_images=0.5, off_hours_share=0.1)
+"""Nights are part of the trial: with few requests, a single slow one is a large share."""
 _WORLD: Final = WorldParameters(
     request_seconds={"POST Pod": 0.04, "POST": 0.012, "PUT": 0.012, "PATCH": 0.012, "DELETE": 0.012},
     request_spread=(0.5, 0.7, 0.9, 1.0, 1.1, 1.3, 1.5),
@@ -68,7 +70,7 @@ class Plan:
 
     hours: float = 168.0
     seed: int = 1
-    rates: Rates = Rates(sweeps=0.25, full_pools=0.1, wrong_images=0.25)  # noqa: RUF009 - it is frozen
+    rates: Rates = _RATES
     rollout_hours: float = 12.0  # between two rollouts
 
 
