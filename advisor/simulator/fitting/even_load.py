@@ -23,6 +23,7 @@ _MIN_RECONCILE_SECONDS = 0.001
 _MAX_GROWN = 3.0
 """With more clusters than this multiple of the growth, some were deleted meanwhile."""
 _ROUNDS = 2
+"""Number and pace depend on each other, so each is fitted again once the other is known."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,8 +71,9 @@ class _LoadFitter:
     def workload(self) -> Workload:
         """Return the load that reproduces the figures."""
         rates = self._rates
-        standing = rates.objects / rates.resync_seconds * rates.seconds if rates.objects_are_old else 0.0
-        if rates.reconciles <= standing:
+        old_objects = rates.objects if rates.objects_are_old else 0
+        resyncs = old_objects / rates.resync_seconds * rates.seconds if old_objects else 0.0
+        if rates.reconciles <= resyncs:
             return self._make_workload(0, rates.seconds)
         max_count = min(float(MAX_OBJECTS), rates.requests / FIXED_WRITES)
         count, seconds = 1, rates.seconds
@@ -84,7 +86,8 @@ class _LoadFitter:
         """Return the number of created clusters, from their growth where plausible."""
         rates = self._rates
         count = round(_solve(lambda clusters: self._reconciles(clusters, seconds), rates.reconciles, 1.0, max_count))
-        return rates.grown if 0 < count <= _MAX_GROWN * rates.grown else count
+        does_growth_explain_count = 0 < count <= _MAX_GROWN * rates.grown
+        return rates.grown if does_growth_explain_count else count
 
     def _seconds(self, count: int) -> float:
         """Return the creation time span that reproduces the measured queue wait."""

@@ -18,8 +18,11 @@ _ARRIVAL_WAIT_SHARE = 0.55
 _MIN_QUEUEING_SECONDS = 0.03
 # Fewer workers cause no queue at the API server that bindings show.
 _MIN_QUEUEING_WORKERS = 4
+# The rest of a write's time is what it takes without a queue, which cannot be zero.
 _MAX_QUEUEING_SHARE = 0.85
+# Where a CPU quota or the limiter delays this share of the work, request times include more than the server's queue.
 _OFTEN_DELAYED_RATIO = 0.25
+# A run with poor settings is given up this long after the end of the trace.
 _LIMIT_SECONDS = 7200.0
 _ENDLESS_SECONDS = 1e9
 
@@ -126,48 +129,52 @@ def make_workload(trace: DemandTrace) -> Workload:
     does, so that both compute their means over the same time.
     """
     sizes = [cluster.workers for cluster in trace.arrivals or trace.clusters if cluster.workers is not None]
-    usual = median_high(sizes or (0,))
-    owned = median_high([item.workers for item in trace.arrivals if item.is_owned and item.workers] or (usual,))
-    last, job_seconds = trace.last_ready_seconds, trace.job_seconds or _ENDLESS_SECONDS
-    owners = [("RayJob", *job) for job in trace.jobs] + [("RayService", *service) for service in trace.services]
+    usual_workers = median_high(sizes or (0,))
+    job_seconds = trace.job_seconds or _ENDLESS_SECONDS
+    owners = _list_new_owners(trace, usual_workers, job_seconds)
+
+    existing, arrivals, scalings, deletions = list[Existing](), list[Arrival](), list[Scaling](), list[Deletion]()
+    for cluster in trace.arrivals:
+        if not (cluster.is_owned and owners):  # otherwise the operator of the run creates it
+            workers = usual_workers if cluster.workers is None else cluster.workers
+            arrivals.append(Arrival(cluster.created_seconds or 0.0, cluster.key, workers))
+    for cluster in trace.clusters:
+        is_new = cluster.created_seconds is not None
+        if not is_new:
+            existing.append(Existing(cluster.key, usual_workers if cluster.workers is None else cluster.workers))
+        # A new owner's cluster has another name in a run, which would wait in vain for its scaling.
+        if not (is_new and cluster.is_owned and owners):
+            scalings += [Scaling(at_seconds, cluster.key, workers) for at_seconds, workers in cluster.scaled]
+        if cluster.deleted_seconds is not None:
+            deletions.append(Deletion(cluster.deleted_seconds, cluster.key))
+    for kind, count in trace.polled:
+        # Jobs that run from the start end evenly over the time that a job takes.
+        remaining = (job_seconds * (index + 0.5) / count for index in range(count))
+        existing += [Existing(f"polled/{kind}-{index}", 0, 1, kind, left) for index, left in enumerate(remaining)]
+
+    last_ready_seconds = trace.last_ready_seconds
+    ends_when_ready = last_ready_seconds is not None and not (owners or trace.polled)  # polls go on
     return Workload(
-        existing=(
-            *(
-                Existing(cluster.key, usual if cluster.workers is None else cluster.workers)
-                for cluster in trace.clusters
-                if cluster.created_seconds is None
-            ),
-            *(
-                Existing(f"polled/{kind}-{index}", 0, 1, kind, job_seconds * (index + 0.5) / count)
-                for kind, count in trace.polled
-                for index in range(count)
-            ),
-        ),
-        arrivals=(
-            *(
-                Arrival(item.created_seconds or 0.0, item.key, usual if item.workers is None else item.workers)
-                for item in trace.arrivals
-                if not (item.is_owned and owners)
-            ),
-            *(Arrival(at, key, owned, kind=kind, run_seconds=job_seconds) for kind, at, key in owners),
-        ),
-        scalings=tuple(
-            Scaling(at, cluster.key, workers)
-            for cluster in trace.clusters
-            # A new owner's cluster has another name in a run, which would wait in vain for its scaling.
-            if not (cluster.is_owned and owners and cluster.created_seconds is not None)
-            for at, workers in cluster.scaled
-        ),
-        deletions=tuple(
-            Deletion(cluster.deleted_seconds, cluster.key)
-            for cluster in trace.clusters
-            if cluster.deleted_seconds is not None
-        ),
-        duration_seconds=None if last is not None and not owners and not trace.polled else trace.seconds,
+        existing=tuple(existing),
+        arrivals=(*arrivals, *owners),
+        scalings=tuple(scalings),
+        deletions=tuple(deletions),
+        duration_seconds=None if ends_when_ready else trace.seconds,
         limit_seconds=trace.seconds + _LIMIT_SECONDS,
-        tail_seconds=max(0.0, trace.seconds - last) if last is not None else 0.0,
+        tail_seconds=0.0 if last_ready_seconds is None else max(0.0, trace.seconds - last_ready_seconds),
         arrival_wait_share=_ARRIVAL_WAIT_SHARE,
     )
+
+
+def _list_new_owners(trace: DemandTrace, usual_workers: int, job_seconds: float) -> list[Arrival]:
+    """Return the new RayJobs and RayServices; all get the median size of the new clusters that have an owner."""
+    sizes = [cluster.workers for cluster in trace.arrivals if cluster.is_owned and cluster.workers]
+    workers = median_high(sizes or (usual_workers,))
+    return [
+        Arrival(at_seconds, key, workers, kind=kind, run_seconds=job_seconds)
+        for kind, created in (("RayJob", trace.jobs), ("RayService", trace.services))
+        for at_seconds, key in created
+    ]
 
 
 def _measure(signals: OperatorSignals, trace: DemandTrace) -> MeasuredFigures:
@@ -179,7 +186,6 @@ def _measure(signals: OperatorSignals, trace: DemandTrace) -> MeasuredFigures:
         if arrival.ready_seconds is not None and arrival.created_seconds is not None
     ]
     limiter = client.limiter_wait_seconds_mean
-    write_seconds, is_limiter_hidden = client.write_api_seconds_mean.value, False
     settings = get_settings(signals)
     arrivals = [arrival.created_seconds or 0.0 for arrival in trace.arrivals]
     hidden = find_hidden_limiter(
@@ -193,10 +199,12 @@ def _measure(signals: OperatorSignals, trace: DemandTrace) -> MeasuredFigures:
         burst = find_burst_contention(hidden, trace.pods)
     else:
         burst = find_arrival_contention(trace.pods, arrivals)
-    if not write_seconds and hidden.is_limiting:
-        # Calibration subtracts a measured queue itself.
-        quiet = None if burst else hidden.quiet_request_seconds
-        write_seconds, is_limiter_hidden = quiet or hidden.request_seconds, True
+    write_seconds = client.write_api_seconds_mean.value
+    is_limiter_hidden = not write_seconds and hidden.is_limiting
+    if is_limiter_hidden and burst:
+        write_seconds = hidden.request_seconds  # the calibration subtracts the burst's queue itself
+    elif is_limiter_hidden:
+        write_seconds = hidden.quiet_request_seconds or hidden.request_seconds
     elif not write_seconds:
         write_seconds = trace.pods.interval_seconds
     conflicts = client.conflicts_per_second.value
@@ -239,10 +247,12 @@ def _measure_queueing(signals: OperatorSignals, bindings: list[float], write_sec
     seconds = signals.client.queueing_seconds_mean.value
     binding_seconds = median(bindings) - min(bindings) if bindings else 0.0
     is_parallel = (signals.settings.concurrency.value or 1) >= _MIN_QUEUEING_WORKERS
-    delayed = (signals.process.cpu_throttled_ratio, signals.client.limited_share)
-    if seconds is None and is_parallel and binding_seconds < write_seconds:
+    bindings_show_server = is_parallel and binding_seconds < write_seconds
+    delayed_shares = (signals.process.cpu_throttled_ratio, signals.client.limited_share)
+    are_request_times_distorted = any(share.at_least(_OFTEN_DELAYED_RATIO) for share in delayed_shares)
+    if seconds is None and bindings_show_server:
         seconds = binding_seconds
-    elif seconds is not None and any(share.at_least(_OFTEN_DELAYED_RATIO) for share in delayed):
+    elif seconds is not None and are_request_times_distorted:
         seconds = min(seconds, binding_seconds)
     if seconds is None or seconds < _MIN_QUEUEING_SECONDS:
         return None

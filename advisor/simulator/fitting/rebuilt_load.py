@@ -33,10 +33,16 @@ _MIN_GROWN_SHARE: Final = 0.5
 _HUGE_FACTOR: Final = 4.0
 """Reconciles of equal clusters differ by less, although a client's burst or a retry makes them differ."""
 _FULL_BUCKET_RATIO: Final = 0.8
+"""A limiter that holds workers up lets its QPS pass; the count of Pods and the busy time are estimates, hence less."""
 _MAX_PODS: Final = 1_000_000
 _MAX_EXISTING: Final = 2000
+"""These two only bound the work for absurd counters."""
 _MIN_ENDED_SHARE: Final = 0.1
+"""If fewer of the RayJobs have ended, they say too little about how long one runs."""
 _POD_START_SPREAD: Final = (0.8, 1.0, 1.2)
+"""Assumed, since metrics have no times of single Pods."""
+_WAITING_KEYS_FACTOR: Final = 1.5
+"""From an earliness of two thirds on, every key in the queue is taken for a scale-up that has come."""
 _SLOWEST_POD_FACTOR: Final = 1.15
 """A cluster waits for the slowest of its Pods."""
 _CLOSE_RATIO: Final = 0.1
@@ -54,15 +60,16 @@ def rebuild_point(
     """
     work = _Work.find(signals, activity, random)
     own_seconds = (median_low(work.sizes or (0,)) + FIXED_WRITES) * (work.write_seconds or 0.0)
-
+    pod_start_seconds = max(0.0, (calm_ready_seconds or 0.0) - own_seconds) / _SLOWEST_POD_FACTOR
+    has_ready_time = work.is_new and bool(calm_ready_seconds)
     inferred = (("POST", work.write_seconds),) if work.write_seconds else ()
 
     def make_point(earliness: float) -> OperatingPoint:
         point = make_operating_point(name, signals, add_polled(work.make_trace(earliness), activity))
         measured = replace(
             point.measured,
-            ready_seconds_mean=activity.ready_seconds_mean if work.is_new and calm_ready_seconds else None,
-            pod_running_seconds=max(0.0, (calm_ready_seconds or 0.0) - own_seconds) / _SLOWEST_POD_FACTOR,
+            ready_seconds_mean=activity.ready_seconds_mean if has_ready_time else None,
+            pod_running_seconds=pod_start_seconds,
             conflicts=None,  # they depend on the times of single Pods
             write_seconds=work.write_seconds,
             api_seconds_by_verb=point.measured.api_seconds_by_verb or inferred,
@@ -88,17 +95,35 @@ def rebuild_point(
 def add_polled(trace: DemandTrace, activity: Activity) -> DemandTrace:
     """Add the RayJobs and RayServices that are polled from the start, and for how long a RayJob runs."""
     arrivals = {"RayJob": len(trace.jobs), "RayService": len(trace.services)}
-    # Objects whose arrivals do not show are taken to be there all the time, as many as while there were most.
     standing = {
-        kind: round(counts[0] if arrivals[kind] else fmean(count for count in counts if count >= max(counts) / 2.0))
-        for kind, counts in activity.polled.items()
+        kind: _count_standing(counts, has_arrivals=arrivals[kind] > 0) for kind, counts in activity.polled.items()
     }
-    jobs, job_seconds = activity.polled["RayJob"], None
-    total = standing["RayJob"] + arrivals["RayJob"]
-    if arrivals["RayJob"] and (ended := total - jobs[-1]) > _MIN_ENDED_SHARE * total:
-        stay_seconds = fmean(jobs) * activity.times[-1] / ended  # Little's law
-        job_seconds = max(stay_seconds - (activity.ready_seconds_mean or 0.0), stay_seconds / 2.0)
-    return replace(trace, polled=tuple(item for item in standing.items() if item[1]), job_seconds=job_seconds)
+    job_seconds = None
+    if arrivals["RayJob"]:
+        job_seconds = _estimate_job_seconds(activity, standing["RayJob"] + arrivals["RayJob"])
+    polled = tuple((kind, count) for kind, count in standing.items() if count)
+    return replace(trace, polled=polled, job_seconds=job_seconds)
+
+
+def _count_standing(counts: Sequence[float], *, has_arrivals: bool) -> int:
+    """Return how many objects of a kind are polled from the start, given their number at each scrape."""
+    if has_arrivals:
+        return round(counts[0])
+    # Objects whose arrivals do not show are taken to be there all the time, as many as while there were most.
+    high_count = max(counts) / 2.0
+    return round(fmean(count for count in counts if count >= high_count))
+
+
+def _estimate_job_seconds(activity: Activity, job_count: int) -> float | None:
+    """Return for how long a RayJob runs once its cluster is ready; None if hardly any of them has ended."""
+    polled = activity.polled["RayJob"]
+    ended_count = job_count - polled[-1]
+    if ended_count <= _MIN_ENDED_SHARE * job_count:
+        return None
+    stay_seconds = fmean(polled) * activity.times[-1] / ended_count  # Little's law
+    # The time until ready is that of all clusters, so it may not take away most of a job's stay.
+    start_seconds = min(activity.ready_seconds_mean or 0.0, stay_seconds / 2.0)
+    return stay_seconds - start_seconds
 
 
 class _Writes(NamedTuple):
@@ -129,12 +154,16 @@ def _count_writes(signals: OperatorSignals, activity: Activity) -> _Writes:
 def _count_served(activity: Activity, reconciles: Sequence[tuple[float, float]], writes: _Writes) -> tuple[int, bool]:
     """Return how many reconciles created Pods, and whether they were those of new clusters."""
     # Up to every second POST is an Event, which no worker waits for.
-    most, new = min(len(reconciles), round(writes.posts / 2.0)), writes.new_clusters
-    write_seconds = writes.seconds or writes.busy_seconds / max(1.0, writes.posts / 2.0 + writes.statuses)
-    count = min(most, sum(seconds >= _CREATING_WRITES * write_seconds for seconds, _ in reconciles))
-    if new > 0 and new >= _MIN_GROWN_SHARE * count:
-        return min(new, len(reconciles), max(count, new - round(activity.depths[-1]))), True
-    return count or most, False  # with one new Pod, a reconcile is too short to stand out
+    creations = writes.posts / 2.0
+    max_count = min(len(reconciles), round(creations))
+    write_seconds = writes.seconds or writes.busy_seconds / max(1.0, creations + writes.statuses)
+    long_count = min(max_count, sum(seconds >= _CREATING_WRITES * write_seconds for seconds, _ in reconciles))
+    are_clusters_new = writes.new_clusters > 0 and writes.new_clusters >= _MIN_GROWN_SHARE * long_count
+    if not are_clusters_new:
+        return long_count or max_count, False  # with one new Pod, a reconcile is too short to stand out
+    # A new cluster that is no longer in the queue has been served, however short its reconcile was.
+    dequeued_count = writes.new_clusters - round(activity.depths[-1])
+    return min(max(long_count, dequeued_count), writes.new_clusters, len(reconciles)), True
 
 
 @dataclass(frozen=True, slots=True)
@@ -160,15 +189,22 @@ class _Work:
         served = sorted(reconciles[:count], key=lambda reconcile: reconcile[1])
         durations, starts = [seconds for seconds, _ in served], [start for _, start in served]
         sizes = _share_pods(durations, writes.posts, is_new, as_series=settings.events_as_series)
-        waiting = writes.new_clusters - count if is_new else min(count, round(activity.depths[-1] / 2.0))
-        pods = sum(sizes) + is_new * count
+        # Each new cluster also has a head Pod and a Service.
+        new_count = count if is_new else 0
+        pods = sum(sizes) + new_count
+        if is_new:
+            waiting = writes.new_clusters - count
+        else:
+            # The other half of the queue are taken for clusters that only wait for a status.
+            waiting = min(count, round(activity.depths[-1] / 2.0))
         # Before 1.7 no series shows the limiter, but a full bucket lets just QPS Pods pass each second.
         allowed = settings.burst + _FULL_BUCKET_RATIO * settings.qps * writes.busy_seconds / settings.concurrency
         is_hidden = writes.seconds is None and settings.qps > 0.0 and pods > allowed
-        write_seconds = writes.busy_seconds / max(1.0, pods + is_new * count + writes.statuses)
-        if is_hidden and (others := reconciles[count : round(writes.statuses)]):
+        write_seconds = writes.busy_seconds / max(1.0, pods + new_count + writes.statuses)
+        status_only = reconciles[count : round(writes.statuses)]
+        if is_hidden and status_only:
             # A status has its own bucket, so the reconciles that only write one do not wait for the limiter.
-            write_seconds = min(write_seconds, median_low(seconds for seconds, _ in others))
+            write_seconds = min(write_seconds, median_low(seconds for seconds, _ in status_only))
         return cls(
             activity,
             random,
@@ -205,7 +241,8 @@ class _Work:
         for index, (start, end) in enumerate(zip(self.begins, self.activity.times[1:], strict=True), 1):
             before, count, after = counts[index - 1 : index + 2]
             width = (1.0 - closeness) ** 2 * (end - start)
-            first = end - width if after > max(before, count / 2.0) else start
+            continues_in_next = after > max(before, count / 2.0)
+            first = end - width if continues_in_next else start
             times += sorted(first + width * random.random() for _ in range(count))
         return times
 
@@ -223,7 +260,7 @@ class _Work:
 
     def _list_scaled(self, earliness: float, existing: int) -> Iterator[ClusterTrace]:
         """Scale the clusters in turn. A scale-up has come once a worker has begun it, or its key waits."""
-        share, total = min(1.0, 1.5 * earliness), len(self.sizes)
+        share, total = min(1.0, _WAITING_KEYS_FACTOR * earliness), len(self.sizes)
         come = (
             min(total, count + share * depth) for count, depth in zip(self.started, self.activity.depths, strict=True)
         )
@@ -258,7 +295,9 @@ def _estimate_pod_seconds(
     update = next((verb.api_seconds_mean.value for verb in signals.client.verbs if verb.verb == "PUT"), None)
     if not update or not sizes:
         return 0.0
-    return max(0.0, sum(durations) - (1 + is_new) * len(sizes) * update) / (sum(sizes) + is_new * len(sizes))
+    new_count = len(sizes) if is_new else 0  # each has a Service and a head Pod
+    other_writes = len(sizes) + new_count
+    return max(0.0, sum(durations) - other_writes * update) / (sum(sizes) + new_count)
 
 
 def _share_pods(durations: Sequence[float], posts: float, is_new: bool, *, as_series: bool) -> list[int]:
@@ -267,19 +306,24 @@ def _share_pods(durations: Sequence[float], posts: float, is_new: bool, *, as_se
         return []
     usual = median_low(durations)
     weights = list(accumulate(seconds / usual if seconds >= _HUGE_FACTOR * usual else 1.0 for seconds in durations))
-    fixed = 2 * is_new  # the Service and the head
+    fixed = 2 if is_new else 0  # the Service and the head
+    min_size = 0 if is_new else 1  # a scale-up adds a Pod
 
     def list_sizes(pods: int) -> list[int]:
         totals = [0, *(round(weight / weights[-1] * pods) for weight in weights)]
-        return [max(later - earlier - fixed, not is_new) for earlier, later in pairwise(totals)]
+        return [max(later - earlier - fixed, min_size) for earlier, later in pairwise(totals)]
 
     def count_posts(pods: int) -> int:
-        return sum(
-            size + fixed + (fixed + bool(size) if as_series else min(MAX_EVENTS_PER_OBJECT, size + fixed))
-            for size in list_sizes(pods)
-        )
+        return sum(fixed + size + count_events(size) for size in list_sizes(pods))
 
-    return list_sizes(bisect_left(range(min(_MAX_PODS, math.ceil(posts))), posts, key=count_posts))
+    def count_events(size: int) -> int:
+        if as_series:
+            return fixed + min(1, size)  # the workers share one
+        return min(MAX_EVENTS_PER_OBJECT, fixed + size)
+
+    # The fewest Pods that make so many requests.
+    candidates = range(min(_MAX_PODS, math.ceil(posts)))
+    return list_sizes(bisect_left(candidates, posts, key=count_posts))
 
 
 def _list_begins(activity: Activity, workers: int) -> list[float]:

@@ -17,15 +17,19 @@ from advisor.simulator.simulation import simulate
 from advisor.simulator.workload import Workload
 
 _PODS: Final = 450
-"""Pods of a reduced load. A load with fewer than twice as many stays as it is."""
+"""Pods of a reduced load, which then runs in some hundredths of a second. With fewer than twice as many it stays."""
 _MIN_SMALL_CLUSTERS: Final = 50
 """More than the workers that are tried, unless the small clusters are a minor part of the load."""
 _MINOR_SHARE: Final = 0.25
+"""A part of the Pods that may be reduced roughly: the simulator's forecasts are no more exact than this anyway."""
 _MIN_LARGE_WRITES: Final = 8
+"""A cluster is shrunk only if it keeps this many writes, so that at least half of them are still for worker Pods."""
 FIXED_WRITES: Final = 4
 """Writes of a new cluster besides its worker Pods: Service, head Pod and two statuses."""
 _POLL_SECONDS: Final = 12.0
 """Time for a few polls of each object."""
+_STEADY_SECONDS: Final = 60.0
+"""Length of a run in which objects are only polled: twenty rounds of RayJobs, if the workers keep up."""
 _KWOK_START_SECONDS: Final = 0.5
 """A quicker start of Pods is only requests, whose time stays the same."""
 
@@ -37,9 +41,11 @@ class ReducedLoad:
         self.factor = _choose_factor(point.workload)  # by which runs are shorter than the load
         self._random = random
         sizes = list_sizes(point.workload)
-        writes = (0 if _is_large(size, self.factor) else size + FIXED_WRITES for size in sizes)
-        self._own_seconds = sum(writes) / max(1, len(sizes)) * (point.measured.write_seconds or 0.0)
-        self._start_factor = self.factor if (point.measured.pod_running_seconds or 0.0) > _KWOK_START_SECONDS else 1
+        small_writes = sum(size + FIXED_WRITES for size in sizes if not _is_large(size, self.factor))
+        # The part of a mean delay that a reduction does not shorten, as small clusters keep their size.
+        self._own_seconds = small_writes / max(1, len(sizes)) * (point.measured.write_seconds or 0.0)
+        have_pods_containers = (point.measured.pod_running_seconds or 0.0) > _KWOK_START_SECONDS
+        self._start_factor = self.factor if have_pods_containers else 1
         self.calibration = calibration or self._calibrate(point)
 
     def reduce(
@@ -51,7 +57,7 @@ class ReducedLoad:
         if reduced.arrivals or reduced.scalings:
             reduced = replace(reduced, duration_seconds=None, tail_seconds=_POLL_SECONDS if is_polled else 0.0)
         else:
-            reduced = replace(reduced, duration_seconds=min(reduced.duration_seconds or 0.0, 5.0 * _POLL_SECONDS))
+            reduced = replace(reduced, duration_seconds=min(reduced.duration_seconds or 0.0, _STEADY_SECONDS))
         return reduced, _reduce_settings(settings, self.factor), self._reduce_world(world)
 
     def list_delay_seconds(self, result: RunResult) -> list[float]:
@@ -136,7 +142,8 @@ def _reduce_workload(workload: Workload, factor: int) -> Workload:
         if _is_large(arrival.workers, factor)
     }
     keys = dict.fromkeys((*(item.key for item in workload.arrivals), *(item.key for item in workload.scalings)))
-    kept = {*[key for key in keys if key not in large][factor // 2 :: factor]}
+    small = [key for key in keys if key not in large]
+    kept = set(small[factor // 2 :: factor])  # the middle one of every n
     return replace(
         workload,
         arrivals=tuple(
