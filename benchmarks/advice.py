@@ -1,30 +1,48 @@
-"""A report with simulated advice on a real burst of 4,000 Pods, compared with one that simulates nothing.
+"""Reports with simulated advice on real loads, compared with reports that simulate nothing.
 
-``python -m benchmarks.advice [RUNS]``. Each measurement runs in its own process.
+``python -m benchmarks.advice [RUNS [RECORDING ...]]``. Each report is a whole command in its own process, with the
+interpreter's start. The times are CPU time, so that a busy machine changes them little.
 """
 
+import resource
 import shutil
 import statistics
+import subprocess
 import sys
 import tempfile
 from pathlib import Path
+from typing import Final
 
-from benchmarks.analysis import OURS, measure
+RUNS: Final = 5
+_TESTS: Final = Path(__file__).parents[1] / "tests"
+_BURST: Final = _TESTS / "data" / "forecasts" / "sizing-1000x3"
+_SWEEPS: Final = _TESTS / "shared" / "field" / "standing"
+_PROGRAM: Final = "import sys; from advisor.cli import main; sys.exit(main())"
+_WITHOUT_SIMULATION: Final = ("--set", "policy.most_simulated_pods=0")
 
-RUNS = 5
-_RECORDING = Path(__file__).parents[1] / "tests" / "data" / "forecasts" / "sizing-1000x3"
-_WITHOUT_SIMULATION = OURS.replace("Options()", "Options(policy=type(Options().policy)(most_simulated_pods=0.0))")
+
+def measure(recording: Path, *options: str) -> float:
+    """Return the CPU seconds of one report."""
+    before = resource.getrusage(resource.RUSAGE_CHILDREN)
+    command = [sys.executable, "-c", _PROGRAM, "analyze", "--recording", str(recording), *options]
+    subprocess.run(command, stdout=subprocess.DEVNULL, check=True)
+    after = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
 
 
 def main() -> None:
-    """Measure both alternately, with and without object changes, and print medians and ratios."""
+    """Measure both kinds of report alternately, and print medians and ratios."""
     runs = int(sys.argv[1]) if len(sys.argv) > 1 else RUNS
     with tempfile.TemporaryDirectory() as folder:
-        metrics = shutil.copytree(_RECORDING, Path(folder) / "metrics", ignore=shutil.ignore_patterns("objects.*"))
-        for name, path in (("everything", _RECORDING), ("metrics alone", metrics)):
-            pairs = [(measure(OURS, path)[0], measure(_WITHOUT_SIMULATION, path)[0]) for _ in range(runs)]
+        recordings = [Path(name) for name in sys.argv[2:]]
+        if not recordings:
+            metrics = Path(folder) / f"{_BURST.name}-metrics"
+            shutil.copytree(_BURST, metrics, ignore=shutil.ignore_patterns("objects.*"))
+            recordings = [_BURST, metrics, *(path.parent for path in sorted(_SWEEPS.glob("*/setup.json")))]
+        for path in recordings:
+            pairs = [(measure(path), measure(path, *_WITHOUT_SIMULATION)) for _ in range(runs)]
             seconds, plain_seconds = map(statistics.median, zip(*pairs, strict=True))
-            print(f"{name:14} {seconds:5.2f} s, {seconds / plain_seconds:.1f} times a report without simulation")
+            print(f"{path.name:24} {seconds:5.2f} s, {seconds / plain_seconds:.1f} times a report without simulation")
 
 
 if __name__ == "__main__":
