@@ -21,6 +21,12 @@ it would not end the finding."""
 class ComparisonRules(msgspec.Struct, frozen=True, kw_only=True):
     """Noise between equal runs, and the load differences that a comparison accepts; ratios are 0..1."""
 
+    delay_tolerance: float = 0.2
+    """Relative change of the operator delay of similar loads that counts as noise. Equal runs of a real operator on a
+    quiet machine differ by up to 8 %, and the delay that a report gives is held to 20 %."""
+    least_delay_seconds: float = 2.0
+    """Operator delays that differ by less are equal: KubeRay itself waits that long before it looks at a RayCluster
+    again, so chance decides that much."""
     tolerance: float = 0.15
     """Relative change of a figure, at equal load, that counts as noise. It is two and a half times the median
     difference between equal runs of a real operator (`kuberay-advisor docs forecast noise`)."""

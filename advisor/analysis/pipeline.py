@@ -18,6 +18,7 @@ from advisor.model.formatting import format_signal
 from advisor.model.incident import Incident
 from advisor.model.inputs.policy import Policy
 from advisor.model.report import EpisodeReport, Figure, MissingFigure, ProfileUsed, Report
+from advisor.model.results.load_delay import LoadDelay
 from advisor.model.signal import Quality, Signal, Window
 from advisor.model.signals import UNSTATED, ControllerSignals, Episode, EpisodeKind, PriorityDepth, VerbSignals
 from advisor.report.summary.headline import make_headline
@@ -226,14 +227,21 @@ def make_report(loaded: LoadedInput, options: Options) -> Report:
         state=present.state,
         delay=None if measure is None else measure.delay,
         incidents=(*earlier, *present.incidents),
+        load_delays=_list_load_delays(observed, verdict.case.episode, options),
     )
     report = msgspec.structs.replace(report, known_bugs=find_report_bugs(report, loaded.signs, loaded.args))
     report = msgspec.structs.replace(report, verdict=make_headline(report))
     if any(part.episode.is_rollout for part in report.episodes):
         from advisor.analysis.inputs.rollouts import name_last_rollout  # facts need none of its imports
 
-        return name_last_rollout(report, loaded)
+        return name_last_rollout(report, loaded, options.comparison)
     return report
+
+
+def _list_load_delays(observed: Observation, episode: Episode, options: Options) -> tuple[LoadDelay, ...]:
+    if isinstance(observed, FactsObservation):
+        return ()
+    return observed.list_load_delays(options.objective, episode.window)
 
 
 def _divide_incidents(measure: Measure | None, whole: Window) -> tuple[list[Incident], list[Incident]]:

@@ -12,6 +12,7 @@ from advisor.model.inputs.change import CausingChange
 from advisor.model.inputs.settings import Settings
 from advisor.model.inputs.source_data import ReadNote
 from advisor.model.reason import KnownBug, Reason, ReasonKind, State
+from advisor.model.results.load_delay import LoadDelay
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, KeyLoad, NamespaceLoad
 from advisor.model.start import ClusterStart, UnreadyClusters
@@ -123,6 +124,7 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
     change: CausingChange | None = None  # the change that the first finding began with; the advice then undoes it
     delay: Delay | None = None  # None for data without times, and in reports of older versions
     incidents: tuple[Incident, ...] = ()  # in order of time; only the last can be ongoing
+    load_delays: tuple[LoadDelay, ...] = ()  # of the largest and the last loads, in order of time
     calibration: dict[str, float] = {}  # by quantity, the factor by which measured changes corrected `predictions`
 
     def find_largest(self, quantity: str) -> float | None:

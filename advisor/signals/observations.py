@@ -14,6 +14,7 @@ from advisor.model.inputs.change import list_changed_values
 from advisor.model.inputs.settings import Setting, Settings
 from advisor.model.inputs.source_data import PROGRAM_SERIES, SeriesStore, Setup
 from advisor.model.report import Timeline, TimelineSeries
+from advisor.model.results.load_delay import LoadDelay
 from advisor.model.signal import Quality, Signal, Unit, Window, divide, unit_of
 from advisor.model.signals import UNSTATED, Episode, EpisodeKind, KeyLoad
 from advisor.model.start import ClusterStart
@@ -40,13 +41,22 @@ from advisor.signals.operator_signals import OperatorSignals
 from advisor.signals.outages import find_outages
 from advisor.signals.requests.bursts import Creations
 from advisor.signals.requests.estimate import OperatorSeries, estimate_delay
+from advisor.signals.requests.estimated_loads import estimate_loads
+from advisor.signals.requests.loads import list_request_loads
 from advisor.signals.requests.measure import Measure, measure_requests
+from advisor.signals.requests.periods import skip_handover
 from advisor.signals.samples.binned_series import Intervals, round_value
 from advisor.signals.samples.curves import increase, merge_times
 from advisor.signals.samples.instances import LEASE, Instances, is_foreign
 from advisor.signals.samples.series_names import CORE_SERIES, OBJECT_SERIES
 from advisor.signals.samples.signal_factory import SignalFactory
-from advisor.signals.settings import apply_pod_values, get_flag_concurrency, get_known_values, resolve_settings
+from advisor.signals.settings import (
+    apply_pod_values,
+    get_flag_concurrency,
+    get_known_values,
+    get_measured_values,
+    resolve_settings,
+)
 
 _OPERATOR_LABELS = frozenset({"container", "job", "namespace", "pod", "service"})
 _MAX_STARTS = 20
@@ -60,6 +70,7 @@ class Observations:
 
     stated: OperatorSignals | None = None  # figures that fill the gaps of the signals
     requests: Sequence[Request] = ()  # those that the object changes show
+    unfinished_requests: frozenset[Request] = frozenset()
 
     def __init__(
         self,
@@ -100,6 +111,8 @@ class Observations:
         """Unix times of process starts, in order."""
         self.rollouts = self._find_rollouts()
         """The process starts that came with changed settings."""
+        self.all_rollouts = self.rollouts
+        """The same, with those that `since_rollout` has cut off."""
 
     def whole(self) -> Window | None:
         """Return the window from the first to the last scrape; None with fewer than two."""
@@ -118,10 +131,32 @@ class Observations:
         now = max(scrapes[-1], self.ended or 0.0)
         if (measured := measure_requests(self.requests, scrapes[0], now, objective)) is not None:
             return measured
+        return estimate_delay(self._select_series(), objective)
+
+    def list_load_delays(self, objective: Objective, episode: Window) -> tuple[LoadDelay, ...]:
+        """Return the delay of the loads since the last rollout and of those before it, in order of time.
+
+        ``episode`` is the time that the report is about.
+        """
+        scrapes, series = self._all_scrapes, self._select_series()
+        if self.whole() is None:
+            return ()
+        bounds = (scrapes[0], *self.all_rollouts, max(scrapes[-1], self.ended or 0.0))
+        loads = []
+        for start, end in list(pairwise(bounds))[-2:]:
+            period = skip_handover(series, Window(start, end)) if start in self.all_rollouts else Window(start, end)
+            found = list_request_loads(self.requests, self.unfinished_requests, period, objective)
+            if not found and self.controllers:
+                found = estimate_loads(series, period, episode, objective)
+            for load in found:
+                settings = get_measured_values(self.settings(Window(start, load.until)))
+                loads.append(msgspec.structs.replace(load, settings=settings))
+        return tuple(sorted(loads, key=lambda load: load.until))
+
+    def _select_series(self) -> OperatorSeries:
         up = self._instances.gauge(self._store.get("up"))
-        counts, is_kuberay = self._demand.object_counts, self._profile.is_kuberay
-        series = OperatorSeries(self.controllers, self._client, up, counts, scrapes, is_kuberay)
-        return estimate_delay(series, objective)
+        counts = self._demand.object_counts
+        return OperatorSeries(self.controllers, self._client, up, counts, self._all_scrapes, self._profile.is_kuberay)
 
     def read_creations(self) -> Creations:
         """Return what the operator has created over time."""
@@ -160,6 +195,7 @@ class Observations:
         """Return the observations since a rollout; all of them if it has fewer than ``min_scrapes`` scrapes."""
         recent, scrapes = copy(self), self.scrapes[bisect_left(self.scrapes, start) :]
         recent.rollouts = sorted({*self.rollouts, start})
+        recent.all_rollouts = sorted({*self.all_rollouts, start})
         if len(scrapes) >= min_scrapes:
             recent.scrapes, recent.rollouts = scrapes, [start]
             recent.starts = [time for time in self.starts if time >= start]

@@ -249,14 +249,24 @@ def list_conflicts(stated: Setup, pod: PodValues) -> list[ReadNote]:
 
 def get_known_values(settings: Settings) -> dict[str, float]:
     """Return the known settings by the names that advice has for them."""
-    named = {
+    return {name: setting.value for name, setting in _name_settings(settings).items() if setting.value is not None}
+
+
+def get_measured_values(settings: Settings) -> dict[str, float]:
+    """Return those known settings that are measured; stated arguments do not say since when they hold."""
+    named = _name_settings(settings)
+    values = get_known_values(settings)
+    return {name: value for name, value in values.items() if named[name].source is SettingSource.METRIC}
+
+
+def _name_settings(settings: Settings) -> dict[str, Setting]:
+    return {
         "concurrency": settings.concurrency,
         "qps": settings.qps,
         "burst": settings.burst,
         "cpu_cores": settings.cpu_limit_cores,
         "memory_bytes": settings.memory_limit_bytes,
     }
-    return {name: setting.value for name, setting in named.items() if setting.value is not None}
 
 
 def _limit(value: float | None) -> Setting:

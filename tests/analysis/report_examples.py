@@ -2,14 +2,17 @@
 
 from collections.abc import Mapping
 from functools import cache
+from typing import Any
 
 import msgspec
 
 from advisor.analysis import Options, analyse
 from advisor.model.finding import FindingCode, Severity
+from advisor.model.incident import DelayOrigin, RequestKind
 from advisor.model.inputs.policy import Policy
 from advisor.model.inputs.settings import Setting, SettingSource
 from advisor.model.report import EpisodeReport, Figure, Report
+from advisor.model.results.load_delay import LoadDelay
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, EpisodeKind
 from advisor.sources.recordings.recording import RecordingSource
@@ -58,6 +61,24 @@ def after_ten() -> Report:
     return analyse(RecordingSource(AFTER), Options())
 
 
+def make_load(
+    delay_seconds: float, *, count: int = 100, since: float = 1001.0, seconds: float = 2.0, **parts: object
+) -> LoadDelay:
+    """Build a burst like that of the example, which lies in the episode of `make_example`."""
+    load = LoadDelay(
+        origin=DelayOrigin.REQUESTS,
+        kind=RequestKind.RAYCLUSTER,
+        since=since,
+        until=since + seconds,
+        count=count,
+        pod_count=6,
+        delay_seconds=delay_seconds,
+        is_late=delay_seconds > 10.6,
+        is_complete=True,
+    )
+    return msgspec.structs.replace(load, **parts)
+
+
 def make_example(
     figures: Mapping[str, float | None] | None = None,
     *,
@@ -97,8 +118,16 @@ def make_example(
         "settings": settings,
         "predictions": (),
         "incidents": (),
+        "load_delays": (),
     }
     return msgspec.structs.replace(base, **{**made_up, **parts})
+
+
+def make_loaded_example(*loads: LoadDelay, figures: Mapping[str, float | None] | None = None, **parts: Any) -> Report:
+    """Build a report with these loads, whose clusters are ready a second after the first load's delay."""
+    ready_seconds = loads[0].delay_seconds + 1.0 if loads else None
+    ready = dict.fromkeys(("demand.ready_seconds_mean", "demand.ready_seconds_p95"), ready_seconds)
+    return make_example({**ready, **(figures or {})}, load_delays=loads, **parts)
 
 
 def scaled(**factors: float) -> dict[str, float | None]:
@@ -124,7 +153,11 @@ def shift_report(report: Report, begin: float) -> Report:
         )
         for episode in report.episodes
     )
-    return msgspec.structs.replace(report, source=source, episodes=episodes)
+    loads = tuple(
+        msgspec.structs.replace(load, since=load.since + begin - start, until=load.until + begin - start)
+        for load in report.load_delays
+    )
+    return msgspec.structs.replace(report, source=source, episodes=episodes, load_delays=loads)
 
 
 def _shifted(window: Window, seconds: float) -> Window:

@@ -6,11 +6,14 @@ from pathlib import Path
 
 import pytest
 
-from advisor.analysis import Options, analyse, override
+from advisor.analysis import Options, analyse, load_source, override
 from advisor.analysis.comparing.comparison import compare_reports
+from advisor.analysis.comparing.delays import judge_delays
 from advisor.analysis.options import ComparisonRules
 from advisor.model.report import Report
 from advisor.model.results.comparison import Comparison, Outcome, PredictionResult, Quantity, Trend
+from advisor.model.results.load_delay import LoadDelay
+from advisor.signals.observations import Observations
 from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.report_examples import after_ten, example
 from tests.messages import Mentions
@@ -113,10 +116,9 @@ def test_predictions_for_four_workers_hold(shared: Path) -> None:
 @pytest.mark.parametrize(
     ("before", "after", "words"),
     [
-        ("grid-1.6.1-c1-q100", "grid-1.7.0-c1-q100", "different generations"),
         ("standby-replica", "after-ten-workers", "refuses a verdict (not-leader)"),
-        ("errors-quota-refused", "after-ten-workers", "error-retries dominates before only"),
-        ("paced-c2-1-per-s", "paced-c4-3-per-s", "factor 1.5"),
+        ("errors-quota-refused", "after-ten-workers", "no similar load"),
+        ("paced-c2-1-per-s", "paced-c4-3-per-s", "no similar load"),
     ],
 )
 def test_runs_that_mean_different_things_are_not_comparable(shared: Path, before: str, after: str, words: str) -> None:
@@ -125,10 +127,16 @@ def test_runs_that_mean_different_things_are_not_comparable(shared: Path, before
     assert words in result.reasons[0]
 
 
+def test_delay_compares_releases_with_different_queues(shared: Path) -> None:
+    result = compare(analyse_recording(shared, "grid-1.6.1-c1-q100"), analyse_recording(shared, "grid-1.7.0-c1-q100"))
+    assert result.outcome is Outcome.NO_CLEAR_CHANGE
+    assert get_quantity(result, "queue_wait_seconds_mean").trend is Trend.UNKNOWN
+
+
 def test_later_clusters_are_not_better_whatever_the_load(shared: Path) -> None:
     before, after = analyse_recording(shared, "api-server-slow"), analyse_recording(shared, "grid-1.7.0-c16-q10")
     assert get_quantity(compare(before, after), "ready_seconds_mean").change > 0.0
-    assert compare(before, after).outcome is Outcome.NO_CLEAR_CHANGE
+    assert compare(before, after).outcome is not Outcome.BETTER
 
 
 def test_no_pair_of_settings_gets_an_outcome_against_its_makespan(shared: Path) -> None:
@@ -148,3 +156,31 @@ def test_no_pair_of_settings_gets_an_outcome_against_its_makespan(shared: Path) 
         if outcome not in allowed:
             wrong.append((before, after, outcome, ratio))
     assert wrong == []
+
+
+@cache
+def estimate_loads(shared: Path, name: str) -> tuple[LoadDelay, LoadDelay]:
+    """Return the burst of a grid recording as its requests show it, and as its metrics alone do."""
+    loaded = load_source(RecordingSource(shared / "recordings" / f"grid-1.7.0-{name}"))
+    observed, objective = loaded.observed, Options().objective
+    assert isinstance(observed, Observations)
+    (measured,) = observed.list_load_delays(objective, loaded.info.window)
+    observed.requests = ()
+    (estimated,) = observed.list_load_delays(objective, loaded.info.window)
+    return measured, estimated
+
+
+@pytest.mark.parametrize("name", ["c1-q100", "c4-q100", "c16-q10", "c16-q100"])
+def test_range_from_metrics_holds_the_measured_delay(shared: Path, name: str) -> None:
+    measured, estimated = estimate_loads(shared, name)
+    assert (estimated.kind, estimated.count, estimated.is_complete) == (measured.kind, measured.count, True)
+    assert estimated.delay_seconds <= measured.delay_seconds <= estimated.high_seconds
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "trend"),
+    [("c1-q100", "c4-q100", Trend.BETTER), ("c16-q100", "c16-q10", Trend.WORSE), ("c4-q100", "c4-qoff", Trend.SAME)],
+)
+def test_metrics_alone_give_the_verdict_of_the_requests(shared: Path, before: str, after: str, trend: Trend) -> None:
+    for old, new in zip(estimate_loads(shared, before), estimate_loads(shared, after), strict=True):
+        assert judge_delays([old], [new], RULES).deciding.trend is trend

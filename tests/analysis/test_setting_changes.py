@@ -12,16 +12,17 @@ from advisor.analysis.comparing.setting_changes import (
 from advisor.model.report import Report
 from advisor.model.results.comparison import ChangeState, Comparison, Outcome
 from advisor.model.signals import EpisodeKind
-from tests.analysis.report_examples import CONTROLLER, after_ten, example, make_example, shift_report
+from tests.analysis.report_examples import CONTROLLER, after_ten, example, make_example, make_load, shift_report
 from tests.messages import Mentions
 
 SEEN = 5000.0
 RULES = ChangeRules(settle_seconds=60.0, watch_seconds=1000.0)
 
 
-def compare_with_example(after: Report) -> Comparison:
-    """Compare the example report with a later one."""
-    found = measure_change(example(), shift_report(after, SEEN + 60.0), SEEN, RULES)
+def compare_with_example(after: Report, *, has_loads: bool = True) -> Comparison:
+    """Compare the example report with a later one; without loads it is that of an earlier release."""
+    before = example() if has_loads else msgspec.structs.replace(example(), load_delays=())
+    found = measure_change(before, shift_report(after, SEEN + 60.0), SEEN, RULES)
     assert found is not None
     return found
 
@@ -49,17 +50,13 @@ class TestBasis:
 
 
 class TestMeasure:
-    def test_only_episodes_after_settling_measure_a_change(self) -> None:
-        for begin in (SEEN - 100.0, SEEN, SEEN + 59.0):
-            assert measure_change(example(), shift_report(after_ten(), begin), SEEN, RULES) is None
+    def test_only_loads_since_a_change_measure_it(self) -> None:
+        assert measure_change(example(), shift_report(after_ten(), SEEN - 60.0), SEEN, RULES) is None
         assert compare_with_example(after_ten()).outcome is Outcome.BETTER
 
-    def test_startup_episode_does_not_measure_a_change(self) -> None:
-        start = make_example(kind=EpisodeKind.STARTUP)
-        assert measure_change(example(), shift_report(start, SEEN + 100.0), SEEN, RULES) is None
-        late = measure_change(example(), shift_report(start, SEEN + RULES.patience_seconds), SEEN, RULES)
-        assert late is not None
-        assert late.outcome is Outcome.NOT_COMPARABLE
+    def test_figures_of_a_restart_do_not_measure_a_change(self) -> None:
+        for report, seconds in ((make_example(), 59.0), (make_example(kind=EpisodeKind.STARTUP), 100.0)):
+            assert measure_change(make_example(), shift_report(report, SEEN + seconds), SEEN, RULES) is None
 
     def test_report_without_episodes_uses_its_whole_window(self) -> None:
         after = shift_report(msgspec.structs.replace(make_example(), episodes=()), SEEN + 60.0)
@@ -67,7 +64,9 @@ class TestMeasure:
         assert measure_change(make_example(), after, SEEN + 1.0, RULES) is None
 
     def test_predictions_are_checked(self) -> None:
-        advised = make_example({f"{CONTROLLER}queue_wait_seconds_mean": 3.0}, known={"concurrency": 4.0})
+        advised = make_example(
+            {f"{CONTROLLER}queue_wait_seconds_mean": 3.0}, known={"concurrency": 4.0}, load_delays=(make_load(8.0),)
+        )
         by_name = {prediction.quantity: prediction for prediction in compare_with_example(advised).predictions}
         wait = by_name["queue_wait_seconds_mean"]
         assert (wait.measured, wait.result.value) == (3.0, "inside")
@@ -77,7 +76,7 @@ class TestMeasure:
             {"demand.pods_created": 60.0, "demand.clusters_created": 10.0, f"{CONTROLLER}queue_wait_seconds_mean": 0.1},
             known={"concurrency": 4.0},
         )
-        found = compare_with_example(quiet)
+        found = compare_with_example(quiet, has_loads=False)
         assert found.outcome is Outcome.NOT_COMPARABLE
         assert found.summary == Mentions("factor 1.5 ... clusters created 100 -> 10")
         assert {prediction.result.value for prediction in found.predictions} == {"not checked"}
@@ -102,7 +101,7 @@ class TestState:
     ) -> None:
         outcomes = {
             True: compare_with_example(after_ten()),
-            False: compare_with_example(make_example(refuses=True)),
+            False: compare_with_example(make_example(refuses=True), has_loads=False),
             None: None,
         }
         assert get_change_state(outcomes[is_measured], SEEN, following, now, RULES) is expected

@@ -50,6 +50,7 @@ from advisor.model.results.comparison import (
     ChangeMeasurement,
     ChangePrediction,
     Comparison,
+    DelayChange,
     LoadMeasure,
     Outcome,
     PredictionCheck,
@@ -61,6 +62,7 @@ from advisor.model.results.comparison import (
 )
 from advisor.model.results.fleet import BlockedObjects, FleetFinding, FleetForecast, FleetPeriod
 from advisor.model.results.gate import AllowedRange, AllowedRanges, CheckedFigure
+from advisor.model.results.load_delay import LoadDelay
 from advisor.model.signal import Quality, Signal, Unit, Window, measured, missing
 from advisor.model.signals import ApiServerSignals, Episode, EpisodeKind, Figures, KeyLoad, NamespaceLoad
 from advisor.model.start import ClusterStart, PodStart, StartPhase, UnreadyClusters, UnreadyGroup
@@ -199,7 +201,20 @@ SIDE: Final = Side(
     episode=EpisodeKind.LOAD,
     episode_seconds=10.0,
 )
+LOAD_DELAY: Final = LoadDelay(
+    origin=DelayOrigin.METRICS,
+    kind=RequestKind.RAYJOB,
+    since=1.0,
+    until=2.0,
+    count=60,
+    delay_seconds=4.0,
+    high_seconds=9.0,
+    is_late=False,
+    is_complete=True,
+    settings={"concurrency": 4.0},
+)
 COMPARISON: Final = Comparison(
+    delays=(DelayChange(before=LOAD_DELAY, after=LOAD_DELAY, trend=Trend.SAME),),
     outcome=Outcome.BETTER,
     summary="s",
     reasons=("r",),

@@ -15,10 +15,11 @@ from advisor.model.results.comparison import ChangePrediction, Comparison, Outco
 from advisor.model.signal import Unit
 
 _MAX_SAMPLES: Final = 5
+"""With so many, the last change weighs a sixth: about the simulator's own error on real runs, which is 15 %."""
 _MAX_ERROR_FACTOR: Final = 4.0
 """Limit of one sample's error; larger ones usually come from a different load, not from the model."""
 _NOISE_SECONDS: Final = 0.1
-"""Added to both times of a ratio, so that waits near zero give no large errors."""
+"""Added to both times of a ratio, so that waits near zero give no large errors; people do not notice less."""
 
 
 class MeasuredChange(NamedTuple):
@@ -43,24 +44,33 @@ def apply_measured_changes(report: Report, changes: Sequence[MeasuredChange], in
 def _list_worse(changes: Sequence[MeasuredChange]) -> Iterator[MeasuredChange]:
     """Yield the changes that did worse, except those that were repeated later and did better."""
     for place, change in enumerate(changes):
-        later = (other for other in changes[:place] if other.comparison.outcome is Outcome.BETTER)
-        tried = ({name: after for name, _, after in list_numbers(other.settings)} for other in later)
-        if change.comparison.outcome is Outcome.WORSE and not any(_repeats(values, change) for values in tried):
+        if change.comparison.outcome is not Outcome.WORSE:
+            continue
+        later_gains = (later for later in changes[:place] if later.comparison.outcome is Outcome.BETTER)
+        if not any(_repeats(_get_new_values(later), change) for later in later_gains):
             yield change
 
 
+def _get_new_values(change: MeasuredChange) -> dict[str, float]:
+    return {name: after for name, _, after in list_numbers(change.settings)}
+
+
 def _repeats(values: Mapping[str, float | None], change: MeasuredChange) -> bool:
-    """Whether `values` move every setting of the change at least halfway to its new value."""
+    """Whether `values` repeat a change in each of its settings. No values repeat a change of the release."""
     numbers = list(list_numbers(change.settings))
-    for name, before, after in numbers:
-        if (value := values.get(name)) is None:
-            return False
-        old, new, wanted = map(rank_value, (before, after, value))
-        # Settings act by their ratios. With a limiter that is off, no value lies halfway.
-        halfway = new if math.inf in (old, new) else math.sqrt(old * new)
-        if wanted < halfway if new > old else wanted > halfway:
-            return False
-    return bool(numbers) and len(numbers) == len(change.settings)
+    if not numbers or len(numbers) < len(change.settings):
+        return False
+    return all(_goes_halfway(values.get(name), before, after) for name, before, after in numbers)
+
+
+def _goes_halfway(value: float | None, before: float, after: float) -> bool:
+    """Whether a value lies nearer to the new value of a change than to the old one, or beyond it."""
+    if value is None:
+        return False
+    old, new, wanted = rank_value(before), rank_value(after), rank_value(value)
+    # Settings act by their ratios, so 16 lies halfway between 8 and 32. With a limiter that is off, no value does.
+    halfway = new if math.inf in (old, new) else math.sqrt(old * new)
+    return wanted >= halfway if new > old else wanted <= halfway
 
 
 def _avoid(report: Report, change: MeasuredChange, installation: Installation) -> Report:
@@ -68,7 +78,8 @@ def _avoid(report: Report, change: MeasuredChange, installation: Installation) -
     knobs: dict[str, KnobAdvice] = dict(report.advice.knobs())
     before = {name: value for name, value, _ in list_numbers(change.settings)}
     values = {name: knob.value for name, knob in knobs.items()}
-    if not any(knobs[name].moves for name in before) or not _repeats(values, change):
+    is_advised = any(knobs[name].moves for name in before)
+    if not is_advised or not _repeats(values, change):
         return report
     reason = f"{format_changed(change.settings)} did worse here on {format_instant(change.time)[:10]}"
     knobs.update((name, move_setting(knobs[name].current, value, reason)) for name, value in before.items())

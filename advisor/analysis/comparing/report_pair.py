@@ -107,16 +107,22 @@ class ReportPair:
     before: ReportFigures
     after: ReportFigures
 
+    @property
+    def sides(self) -> tuple[tuple[str, ReportFigures], ...]:
+        """Both reports with their names in a sentence."""
+        return ("before", self.before), ("after", self.after)
+
     @cached_property
     def controller(self) -> str:
         """Return the controller with the longest waits on both sides, or else with the most work."""
-        weights: dict[str, tuple[float, float]] = {}
-        for view in (self.before, self.after):
-            for rank, field in enumerate(("waiting_key_seconds", "busy_worker_seconds")):
-                for name, value in view.controllers(field).items():
-                    waited, worked = weights.get(name, (0.0, 0.0))
-                    weights[name] = (waited, worked + value) if rank else (waited + value, worked)
-        return max(sorted(weights), key=lambda name: weights[name], default="raycluster")
+        waited, worked = self._add_up("waiting_key_seconds"), self._add_up("busy_worker_seconds")
+        names = sorted({*waited, *worked})
+        return max(names, key=lambda name: (waited.get(name, 0.0), worked.get(name, 0.0)), default="raycluster")
+
+    def _add_up(self, field: str) -> dict[str, float]:
+        """Return a figure of each controller, summed over both sides."""
+        before, after = self.before.controllers(field), self.after.controllers(field)
+        return {name: before.get(name, 0.0) + after.get(name, 0.0) for name in (*before, *after)}
 
     def both(self, name: str) -> bool:
         """Return whether both sides know a figure."""
@@ -145,10 +151,7 @@ class LoadComparison:
 
 def compare_load(pair: ReportPair, rules: ComparisonRules) -> LoadComparison:
     """Measure the load by its objects if both sides know them, else by reconciles."""
-    # Work arrived over time if the queue never held more than a small part of it.
-    depth, views = f"controllers.{pair.controller}.depth_peak", (pair.before, pair.after)
-    shares = [divide(view.figure(depth), view.reconciles) if view.seconds > 0 else None for view in views]
-    paced = all(share is not None and share <= rules.paced_depth_ratio for share in shares)
+    paced = _is_paced(pair.before, pair.controller, rules) and _is_paced(pair.after, pair.controller, rules)
     measures = tuple(_measures(pair, rules, paced=paced))
     judged = [measure for measure in measures if measure.alike is not None]
     logs = {measure.name: log_ratio(measure.before, measure.after) for measure in judged}
@@ -167,20 +170,35 @@ def compare_load(pair: ReportPair, rules: ComparisonRules) -> LoadComparison:
     )
 
 
+def _is_paced(view: ReportFigures, controller: str, rules: ComparisonRules) -> bool:
+    """Whether work arrived over time: the queue never held more than a small part of it."""
+    share = divide(view.figure(f"controllers.{controller}.depth_peak"), view.reconciles)
+    return view.seconds > 0 and share is not None and share <= rules.paced_depth_ratio
+
+
 def _measures(pair: ReportPair, rules: ComparisonRules, *, paced: bool) -> Iterator[LoadMeasure]:
-    views = (pair.before, pair.after)
-    clusters, pods = (views[0].clusters, views[1].clusters), (views[0].pods, views[1].pods)
-    many_clusters, many_pods = _has_enough(clusters, rules), _has_enough(pods, rules)
-    seconds = (views[0].seconds, views[1].seconds) if paced else None
-    factor = rules.load_factor
-    yield _measure("clusters_created", "clusters created", clusters, factor if many_clusters else None, seconds)
-    yield _measure("pods_created", "Pods created", pods, factor if many_pods else None, seconds)
-    sizes = (divide(pods[0], clusters[0]), divide(pods[1], clusters[1]))
-    sized = many_clusters and None not in sizes
-    yield _measure("pods_per_cluster", "Pods per cluster created", sizes, factor if sized else None, None)
-    reconciles = (views[0].reconciles, views[1].reconciles)
-    judged = _has_enough(reconciles, rules) and not (many_clusters or many_pods)
-    yield _measure("reconciles", "reconciles", reconciles, rules.reconciles_factor if judged else None, seconds)
+    """Yield each measure of the load; one without a factor is shown, but not judged."""
+    before, after = pair.before, pair.after
+    seconds = (before.seconds, after.seconds) if paced else None
+
+    clusters = (before.clusters, after.clusters)
+    clusters_factor = rules.load_factor if _has_enough(clusters, rules) else None
+    yield _measure("clusters_created", "clusters created", clusters, clusters_factor, seconds)
+
+    pods = (before.pods, after.pods)
+    pods_factor = rules.load_factor if _has_enough(pods, rules) else None
+    yield _measure("pods_created", "Pods created", pods, pods_factor, seconds)
+
+    sizes = (divide(before.pods, before.clusters), divide(after.pods, after.clusters))
+    sizes_factor = None if None in sizes else clusters_factor
+    yield _measure("pods_per_cluster", "Pods per cluster created", sizes, sizes_factor, None)
+
+    # Reconciles are partly a result of the settings, so they count only where objects do not.
+    reconciles = (before.reconciles, after.reconciles)
+    do_objects_count = clusters_factor is not None or pods_factor is not None
+    do_reconciles_count = not do_objects_count and _has_enough(reconciles, rules)
+    reconciles_factor = rules.reconciles_factor if do_reconciles_count else None
+    yield _measure("reconciles", "reconciles", reconciles, reconciles_factor, seconds)
 
 
 def _measure(

@@ -20,12 +20,13 @@ from advisor.model.reason import State
 from advisor.model.report import Report
 from advisor.report.summary.headline import make_headline
 
+_CRASHES: Final = frozenset({Code.MEMORY_LIMITED, Code.OPERATOR_FAILS})
 _AFTER_LOWERING: Final = {
     "concurrency": {Code.WORKERS_SATURATED, Code.PRIORITY_STARVATION, Code.EXTERNAL_CALL_SLOW, Code.HOT_KEY},
     "qps": {Code.CLIENT_THROTTLED},
     "burst": {Code.CLIENT_THROTTLED},
     "cpu_cores": {Code.CPU_LIMITED, Code.WORKERS_SATURATED, Code.NOT_LEADER},
-    "memory_bytes": {Code.MEMORY_LIMITED, Code.OPERATOR_FAILS},
+    "memory_bytes": _CRASHES,
 }
 """The findings that lowering a setting can cause. Other findings after a change are no reason to undo it."""
 _AFTER_RAISING: Final = dict.fromkeys(
@@ -60,14 +61,18 @@ def list_numbers(settings: Iterable[ChangedSetting]) -> Iterator[tuple[str, floa
 
 def list_own_problems(report: Report) -> list[Finding]:
     """Return the ongoing problems of the operator itself, in rank order."""
-    return [
-        finding
-        for finding in report.findings
-        if finding.until is None
-        and is_cause(finding)
-        and finding.code not in _NEVER_BY_CHANGE
-        and (not finding.is_stated or finding.code in _AFTER_LOWERING["memory_bytes"])
-    ]
+    return [finding for finding in report.findings if finding.until is None and _is_own_problem(finding)]
+
+
+def _is_own_problem(finding: Finding) -> bool:
+    # What Kubernetes states is about a team's objects, unless it is the operator's own crash.
+    is_about_others = finding.is_stated and not stops_operator(finding)
+    return is_cause(finding) and finding.code not in _NEVER_BY_CHANGE and not is_about_others
+
+
+def stops_operator(finding: Finding) -> bool:
+    """Whether a finding is Kubernetes' statement that the operator does not run."""
+    return finding.is_stated and finding.code in _CRASHES
 
 
 def get_own_severity(report: Report) -> Severity | None:
@@ -77,11 +82,28 @@ def get_own_severity(report: Report) -> Severity | None:
     return get_highest_severity(finding.severity for finding in list_own_problems(report))
 
 
-def find_caused(report: Report, change: CausingChange, *, ran_well: bool = False) -> Finding | None:
+def find_caused(
+    report: Report, change: CausingChange, *, has_delay_risen: bool | None = None, ran_well: bool = False
+) -> Finding | None:
     """Return the ongoing problem that the change can have caused, if any.
 
-    It must be more severe than the operator's state before the change. If the operator ran well for a while after the
-    change (`ran_well`), a new release or a raised setting is ruled out; a lowered one can still fail at the next load.
+    A problem that delays requests needs `has_delay_risen`, the verdict on similar loads; that is None if no load before
+    the change is known. Any problem must be more severe than the operator's state before the change.
+    """
+    possible = _list_possible(change, ran_well=ran_well)
+    for finding in list_own_problems(report):
+        is_new = finding.severity.rank < change.severity_before.rank
+        is_cleared_by_delay = has_delay_risen is False and finding.code not in _CRASHES
+        if finding.code in possible and is_new and not is_cleared_by_delay:
+            return finding
+    return None
+
+
+def _list_possible(change: CausingChange, *, ran_well: bool) -> set[Code]:
+    """Return the findings that a change can cause.
+
+    If the operator ran well for a while after it, a new release or a raised setting is ruled out. A lowered setting can
+    still fail at the next load.
     """
     possible: set[Code] = set()
     if not ran_well and any(changed.setting == RELEASE for changed in change.settings):
@@ -91,8 +113,7 @@ def find_caused(report: Report, change: CausingChange, *, ran_well: bool = False
             possible.update(_AFTER_LOWERING.get(name, ()))
         elif not ran_well:
             possible.update(_AFTER_RAISING.get(name, ()))
-    worse = (finding for finding in list_own_problems(report) if finding.severity.rank < change.severity_before.rank)
-    return next((finding for finding in worse if finding.code in possible), None)
+    return possible
 
 
 def lead_with_change(report: Report, finding: Finding, change: CausingChange, installation: Installation) -> Report:

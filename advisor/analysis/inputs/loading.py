@@ -148,7 +148,9 @@ def load_source(
     setup = _apply_overrides(setup, select_gap_fillers(setup, stated) if store.get(OPERATOR_INFO) else stated)
     chosen = chosen or stated_profile("the recording says so", setup.profile)
     observed = Observations(store, digest, timeline, setup, traces if timeline.changes else None, chosen=chosen)
-    observed.requests = (*requests, *tracker.list_open()) if tracker.follows_all_kinds else ()
+    if tracker.follows_all_kinds:
+        unfinished = tuple(tracker.list_open())
+        observed.requests, observed.unfinished_requests = (*requests, *unfinished), frozenset(unfinished)
     reject_other_program(observed.seen, store.origin)
     whole = observed.whole()
     if whole is None:

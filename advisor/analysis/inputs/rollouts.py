@@ -10,8 +10,10 @@ from typing import Final, NamedTuple
 
 import msgspec
 
+from advisor.analysis.comparing.delays import judge_delays
 from advisor.analysis.comparing.rollback import Installation, find_caused, get_own_severity, lead_with_change
 from advisor.analysis.inputs.loading import LoadedInput
+from advisor.analysis.options import ComparisonRules
 from advisor.knowledge.versions import is_other_release
 from advisor.model.inputs.change import CausingChange, list_changed_values
 from advisor.model.report import Report
@@ -35,7 +37,7 @@ class SettingsHistory(NamedTuple):
 NO_HISTORY: Final = SettingsHistory({})
 
 
-def name_last_rollout(report: Report, loaded: LoadedInput) -> Report:
+def name_last_rollout(report: Report, loaded: LoadedInput, rules: ComparisonRules) -> Report:
     """Return a report that leads with the last rollout in its data, if its ongoing problem began with that."""
     observed, whole, state = loaded.observed, loaded.info.window, report.state
     if not isinstance(observed, Observations) or not observed.rollouts or state is None:
@@ -59,7 +61,10 @@ def name_last_rollout(report: Report, loaded: LoadedInput) -> Report:
         return report
     change = CausingChange(time=time, settings=list_changed_values(old, new), severity_before=severity)
     installation = Installation(loaded.args, loaded.placement, observed.choice.profile)
-    finding = find_caused(report, change)
+    before = [load for load in report.load_delays if load.since < time]
+    after = [load for load in report.load_delays if load.since >= time]
+    has_delay_risen = judge_delays(before, after, rules).has_risen if before else None
+    finding = find_caused(report, change, has_delay_risen=has_delay_risen)
     return report if finding is None else lead_with_change(report, finding, change, installation)
 
 

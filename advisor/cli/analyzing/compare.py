@@ -33,7 +33,7 @@ from advisor.sources.text.text_stream import make_read_error, plain_text
 @profile_option
 @click.option("--verbose", "-v", is_flag=True, help="Also show unchanged figures, noise and unknown figures.")
 @click.option("--fail-on-worse", is_flag=True, help="Exit with code 1 if it got worse.")
-@set_option("Change a setting of the comparison or of the analyses, e.g. comparison.tolerance=0.2.")
+@set_option("Change a setting of the comparison or of the analyses, e.g. comparison.delay_tolerance=0.3.")
 def compare(
     before: Path,
     after: Path,
@@ -44,7 +44,7 @@ def compare(
     verbose: bool,
     fail_on_worse: bool,
 ) -> int:
-    """Compare an operator before and after a change, in proportion to the work that was done.
+    """Compare how long similar requests wait for an operator before and after a change.
 
     BEFORE and AFTER are each a recording's folder, an OpenMetrics file, a facts file (.yaml, .yml) or a report that
     analyze wrote with --output json (.json). The exit code is 0 whatever the verdict, unless --fail-on-worse is given.

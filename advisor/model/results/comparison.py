@@ -8,6 +8,7 @@ import msgspec
 from advisor.model.advice import Patch, Prediction
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.report import Report
+from advisor.model.results.load_delay import LoadDelay
 from advisor.model.signals import EpisodeKind
 
 
@@ -96,6 +97,14 @@ class Quantity(msgspec.Struct, frozen=True, kw_only=True):
     missing: str = ""  # the side on which it is unknown, and the reason
 
 
+class DelayChange(msgspec.Struct, frozen=True, kw_only=True):
+    """A load before a change and a similar one after it; the trend is unknown while one of them is incomplete."""
+
+    before: LoadDelay
+    after: LoadDelay
+    trend: Trend
+
+
 class PredictionResult(enum.StrEnum):
     """Whether the measured value is inside the predicted interval."""
 
@@ -121,7 +130,8 @@ class PredictionCheck(msgspec.Struct, frozen=True, kw_only=True):
 class Comparison(msgspec.Struct, frozen=True, kw_only=True):
     """Whether a change helped: reasons, costs, and a check of the predictions.
 
-    Every figure is from the episodes of the two verdicts.
+    ``delays`` are the pairs of similar loads; if the outcome is not "not comparable", the first one gives it. Without
+    any, the quantities decide. Every other figure is from the episodes of the two verdicts.
     """
 
     schema: Literal["kuberay-advisor/comparison/v1"] = "kuberay-advisor/comparison/v1"
@@ -136,16 +146,17 @@ class Comparison(msgspec.Struct, frozen=True, kw_only=True):
     load: tuple[LoadMeasure, ...]
     quantities: tuple[Quantity, ...]
     predictions: tuple[PredictionCheck, ...]
+    delays: tuple[DelayChange, ...] = ()
 
 
 class ChangeState(enum.StrEnum):
     """How far a change has been measured."""
 
-    SETTLING = "settling"  # no analysis covers only the time after it yet
+    SETTLING = "settling"  # no load like those before it has been served yet
     MEASURED = "measured"
     NOT_COMPARABLE = "not comparable"  # an analysis after it exists, but cannot be compared with the one before
     OVERTAKEN = "overtaken"  # another change came before this one could be measured
-    NOT_MEASURED = "not measured"  # no analysis after it within the longest waiting time
+    NOT_MEASURED = "not measured"  # no similar load came within the longest waiting time
 
 
 class ChangePrediction(msgspec.Struct, frozen=True, kw_only=True):
@@ -153,7 +164,7 @@ class ChangePrediction(msgspec.Struct, frozen=True, kw_only=True):
 
     ``report`` and ``time`` (Unix seconds) are that report's. ``reason`` is why its predictions do not apply to the new
     settings; "" if they do. ``goal`` and ``calibration`` are as in that report. ``rollout`` is the Unix time of the
-    operator's restart, None if none was seen.
+    operator's restart, None if none was seen. ``awaited`` is the busiest load before the change.
     """
 
     schema: Literal["kuberay-advisor/change-prediction/v1"] = "kuberay-advisor/change-prediction/v1"
@@ -164,6 +175,7 @@ class ChangePrediction(msgspec.Struct, frozen=True, kw_only=True):
     goal: str = ""
     calibration: dict[str, float] = {}
     rollout: float | None = None
+    awaited: LoadDelay | None = None
 
 
 class ChangeBasis(ChangePrediction, frozen=True, kw_only=True):

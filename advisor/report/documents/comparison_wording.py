@@ -2,9 +2,10 @@
 
 from collections.abc import Iterator, Sequence
 
-from advisor.model.formatting import describe_quantity, format_change, format_setting, format_value
+from advisor.model.formatting import describe_quantity, format_age, format_change, format_setting, format_value
 from advisor.model.results.comparison import (
     Comparison,
+    DelayChange,
     LoadMeasure,
     PredictionCheck,
     PredictionResult,
@@ -13,7 +14,9 @@ from advisor.model.results.comparison import (
     Side,
     Trend,
 )
+from advisor.model.results.load_delay import LoadDelay
 from advisor.model.signal import Unit
+from advisor.report.summary.incident_wording import count_requests
 
 _UNKNOWN = "unknown"
 LOAD_HEADS = ("load", "before", "after", "")
@@ -44,6 +47,36 @@ def _side(side: Side) -> str:
     version = f" {side.version}" if side.version else ""
     episode = f"{side.episode.value} period of {format_value(side.episode_seconds, Unit.SECONDS)}"
     return f"{side.operator} operator{version}, {episode}, {side.severity.value} {side.primary.value}"
+
+
+def name_load(load: LoadDelay) -> str:
+    """Name a load by its size, as in "60 RayJobs of 3 Pods within 9 s"."""
+    if load.kind is None:
+        return f"{format_value(load.count / max(load.seconds, 1.0), Unit.COUNT)} reconciles a second"
+    size = f" of {load.pod_count} Pod{'' if load.pod_count == 1 else 's'}" if load.pod_count else ""
+    # Metrics show a burst only at the next scrape, so its time is zero.
+    pace = f"within {format_age(load.seconds)}" if load.seconds >= 1.0 else "at once"
+    return f"{count_requests(load.count, load.kind)}{size} {pace}"
+
+
+def format_load_delay(load: LoadDelay) -> str:
+    """Format the delay of a load: a median, a range from metrics, or a minimum."""
+    low = format_value(load.delay_seconds, Unit.SECONDS)
+    if not load.is_complete:
+        return f"at least {low}"
+    high = low if load.high_seconds is None else format_value(load.high_seconds, Unit.SECONDS)
+    return low if low == high else f"{low} to {high}"
+
+
+def describe_delay_change(change: DelayChange) -> str:
+    """Say how the delay of a pair of loads changed, and what they were."""
+    before, after = format_load_delay(change.before), format_load_delay(change.after)
+    old, new = name_load(change.before), name_load(change.after)
+    loads = old if old == new else f"{old} before, {new} after"
+    text = f"the operator delay was {before} before and {after} after"
+    if change.trend is Trend.SAME:
+        text += ", which is within the noise"
+    return f"{text} ({loads})"
 
 
 def make_lists(comparison: Comparison) -> Iterator[tuple[str, Sequence[str]]]:

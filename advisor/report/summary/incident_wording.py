@@ -40,6 +40,11 @@ def name_late_kinds(incident: Incident) -> str:
     return " and ".join(_count(late.count, _NOUNS[late.kind]) for late in incident.kinds)
 
 
+def count_requests(count: int, kind: RequestKind) -> str:
+    """Count requests of one kind, as in "60 RayJobs"."""
+    return _count(count, _NOUNS[kind])
+
+
 def format_delay(incident: Incident) -> str:
     """Return the usual delay of its late requests; from metrics, a range."""
     low, high = format_age(incident.delay_seconds), format_age(incident.high_seconds or incident.delay_seconds)

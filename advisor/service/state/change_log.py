@@ -4,6 +4,7 @@ All state is in the store, so a restart of the service loses nothing.
 """
 
 import logging
+import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import groupby
@@ -19,21 +20,26 @@ from advisor.analysis.comparing.rollback import (
     find_caused,
     get_own_severity,
     lead_with_change,
+    list_numbers,
 )
 from advisor.analysis.comparing.setting_changes import (
     ChangeRules,
     get_change_state,
+    is_final,
     is_settled,
+    judge_change,
     list_changed,
     make_change_baseline,
     measure_change,
+    remember_loads,
 )
 from advisor.analysis.fleet import summarise_report
 from advisor.model.finding import FindingCode
-from advisor.model.inputs.change import CausingChange, ChangedSetting, format_changed
+from advisor.model.inputs.change import RELEASE, CausingChange, ChangedSetting, format_changed
 from advisor.model.report import Report
 from advisor.model.results.comparison import ChangeBasis, ChangeMeasurement, ChangePrediction, ChangeState, Outcome
 from advisor.model.results.fleet import FleetVerdict
+from advisor.model.results.load_delay import LoadDelay
 from advisor.service.state.service_state import decode_report
 from advisor.service.store.errors import StoreReadError
 from advisor.service.store.records import ChangeRow, ReportRow
@@ -44,8 +50,11 @@ _LOG: Final = logging.getLogger("advisor.web.changes")
 _MAX_SETTINGS: Final = 6
 """Maximum number of rows of one change: one for each setting, and the release."""
 _MAX_REMEMBERED: Final = 20
+_VERDICTS: Final = (Outcome.BETTER, Outcome.NO_CLEAR_CHANGE, Outcome.WORSE)
 _MAX_WITHOUT_SETTINGS: Final = 12
 """Reports of a rollout that may lie between the old and the new settings."""
+_STATED_SETTINGS: Final = frozenset({"qps", "burst", RELEASE})
+"""No metric of the operator shows these. Without a sidecar users state them, before or after the rollout."""
 _TEXT_PREFIX: Final = "v"
 """Precedes a stored release: SQLite would read "1.10" as a number."""
 
@@ -69,6 +78,16 @@ class Change:
     def changed(self) -> tuple[ChangedSetting, ...]:
         """Its settings and release with their values."""
         return read_changed(self.settings)
+
+    @property
+    def rollout(self) -> float | None:
+        """The Unix time of the operator's restart; None if none was seen."""
+        return None if self.predicted is None else self.predicted.rollout
+
+    @property
+    def since(self) -> float:
+        """The Unix time from which its settings are known to hold."""
+        return self.rollout or self.time
 
     @property
     def description(self) -> str:
@@ -110,8 +129,17 @@ def find_last_with_settings(store: Store, operator: str, until: float | None = N
     return next((row for row in rows if shows_settings(row.verdict)), rows[0] if rows else None)
 
 
-def _to_stored(value: float | str) -> float | str:
-    return f"{_TEXT_PREFIX}{value}" if isinstance(value, str) else value
+def _to_rows(changed: Sequence[ChangedSetting]) -> list[tuple[str, float | str, float | str]]:
+    def to_stored(value: float | str) -> float | str:
+        return f"{_TEXT_PREFIX}{value}" if isinstance(value, str) else value
+
+    return [(row.setting, to_stored(row.before), to_stored(row.after)) for row in changed]
+
+
+class _StoredLoads(msgspec.Struct):
+    """The only part of a stored report that each following one needs."""
+
+    load_delays: tuple[LoadDelay, ...] = ()
 
 
 class ChangeLog:
@@ -127,26 +155,52 @@ class ChangeLog:
         """How each operator runs, by its last analysis."""
 
     def record(self, operator: str, time: float, report: Report, last: ReportRow) -> list[Change]:
-        """Record the change since the last report, if any; return the changes that can no longer be measured."""
+        """Record the change since the last report, if any; return the changes whose outcome that settles."""
         changed = list_changed(last.verdict, summarise_report(report))
-        newest = list_changes(self._store, operator, time, self.rules, limit=1) if changed else []
-        # If the last report could not be stored, the same change is found again.
-        if not changed or any(change.time > last.time and change.changed == changed for change in newest):
+        if not changed:
             return []
-        rows = [(row.setting, _to_stored(row.before), _to_stored(row.after)) for row in changed]
-        self._store.add_changes(operator, time, rows, self._make_baseline(last, time, report))
+        previous = self._find_newest(operator, time)
+        if previous is not None and previous.time > last.time and previous.changed == changed:
+            return []  # the last report could not be stored, so the same change was found again
         _LOG.info("%s: changed: %s", operator, format_changed(changed))
-        undecided = {change.id for change in newest if change.outcome is None}
-        return [
-            change
-            for change in list_changes(self._store, operator, time, self.rules, limit=2)[::-1]
-            if change.id in undecided or (change.following is None and change.outcome is not None)
-        ]
+        rollout = self._find_rollout(operator, time)
+        if previous is not None and rollout is not None and _is_same_rollout(previous, changed, rollout):
+            self._add_to(operator, previous, changed, rollout)
+            return []
+        if previous is not None and rollout is not None and rollout <= previous.since:
+            rollout = None  # that restart was the previous change; a limit can change without one
+        baseline = self._make_baseline(
+            last, report, changed, rollout, -math.inf if previous is None else previous.since
+        )
+        self._store.add_changes(operator, time, _to_rows(changed), _encode(baseline))
+        if previous is not None and baseline is not None:
+            # This report may be the first to show the last load that ran with the previous settings.
+            self._measure(operator, previous, baseline.time, baseline.report, baseline.before)
+        newest, *earlier = list_changes(self._store, operator, time, self.rules, limit=2)
+        was_waiting = previous is not None and previous.outcome is None
+        return [*(earlier if was_waiting else ()), *(() if newest.outcome is None else (newest,))]
 
-    def _make_baseline(self, last: ReportRow, time: float, report: Report) -> bytes | None:
-        """Return the last report before the rollout, with its prediction for the new settings; None if unreadable."""
-        start = self.installations.get(last.operator, Installation()).rolled_out_at
-        rollout = start if start is not None and abs(time - start) <= self.rules.onset_seconds else None
+    def _find_newest(self, operator: str, time: float) -> Change | None:
+        return next(iter(list_changes(self._store, operator, time, self.rules, limit=1)), None)
+
+    def _find_rollout(self, operator: str, time: float) -> float | None:
+        """Return the Unix time of the operator's last rollout, if it is recent."""
+        start = self.installations.get(operator, Installation()).rolled_out_at
+        return start if start is not None and abs(time - start) <= self.rules.onset_seconds else None
+
+    def _add_to(self, operator: str, change: Change, changed: Sequence[ChangedSetting], rollout: float) -> None:
+        """Add settings to a change that an earlier report showed only in part."""
+        self._store.add_changes(operator, change.time, _to_rows(changed))
+        if (baseline := _read_baseline(change)) is not None:
+            self._store.set_outcome(change.id, _encode(replace(baseline, rollout=rollout)), None)
+
+    def _make_baseline(
+        self, last: ReportRow, report: Report, changed: Sequence[ChangedSetting], rollout: float | None, since: float
+    ) -> ChangeBasis | None:
+        """Return the last report before a change, with the loads of the old settings, which held from `since` on.
+
+        `report` is the first one after it. None means that the report before cannot be read.
+        """
         try:
             # QPS and burst are stated by hand, so the last reports may already show their effect.
             earlier = None if rollout is None else find_last_with_settings(self._store, last.operator, rollout)
@@ -158,19 +212,23 @@ class ChangeLog:
             return None
         if before is None:
             return None
-        baseline = make_change_baseline(before, row.id, row.time, report.settings)
-        return msgspec.json.encode(replace(baseline, rollout=rollout))
+        old_values = {name: old for name, old, _ in list_numbers(changed)}
+        # A load may have come between the last report and the rollout.
+        missed = [load for load in report.load_delays if rollout is not None and since <= load.since < rollout]
+        known = [load for load in (*before.load_delays, *missed) if load.ran_with(old_values)]
+        before = replace(before, load_delays=remember_loads((), known, row.time, self.rules))
+        return replace(make_change_baseline(before, row.id, row.time, report.settings), rollout=rollout)
 
     def revise(self, operator: str, time: float, report: Report, last: ReportRow) -> Report:
-        """Blame the last change for the report's problem if it fits; otherwise apply what earlier changes showed."""
+        """Return a report with what the history adds: earlier loads, and the effect of earlier changes.
+
+        If the last change caused the report's problem, the advice is to go back. Otherwise it avoids what did worse.
+        """
         installation = self.installations.get(operator, Installation())
         changes = list_changes(self._store, operator, time, self.rules, limit=_MAX_REMEMBERED)
-        for change in changes[:1]:
-            suspect = self._get_suspect(change, time, last.verdict)
-            is_late = time - change.time > self.rules.patience_seconds and last.verdict.change is None
-            ran_well = is_late or change.outcome in (Outcome.BETTER, Outcome.NO_CLEAR_CHANGE)
-            if suspect is not None and (finding := find_caused(report, suspect, ran_well=ran_well)) is not None:
-                return lead_with_change(report, finding, suspect, installation)
+        report = self._add_earlier_loads(report, last, changes[0].since if changes else -math.inf)
+        if changes and (blamed := self._blame(changes[0], time, report, last.verdict, installation)) is not None:
+            return blamed
         measured = [
             MeasuredChange(change.time, change.changed, change.predicted, change.measured.comparison)
             for change in changes
@@ -178,41 +236,84 @@ class ChangeLog:
         ]
         return apply_measured_changes(report, measured, installation) if measured else report
 
+    def _add_earlier_loads(self, report: Report, last: ReportRow, since: float) -> Report:
+        """Return a report with the loads since the last change, also those that have left its window."""
+        try:
+            stored = decode_json(self._store.document(last.id) or b"", _StoredLoads) or _StoredLoads()
+        except StoreReadError:  # the store has counted it, and the change log can do without
+            stored = _StoredLoads()
+        known = [load for load in stored.load_delays if load.since >= since]
+        new = [load for load in report.load_delays if load.since >= since]
+        return replace(report, load_delays=remember_loads(known, new, report.data_until, self.rules))
+
+    def _blame(
+        self, change: Change, time: float, report: Report, last: FleetVerdict, installation: Installation
+    ) -> Report | None:
+        """Return the report led by a change, if that is recent or was already blamed, and has caused its problem."""
+        age_seconds, was_blamed = time - change.time, last.change is not None
+        if age_seconds > self.rules.onset_seconds and not was_blamed:
+            return None
+        baseline = _read_baseline(change)
+        severity = None if baseline is None else get_own_severity(baseline.before)
+        if baseline is None or severity is None:
+            return None
+        has_delay_risen = None
+        if change.outcome in _VERDICTS:
+            has_delay_risen = change.outcome is Outcome.WORSE
+        elif baseline.before.load_delays:
+            has_delay_risen = judge_change(baseline.before, report, change.since, self.rules).has_risen
+        ran_well = age_seconds > self.rules.patience_seconds and not was_blamed
+        suspect = CausingChange(time=change.since, settings=change.changed, severity_before=severity)
+        finding = find_caused(report, suspect, has_delay_risen=has_delay_risen, ran_well=ran_well)
+        return None if finding is None else lead_with_change(report, finding, suspect, installation)
+
     def mixes_settings(self, operator: str, report: Report) -> bool:
         """Whether a report mixes figures from before and after a rollout; it does until enough scrapes follow."""
         rollout = self.installations.get(operator, Installation()).rolled_out_at
         is_by_figures = report.change is None and not report.findings[0].is_stated
         return is_by_figures and rollout is not None and rollout > report.source.window.start
 
-    def _get_suspect(self, change: Change, time: float, last: FleetVerdict) -> CausingChange | None:
-        """Return the change as a possible cause if it is recent, or if the last report already blamed it."""
-        if time - change.time > self.rules.onset_seconds and last.change is None:
-            return None
-        baseline = decode_json(change.settings[0].predicted or b"", ChangeBasis)
-        if baseline is None or (severity := get_own_severity(baseline.before)) is None:
-            return None
-        return CausingChange(time=baseline.rollout or change.time, settings=change.changed, severity_before=severity)
-
     def measure(self, operator: str, time: float, number: int, report: Report) -> list[Change]:
         """Compare a stored report with the one before the last change; return that change if its verdict is new."""
-        change = next(iter(list_changes(self._store, operator, time, self.rules, limit=1)), None)
-        if change is None or time - change.time > self.rules.watch_seconds:
+        change = self._find_newest(operator, time)
+        if change is None or not self._measure(operator, change, time, number, report):
             return []
+        return list_changes(self._store, operator, time, self.rules, limit=1)
+
+    def _measure(self, operator: str, change: Change, time: float, number: int, report: Report) -> bool:
+        """Store what a report shows of a change's effect, and return whether that is a new verdict."""
         stored = None if change.measured is None else change.measured.comparison
-        is_final = is_settled(stored) and (report.change is None or change.outcome is Outcome.WORSE)
-        if is_final or (baseline := decode_json(change.settings[0].predicted or b"", ChangeBasis)) is None:
-            return []
-        comparison = measure_change(baseline.before, report, change.time, self.rules)
-        if comparison is None or comparison.outcome is change.outcome:
-            return []
-        if not is_settled(comparison) and (stored is not None or time < change.time + self.rules.patience_seconds):
-            return []
+        is_awaited = not is_final(stored) and time - change.time <= self.rules.watch_seconds
+        # A lower memory limit can serve one load well, and then end the operator.
+        is_blamed_anew = report.change is not None and change.outcome is not Outcome.WORSE
+        baseline = _read_baseline(change) if is_awaited or is_blamed_anew else None
+        comparison = None if baseline is None else measure_change(baseline.before, report, change.since, self.rules)
+        if comparison is None or not is_settled(comparison):
+            return False
         measured = ChangeMeasurement(report=number, time=time, comparison=comparison)
         if comparison.outcome is Outcome.WORSE:
             back = advise_going_back(report, change.changed, self.installations.get(operator, Installation()))
             measured = replace(measured, patches_back=back.patches)
         self._store.set_outcome(change.id, None, msgspec.json.encode(measured))
-        return list_changes(self._store, operator, time, self.rules, limit=1)
+        return comparison.outcome is not change.outcome
+
+
+def _is_same_rollout(change: Change, changed: Sequence[ChangedSetting], rollout: float) -> bool:
+    """Whether newly seen settings belong to an earlier change, since the data showed one rollout in two steps."""
+    known, new = {row.setting for row in change.changed}, {row.setting for row in changed}
+    if known & new:
+        return False
+    if change.rollout is None:
+        return known <= _STATED_SETTINGS and change.measured is None
+    return change.rollout == rollout and (new <= _STATED_SETTINGS or change.measured is None)
+
+
+def _read_baseline(change: Change) -> ChangeBasis | None:
+    return decode_json(change.settings[0].predicted or b"", ChangeBasis)
+
+
+def _encode(baseline: ChangeBasis | None) -> bytes | None:
+    return None if baseline is None else msgspec.json.encode(baseline)
 
 
 def _group_by_time(rows: Sequence[ChangeRow]) -> Iterator[list[ChangeRow]]:

@@ -1,28 +1,33 @@
 """The verdict on a change of settings in words, for its page, its notice and the log."""
 
-from collections.abc import Sequence
+from collections.abc import Sequence, Set
 from typing import Final, NamedTuple
 
+from advisor.analysis.comparing.comparison import DELAY
+from advisor.analysis.comparing.predictions import MEAN_DELAY
 from advisor.model.advice import Patch, Prediction
 from advisor.model.formatting import describe_quantity, format_value
-from advisor.model.results.comparison import ChangeState, Outcome, PredictionResult
+from advisor.model.results.comparison import ChangePrediction, ChangeState, Outcome, PredictionResult
 from advisor.model.signal import Unit
+from advisor.report.documents.comparison_wording import format_load_delay, name_load
+from advisor.report.report_wording import format_utc
 from advisor.report.summary.entries import choose_patches
 from advisor.service.state.change_log import Change
 
 _WAITS: Final = ("ready_seconds_mean", "queue_wait_seconds_mean")
-"""What users wait for, the most noticeable first."""
+"""What users wait for, the most noticeable first; for changes that were stored without an operator delay."""
+_DELAY_TITLE: Final = "operator delay"
 VERDICTS: Final = {
     Outcome.BETTER: "better",
     Outcome.NO_CLEAR_CHANGE: "the same",
     Outcome.WORSE: "worse",
     Outcome.NOT_COMPARABLE: "not comparable",
-    None: "measuring",
+    None: "waiting",
 }
 _UNMEASURED: Final = {
-    ChangeState.OVERTAKEN: "Another change followed before this one could be measured.",
-    ChangeState.NOT_MEASURED: "No report within a week could measure it.",
-    ChangeState.SETTLING: "Not measured yet: this needs a load that ran with the new settings only.",
+    ChangeState.OVERTAKEN: "Another change followed before a similar load was served.",
+    ChangeState.NOT_MEASURED: "No similar load was served within a week.",
+    ChangeState.SETTLING: "The verdict waits for a similar load that is served with the new settings.",
 }
 
 
@@ -36,20 +41,36 @@ class Wait(NamedTuple):
 
 
 def get_wait(change: Change) -> Wait:
-    """Return the wait that the advice was chosen for, or else the most noticeable one that is known."""
-    predicted, comparison = change.predicted, None if change.measured is None else change.measured.comparison
-    predictions = {} if predicted is None else {found.quantity: found for found in reversed(predicted.predictions)}
-    measured = {} if comparison is None else {quantity.name: quantity for quantity in comparison.quantities}
-    known = {name for name, quantity in measured.items() if None not in (quantity.before, quantity.after)}
-    names = [name for name in ("" if predicted is None else predicted.goal, *_WAITS) if name in _WAITS]
-    choices = (known & predictions.keys(), known, predictions.keys())
-    name = next((name for among in choices for name in names if name in among), _WAITS[-1])
-    prediction, quantity = predictions.get(name), measured.get(name)
-    before = quantity.before if quantity is not None else None if prediction is None else prediction.now
-    is_measured = quantity is not None and change.outcome is not Outcome.NOT_COMPARABLE
-    applies = predicted is not None and not predicted.reason
-    after = quantity.after if quantity is not None and is_measured else None
-    return Wait(describe_quantity(name), before, prediction if applies else None, after)
+    """Return the wait by which a change is judged: the operator delay, unless none was known before it."""
+    predicted = change.predicted
+    applying = () if predicted is None or predicted.reason else predicted.predictions
+    forecasts = {prediction.quantity: prediction for prediction in reversed(applying)}
+    compared = () if change.measured is None else change.measured.comparison.quantities
+    quantities = {quantity.name: quantity for quantity in compared}
+    if DELAY in quantities:
+        return Wait(_DELAY_TITLE, quantities[DELAY].before, forecasts.get(MEAN_DELAY), quantities[DELAY].after)
+    if predicted is not None and predicted.awaited is not None:
+        return Wait(_DELAY_TITLE, predicted.awaited.typical_seconds, forecasts.get(MEAN_DELAY), None)
+
+    known = {name for name, quantity in quantities.items() if None not in (quantity.before, quantity.after)}
+    name = _choose_wait(predicted, known)
+    forecast, quantity = forecasts.get(name), quantities.get(name)
+    if quantity is None:
+        return Wait(describe_quantity(name), None if forecast is None else forecast.now, forecast, None)
+    after = None if change.outcome is Outcome.NOT_COMPARABLE else quantity.after
+    return Wait(describe_quantity(name), quantity.before, forecast, after)
+
+
+def _choose_wait(predicted: ChangePrediction | None, measured: Set[str]) -> str:
+    """Return the name of a wait that was both predicted and measured, or else one of both; the advice's goal first."""
+    goal = "" if predicted is None else predicted.goal
+    forecast = set() if predicted is None else {prediction.quantity for prediction in predicted.predictions}
+    names = [name for name in (goal, *_WAITS) if name in _WAITS]
+    for choices in (measured & forecast, measured, forecast):
+        for name in names:
+            if name in choices:
+                return name
+    return _WAITS[-1]
 
 
 def describe_forecast(prediction: Prediction) -> str:
@@ -63,8 +84,7 @@ def describe_forecast(prediction: Prediction) -> str:
 def explain_verdict(change: Change) -> str:
     """Explain a change's verdict, with the wait before and after it where both are known."""
     if change.measured is None:
-        is_unreadable = change.predicted is None and change.state is ChangeState.SETTLING
-        return "The report before the change could not be read." if is_unreadable else _UNMEASURED[change.state]
+        return _explain_missing_verdict(change)
     comparison, wait = change.measured.comparison, get_wait(change)
     # The summary's lead repeats the verdict.
     reason = comparison.summary.partition(": ")[2] or comparison.summary
@@ -73,6 +93,8 @@ def explain_verdict(change: Change) -> str:
         return f"{reason} A comparable load within a week of the change will decide."
     if change.state is ChangeState.OVERTAKEN:
         return f"{reason} Another change followed before a comparable load came."
+    if comparison.delays:  # its reason has both delays
+        return reason if wait.predicted is None else f"{reason} Predicted mean: {describe_forecast(wait.predicted)}."
     if wait.before is None or wait.measured is None:
         return reason
     before, after = (format_value(seconds, Unit.SECONDS) for seconds in (wait.before, wait.measured))
@@ -82,6 +104,17 @@ def explain_verdict(change: Change) -> str:
     is_about_waits = reason.startswith(("Wait in the queue", "Queue wait", "Cluster ready time"))
     is_shown = {Outcome.BETTER: wait.measured < wait.before, Outcome.WORSE: wait.measured > wait.before}
     return figure if is_about_waits and is_shown.get(comparison.outcome, True) else f"{reason} {figure}"
+
+
+def _explain_missing_verdict(change: Change) -> str:
+    if change.predicted is None and change.state is ChangeState.SETTLING:
+        return "The report before the change could not be read."
+    awaited = None if change.predicted is None else change.predicted.awaited
+    if awaited is None:
+        return _UNMEASURED[change.state]
+    when = format_utc(awaited.since, "%Y-%m-%d %H:%M")
+    load = f"{name_load(awaited)}, on {when} UTC, with an operator delay of {format_load_delay(awaited)}"
+    return f"{_UNMEASURED[change.state]} The busiest load before it was {load}."
 
 
 def judge_forecast(change: Change) -> PredictionResult | None:

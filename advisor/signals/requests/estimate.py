@@ -6,7 +6,7 @@ seconds, and asks what holds it up: the queues that it passes, creations that fa
 
 import math
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import pairwise
 from typing import Final, NamedTuple
 
@@ -36,7 +36,7 @@ class _Load(NamedTuple):
 
 
 _OWNER_PASSES_UNTIL_PODS: Final = 2
-_OWNER_PASSES: Final = 3
+OWNER_PASSES: Final = 3
 """A RayJob is initialised in one reconcile, gets its RayCluster in the next, and is submitted in a third
 (ray-project/kuberay, ray-operator/controllers/ray/rayjob_controller.go)."""
 _CLUSTER_PASSES: Final = 2
@@ -94,9 +94,6 @@ def _list_queue_waits(series: OperatorSeries, objective: Objective) -> Iterator[
         seconds = cluster_seconds + _OWNER_PASSES_UNTIL_PODS * load.owner_wait
         if seconds <= objective.delay_seconds:
             continue
-        low = high = cluster_seconds + load.owner_wait
-        if series.is_kuberay:
-            high = _CLUSTER_PASSES * cluster_seconds + _OWNER_PASSES * (load.owner_wait + load.owner_work)
         known_seconds = max(load.cluster_wait, load.creation, load.owner_wait)  # it has been like this for that long
         arrived = _count_arrivals(series, Window(end - known_seconds, end))
         yield LateWait(
@@ -106,8 +103,31 @@ def _list_queue_waits(series: OperatorSeries, objective: Objective) -> Iterator[
             allowed_seconds=objective.delay_seconds,
             is_waiting=end == times[-1],
             weight=arrived * min(1.0, (end - start) / known_seconds),  # later scrapes see the same requests
-            bounds=(low, high),
+            bounds=_get_bounds(load, is_kuberay=series.is_kuberay),
         )
+
+
+def _get_bounds(load: _Load, *, is_kuberay: bool) -> tuple[float, float]:
+    """Return the delay of a request that passes each step once, and of one that passes it as often as it can."""
+    cluster_seconds = load.cluster_wait + load.creation
+    low = cluster_seconds + load.owner_wait
+    if not is_kuberay:
+        return low, low
+    return low, _CLUSTER_PASSES * cluster_seconds + OWNER_PASSES * (load.owner_wait + load.owner_work)
+
+
+def list_delay_ranges(
+    series: OperatorSeries, times: Sequence[float], objective: Objective
+) -> list[tuple[float, float]]:
+    """Return the range of a request's delay for each interval between some consecutive scrapes."""
+    part = replace(series, scrapes=times)
+    stops = list(_find_failing_creations(part, objective, CALM_SECONDS))
+    ranges = []
+    for end, load in zip(times[1:], _list_loads(part, objective), strict=True):
+        low, high = _get_bounds(load, is_kuberay=series.is_kuberay)
+        blocked_seconds = max((end - stop.start for stop in stops if end in stop), default=0.0)
+        ranges.append((low + blocked_seconds, high + blocked_seconds))
+    return ranges
 
 
 def _list_loads(series: OperatorSeries, objective: Objective) -> list[_Load]:

@@ -12,7 +12,7 @@ from advisor.service.state.change_log import Change, list_changes
 from advisor.service.state.history import StoreSink
 from advisor.service.state.notices import Notifier, NotifyRules
 from advisor.service.store.store import Store
-from tests.analysis.report_examples import CONTROLLER, example, make_example, shift_report
+from tests.analysis.report_examples import CONTROLLER, example, make_load, make_loaded_example, shift_report
 from tests.service.web.running_service import NOW, World
 
 BEGIN = NOW - 7200.0
@@ -24,15 +24,17 @@ def before(begin: float = BEGIN - 600.0) -> Report:
     return shift_report(example(), begin)
 
 
-def advised(begin: float, *, workers: float = 4.0, wait_seconds: float = 3.0) -> Report:
+def advised(begin: float, *, workers: float = 4.0, wait_seconds: float = 3.0, delay_seconds: float = 8.0) -> Report:
     """A report on the same load, by default with the advised workers."""
-    return _with_workers(make_example({f"{CONTROLLER}queue_wait_seconds_mean": wait_seconds}), begin, workers)
+    figures = {f"{CONTROLLER}queue_wait_seconds_mean": wait_seconds}
+    return _with_workers(make_loaded_example(make_load(delay_seconds), figures=figures), begin, workers)
 
 
 def quiet(begin: float, *, workers: float = 4.0) -> Report:
     """A report on a tenth of the load."""
     figures = {"demand.pods_created": 60.0, "demand.clusters_created": 10.0}
-    return _with_workers(make_example(figures, code=FindingCode.HEALTHY), begin, workers)
+    report = make_loaded_example(make_load(1.0, count=10), figures=figures, code=FindingCode.HEALTHY)
+    return _with_workers(report, begin, workers)
 
 
 def _with_workers(report: Report, begin: float, workers: float) -> Report:

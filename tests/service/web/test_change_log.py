@@ -11,6 +11,7 @@ from advisor.model.formatting import format_value
 from advisor.model.results.comparison import ChangeState, Outcome
 from advisor.service.configuration.settings import load_config
 from advisor.service.server import Advisor
+from advisor.service.state.change_wording import explain_verdict
 from advisor.service.store.store import Store
 from tests.analysis.report_examples import after_ten, example, shift_report
 from tests.messages import Mentions
@@ -43,7 +44,7 @@ class TestFollowing:
         assert change.predicted.reason == ""
         assert change.predicted.predictions == example().predictions
 
-        watched.sees(SEEN + 300.0, advised(SEEN + 100.0))
+        watched.sees(SEEN + 300.0, advised(SEEN - 30.0))  # it began before the settings were known to hold
         assert watched.changes()[0].state is ChangeState.SETTLING
         watched.sees(LATER + 300.0, advised(LATER))
         watched.sees(LATER + 600.0, advised(LATER + 300.0, wait_seconds=7.0))
@@ -84,17 +85,35 @@ class TestFollowing:
             ("cpu_cores", 0.5, 2.0)
         ]
 
-    def test_incomparable_measurement_is_replaced_by_a_later_one(self) -> None:
+    def test_verdict_waits_for_a_similar_load(self) -> None:
         watched = apply_advice()
         watched.sees(LATER, quiet(LATER - 100.0))
-        watched.sees(LATER + 300.0, quiet(LATER + 200.0))
+        watched.sees(LATER + 3000.0, quiet(LATER + 2900.0))
         (change,) = watched.changes()
-        assert change.state is ChangeState.NOT_COMPARABLE
-        assert change.measured is not None
-        assert change.measured.time == LATER
-        assert "factor 1.5" in change.measured.comparison.summary
+        assert (change.state, change.outcome) == (ChangeState.SETTLING, None)
+        assert explain_verdict(change) == Mentions("waits for a similar load ... 100 RayClusters")
+        watched.sees(LATER + 3600.0, advised(LATER + 3500.0))
+        assert watched.changes()[0].outcome is Outcome.BETTER
+
+    def test_load_that_has_left_the_reports_before_a_change_is_remembered(self) -> None:
+        watched = Watched()
+        watched.sees(BEGIN - 40_000.0, before(BEGIN - 40_100.0))
+        for time in (BEGIN - 20_000.0, BEGIN):
+            watched.sees(time, quiet(time - 100.0, workers=1.0))
+        watched.sees(SEEN, quiet(SEEN - 30.0))
+        watched.sees(LATER, quiet(LATER - 100.0))
+        assert watched.changes()[0].outcome is None
         watched.sees(LATER + 600.0, advised(LATER + 500.0))
-        assert watched.changes()[0].state is ChangeState.MEASURED
+        assert watched.changes()[0].outcome is Outcome.BETTER
+
+    def test_change_from_a_release_without_loads_is_judged_by_its_figures(self) -> None:
+        watched = Watched()
+        watched.sees(BEGIN, msgspec.structs.replace(before(), load_delays=()))
+        watched.sees(SEEN, shift_report(after_ten(), SEEN - 30.0))
+        watched.sees(LATER, shift_report(after_ten(), LATER - 60.0))
+        (change,) = watched.changes()
+        assert change.outcome is Outcome.BETTER
+        assert explain_verdict(change) == Mentions("time until ready ... 24 s before ... 7.26 s after")
 
     def test_unsettled_change_is_overtaken_by_the_next(self) -> None:
         watched = apply_advice()
@@ -125,7 +144,7 @@ class TestFollowing:
             (change,) = Watched(store=store).changes()
             assert change.state is ChangeState.MEASURED
             assert change.measured is not None
-            assert change.measured.comparison.outcome is Outcome.NO_CLEAR_CHANGE
+            assert change.measured.comparison.outcome is Outcome.BETTER
 
     def test_change_is_logged_despite_damaged_earlier_report(self, caplog: pytest.LogCaptureFixture) -> None:
         watched = Watched()
@@ -178,7 +197,7 @@ class TestPage:
 
     def test_settling_change_shows_its_prediction(self) -> None:
         text = page(apply_advice().world(), "/changes/one").text
-        assert "Not measured yet" in text
+        assert "waits for a similar load" in text
         assert "80 % interval" in text
 
     def test_range_from_formulas_is_not_called_an_interval(self) -> None:
@@ -205,7 +224,7 @@ class TestPage:
     def test_page_explains_every_change_state(self) -> None:
         watched = apply_advice()
         watched.sees(LATER, quiet(LATER - 60.0))
-        assert "the loads differ" in page(watched.world(), "/changes/one").text
+        assert "waits for a similar load" in page(watched.world(), "/changes/one").text
         watched.sees(LATER + 300.0, advised(LATER, workers=8.0))
         assert "Another change followed" in page(watched.world(), "/changes/one").text
         watched.now = LATER + 2 * RULES.watch_seconds
@@ -223,7 +242,7 @@ class TestPage:
     def test_operator_page_links_to_its_changes(self) -> None:
         seen = page(apply_advice().world(), "/operators/one")
         assert seen.hrefs().count("/changes/one") == 2
-        assert "measuring" in seen.text
+        assert "waiting" in seen.text
 
 
 class TestApi:

@@ -2,6 +2,7 @@
 
 import json
 import logging
+from collections.abc import Sequence
 from functools import cache
 
 import pytest
@@ -9,19 +10,24 @@ import yaml
 from msgspec.structs import replace
 
 from advisor.analysis.comparing.rollback import Installation
+from advisor.analysis.comparing.setting_changes import list_changed
+from advisor.analysis.fleet import summarise_report
 from advisor.knowledge.versions import is_other_release
 from advisor.model.advice import Direction, keep_setting
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.inputs.placement import Placement
 from advisor.model.report import Report
 from advisor.model.results.comparison import Outcome
+from advisor.model.results.load_delay import LoadDelay
 from advisor.report.summary import make_summary
+from advisor.service.state.change_log import find_last_with_settings
+from advisor.service.state.change_wording import explain_verdict
 from advisor.service.state.history import SampleHistory, StoreSink
 from advisor.service.state.notices import Notice, NoticeKind, Notifier, NotifyRules
 from advisor.service.state.service_state import decode_report
 from advisor.service.webhook import make_slack_body
 from advisor.simulator.parameters import QueueKind
-from tests.analysis.report_examples import CONTROLLER, example, make_example, shift_report
+from tests.analysis.report_examples import example, make_load, make_loaded_example, shift_report
 from tests.messages import Mentions
 from tests.service.web.setting_changes import BEGIN, RULES, Watched, advised, before
 from tests.service.web.simulated_changes import NAME, Run, period, watch
@@ -72,12 +78,19 @@ class Operator(Watched):
         self.now = BEGIN
 
     def then(self, report: Report, seconds: float = 600.0) -> Report:
-        """Pass a report whose load began a minute ago; return it as stored."""
+        """Pass a report whose load began a minute ago, after a rollout if its settings are new; return it as stored."""
         self.now += seconds
+        last = find_last_with_settings(self.store, self.operator)
+        if last is not None and list_changed(last.verdict, summarise_report(report)):
+            self.roll_out(self.now - 90.0)
         self.sees(self.now, shift_report(report, self.now - 60.0))
         row = self.store.latest(self.operator)
         assert row is not None
         return decode_report(self.store.document(row.id) or b"")
+
+    def roll_out(self, time: float) -> None:
+        installations = self.sink.changes.installations
+        installations[self.operator] = installations.get(self.operator, Installation())._replace(rolled_out_at=time)
 
     @property
     def verdicts(self) -> list[Outcome | None]:
@@ -89,20 +102,20 @@ def running(
     *,
     version: str = "1.7.0",
     advice: float | None = None,
-    wait_seconds: float = 9.0,
+    loads: Sequence[LoadDelay] | None = None,
     **settings: float,
 ) -> Report:
-    """A report with an ongoing finding and these settings; `advice` is the advised concurrency."""
-    severity = Severity.INFO if code is FindingCode.HEALTHY else Severity.CRITICAL
-    figures = {
-        f"{CONTROLLER}queue_wait_seconds_mean": wait_seconds,
-        f"{CONTROLLER}waiting_key_seconds": 300.0 * wait_seconds,
-        "demand.ready_seconds_mean": None,
-        "demand.ready_seconds_p95": None,
-    }
+    """A report with an ongoing finding and these settings; `advice` is the advised concurrency.
+
+    Without `loads` it has one burst, which is late unless the operator is healthy.
+    """
+    is_healthy = code is FindingCode.HEALTHY
+    severity = Severity.INFO if is_healthy else Severity.CRITICAL
+    if loads is None:
+        loads = [make_load(3.0 if is_healthy else 30.0)]
     known = {name: value for name, value in settings.items() if name in ("concurrency", "qps")}
-    report = make_example(
-        figures, code=code, severity=severity, version=version, known=known, state=None, timeline=None
+    report = make_loaded_example(
+        *loads, code=code, severity=severity, version=version, known=known, state=None, timeline=None
     )
     knobs = {name: keep_setting(settings.get(name, knob.current), "") for name, knob in report.advice.knobs()}
     if advice is not None:
@@ -196,8 +209,8 @@ def test_more_exact_version_is_no_other_release(first: str, second: str, expecte
 
 def test_change_that_another_one_follows_too_soon_is_not_comparable() -> None:
     operator = Operator()
-    for workers in (1.0, 2.0, 4.0, 4.0):
-        operator.then(running(OK, concurrency=workers))
+    for workers, count in ((1.0, 100), (2.0, 20), (4.0, 20)):
+        operator.then(running(OK, concurrency=workers, loads=[make_load(3.0, count=count)]))
     assert operator.verdicts == [Outcome.NOT_COMPARABLE, Outcome.NO_CLEAR_CHANGE]
     assert operator.notices[0].summary == Mentions("1 -> 2 ... not comparable ... Another change followed")
 
@@ -228,27 +241,69 @@ def test_change_is_seen_across_the_reports_of_a_pod_that_waits_for_the_lease(cod
     assert operator.then(running(BUSY, concurrency=1.0)).verdict.startswith("Concurrency changed from 8 to 1")
 
 
-@pytest.mark.parametrize(
-    ("code", "severity", "is_stated", "expected"),
-    [
-        (FindingCode.WRITE_CONFLICTS, Severity.WARNING, False, Outcome.BETTER),
-        (FindingCode.BOTTLENECK_ELSEWHERE, Severity.CRITICAL, True, Outcome.BETTER),
-        (FindingCode.API_SERVER_SLOW, Severity.CRITICAL, False, Outcome.NOT_COMPARABLE),
-        (FindingCode.CLIENT_THROTTLED, Severity.WARNING, False, Outcome.NOT_COMPARABLE),
-    ],
-)
-def test_overload_that_ends_is_better_although_a_lesser_problem_remains(
-    code: FindingCode, severity: Severity, is_stated: bool, expected: Outcome
-) -> None:
-    after = running(code, concurrency=8.0, wait_seconds=0.1)
-    amounts = (name for name in after.figures if name.endswith((".reconciles", "clusters_created", "pods_created")))
-    more = {name: replace(after.figures[name], value=20.0 * after.figures[name].value) for name in amounts}
-    finding = replace(after.findings[0], severity=severity, is_stated=is_stated)
+def test_new_problem_is_not_blamed_on_a_change_after_which_requests_wait_less() -> None:
+    operator = Operator()
+    operator.then(running(OK, concurrency=2.0, loads=[make_load(29.0)]))
+    report = operator.then(running(FindingCode.API_SERVER_SLOW, concurrency=16.0, loads=[make_load(11.0)]))
+    assert report.change is None
+    assert operator.verdicts == [Outcome.BETTER]
+
+
+def test_larger_load_than_any_before_is_not_blamed_on_a_change() -> None:
+    operator = Operator()
+    operator.then(running(OK, concurrency=8.0, loads=[make_load(3.0, count=20)]))
+    assert operator.then(running(BUSY, concurrency=4.0)).change is None
+    assert operator.verdicts == []
+
+
+def test_operator_that_a_change_has_stopped_is_worse_without_any_load() -> None:
+    crashed = running(FindingCode.MEMORY_LIMITED, memory_bytes=2.0**23, loads=())
+    operator = Operator()
+    operator.then(running(OK, memory_bytes=2.0**30))
+    operator.then(replace(crashed, findings=(replace(crashed.findings[0], is_stated=True),)))
+    assert operator.verdicts == [Outcome.WORSE]
+
+
+def test_fix_during_a_backlog_that_no_report_had_shown_is_judged_by_the_next_round() -> None:
+    operator = Operator()
+    operator.then(running(OK, concurrency=1.0, loads=()))
+    cut_off = make_load(40.0, since=900.0, is_complete=False)
+    operator.then(running(OK, concurrency=8.0, loads=[cut_off]))
+    assert operator.verdicts == []
+    operator.then(running(OK, concurrency=8.0))
+    assert operator.verdicts == [Outcome.BETTER]
+    assert operator.notices[-1].summary == Mentions("at least 40 s before ... 3 s after")
+
+
+def test_load_that_is_first_seen_with_the_next_change_still_decides() -> None:
     operator = Operator()
     operator.then(running(BUSY, concurrency=1.0))
-    for _ in range(3):
-        operator.then(replace(after, findings=(finding,), figures={**after.figures, **more}))
-    assert operator.verdicts == [expected]
+    operator.then(running(OK, concurrency=8.0, loads=()))
+    operator.then(running(OK, concurrency=16.0, loads=[make_load(3.0, since=800.0)]))
+    assert operator.verdicts == [Outcome.BETTER]
+    assert [change.outcome for change in operator.changes()] == [None, Outcome.BETTER]
+
+
+def test_verdict_on_a_load_that_still_waits_gets_its_final_delay_without_a_second_notice() -> None:
+    operator = Operator()
+    operator.then(running(OK, concurrency=8.0))
+    operator.then(running(BUSY, concurrency=1.0, loads=[make_load(15.0, is_complete=False)]))
+    operator.then(running(BUSY, concurrency=1.0, loads=[make_load(50.0, since=401.0)]))
+    assert operator.verdicts == [Outcome.WORSE]
+    assert explain_verdict(operator.changes()[0]) == Mentions("3 s before ... 50 s after")
+
+
+@pytest.mark.parametrize("between", [{"concurrency": 1.0, "qps": 300.0}, {"concurrency": 8.0, "qps": 100.0}])
+def test_rollout_whose_stated_arguments_change_at_another_time_is_one_change(between: dict[str, float]) -> None:
+    operator = Operator()
+    operator.then(running(BUSY, concurrency=1.0, qps=100.0))
+    operator.roll_out(operator.now + 10.0)
+    for seconds, settings in ((30.0, between), (60.0, {"concurrency": 8.0, "qps": 300.0})):
+        operator.sees(operator.now + seconds, shift_report(running(OK, loads=(), **settings), operator.now))
+    operator.then(running(OK, concurrency=8.0, qps=300.0))
+    (change,) = operator.changes()
+    assert {(row.setting, row.after) for row in change.changed} == {("concurrency", 8.0), ("qps", 300.0)}
+    assert operator.verdicts == [Outcome.BETTER]
 
 
 def test_log_has_changes_of_state_and_verdicts(caplog: pytest.LogCaptureFixture) -> None:
@@ -263,10 +318,10 @@ class TestLearning:
     @staticmethod
     def raise_in_vain() -> Operator:
         operator = Operator()
-        for workers, seconds in ((8.0, 3.0), (32.0, 20.0), (32.0, 20.0), (8.0, 3.0)):
-            operator.then(running(BUSY, concurrency=workers, wait_seconds=seconds))
-        assert operator.verdicts == [Outcome.WORSE]
-        assert yaml.safe_load(operator.notices[-1].patch) == {"reconcileConcurrency": 8}
+        for workers, seconds in ((8.0, 15.0), (32.0, 40.0), (8.0, 15.0)):
+            operator.then(running(BUSY, concurrency=workers, loads=[make_load(seconds)]))
+        assert operator.verdicts == [Outcome.WORSE, Outcome.BETTER]
+        assert yaml.safe_load(operator.notices[-2].patch) == {"reconcileConcurrency": 8}
         return operator
 
     @pytest.mark.parametrize(("wanted", "expected"), [(32.0, 8.0), (24.0, 8.0), (64.0, 8.0), (12.0, 12.0)])

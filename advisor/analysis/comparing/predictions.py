@@ -1,0 +1,122 @@
+"""Checks the predictions of a report against the figures of a later one."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from advisor.analysis.comparing.report_pair import ReportPair
+from advisor.analysis.comparing.rollback import rank_value
+from advisor.model.advice import Advice, KnobAdvice, Prediction
+from advisor.model.formatting import get_setting_name
+from advisor.model.inputs.settings import Settings
+from advisor.model.results.comparison import DelayChange, PredictionCheck, PredictionResult
+from advisor.signals.settings import get_known_values
+
+_FIGURES: Final = {
+    "queue_wait_seconds_mean": "controllers.{controller}.queue_wait_seconds_mean",
+    "oldest_wait_seconds": "controllers.{controller}.oldest_wait_seconds_peak",
+    "api_requests_per_second": "client.requests_per_second",
+    "cpu_cores": "process.cpu_cores",
+    "ready_seconds_mean": "demand.ready_seconds_mean",
+    "drain_seconds": "demand.drain_seconds",
+    "limiter_wait_seconds_mean": "client.limiter_wait_seconds_mean",
+}
+"""The figure that each predicted quantity is compared with."""
+MEAN_DELAY: Final = "delay_seconds_mean"
+"""The predicted quantity that is compared with a load instead."""
+_SAME_LOAD_FACTOR: Final = 1.5
+"""A prediction names no load, but the delay that it starts from. It includes ordinary requests beside a burst."""
+
+
+def check_predictions(
+    pair: ReportPair, obstacle: str, *, is_paced: bool = False, loads: DelayChange | None = None
+) -> tuple[PredictionCheck, ...]:
+    """Compare each prediction with the measured value; ``obstacle`` says why the figures do not allow that.
+
+    ``loads`` is the pair of similar loads that decides. A calculated prediction also holds between the old and the
+    advised settings, since its interval includes no gain.
+    """
+    predictions = pair.before.report.predictions
+    is_exact = any(prediction.simulated for prediction in predictions)
+    deviations = "; ".join(list_deviations(pair.before.report.advice, pair.after.report.settings, is_exact=is_exact))
+    checks = []
+    for prediction in predictions:
+        if prediction.quantity == MEAN_DELAY:
+            measured, missing = _find_mean_delay(prediction, loads)
+            reason = deviations or missing
+        else:
+            measured, missing = _find_figure(prediction, pair, is_paced=is_paced)
+            reason = obstacle or deviations or missing
+        checks.append(_check(prediction, measured, reason))
+    return tuple(checks)
+
+
+def _find_mean_delay(prediction: Prediction, loads: DelayChange | None) -> tuple[float | None, str]:
+    """Return the measured mean delay, or why the prediction cannot be checked."""
+    if loads is None or loads.before.mean_seconds is None or not loads.after.is_complete:
+        return None, "no requests of a similar load were measured"
+    shorter, longer = sorted((prediction.now, loads.before.mean_seconds))
+    if longer > _SAME_LOAD_FACTOR * shorter:
+        return None, "it is about another load than the compared one"
+    return loads.after.mean_seconds, ""
+
+
+def _find_figure(prediction: Prediction, pair: ReportPair, *, is_paced: bool) -> tuple[float | None, str]:
+    """Return the figure of the later report, and the reason if the prediction cannot be checked with it."""
+    name = _FIGURES.get(prediction.quantity, prediction.quantity).format(controller=pair.controller)
+    measured = pair.after.figure(name)
+    if is_paced and prediction.quantity == "drain_seconds":  # it would only reflect the length of the observation
+        return measured, "the load arrived over time, not as a burst"
+    if measured is None:
+        return None, f"not measured after: {pair.after.get_missing_reason(name)}"
+    return measured, ""
+
+
+def _check(prediction: Prediction, measured: float | None, reason: str) -> PredictionCheck:
+    if reason or measured is None:
+        result = PredictionResult.NOT_CHECKED
+    elif measured < prediction.low:
+        result = PredictionResult.BELOW
+    elif measured > prediction.high:
+        result = PredictionResult.ABOVE
+    else:
+        result = PredictionResult.INSIDE
+    return PredictionCheck(
+        quantity=prediction.quantity,
+        unit=prediction.unit,
+        low=prediction.low,
+        high=prediction.high,
+        then=prediction.then,
+        measured=measured,
+        result=result,
+        reason=reason,
+    )
+
+
+def list_deviations(advice: Advice, settings: Settings, *, is_exact: bool = False) -> Iterator[str]:
+    """Describe each setting that differs from the advice.
+
+    Without ``is_exact``, a value between the old and the advised one counts as advised.
+    """
+    advice = advice.after_upgrade()
+    after = get_known_values(settings)
+    advised = [(knob, after.get(name)) for name, knob in advice.knobs() if knob.should_change]
+    if advised and all(value is not None and value == knob.current for knob, value in advised):
+        yield "nothing of what was advised was set"
+    for name, knob in advice.knobs():
+        text = _describe_deviation(knob, after.get(name), is_exact=is_exact)
+        if text:
+            yield f"{get_setting_name(name)} {text}"
+
+
+def _describe_deviation(knob: KnobAdvice, actual: float | None, *, is_exact: bool) -> str:
+    if knob.value is None:
+        return ""
+    if actual is None:
+        return f"was to become {knob.value:g} and is not known after" if knob.should_change else ""
+    accepted = [rank_value(knob.value)]
+    if not is_exact and knob.current is not None:
+        accepted.append(rank_value(knob.current))
+    if min(accepted) <= rank_value(actual) <= max(accepted):
+        return ""
+    verb = "become" if knob.should_change else "stay"
+    return f"was to {verb} {knob.value:g} and is {actual:g}"

@@ -1,0 +1,198 @@
+"""The loads that metrics alone show: bursts of new Ray objects, and the steady work between them.
+
+A burst is measured by what arrives, the number of Ray objects. Its delay follows from the sums of queue and work time,
+which also hold a backlog that came and went between two scrapes.
+"""
+
+import math
+from collections.abc import Iterator, Sequence
+from itertools import pairwise
+from statistics import median
+from typing import Final, NamedTuple
+
+from advisor.model.incident import DelayOrigin, Objective, RequestKind
+from advisor.model.results.load_delay import LoadDelay
+from advisor.model.signal import Window, divide
+from advisor.signals.metrics.controllers import ControllerSeries
+from advisor.signals.requests.estimate import OWNER_PASSES, OperatorSeries, list_delay_ranges
+from advisor.signals.requests.loads import (
+    MIN_CUT_SECONDS,
+    MIN_RUN_COUNT,
+    RECENT_SECONDS,
+    RUN_PAUSE_SECONDS,
+    select_largest,
+)
+from advisor.signals.samples.curves import Gauge, increase, select_scrapes
+from advisor.signals.samples.series_names import OBJECT_SERIES
+
+_OWNERS: Final = (RequestKind.RAYJOB, RequestKind.RAYSERVICE)
+_MIN_AWAITED_SHARE: Final = 0.5
+"""Share of a new RayCluster's time in queue and reconcile for which a request waits, at least. Its other reconciles
+follow from the events of its Pods. The share was 0.55 to 0.9 in sweeps of RayJobs in the lab."""
+_CALM_SHARE: Final = 0.1
+"""A burst is served when fewer than this share of its RayClusters wait or run, which no longer moves their median."""
+_MIN_CREATIONS: Final = 2
+"""Every RayCluster gets a Service and a head Pod."""
+_MIN_SCRAPES: Final = 3
+"""A steady load needs two intervals, so that one slow reconcile does not decide its delay."""
+
+
+class _Burst(NamedTuple):
+    """New objects of one kind; `scrapes` are the last one before them, and those that showed more of them."""
+
+    kind: RequestKind
+    scrapes: Sequence[float]
+    size: int
+
+
+class _Served(NamedTuple):
+    """The time in which the operator worked on a burst; unless `is_complete`, it had not finished."""
+
+    burst: _Burst
+    window: Window
+    is_complete: bool
+
+
+def estimate_loads(series: OperatorSeries, period: Window, episode: Window, objective: Objective) -> list[LoadDelay]:
+    """Return the loads of a period with the same settings.
+
+    The steady loads are the last minutes without a burst, and `episode`, which is the one that a report is about.
+    """
+    times = select_scrapes(series.scrapes, period)
+    served = _list_served(series, times) if series.is_kuberay else []
+    bursts = [_make_burst_load(series, one, objective) for one in served if not _has_just_begun(one.burst, times)]
+    busy = [one.window for one in served]
+    windows = _list_calm_times(period, busy, times)[-1:]
+    if not any(window.overlap(episode.start, episode.end) for window in busy):
+        windows.append(episode)
+    steady = [part for window in dict.fromkeys(windows) if _is_enough(part := select_scrapes(times, window))]
+    return select_largest(bursts) + [_make_steady_load(series, part, objective) for part in steady]
+
+
+def _list_served(series: OperatorSeries, times: Sequence[float]) -> list[_Served]:
+    """Return the bursts of all kinds, except the RayClusters that follow from a burst of their owners."""
+    kinds = (RequestKind(name.lower()) for name in OBJECT_SERIES)
+    counts = dict(zip(kinds, series.object_counts, strict=True))
+    owned = [_follow(series, burst, times) for kind in _OWNERS for burst in _find_bursts(kind, counts[kind], times)]
+    own = [
+        _follow(series, burst, times)
+        for burst in _find_bursts(RequestKind.RAYCLUSTER, counts[RequestKind.RAYCLUSTER], times)
+        if not any(burst.scrapes[1] in served.window for served in owned)
+    ]
+    return owned + own
+
+
+def _find_bursts(kind: RequestKind, count: Gauge, times: Sequence[float]) -> Iterator[_Burst]:
+    """Yield the times in which the number of objects rose as fast as in a run of requests."""
+    values = [value or 0.0 for value in count.get_each(times)]  # a kind has no series before its first object
+    runs: list[tuple[int, int]] = []
+    for index in range(1, len(times)):
+        per_second = (values[index] - values[index - 1]) / (times[index] - times[index - 1])
+        if per_second < 1.0 / RUN_PAUSE_SECONDS:
+            continue
+        goes_on = bool(runs) and times[index - 1] - times[runs[-1][1]] < RUN_PAUSE_SECONDS
+        first = runs.pop()[0] if goes_on else index - 1
+        runs.append((first, index))
+    for first, last in runs:
+        if (size := round(values[last] - values[first])) >= MIN_RUN_COUNT:
+            yield _Burst(kind, times[first : last + 1], size)
+
+
+def _has_just_begun(burst: _Burst, times: Sequence[float]) -> bool:
+    """Whether more of a short burst may follow, so that its size is unknown."""
+    return burst.scrapes[-1] == times[-1] and burst.scrapes[-1] - burst.scrapes[1] < MIN_CUT_SECONDS
+
+
+def _follow(series: OperatorSeries, burst: _Burst, times: Sequence[float]) -> _Served:
+    """Follow a burst to the first scrape by which Pods were created, and few RayClusters kept the operator busy."""
+    begin, arrived = burst.scrapes[0], burst.scrapes[-1]
+    later = select_scrapes(times, Window(arrived, arrived + RECENT_SECONDS))
+    controllers = _select(series, RequestKind.RAYCLUSTER)
+
+    def has_pods(end: float) -> bool:
+        """The queue of RayClusters is also calm while their owners still wait in theirs."""
+        created = series.client.requests(Window(begin, end), lambda code, _: code == "201") or 0.0
+        return created >= _MIN_CREATIONS * burst.size
+
+    def count_keys(time: float) -> float:
+        return sum((one.depth.get(time) or 0.0) + (one.active.get(time) or 0.0) for one in controllers)
+
+    for start, end in pairwise(later):
+        mean_keys = _sum_key_seconds(controllers, Window(start, end)) / (end - start)
+        was_calm = max(mean_keys, count_keys(end)) < _CALM_SHARE * burst.size
+        # A recording may stop as soon as its load is served.
+        ends_idle = end == times[-1] and not count_keys(end)
+        if has_pods(end) and (was_calm or ends_idle):
+            return _Served(burst, Window(begin, end), is_complete=True)
+    return _Served(burst, Window(begin, later[-1]), is_complete=False)
+
+
+def _select(series: OperatorSeries, kind: RequestKind) -> list[ControllerSeries]:
+    return [controller for controller in series.controllers if controller.name == kind.value]
+
+
+def _sum_key_seconds(controllers: Sequence[ControllerSeries], window: Window) -> float:
+    """Return the time that all keys together spent in the queues and in reconciles."""
+    return sum(increase((*controller.wait, *controller.work), window) or 0.0 for controller in controllers)
+
+
+def _count_reconciles(controllers: Sequence[ControllerSeries], window: Window) -> float:
+    return sum(increase(controller.done, window) or 0.0 for controller in controllers)
+
+
+def _make_burst_load(series: OperatorSeries, served: _Served, objective: Objective) -> LoadDelay:
+    burst, window = served.burst, served.window
+    cluster_seconds = _sum_key_seconds(_select(series, RequestKind.RAYCLUSTER), window) / burst.size
+    # Most reconciles of an owner are polls that nobody waits for, so only its few passes count, each with the mean.
+    owners = _select(series, burst.kind) if burst.kind in _OWNERS else []
+    pass_seconds = divide(_sum_key_seconds(owners, window), _count_reconciles(owners, window)) or 0.0
+    low = _MIN_AWAITED_SHARE * cluster_seconds + pass_seconds
+    high = cluster_seconds + OWNER_PASSES * pass_seconds
+    # The objects may have come at the very end of the first interval, and at the very begin of the last.
+    since = burst.scrapes[1]
+    arrivals = Window(since, max(since, burst.scrapes[-2]))
+    return _make_load(burst.kind, arrivals, burst.size, (low, high), objective, is_complete=served.is_complete)
+
+
+def _list_calm_times(period: Window, busy: Sequence[Window], times: Sequence[float]) -> list[Window]:
+    """Return the last minutes of each time between bursts that is long enough to be a load."""
+    bursts = sorted(busy, key=lambda window: window.start)
+    starts = (period.start, *(window.end for window in bursts))
+    ends = (*(window.start for window in bursts), period.end)
+    calm = (Window(max(start, end - RECENT_SECONDS), end) for start, end in zip(starts, ends, strict=True))
+    return [window for window in calm if _is_enough(select_scrapes(times, window))]
+
+
+def _is_enough(times: Sequence[float]) -> bool:
+    return len(times) >= _MIN_SCRAPES and times[-1] - times[0] >= MIN_CUT_SECONDS
+
+
+def _make_steady_load(series: OperatorSeries, times: Sequence[float], objective: Objective) -> LoadDelay:
+    """Return the load of a time without a burst, with what a request would have waited in its median interval."""
+    lows, highs = zip(*list_delay_ranges(series, times, objective), strict=True)
+    window = Window(times[0], times[-1])
+    count = round(_count_reconciles(series.controllers, window))
+    return _make_load(None, window, count, (median(lows), median(highs)), objective, is_complete=True)
+
+
+def _make_load(
+    kind: RequestKind | None,
+    window: Window,
+    count: int,
+    delay_range: tuple[float, float],
+    objective: Objective,
+    *,
+    is_complete: bool,
+) -> LoadDelay:
+    low, high = delay_range
+    return LoadDelay(
+        origin=DelayOrigin.METRICS,
+        kind=kind,
+        since=round(window.start, 3),
+        until=round(window.end, 3),
+        count=count,
+        delay_seconds=round(low, 3),
+        high_seconds=round(high, 3),
+        is_late=math.sqrt(low * high) > objective.delay_seconds,
+        is_complete=is_complete,
+    )

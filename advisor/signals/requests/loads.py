@@ -1,0 +1,135 @@
+"""Groups observed requests into loads: runs of close arrivals, and the single requests between them."""
+
+import math
+from collections.abc import Iterable, Iterator, Sequence, Set
+from statistics import fmean, median, median_low
+from typing import Final, NamedTuple
+
+from advisor.model.incident import DelayOrigin, Objective, Request, RequestKind
+from advisor.model.results.load_delay import LoadDelay
+from advisor.model.signal import Window
+
+RUN_PAUSE_SECONDS: Final = 5.0
+"""Requests of one kind that are less far apart form a run. A script that submits jobs one by one is faster, and in the
+ordinary life of the lab's shifts a new RayJob comes every 20 s."""
+MIN_RUN_COUNT: Final = 10
+"""With a new RayJob every 20 s, so many follow each other that closely by chance about once in 200 days."""
+MIN_CUT_SECONDS: Final = 30.0
+"""A run whose begin or end was not seen shows only its rate, and a shorter part may be the edge of a burst."""
+RECENT_SECONDS: Final = 300.0
+"""Of a load that lasts, the last part stands for all: the usual time between two analyses."""
+_SINGLE_COUNTS: Final = range(5, 21)
+"""How many single requests make a load: enough that two slow ones do not decide the median, and only recent ones."""
+_MAX_RUNS: Final = 4
+_POD_START_SECONDS: Final = 120.0
+"""How long a second turn is expected. Pods that take longer wait for a node or an image, whatever the settings."""
+_OPEN_SHARE: Final = 0.1
+_OPEN_SECONDS: Final = 1.0
+"""A load is complete if its open requests can raise the median by at most that share or that time: half of what a
+comparison takes for noise."""
+
+
+class _Arrival(NamedTuple):
+    """A request, the Unix time at which its first turn began, and whether it could wait after its period."""
+
+    time: float
+    request: Request
+    is_open: bool
+
+
+def list_request_loads(
+    requests: Iterable[Request], unfinished: Set[Request], period: Window, objective: Objective
+) -> list[LoadDelay]:
+    """Return the loads that arrived in a period with the same settings; what happened after it does not count.
+
+    `unfinished` are those of the requests that were not served by the end of the data.
+    """
+    by_kind: dict[RequestKind, list[_Arrival]] = {}
+    for request in requests:
+        if (turns := request.list_turns(period.end)) and turns[0][0] < period.end:
+            is_open = _is_open(turns, period.end, is_unfinished=request in unfinished)
+            by_kind.setdefault(request.kind, []).append(_Arrival(turns[0][0], request, is_open))
+    groups = [group for arrivals in by_kind.values() for group in _group(arrivals)]
+    runs = [group for group in groups if len(group) >= MIN_RUN_COUNT]
+    singles = [arrival for group in groups if len(group) < MIN_RUN_COUNT for arrival in group]
+    parts = [part for run in runs if (part := _select_part(run, period))]
+    loads = select_largest([_make_load(part, period.end, objective) for part in parts])
+    # A single request that meets the backlog of a run says something about that run, and not about its own like.
+    busy = [_get_busy_time(run, period.end) for run in runs if run[-1].time >= period.start - RECENT_SECONDS]
+    return loads + [_make_load(part, period.end, objective) for part in _select_singles(singles, period, busy)]
+
+
+def select_largest(runs: Sequence[LoadDelay]) -> list[LoadDelay]:
+    """Return the few largest runs and the last one, so that a report of many days stays small."""
+    by_time = sorted(runs, key=lambda run: run.until)
+    earlier = sorted(by_time[:-1], key=lambda run: run.count * (run.pod_count or 1))
+    return [*earlier[-_MAX_RUNS:], *by_time[-1:]]
+
+
+def _group(arrivals: Iterable[_Arrival]) -> list[list[_Arrival]]:
+    """Join arrivals in order of time, unless there is a pause between them."""
+    groups: list[list[_Arrival]] = []
+    for arrival in sorted(arrivals, key=lambda arrival: arrival.time):
+        if not groups or arrival.time - groups[-1][-1].time >= RUN_PAUSE_SECONDS:
+            groups.append([])
+        groups[-1].append(arrival)
+    return groups
+
+
+def _select_part(run: Sequence[_Arrival], period: Window) -> list[_Arrival]:
+    """Return the arrivals of a run that stand for it in a period; none if too little of it lies there."""
+    start = max(period.start, run[-1].time - RECENT_SECONDS)
+    part = [arrival for arrival in run if arrival.time > start]
+    if len(part) < MIN_RUN_COUNT:
+        return []
+    began_earlier = len(part) < len(run)
+    goes_on = period.end - part[-1].time < RUN_PAUSE_SECONDS
+    is_short = part[-1].time - part[0].time < MIN_CUT_SECONDS
+    return [] if is_short and (began_earlier or goes_on) else part
+
+
+def _get_busy_time(run: Sequence[_Arrival], end: float) -> Window:
+    """Return the time from a run's first arrival until the first turn of each request was over."""
+    return Window(run[0].time, max(arrival.request.list_turns(end)[0][1] for arrival in run))
+
+
+def _select_singles(singles: Iterable[_Arrival], period: Window, busy: Sequence[Window]) -> Iterator[list[_Arrival]]:
+    """Yield the last single requests of each kind that arrived in a period, outside of the busy times."""
+    by_kind: dict[RequestKind, list[_Arrival]] = {}
+    for arrival in sorted(singles, key=lambda arrival: arrival.time, reverse=True):
+        chosen = by_kind.setdefault(arrival.request.kind, [])
+        is_wanted = len(chosen) < _SINGLE_COUNTS[-1] and arrival.time > period.start
+        if is_wanted and not any(arrival.time in window for window in busy):
+            chosen.append(arrival)
+    return (chosen[::-1] for chosen in by_kind.values() if len(chosen) in _SINGLE_COUNTS)
+
+
+def _make_load(arrivals: Sequence[_Arrival], end: float, objective: Objective) -> LoadDelay:
+    requests = [arrival.request for arrival in arrivals]
+    delays = [_get_delay_until(request, end) for request in requests]
+    delay_seconds = median(delays)
+    longest_median = median(math.inf if one.is_open else delay for one, delay in zip(arrivals, delays, strict=True))
+    pod_count = median_low(request.pod_count for request in requests)
+    return LoadDelay(
+        origin=DelayOrigin.REQUESTS,
+        kind=requests[0].kind,
+        since=round(arrivals[0].time, 3),
+        until=round(arrivals[-1].time, 3),
+        count=len(requests),
+        pod_count=pod_count,
+        delay_seconds=round(delay_seconds, 3),
+        mean_seconds=round(fmean(delays), 3),
+        is_late=delay_seconds > objective.get_allowed_seconds(pod_count),
+        is_complete=longest_median - delay_seconds <= max(_OPEN_SECONDS, _OPEN_SHARE * delay_seconds),
+    )
+
+
+def _get_delay_until(request: Request, end: float) -> float:
+    return sum(min(until, end) - since for since, until in request.list_turns(end) if since < end)
+
+
+def _is_open(turns: Sequence[tuple[float, float]], end: float, *, is_unfinished: bool) -> bool:
+    """Whether a request waited for the operator at a time, or had Pods that were about to start."""
+    last_waited = max(until for since, until in turns if since < end)
+    has_more_turns = is_unfinished or turns[-1][1] >= end
+    return has_more_turns and end - last_waited < _POD_START_SECONDS
