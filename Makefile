@@ -256,6 +256,12 @@ shift: $(SEEDS:%=lab-recordings/shift-%/truth.json) ## run drawn shifts in real 
 	$(LAB).shift score $(^D)
 	$(LAB).shift pages $(^D)
 
+.PHONY: rounds
+rounds: | .venv-test/.stamp ## run two shifts with a recurring sweep, and score the recommendation and the verdicts (SEEDS=7; 90 minutes)
+	for story in standing changes; do for seed in $(SEEDS); do folder=lab-recordings/$$story-$$seed; \
+	  test -d $$folder || $(LAB).shift run $$folder --seed $$seed --release $(RELEASE) --recurring $$story || exit; \
+	  $(LAB).shift rounds --live $$folder || exit; done; done
+
 lab-recordings/shift-%/truth.json: | .venv-test/.stamp
 	$(LAB).shift run $(@D) --seed $* --minutes $(MINUTES) --release $(RELEASE) $(SHIFT_ARGS)
 

@@ -19,6 +19,8 @@ from tests.lab.shift.exports import write_recording
 from tests.lab.shift.faults import FAULTS, draw_plan
 from tests.lab.shift.monitoring import PROGRAMS
 from tests.lab.shift.paging import PageScore, format_page_details, format_page_table, replay_pages, score_pages
+from tests.lab.shift.recurring.rounds import SWEEP, UNCHANGED_ROUNDS, Story, draw_rounds
+from tests.lab.shift.recurring.scores import format_scores
 from tests.lab.shift.replay import replay
 from tests.lab.shift.score import Score, score_source
 from tests.lab.shift.table import format_details, format_table
@@ -44,6 +46,13 @@ def main() -> None:
 @click.option("--healthy", is_flag=True, help="Inject no fault.")
 @click.option("--large", is_flag=True, help="Begin with 1,500 finished RayJobs and 1,500 Pods.")
 @click.option("--fault", "faults", type=click.Choice(list(FAULTS)), multiple=True, help="These, instead of drawn ones.")
+@click.option(
+    "--recurring",
+    "story",
+    type=click.Choice(list(UNCHANGED_ROUNDS)),
+    help="Rounds of the same sweep instead of faults; they decide the minutes.",
+)
+@click.option("--unchanged-rounds", type=click.IntRange(1), help="Rounds of --recurring before the settings change.")
 @click.option("--inputs-only", is_flag=True, help="Run no monitoring; the shift can still be replayed.")
 def run(
     folder: Path,
@@ -54,6 +63,8 @@ def run(
     healthy: bool,
     large: bool,
     faults: tuple[str, ...],
+    story: Story | None,
+    unchanged_rounds: int | None,
     inputs_only: bool,
 ) -> None:
     """Run a shift in real time, into a new FOLDER."""
@@ -61,8 +72,13 @@ def run(
         raise click.UsageError(f"{folder} exists; remove it, or name another folder")
     if not inputs_only and (missing := [program for program in PROGRAMS if shutil.which(program) is None]):
         raise click.ClickException(f"{', '.join(missing)} is not installed; run: make system-deps")
+    if inputs_only and story == "standing":
+        raise click.UsageError("--recurring standing applies what the service recommends; leave out --inputs-only")
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    plan = draw_plan(seed, 60.0 * minutes, release, has_incidents=not healthy, faults=faults, is_large=large)
+    if story is None:
+        plan = draw_plan(seed, 60.0 * minutes, release, has_incidents=not healthy, faults=faults, is_large=large)
+    else:
+        plan = draw_rounds(seed, story, release, unchanged_rounds)
     try:
         run_shift(plan, seed, folder, click.echo, is_monitored=not inputs_only)
     except (BuildError, LabError, ScenarioError) as error:
@@ -112,6 +128,19 @@ def score(folders: tuple[Path, ...], *, live: bool) -> None:
             for line in format_details(shift, source, scores[source][-1]):
                 click.echo(f"  {line}")
     click.echo("\n".join(("", *format_table(scores))))
+
+
+@main.command()
+@click.argument("folders", type=_FOLDER, nargs=-1, required=True)
+@_LIVE
+def rounds(folders: tuple[Path, ...], *, live: bool) -> None:
+    """Score the recommendation or the verdicts of shifts with a recurring sweep, beside a baseline."""
+    for folder in folders:
+        shift = read_shift(folder)
+        if not any(happening.name == SWEEP for happening in shift.happenings):
+            raise click.ClickException(f"{folder} has no rounds; run a shift with --recurring")
+        click.echo(f"{folder.name}: seed {shift.seed}, KubeRay {shift.settings[0][1].release}")
+        click.echo("\n".join(format_scores(shift, folder / "inputs", _read_statements(folder, is_live=live))))
 
 
 @main.command()

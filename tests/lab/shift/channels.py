@@ -14,12 +14,15 @@ SOURCES: Final = ("sidecar", "prometheus")
 STATE_SECONDS: Final = 15.0
 INSTALL_SECONDS: Final = 90.0
 """In a replay the service starts this long after the shift, when Prometheus has some samples."""
+_CHANGE_KEYS: Final = ("id", "time", "settings", "outcome", "explanation")
+_RECOMMENDATION_KEYS: Final = ("status", "needed", "why")
 
 
 class Said(msgspec.Struct, frozen=True):
     """One statement of a source.
 
-    The channel is ``state``, ``notice``, ``incidents``, ``reconciles`` (by controller), ``footprint`` or ``page``.
+    The channel is ``state``, ``notice``, ``incidents``, ``changes``, ``recommendation``, ``reconciles`` (by
+    controller), ``footprint`` or ``page``.
     """
 
     time: float
@@ -29,12 +32,16 @@ class Said(msgspec.Struct, frozen=True):
 
 
 def read_channels(client: httpx.Client, source: str) -> Iterator[tuple[str, Any]]:
-    """Yield the channels ``state`` and ``incidents`` from the service's API, as far as it has them."""
+    """Yield the channels of the service's API, as far as it has them."""
     path = f"/api/v1/operators/{source}"
     if (answer := client.get(path)).is_success:
         yield "state", _summarise_status(answer.json())
     if (answer := client.get(f"{path}/incidents")).is_success:
         yield "incidents", answer.json()
+    if (answer := client.get(f"{path}/changes")).is_success:
+        yield "changes", [{key: change[key] for key in _CHANGE_KEYS} for change in answer.json()["changes"]]
+    if (answer := client.get(f"{path}/recommendation")).is_success:
+        yield "recommendation", {key: answer.json()[key] for key in _RECOMMENDATION_KEYS}
 
 
 def _summarise_status(status: Mapping[str, Any]) -> dict[str, Any]:

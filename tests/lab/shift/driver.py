@@ -76,6 +76,7 @@ def run_shift(plan: Plan, seed: int, folder: Path, say: Callable[[str], None], *
             monitoring = Monitoring(lab, operator, plan.settings, folder / "live.jsonl")
             stack.callback(monitoring.stop)
             infrastructure.on_rollout.append(monitoring.reconfigure)
+            platform = platform._replace(service_url=monitoring.service_url)
         time.sleep(_SETTLE_SECONDS)
         shift = _begin(plan, seed, recorder.problems)
         shift.write(folder)

@@ -82,6 +82,10 @@ class Monitoring:
         for task in (self._receiver.serve_forever, self._poll):
             threading.Thread(target=task, daemon=True).start()
 
+    @property
+    def service_url(self) -> str:
+        return f"http://{self._service}"
+
     def stop(self) -> None:
         self._stop.set()
         self._receiver.shutdown()
@@ -160,7 +164,7 @@ class Monitoring:
         return self._write("advisor.toml", 'notify.webhook_url_file = "webhook"\n' + "".join(operators))
 
     def _poll(self) -> None:
-        with httpx.Client(base_url=f"http://{self._service}", trust_env=False, timeout=10) as client:
+        with httpx.Client(base_url=self.service_url, trust_env=False, timeout=10) as client:
             while not self._stop.wait(STATE_SECONDS):
                 for source in SOURCES:
                     with suppress(httpx.HTTPError):

@@ -27,6 +27,7 @@ class Platform(NamedTuple):
 
     users: Users
     infrastructure: Infrastructure
+    service_url: str = ""  # empty without monitoring
 
 
 Action = Callable[[Platform], None]
