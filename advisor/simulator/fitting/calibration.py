@@ -47,6 +47,8 @@ _MIN_EXPLAINED_SHARE: Final = 0.5
 """A load is taken for the cause of slow writes only if it can explain most of their extra time."""
 _MAX_LAG_SECONDS: Final = 0.05
 """Upper bound of the watch lag where no binding of a Pod gives one."""
+_NEGLIGIBLE_CONFLICTS: Final = 5.0
+"""Each conflict costs one more reconcile, and a load has hundreds. Equal runs differ by this many."""
 _MAX_WATCH_SHARE: Final = 1.5
 _STARTERS: Final = (1, 2, 3, 4, 5, 6, 7, 8, 10, 12, 16, 24, 32, 64, MANY_STARTERS)
 _SATURATED_WRITES: Final = 2.0
@@ -151,7 +153,8 @@ class _Fit:
             return self._simulate(self._low, replace(self.world, watch_lag_seconds=lag_seconds)).conflicts
 
         bounds = (0.0, measured.pod_bound_seconds or _MAX_LAG_SECONDS)
-        noise = math.sqrt(measured.conflicts)  # of a count of chance events
+        # A count of chance events varies by its square root.
+        noise = max(_NEGLIGIBLE_CONFLICTS, math.sqrt(measured.conflicts))
         lag_seconds = adjust(count_conflicts, measured.conflicts, noise, self.world.watch_lag_seconds, bounds)
         if lag_seconds != self.world.watch_lag_seconds:
             start_seconds = self.first.estimate_pod_start(self.world.pod_work_seconds, lag_seconds)

@@ -152,7 +152,7 @@ class FirstEstimate:
             # The mean of POST hides that Pods take longer to admit than Services and Events.
             by_verb |= {"POST Pod": pod_seconds, "POST": min(by_verb.values())}
         by_verb.pop("GET", None)
-        quiet_seconds = dict.fromkeys(WRITE_VERBS, self.write_seconds)
+        quiet_seconds: dict[str, float] = dict.fromkeys(WRITE_VERBS, self.write_seconds)
         for verb, seconds in by_verb.items():
             # A verb that was mostly sent in quiet times had less than the mean queue.
             least_seconds = min(seconds, self.write_seconds)
