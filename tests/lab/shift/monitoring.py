@@ -15,6 +15,7 @@ from urllib.parse import urlsplit
 import httpx
 import yaml
 
+from advisor.signals.samples.series_names import OPERATOR_INFO, OPERATOR_SETTING
 from tests.lab.control_plane import OPERATOR_NAMESPACE
 from tests.lab.laboratory import Laboratory
 from tests.lab.operator import Operator
@@ -133,12 +134,22 @@ class Monitoring:
             "kuberay-advisor-watcher": (self._sidecar, own),
             "kuberay-advisor": (self._service, own),
         }
+        # The operator's target keeps its Pod's name through rollouts here, which would tie it to its first settings.
+        no_pod_settings = {
+            "source_labels": ["__name__"],
+            "regex": f"{OPERATOR_INFO}|{OPERATOR_SETTING}",
+            "action": "drop",
+        }
         config = {
             "global": {"scrape_interval": f"{PROMETHEUS_SECONDS}s"},
             "rule_files": [str(ROOT / "rules" / f"{name}.yaml") for name in ("recording", "alerts")],
             "alerting": {"alertmanagers": [{"static_configs": [{"targets": [self._alertmanager]}]}]},
             "scrape_configs": [
-                {"job_name": name, "static_configs": [{"targets": [target], "labels": labels}]}
+                {
+                    "job_name": name,
+                    "static_configs": [{"targets": [target], "labels": labels}],
+                    "metric_relabel_configs": [no_pod_settings],
+                }
                 for name, (target, labels) in jobs.items()
             ],
         }
