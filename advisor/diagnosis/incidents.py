@@ -26,8 +26,9 @@ if TYPE_CHECKING:
 _MAX_HOLDERS: Final = 8
 _HOLDER_FACTOR: Final = 4.0
 """Each object that holds up the others takes this many times as long as the next busiest one."""
-_CIRCUMSTANCES: Final = (FindingCode.RESYNC_LOAD, FindingCode.SETTING_NOT_APPLIED)
-"""Findings that come with any rollout, and so are the cause only if there is no other."""
+_CIRCUMSTANCES: Final = (FindingCode.RESYNC_LOAD, FindingCode.SETTING_NOT_APPLIED, FindingCode.PRIORITY_STARVATION)
+"""Findings that are the cause only if there is no other. The first two come with any rollout. Starvation follows from
+any long backlog, and holds up a request only if it was made while the operator was down."""
 _EXITS: Final = (ReasonKind.OPERATOR_OOM_KILLED, ReasonKind.OPERATOR_CRASHES)
 _MET_TITLE: Final = "Requests are served within the objective"
 
