@@ -17,6 +17,7 @@ from advisor.diagnosis.present import diagnose_observation
 from advisor.model.formatting import format_signal
 from advisor.model.incident import Incident
 from advisor.model.inputs.policy import Policy
+from advisor.model.recommendation import Status
 from advisor.model.report import EpisodeReport, Figure, MissingFigure, ProfileUsed, Report
 from advisor.model.results.load_delay import LoadDelay
 from advisor.model.signal import Quality, Signal, Window
@@ -46,6 +47,8 @@ _CLUSTER_FIGURES = frozenset(
     )
 )
 """Reports on other operators do not list these as missing."""
+_LONG_SECONDS = 3600.0
+"""Up to this length, the service's default for one analysis, a user asks about one load and not about a platform."""
 _TAIL_SECONDS = 1200.0
 """A finding that the figures have not shown for this long is over: a failed reconcile is retried within 1000 s."""
 _TAIL_SCRAPES = 10
@@ -178,7 +181,24 @@ def analyse(source: Source, options: Options, progress: Progress = ignore_progre
 
 
 def make_report(loaded: LoadedInput, options: Options) -> Report:
-    """Make the report in three steps: signals of each episode, diagnosis, advice."""
+    """Make the report of an observation. For a long one, the advice is the recommendation for its hardest loads."""
+    if loaded.observed.scrapes is None or loaded.info.window.seconds <= _LONG_SECONDS:
+        return make_own_report(loaded, options)
+    # Imported here: other reports are faster without.
+    from advisor.analysis.standing.publishing import publish
+    from advisor.analysis.standing.recommending import Standing, recommend, without_simulation
+
+    own = make_own_report(loaded, without_simulation(options))
+    proposed, _ = recommend(own, loaded, Standing(), options)
+    assert proposed.recommendation is not None
+    if proposed.recommendation.status is Status.PENDING:
+        return make_own_report(loaded, options)  # no later analysis follows, so a first estimate is better than none
+    going_back = msgspec.structs.replace(proposed, advice=own.advice, predictions=())
+    return publish(proposed, proposed if own.change is None else going_back, None)
+
+
+def make_own_report(loaded: LoadedInput, options: Options) -> Report:
+    """Make a report in three steps: signals of each episode, diagnosis, and advice for the episode of the verdict."""
     observed = loaded.observed
     measure = None if isinstance(observed, FactsObservation) else observed.measure_delay(options.objective)
     earlier, incidents = _divide_incidents(measure, loaded.info.window)

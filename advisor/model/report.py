@@ -12,7 +12,11 @@ from advisor.model.inputs.change import CausingChange
 from advisor.model.inputs.settings import Settings
 from advisor.model.inputs.source_data import ReadNote
 from advisor.model.reason import KnownBug, Reason, ReasonKind, State
+<<<<<<< HEAD
 from advisor.model.results.load_delay import LoadDelay
+=======
+from advisor.model.recommendation import Recommendation
+>>>>>>> 37268f58 (Keep the hardest loads of 14 days, and recommend one set of settings for them)
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, KeyLoad, NamespaceLoad
 from advisor.model.start import ClusterStart, UnreadyClusters
@@ -126,6 +130,7 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
     incidents: tuple[Incident, ...] = ()  # in order of time; only the last can be ongoing
     load_delays: tuple[LoadDelay, ...] = ()  # of the largest and the last loads, in order of time
     calibration: dict[str, float] = {}  # by quantity, the factor by which measured changes corrected `predictions`
+    recommendation: Recommendation | None = None  # in the service, and for more than an hour of data
 
     def find_largest(self, quantity: str) -> float | None:
         """Return the largest value of a figure over all controllers; None if none has it."""

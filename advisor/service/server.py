@@ -23,6 +23,7 @@ from advisor.service.configuration.settings import Config
 from advisor.service.scheduling.incident_checks import IncidentChecks
 from advisor.service.scheduling.scheduler import Scheduler
 from advisor.service.scheduling.sidecar_checks import SidecarChecks
+from advisor.service.scheduling.standing_store import StandingStore
 from advisor.service.scheduling.targets import AnalysisContext, OperatorTarget, WatchPlan, make_watch_plan
 from advisor.service.state.history import SampleHistory, StoreSink, load_sent_notices
 from advisor.service.state.lost_operators import LostOperators
@@ -72,6 +73,7 @@ class Advisor:
         self._sidecar_checks = SidecarChecks()
         self._history = SampleHistory(self.store)
         self._whatifs = _whatifs(config)
+        self.standings = StandingStore(self.store)
         self._kinds: dict[str, str] = {}
         self._webhooks: dict[WebhookSettings, Webhook] = {}
         self._scraping = threading.Event()
@@ -134,6 +136,7 @@ class Advisor:
             objects=self.objects,
             installations=self.sink.changes.installations,
             check_seconds=config.schedule.check_seconds,
+            standings=self.standings,
         )
         plan = make_watch_plan(config.operators, context, self._history)
         self._access = _make_access(config, self._host)

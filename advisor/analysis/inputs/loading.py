@@ -97,6 +97,7 @@ class LoadedInput:
     all_clear: str = ""  # the verdict on logs and pastes that have neither reasons nor figures
     signs: Mapping[str, str] = field(default_factory=dict)  # of known bugs, by object
     list_all_chains: Callable[[], tuple[Chain, ...]] = tuple  # of every Ray object; only the service needs them
+    read_closely: "Callable[[Window], LoadedInput] | None" = None  # reads a part again, if the samples are coarse
 
 
 def ignore_progress(_: str) -> None:

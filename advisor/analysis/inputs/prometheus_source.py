@@ -3,8 +3,10 @@
 import datetime as dt
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 
-from advisor.analysis.inputs.loading import Progress, Source, ignore_progress
+from advisor.analysis.inputs.loading import LoadedInput, Progress, ignore_progress, load_source
+from advisor.model.inputs.source_data import Setup
 from advisor.model.signal import Window
 from advisor.sources.files.profiles import select_profile
 from advisor.sources.fleet_file import make_access
@@ -19,7 +21,7 @@ from advisor.sources.text.log_time import parse_duration, to_unix_seconds
 @contextmanager
 def open_prometheus(
     spec: PrometheusSpec, now: float, profile: str | None = None, progress: Progress = ignore_progress
-) -> Iterator[Source]:
+) -> Iterator[PrometheusSource]:
     """Open the source of one operator in a store; its connections are closed at the end.
 
     Raises:
@@ -32,6 +34,25 @@ def open_prometheus(
     with PrometheusClient(spec.url, make_access(spec)) as client:
         progress("looking for the operator")
         yield PrometheusSource(client, find_operator(client, make_filter(spec, profile), span), span, progress)
+
+
+def load_prometheus(spec: PrometheusSpec, now: float, overrides: Setup, progress: Progress) -> LoadedInput:
+    """Load one operator of a store; parts of a long range can then be read again as they were scraped.
+
+    Raises the errors of `open_prometheus` and `load_source`.
+    """
+    with open_prometheus(spec, now, overrides.profile, progress) as source:
+        loaded = load_source(source, progress, overrides)
+    if not source.is_coarse:
+        return loaded
+
+    def read_closely(window: Window) -> LoadedInput:
+        assert spec.url is not None
+        part = Window(max(window.start, loaded.info.window.start), min(window.end, loaded.info.window.end))
+        with PrometheusClient(spec.url, make_access(spec)) as client:
+            return load_source(source.narrow(client, part), overrides=overrides)
+
+    return replace(loaded, read_closely=read_closely)
 
 
 def get_time_range(spec: PrometheusSpec, now: float) -> Window:

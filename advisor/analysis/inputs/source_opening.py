@@ -48,10 +48,9 @@ def _load_live(spec: SourceSpec, reporter: "Reporter | None", now: float, answer
 
         return load_cluster(live, overrides, reporter, answer)
     if isinstance(live, PrometheusSpec):
-        from advisor.analysis.inputs.prometheus_source import open_prometheus
+        from advisor.analysis.inputs.prometheus_source import load_prometheus
 
-        with open_prometheus(live, now, overrides.profile, reporter.update) as source:
-            return load_source(source, reporter.update, overrides)
+        return load_prometheus(live, now, overrides, reporter.update)
     if isinstance(live, SidecarSpec):
         from advisor.sources.recordings.sidecar import SidecarSource, parse_sidecar_url
 

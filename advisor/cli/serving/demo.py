@@ -54,6 +54,7 @@ def _check() -> int:
     from advisor.cli.serving.live_demo import PastService, make_main_operator
     from advisor.service.demo.demo_operator import WatchIntervals, replay_history
     from advisor.service.demo.story import SeenFinding, Story, judge
+    from advisor.service.scheduling.standing_store import StandingStore
     from advisor.service.state.history import StoreSink
     from advisor.service.state.notices import Notifier, NotifyRules
     from advisor.service.store.store import Store
@@ -66,7 +67,8 @@ def _check() -> int:
             StoreSink(store, Notifier(NotifyRules()), lambda _: None),
             intervals,
             lambda _, at, report: seen.append(SeenFinding.from_report(at - _CHECK_START, report)),
-            is_simulated=lambda operator: story.precedes_advice(operator.seconds, intervals.analysis_seconds),
+            is_simulated=lambda operator: story.precedes_advice(operator.seconds),
+            standings=StandingStore(store),
         )
         operator = make_main_operator(story, _CHECK_START, store, intervals)
         operator.serve()

@@ -22,6 +22,7 @@ from advisor.service.demo.demo_operator import (
     replay_history,
 )
 from advisor.service.demo.story import CLOSING_CHAPTER, Story
+from advisor.service.scheduling.standing_store import StandingStore
 from advisor.service.scheduling.targets import AnalysisContext, OperatorTarget
 from advisor.service.server import Advisor
 from advisor.service.state.history import SampleHistory, StoreSink
@@ -86,6 +87,7 @@ class PastService:
         is_due: Callable[[DemoOperator], bool] = lambda _operator: True,
         is_simulated: Callable[[DemoOperator], bool] = lambda _operator: False,
         objects: ObjectIndex | None = None,
+        standings: StandingStore | None = None,
     ) -> None:
         self._store = store
         self._history = SampleHistory(store)
@@ -96,6 +98,7 @@ class PastService:
         self._is_simulated = is_simulated
         self._seen = seen
         self._objects = objects
+        self._standings = standings
         self._is_recent = is_recent
 
     def keep(self, operator: DemoOperator, time: float, exposition: Exposition) -> None:
@@ -117,6 +120,7 @@ class PastService:
             get_settings=self._history.get_settings,
             objects=None if snapshots is None else self._objects,
             installations=self._sink.changes.installations,
+            standings=self._standings,
         )
         if operator.sidecar is not None:
             self._history.keep(operator.name, time, operator.sidecar.scrape())
@@ -196,8 +200,9 @@ class LiveDemo:
             self._intervals,
             is_recent=lambda past: past >= time.time() - self._intervals.analysis_seconds,
             is_due=self._is_due,
-            is_simulated=self._is_advice_applied,
+            is_simulated=self._is_forecast_shown,
             objects=self._advisor.objects,
+            standings=self._advisor.standings,
         )
         # Garbage collection would take a tenth of the time and free little.
         gc.disable()
@@ -218,9 +223,9 @@ class LiveDemo:
         """Whether to analyse at this time of the past; with all analyses the start would take twice as long."""
         return operator is not self._main or self._story.is_decisive(self.seconds, self._intervals.analysis_seconds)
 
-    def _is_advice_applied(self, operator: DemoOperator) -> bool:
-        """Whether the story applies the advice of this time, so that the page of changes shows its forecast."""
-        return operator is self._main and self._story.precedes_advice(self.seconds, self._intervals.analysis_seconds)
+    def _is_forecast_shown(self, operator: DemoOperator) -> bool:
+        """Whether a load of this time gets the recommendation that stands, or the one that the story applies."""
+        return operator is not self._main or self._story.precedes_advice(self.seconds)
 
     def tick(self) -> None:
         """Advance the operators to the present, and pass changed settings to the service.

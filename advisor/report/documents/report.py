@@ -10,6 +10,7 @@ from advisor.report import report_wording as wording
 from advisor.report.charts import draw_range, draw_shares
 from advisor.report.document_model import Block, Bullets, Chart, Code, Paragraph, Section, Span, Table, View
 from advisor.report.documents.incidents import make_incident_table
+from advisor.report.documents.recommendation import make_recommendation_section
 from advisor.report.reason_wording import describe_time, list_other_actions, name_objects
 from advisor.report.summary import make_summary
 from advisor.report.summary.entries import make_entries, make_patch_code, make_step_blocks
@@ -45,6 +46,7 @@ def make_report_document(report: Report) -> model.Document:
     ]
     sections = [
         Section(Span("Summary", views=View.HTML), list(make_entries(report)), "advice"),
+        make_recommendation_section(report.recommendation),
         Section("Charts", list(make_chart_blocks(report)), "timeline", views=View.HTML),
         *(Section(title, list(blocks), name, detail=detail) for name, title, detail, blocks in details),
         Section("What is missing", list(_make_missing(report)), "missing"),

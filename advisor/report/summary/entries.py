@@ -17,6 +17,7 @@ from advisor.report.reason_wording import describe_time, name_objects
 from advisor.report.summary import headline
 from advisor.report.summary import next_step as steps
 from advisor.report.summary.incident_wording import describe_delay, describe_incident
+from advisor.report.summary.load_wording import describe_headroom, describe_status
 
 _LANGUAGES: Final = {"helm-values": "yaml", "kustomize": "yaml", "configuration": "yaml", "deployment-args": "json"}
 _MAX_MESSAGE_LINES: Final = 2
@@ -50,6 +51,7 @@ def make_entries(report: Report) -> Iterator[Block]:
     elif question := steps.get_question(report):
         key = Span(question.figure, "code")
         yield Entry("Then", [Paragraph(("Add it to a facts file as ", key, ", and analyse again with --facts."))])
+    yield Entry("Settings", [Paragraph(_describe_recommendation(report))], views=View.BRIEF, rank=_IMPORTANT)
     yield from _make_others(report)
     yield from _make_past(report, "" if step.changes_settings else steps.describe_changes(report))
     yield Entry("Requests", [Paragraph("" if report.delay is None else describe_delay(report.delay))], rank=_EXTRA)
@@ -77,6 +79,15 @@ def choose_patches(patches: Sequence[Patch]) -> Sequence[Patch]:
 def make_patch_code(patch: Patch) -> Code:
     """Build the text of a patch."""
     return Code(patch.text, _LANGUAGES.get(patch.kind, ""))
+
+
+def _describe_recommendation(report: Report) -> str:
+    """Give the advisory report in a line, for a terminal."""
+    standing = report.recommendation
+    if standing is None:
+        return ""
+    parts = (describe_status(standing), describe_headroom(standing), standing.why if standing.revision else "")
+    return " ".join(filter(None, parts))
 
 
 def _is_named(objects: str, reason: Reason | None) -> bool:

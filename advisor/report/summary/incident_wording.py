@@ -80,7 +80,7 @@ def describe_delay(delay: Delay) -> str:
     """Say how well the objective was met in a whole observation."""
     objective = delay.objective
     limit = format_value(objective.delay_seconds, Unit.SECONDS)
-    share, wanted = _format_share(delay.met_ratio), f"The objective is {_format_share(objective.ratio)}."
+    share, wanted = format_share(delay.met_ratio), f"The objective is {format_share(objective.ratio)}."
     if delay.origin is DelayOrigin.METRICS:
         return f"The metrics show no delay above {limit} in {share} of the time. {wanted}"
     requests = _count(delay.request_count or 0, "request")
@@ -110,6 +110,6 @@ def _count(count: int, noun: str) -> str:
     return f"{count:,} {noun}{'' if count == 1 else 's'}"
 
 
-def _format_share(ratio: float) -> str:
+def format_share(ratio: float) -> str:
     """Round down, so that a missed objective never looks met."""
     return f"{int(1000.0 * ratio + 1e-9) / 10.0:g}%"

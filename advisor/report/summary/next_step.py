@@ -12,6 +12,7 @@ from advisor.model.finding import Question, Severity
 from advisor.model.formatting import format_setting
 from advisor.model.inputs.change import ChangedSetting
 from advisor.model.reason import ReasonKind
+from advisor.model.recommendation import HardLoad
 from advisor.model.report import Report
 from advisor.report.summary.headline import (
     capitalise,
@@ -21,6 +22,7 @@ from advisor.report.summary.headline import (
     has_only_bug,
 )
 from advisor.report.summary.incident_wording import name_holders
+from advisor.report.summary.load_wording import format_time, name_load
 
 _SETTINGS: Final = {"concurrency": "concurrency", "limiter": "qps", "cpu": "cpu_cores", "memory": "memory_bytes"}
 """The setting of each resource that a rule can be fixed by."""
@@ -86,11 +88,13 @@ def _is_bug_the_best_lead(report: Report, step: NextStep) -> bool:
 def _make_own_step(report: Report) -> NextStep:
     """Choose the step for the first finding; advised settings count only if they address it."""
     first = report.findings[0]
-    if report.change is not None:
+    if report.change is not None and is_going_back(report, report.change.settings):
         return NextStep(describe_going_back(report, report.change.settings), changes_settings=True)
     if (changes := describe_changes(report)) and _is_advice_for_first_finding(report):
         lead = "nothing is urgent; you may " if first.severity is Severity.INFO else ""
         lead = lead if first.until is None else "for the next such load, "
+        if (load := _get_other_load(report)) is not None:
+            lead = f"before the next load like {name_load(load)} at {format_time(load.worst.since)}, "
         return NextStep(make_sentence(lead + changes), changes_settings=True)
     if reason := get_leading_reason(report):
         may_help = reason.is_operator or reason.is_vague or reason.kind.may_follow_from_load
@@ -155,6 +159,13 @@ def describe_changes(report: Report) -> str:
     return changes if upgrade is None else ", and ".join(filter(None, (upgrade.summary, changes)))
 
 
+def is_going_back(report: Report, settings: Iterable[ChangedSetting]) -> bool:
+    """Whether the advice is to undo a change. A recommendation that stood before it may ask for other values."""
+    knobs = dict(report.advice.knobs())
+    undone = (knobs[changed.setting].value == changed.before for changed in settings if changed.setting in knobs)
+    return report.recommendation is None or all(undone)
+
+
 def describe_going_back(report: Report, settings: Iterable[ChangedSetting]) -> str:
     """Say how to undo a change."""
     releases, values = [], []
@@ -177,6 +188,13 @@ def _join(parts: list[str]) -> str:
     return " and ".join(filter(None, (", ".join(parts[:-1]), *parts[-1:])))
 
 
+def _get_other_load(report: Report) -> HardLoad | None:
+    """Return the load that a recommendation is for, if the report's first finding is no problem."""
+    if report.recommendation is None or report.findings[0].severity is not Severity.INFO:
+        return None
+    return next((load for load in report.recommendation.loads if load.worst.is_late), None)
+
+
 def _is_advice_for_first_finding(report: Report) -> bool:
     first, period = report.findings[0], get_measured_period(report)
     rule = rule_for(first.code)
@@ -184,6 +202,11 @@ def _is_advice_for_first_finding(report: Report) -> bool:
         return True
     if first.is_stated or rule.is_about_stuck_objects:
         return False
+    if report.recommendation is not None and report.recommendation.loads:
+        is_no_problem = first.severity is Severity.INFO or not is_cause(first)
+        return (
+            is_no_problem or rule.is_bottleneck or any(load.cause is first.code for load in report.recommendation.loads)
+        )
     has_other_cause = any(
         is_cause(finding) and rule_for(finding.code).is_bottleneck
         for episode in report.episodes

@@ -72,8 +72,8 @@ CHAPTERS: Final = (
     Chapter(
         name="burst",
         title="A class begins: users create clusters faster than the single worker can handle.",
-        seconds=75.0,
-        calm_seconds=30.0,  # the backlog drains before the restart, whose effect is then measured apart
+        seconds=165.0,
+        calm_seconds=120.0,  # the backlog drains and the incident ends: only then is the burst sized
         expected=FindingCode.WORKERS_SATURATED,
         clusters_per_second=4.0,
     ),
@@ -179,9 +179,9 @@ class Story:
         index = bisect_right(self._ends, within)
         return int(rounds) * len(self.chapters) + index, self.chapters[index]
 
-    def precedes_advice(self, seconds: float, interval_seconds: float) -> bool:
-        """Whether an analysis is the last before a chapter that applies its advice."""
-        return not self.at(seconds)[1].advised and bool(self.at(seconds + interval_seconds)[1].advised)
+    def precedes_advice(self, seconds: float) -> bool:
+        """Whether the next chapter applies the advice of this one."""
+        return bool(self.at(self.get_begin(self.at(seconds)[0] + 1))[1].advised)
 
     def is_decisive(self, seconds: float, interval_seconds: float) -> bool:
         """Whether an analysis ends its chapter, has to find its fault, or can measure the effect of advice."""

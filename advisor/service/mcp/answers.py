@@ -19,6 +19,7 @@ from advisor.model.start import OPERATOR_PHASES, START_PHASES, ClusterStart, Sta
 from advisor.report import reason_wording, report_wording
 from advisor.report.documents import comparison_wording
 from advisor.report.summary import make_summary
+from advisor.report.summary.load_wording import describe_headroom, describe_standing, describe_status
 from advisor.report.summary.next_step import is_command, list_steps
 from advisor.service.mcp.answer_text import (
     MESSAGE_BYTES,
@@ -105,6 +106,9 @@ def describe_diagnosis(latest: LatestReport, patch_kind: str) -> Iterator[Paragr
         for row in report_wording.knob_rows(report.advice)
     )
     yield make_list("Settings", settings)
+    if (standing := report.recommendation) is not None:
+        sentences = (describe_status(standing), describe_headroom(standing), describe_standing(standing))
+        yield [f"Standing recommendation: {mark(' '.join(filter(None, sentences)))}"]
     yield from _describe_open_questions(report, mark)
     # An inconclusive finding repeats its candidates as evidence, and its questions as actions.
     reasons = {f"{candidate.code}: {candidate.reason}" for candidate in report.candidates}

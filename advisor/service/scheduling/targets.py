@@ -11,15 +11,15 @@ from concurrent.futures import wait
 from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple, Protocol
 
-import msgspec
-
-from advisor.analysis import LoadedInput, Options, load_source, make_report
+from advisor.analysis import LoadedInput, Options, load_source
 from advisor.analysis.comparing.rollback import Installation
 from advisor.analysis.inputs.fleet_sources import find_entries
 from advisor.analysis.inputs.loading import Source
 from advisor.analysis.inputs.recent_delay import RECENT_SECONDS, measure_sidecar, measure_source, measure_store
 from advisor.analysis.inputs.rollouts import NO_HISTORY, SettingsHistory, start_at_last_rollout
 from advisor.analysis.inputs.source_opening import open_source
+from advisor.analysis.pipeline import make_own_report
+from advisor.analysis.standing.recommending import Standing, recommend, without_simulation
 from advisor.analysis.whatif.scenario import encode_snapshot, take_snapshot
 from advisor.errors import AdvisorError, InputNotFoundError, NothingToAnalyseError
 from advisor.model.report import Report
@@ -29,6 +29,7 @@ from advisor.service.background import run_in_background, run_in_worker
 from advisor.service.configuration.operators import OperatorSpec
 from advisor.service.scheduling.background_scraper import BackgroundScraper, ScrapeSelection
 from advisor.service.scheduling.scheduler import Target
+from advisor.service.scheduling.standing_store import StandingStore
 from advisor.service.state.history import SampleHistory
 from advisor.service.state.object_index import ObjectIndex, ObjectList
 from advisor.service.state.service_state import find_outages
@@ -62,16 +63,19 @@ class AnalysisTask:
     options: Options
     settings: SettingsHistory = NO_HISTORY
     with_snapshot: bool = True
+    standing: Standing | None = None  # without it, the report has its own advice and no recommendation
+    is_quick: bool = False
 
 
 class AnalysisResult(NamedTuple):
-    """A report, and a what-if snapshot or the reason why there is none."""
+    """A report, a what-if snapshot or the reason why there is none, and what stands after it."""
 
     report: Report
     objects: ObjectList
     installation: Installation
     snapshot: bytes | None = None
     missing: str = ""
+    standing: Standing | None = None
 
 
 RunAnalysis = Callable[[AnalysisTask, float, threading.Event], AnalysisResult]
@@ -83,21 +87,31 @@ def analyse_task(task: AnalysisTask) -> AnalysisResult:
     return _analyse(open_source(task.spec.to_source(), now=task.now), task)
 
 
-def _analyse(loaded: LoadedInput, task: AnalysisTask) -> AnalysisResult:
-    spec, loaded = task.spec, start_at_last_rollout(loaded, task.settings, task.options.thresholds.fewest_scrapes)
+def _analyse(whole: LoadedInput, task: AnalysisTask) -> AnalysisResult:
     # The configured name is unique; the name in the source often is not.
-    report = make_report(replace(loaded, operator=spec.name), task.options)
+    spec, whole = task.spec, replace(whole, operator=task.spec.name)
+    loaded = start_at_last_rollout(whole, task.settings, task.options.thresholds.fewest_scrapes)
+    report, standing = _make_report(loaded, whole, task)
     starts = loaded.observed.list_starts() if isinstance(loaded.observed, Observations) else ()
     objects = ObjectList.from_report(report)._replace(chains=loaded.list_all_chains(), starts=starts, is_complete=True)
     rollout = max(loaded.observed.rollouts, default=None) if isinstance(loaded.observed, Observations) else None
     installation = Installation(loaded.args, loaded.placement, loaded.observed.choice.profile, rollout)
-    result = AnalysisResult(report, objects, installation)
+    result = AnalysisResult(report, objects, installation, standing=standing)
     if not task.with_snapshot:
         return result
     try:
         return result._replace(snapshot=encode_snapshot(take_snapshot(spec.name, loaded)))
     except NothingToAnalyseError as error:
         return result._replace(missing=error.message)
+
+
+def _make_report(recent: LoadedInput, whole: LoadedInput, task: AnalysisTask) -> tuple[Report, Standing | None]:
+    """Report on the time since the last rollout; the loads before it count for the recommendation as well."""
+    unsimulated = without_simulation(task.options)
+    if task.standing is None:
+        return make_own_report(recent, unsimulated if task.is_quick else task.options), None
+    report = make_own_report(recent, unsimulated)
+    return recommend(report, whole, task.standing, task.options, is_quick=task.is_quick)
 
 
 def run_in_process(task: AnalysisTask, seconds: float, stop: threading.Event) -> AnalysisResult:
@@ -134,6 +148,9 @@ class AnalysisContext:
     """Receives how each operator runs."""
     check_seconds: float = 60.0
     """Time between two checks of an operator in a store."""
+    standings: StandingStore | None = None
+    is_quick: bool = False
+    """Whether analyses simulate nothing, and leave the recommendation as it stands."""
 
 
 class SourceHistory(Protocol):
@@ -192,19 +209,18 @@ class OperatorTarget:
 
     def without_forecast(self) -> "OperatorTarget":
         """Return the same target for an analysis that runs no simulation."""
-        options = self.context.options
-        policy = msgspec.structs.replace(options.policy, most_simulated_pods=0.0)
-        options = msgspec.structs.replace(options, policy=policy)
-        return replace(self, context=replace(self.context, options=options, snapshots=None))
+        return replace(self, context=replace(self.context, is_quick=True, snapshots=None))
 
     def analyse(self, stop: threading.Event) -> Report:
-        """Analyse the operator, and store a snapshot for what-if runs."""
+        """Analyse the operator, and store its hardest loads and a snapshot for what-if runs."""
         context, now = self.context, self.context.clock.wall()
         for outage in find_outages(scrape.state for scrape in self.scrapes).values():
             since = "" if outage.last_success is None else f" since {format_utc(outage.last_success)} UTC"
             raise InputNotFoundError(f"no data{since}: {outage.error}", where=outage.url, hint=outage.hint)
         has_store = context.snapshots is not None
-        task = AnalysisTask(self.spec, now, context.options, context.get_settings(self.name), has_store)
+        standing = None if context.standings is None else context.standings.get(self.name)
+        settings = context.get_settings(self.name)
+        task = AnalysisTask(self.spec, now, context.options, settings, has_store, standing, context.is_quick)
         if self.history is None:
             result = context.run(task, context.timeout_seconds, stop)
         else:
@@ -212,6 +228,8 @@ class OperatorTarget:
             loaded = load_source(source, overrides=self.spec.to_source().overrides)
             result = _analyse(loaded, task)
         context.installations[self.name] = result.installation
+        if context.standings is not None and result.standing is not None and not context.is_quick:
+            context.standings.keep(self.name, result.standing)
         if context.snapshots is not None:
             try:
                 context.snapshots.set_whatif_snapshot(self.name, now, result.snapshot, result.missing)

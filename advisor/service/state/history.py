@@ -7,11 +7,13 @@ from contextlib import contextmanager
 from typing import Final
 
 import msgspec
+from msgspec.structs import replace
 
 from advisor.analysis.comparing.setting_changes import ChangeRules
 from advisor.analysis.fleet import summarise_report
 from advisor.analysis.incident_history import continue_incidents
 from advisor.analysis.inputs.rollouts import NO_HISTORY, SettingsHistory
+from advisor.analysis.standing.publishing import publish
 from advisor.model.incident import Incident
 from advisor.model.inputs.source_data import (
     PROGRAM_SERIES,
@@ -22,6 +24,7 @@ from advisor.model.inputs.source_data import (
     SeriesStore,
     Setup,
 )
+from advisor.model.recommendation import Recommendation
 from advisor.model.report import Report
 from advisor.model.results.fleet import FleetFailure, FleetVerdict
 from advisor.model.signal import Window
@@ -31,6 +34,7 @@ from advisor.service.state.change_log import Change, ChangeLog, find_last_with_s
 from advisor.service.state.freshness import Health, Outdated
 from advisor.service.state.notice_wording import describe_verdict
 from advisor.service.state.notices import Notice, Notifier, SentNotice, is_notice_key
+from advisor.service.state.service_state import read_recommendation
 from advisor.service.store.errors import StoreReadError, StoreWriteError
 from advisor.service.store.store import Store
 from advisor.sources.metrics.exposition_parser import Exposition
@@ -118,20 +122,36 @@ class StoreSink:
         self._notices = {name: msgspec.json.encode(sent) for name, sent in notifier.known.items()}
         self.changes = ChangeLog(store, ChangeRules())
         self._lost: set[str] = set()
+        self._published: dict[str, Recommendation] = {}
         self.write_failures = 0
         self.not_kept: dict[str, str] = {}
         """Last storage error by operator, until a result is stored again."""
 
     def report(self, operator: str, time: float, report: Report) -> None:
         """Store a report and send its notices."""
-        report, decided = self._keep(operator, time, report)
+        previous = self._get_published(operator)
+        report, decided = self._keep(operator, time, report, previous)
         notifier = self._notifier
         for change in decided:
             _LOG.info("%s: %s", operator, describe_verdict(report, change).summary)
         verdicts = [notice for change in decided for notice in notifier.announce(operator, time, report, change)]
+        if report.recommendation is not None:
+            self._published[operator] = replace(report.recommendation, loads=(), days=())
+            if report.recommendation.revision > (0 if previous is None else previous.revision):
+                verdicts += notifier.recommend(operator, time, report)
         # The operator delay is measured apart from the figures, so its incidents count also if those are mixed.
         decide = notifier.follow_incidents if self.changes.mixes_settings(operator, report) else notifier.report
         self._notify(operator, lambda: (*decide(operator, time, report), *verdicts))
+
+    def _get_published(self, operator: str) -> Recommendation | None:
+        """Return the last recommendation; from memory if possible, so that a full disk repeats no notice."""
+        if operator in self._published:
+            return self._published[operator]
+        try:
+            return read_recommendation(self._store, operator)
+        except StoreReadError as error:
+            _LOG.warning("%s: its last recommendation cannot be read: %s", operator, error)
+            return None
 
     def list_incidents(self, operator: str) -> tuple[Incident, ...]:
         """Return the incidents of an operator's last report, or raise a StoreReadError."""
@@ -157,15 +177,18 @@ class StoreSink:
             # Stored after sending: a crash in between repeats a notice instead of losing it.
             self._store_notices(operator, None if sent is None else msgspec.json.encode(sent))
 
-    def _keep(self, operator: str, time: float, report: Report) -> tuple[Report, list[Change]]:
+    def _keep(
+        self, operator: str, time: float, report: Report, previous: Recommendation | None
+    ) -> tuple[Report, list[Change]]:
         """Store a report as earlier changes correct it; return that, and the changes that got a verdict."""
-        last, decided = None, []
+        last, decided, proposed = None, [], report
         with self._tracking(operator):
             last, known = self._store.latest(operator), find_last_with_settings(self._store, operator)
             report = continue_incidents(report, () if last is None else last.verdict.incidents)
             if known is not None and (shows_settings(summarise_report(report)) or not shows_settings(known.verdict)):
                 decided += self.changes.record(operator, time, report, known)
                 report = self.changes.revise(operator, time, report, known)
+        report = publish(proposed, report, previous)
         verdict = summarise_report(report)
         try:
             number = self._store.add_report(operator, time, verdict, render_json(report).encode())
@@ -197,12 +220,13 @@ class StoreSink:
             self._record_error(operator, error)
 
     def forget(self) -> None:
-        """Forget the notices of operators that the store no longer has."""
+        """Forget the notices and recommendations of operators that the store no longer has."""
         with self._lock:
-            gone = set(self._notifier.known).difference(self._store.operators())
+            gone = {*self._notifier.known, *self._published}.difference(self._store.operators())
             self._notifier.forget(gone)
             for name in gone:
                 self._notices.pop(name, None)
+                self._published.pop(name, None)
 
     def _store_notices(self, operator: str, sent: bytes | None) -> None:
         """Store the sent notices if they changed; a failure is retried next time."""

@@ -1,22 +1,21 @@
 """The texts of a notice, taken from its report."""
 
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from advisor.analysis.owners import Problem, get_platform_problem
 from advisor.diagnosis.engine import rule_for
 from advisor.model.incident import Incident
 from advisor.model.reason import Owner
+from advisor.model.recommendation import Recommendation, Status
 from advisor.model.report import Report
 from advisor.report.reason_wording import name_objects
 from advisor.report.summary import make_summary
 from advisor.report.summary.headline import capitalise, describe_cause, get_leading_incident, get_leading_reason
 from advisor.report.summary.incident_wording import describe_cost, describe_incident, name_late_requests
-from advisor.report.summary.next_step import describe_going_back, list_steps, make_next_step
+from advisor.report.summary.load_wording import describe_status
+from advisor.report.summary.next_step import describe_going_back, is_going_back, list_steps
 from advisor.service.state.change_log import Change
 from advisor.service.state.change_wording import VERDICTS, explain_verdict, format_patches
-
-_FIRST_ESTIMATE: Final = "These values are a first estimate; the operator's page has the latest."
-"""An incident is announced before its load is simulated, or even over."""
 
 
 class NoticeText(NamedTuple):
@@ -53,9 +52,7 @@ def describe_turn(report: Report, incident: Incident) -> NoticeText:
     """Describe the begin of an incident as its report does, or its end with what it cost."""
     if incident.until is None:
         reasons = tuple(filter(None, [get_leading_reason(report)]))
-        text = describe_problem(report, Problem(report.findings[0], Owner.PLATFORM, reasons))
-        is_estimate = make_next_step(report).changes_settings and report.change is None
-        return text._replace(next_step=_join(text.next_step, _FIRST_ESTIMATE)) if is_estimate else text
+        return describe_problem(report, Problem(report.findings[0], Owner.PLATFORM, reasons))
     summary = f"{describe_incident(incident, report.data_until)} {describe_cost(incident)}"
     if get_platform_problem(report) is not None and report.ongoing_incident is None:
         return NoticeText(_join(summary, describe_end(report).summary), name_late_requests(incident))
@@ -68,8 +65,17 @@ def describe_verdict(report: Report, change: Change) -> NoticeText:
     summary = f"{change.description}: {VERDICTS[change.outcome]}. {explain_verdict(change)}"
     if change.measured is None or not change.measured.patches_back:
         return NoticeText(summary)
+    standing = report.recommendation
+    if standing is not None and standing.status is Status.CHANGE and not is_going_back(report, change.changed):
+        return describe_recommendation(standing)._replace(summary=summary)
     step = describe_going_back(report, change.changed)
     return NoticeText(summary, next_step=step, patch=format_patches(change.measured.patches_back))
+
+
+def describe_recommendation(recommendation: Recommendation) -> NoticeText:
+    """Say why a recommendation has changed, and what it now is."""
+    patch = format_patches(recommendation.advice.patches)
+    return NoticeText(recommendation.why, next_step=describe_status(recommendation), patch=patch)
 
 
 def describe_end(report: Report) -> NoticeText:

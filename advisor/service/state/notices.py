@@ -19,6 +19,7 @@ from advisor.diagnosis.engine import rule_for
 from advisor.model.finding import Finding, FindingCode, Severity
 from advisor.model.incident import Incident
 from advisor.model.reason import Owner
+from advisor.model.recommendation import Status
 from advisor.model.report import Report
 from advisor.model.results.comparison import Outcome
 from advisor.service.state.change_log import Change
@@ -28,6 +29,7 @@ from advisor.service.state.notice_wording import (
     count_affected,
     describe_end,
     describe_problem,
+    describe_recommendation,
     describe_turn,
     describe_verdict,
     is_leading,
@@ -39,6 +41,7 @@ _INCIDENT: Final = "incident"
 """The key of what was last sent about an incident."""
 _OPEN_TITLE: Final = "Requests wait for the operator"
 _LOST_TITLE: Final = "The operator's state is unknown"
+_RECOMMENDATION_TITLE: Final = "The recommended settings have changed"
 _WORSE_FACTOR: Final = 2
 _MIN_MORE_OBJECTS: Final = 10
 """A finding is worse if it holds up twice as many objects as in its last notice, and at least this many more."""
@@ -53,6 +56,7 @@ class NoticeKind(enum.StrEnum):
     PAST = "past"  # it began and ended between two analyses
     LOST = "lost"
     CHANGE = "change"  # the verdict on a change of settings
+    RECOMMENDATION = "recommendation"  # it asks for other settings than before
 
 
 class Notice(msgspec.Struct, frozen=True, kw_only=True):
@@ -69,11 +73,12 @@ class Notice(msgspec.Struct, frozen=True, kw_only=True):
     affected: str = ""
     next_step: str = ""
     link: str = ""
-    patch: str = ""  # goes back, after a change that did harm
+    patch: str = ""  # applies a recommendation, or goes back after a change that did harm
     outcome: Outcome | None = None  # only of a change
     owner: Owner = Owner.PLATFORM
     namespaces: tuple[str, ...] = ()  # of the blocked objects
     incident: Incident | None = None  # that it is about
+    recommended: dict[str, float] = {}  # the values of all settings, only of a recommendation
 
 
 class SentNotice(msgspec.Struct, frozen=True, kw_only=True):
@@ -315,6 +320,19 @@ class Notifier:
         text = describe_verdict(report, change)
         notice = _make_notice(operator, NoticeKind.CHANGE, first.code, sent, text, time, report.verdict)
         return (self._add_link(replace(notice, outcome=change.outcome), "changes"),)
+
+    def recommend(self, operator: str, time: float, report: Report) -> tuple[Notice, ...]:
+        """Return the notice of a recommendation that has changed, unless it now asks for nothing."""
+        recommendation = report.recommendation
+        is_wanted = bool(self.rules.severities) and Owner.PLATFORM in self.rules.owners
+        if recommendation is None or recommendation.status is not Status.CHANGE or not is_wanted:
+            return ()
+        code = next((load.cause for load in recommendation.loads if load.cause), report.findings[0].code)
+        sent = SentNotice(sent_at=time, is_open=False, severity=Severity.WARNING, title=_RECOMMENDATION_TITLE)
+        text = describe_recommendation(recommendation)
+        notice = _make_notice(operator, NoticeKind.RECOMMENDATION, code, sent, text, time, report.verdict)
+        values = {name: knob.value for name, knob in recommendation.advice.knobs() if knob.value is not None}
+        return (self._add_link(replace(notice, recommended=values)),)
 
     def follow_contact(self, operator: str, time: float, outdated: Outdated | None) -> tuple[Notice, ...]:
         """Return the notices about a lost operator; `outdated` is None if it has current data."""

@@ -9,6 +9,7 @@ import msgspec
 from advisor.analysis.comparing.setting_changes import ChangeRules
 from advisor.analysis.options import Options
 from advisor.analysis.whatif.runner import WhatIfRunner
+from advisor.model.recommendation import Recommendation
 from advisor.model.report import Report
 from advisor.model.results.checks import Check
 from advisor.model.results.fleet import FleetFailure
@@ -139,6 +140,22 @@ class Service:
         row = self.store.latest(operator)
         report = self.readable_report(row)
         return None if row is None or report is None else (row, report)
+
+
+class _Recommended(msgspec.Struct):
+    """The part of a report that `read_recommendation` needs."""
+
+    recommendation: Recommendation | None = None
+
+
+def read_recommendation(store: Store, operator: str) -> Recommendation | None:
+    """Return the recommendation of an operator's last report, if that has one, or raise a StoreReadError."""
+    row = store.latest(operator)
+    document = None if row is None else store.document(row.id)
+    try:
+        return None if document is None else msgspec.json.decode(document, type=_Recommended).recommendation
+    except msgspec.DecodeError as error:
+        raise StoreReadError(f"the last report of {operator!r} is damaged, or of another version: {error}") from error
 
 
 def decode_report(document: bytes) -> Report:

@@ -171,6 +171,10 @@ _TOLD: Final = ("CREATE TABLE told (operator_id INTEGER PRIMARY KEY, data BLOB N
 MIGRATIONS: Final[tuple[tuple[str, ...], ...]] = (_FIRST, _BASES, _TOLD)
 """Statements from each version to the next; released steps must never change."""
 
+_ADDITIONS: Final = ("CREATE TABLE IF NOT EXISTS standing (operator TEXT PRIMARY KEY, data BLOB NOT NULL)",)
+"""Tables that earlier releases can ignore, and so need no new version. They name their operator, since such a release
+may give its id to another."""
+
 
 def check_version(connection: sqlite3.Connection, *, where: str, known: int = len(MIGRATIONS)) -> int:
     """Return the version of a file, 0 for a new one; reject files of other programs."""
@@ -299,6 +303,8 @@ def _prepare(connection: sqlite3.Connection, *, where: str) -> None:
     connection.execute("PRAGMA journal_mode = WAL")
     connection.execute(f"PRAGMA journal_size_limit = {_WAL_BYTES}")
     migrate(connection, where=where)
+    for statement in _ADDITIONS:
+        connection.execute(statement)
 
 
 def _may_write(path: Path) -> bool:

@@ -260,6 +260,26 @@ class Store:
         except zlib.error as error:
             raise StoreReadError(f"the what-if snapshot of {operator!r} is damaged") from error
 
+    def set_standing(self, operator: str, document: bytes) -> None:
+        """Replace the document with an operator's hardest loads."""
+        data = compression.pack(document)
+        # After a loss of power, the next analysis finds the last loads again. The report that follows is durable.
+        with self._connections.write(durable=False) as connection:
+            _operator_id(connection, operator)
+            connection.execute("INSERT OR REPLACE INTO standing (operator, data) VALUES (?, ?)", (operator, data))
+
+    def get_standing(self, operator: str) -> bytes | None:
+        """Return the document of :meth:`set_standing`; None without one."""
+        with self._connections.read() as connection:
+            # A read-only file of an earlier release lacks the table.
+            has_table = connection.execute("SELECT 1 FROM sqlite_master WHERE name = 'standing'").fetchone()
+            query = "SELECT data FROM standing WHERE operator = ?"
+            row = connection.execute(query, (operator,)).fetchone() if has_table else None
+        try:
+            return None if row is None else compression.unpack(row[0])
+        except (TypeError, zlib.error) as error:
+            raise StoreReadError(f"the hardest loads of {operator!r} are damaged") from error
+
     def prune(self, now: float) -> None:
         """Thin and delete old data, and free disk space; call it every few minutes."""
         with self._pruning:

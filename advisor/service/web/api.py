@@ -17,7 +17,7 @@ from advisor.diagnosis.findings import RULES
 from advisor.errors import AdvisorError, NothingToAnalyseError
 from advisor.report.rendering.json_report import render_json
 from advisor.service.state.change_log import list_changes
-from advisor.service.state.service_state import Service
+from advisor.service.state.service_state import Service, read_recommendation
 from advisor.service.web.json_values import (
     make_change_values,
     make_key_values,
@@ -58,6 +58,7 @@ def create_api(service: Service) -> Blueprint:
     api.add_url_rule("/operators", "operators", lambda: _operators(service))
     api.add_url_rule("/operators/<path:name>/reports", "reports", lambda name: _reports(service, name))
     api.add_url_rule("/operators/<path:name>/incidents", "incidents", lambda name: _incidents(service, name))
+    api.add_url_rule("/operators/<path:name>/recommendation", "recommendation", lambda name: _recommend(service, name))
     api.add_url_rule("/operators/<path:name>/keys", "keys", lambda name: _keys(service, name))
     api.add_url_rule("/operators/<path:name>/priorities", "priorities", lambda name: _priorities(service, name))
     api.add_url_rule(
@@ -102,6 +103,14 @@ def _incidents(service: Service, name: str) -> Response:
     incidents, end = service.store.list_incidents(name), offset + limit
     next_url = url_for("api.incidents", name=name, limit=limit, offset=end) if end < len(incidents) else None
     return _encode({"incidents": incidents[offset:end], "next": next_url})
+
+
+def _recommend(service: Service, name: str) -> Response:
+    get_status_or_404(service, name)
+    recommendation = read_recommendation(service.store, name)
+    if recommendation is None:
+        abort(HTTPStatus.NOT_FOUND, f"{name!r} has no recommendation yet; its next analysis makes one")
+    return _encode(recommendation)
 
 
 def _keys(service: Service, name: str) -> Response:

@@ -112,6 +112,7 @@ _PLACES: Final = (
 """Pages in the main navigation."""
 _TABS: Final = (
     ("pages.operator", "Report"),
+    ("pages.advisory", "Advisory"),
     ("pages.whatif", "What-if"),
     ("pages.keys", "Keys"),
     ("pages.priorities", "Priorities"),

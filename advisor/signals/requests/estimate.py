@@ -66,7 +66,7 @@ def estimate_delay(series: OperatorSeries, objective: Objective) -> Measure | No
     stops = (*_find_failing_creations(series, objective, calm_seconds), *_find_downtimes(series.up, scrapes[0]))
     late = [*_list_queue_waits(series, objective)]
     late += [wait for stop in stops for wait in _list_blocked_waits(stop, now, objective)]
-    met_ratio = max(0.0, 1.0 - _sum_late_seconds(late) / (now - scrapes[0]))
+    met_ratio = max(0.0, 1.0 - sum_late_seconds(late, Window(-math.inf, now)) / (now - scrapes[0]))
     return Measure(
         Delay(objective=objective, origin=DelayOrigin.METRICS, met_ratio=met_ratio),
         now,
@@ -77,11 +77,11 @@ def estimate_delay(series: OperatorSeries, objective: Objective) -> Measure | No
     )
 
 
-def _sum_late_seconds(late: Sequence[LateWait]) -> float:
-    """Return the time that at least one of the waits covers."""
-    total_seconds, reached = 0.0, -math.inf
+def sum_late_seconds(late: Sequence[LateWait], window: Window) -> float:
+    """Return the time of a window that at least one of the waits covers."""
+    total_seconds, reached = 0.0, window.start
     for wait in sorted(late, key=lambda wait: wait.since):
-        total_seconds += max(0.0, wait.until - max(wait.since, reached))
+        total_seconds += max(0.0, min(wait.until, window.end) - max(wait.since, reached))
         reached = max(reached, wait.until)
     return total_seconds
 

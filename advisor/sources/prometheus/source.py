@@ -139,6 +139,12 @@ class PrometheusSource:
         self._copies = Copies()
         self._labels: frozenset[str] = frozenset()
         self.notes: list[ReadNote] = []
+        self.is_coarse = False
+        """Whether most of the range was read at fewer samples than the store has."""
+
+    def narrow(self, client: PrometheusClient, span: Window) -> "PrometheusSource":
+        """Return the source of a part of the range, for the operator and the Pods that this one has found."""
+        return PrometheusSource(client, self._operator, span)
 
     @property
     def _where(self) -> str:
@@ -171,6 +177,7 @@ class PrometheusSource:
             self._note_interval_change(samples, plan.interval)
         else:
             samples = self._refine(samples, plan, plan.fine, selection)
+            self.is_coarse = True
         samples = align_to_scrapes(samples, _objects(selection), plan.coarse_step or plan.interval)
         self._version = _version(samples)
         self.notes.extend(ReadNote(where=self._client.name, message=text) for text in self._client.warnings)

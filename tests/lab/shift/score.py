@@ -102,7 +102,11 @@ def score_source(shift: Shift, truth: Truth, source: str, statements: Iterable[S
 
 def _is_platform_notice(said: Said) -> bool:
     """The verdict on a change of settings is an answer to the platform's own action, and no alarm."""
-    return said.channel == "notice" and said.body["owner"] == "platform" and said.body["kind"] != "change"
+    return (
+        said.channel == "notice"
+        and said.body["owner"] == "platform"
+        and said.body["kind"] not in ("change", "recommendation")
+    )
 
 
 def _find_subject(notice: Said, incidents: Sequence[TrueIncident]) -> TrueIncident | None:

@@ -27,6 +27,7 @@ from advisor.service.configuration.settings import load_config
 from advisor.service.demo.demo_operator import DemoOperator, WatchIntervals
 from advisor.service.demo.ordinary_life import EXISTING, OrdinaryLife, Rates
 from advisor.service.scheduling.incident_checks import IncidentChecks
+from advisor.service.scheduling.standing_store import StandingStore
 from advisor.service.scheduling.targets import AnalysisContext, OperatorTarget, analyse_task
 from advisor.service.state.freshness import Health, get_platform_health
 from advisor.service.state.history import SampleHistory, StoreSink
@@ -135,6 +136,7 @@ class _Watch:
             clock=self._clock,
             get_settings=self._history.get_settings,
             installations=self._sink.changes.installations,
+            standings=StandingStore(store),
         )
         spec = make_operator_spec(operator, intervals)
         scraped = replace(spec, name="metrics", sidecar=None, scrape=ScrapeSpec(urls=(operator.url,)))

@@ -79,6 +79,11 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
         assert changes[-1]["predicted"]["predictions"]
         assert any(report["verdict"]["change"] for report in kept)
         assert "Predicted and measured" in get(port, "/changes/kuberay")[1]
+        names = ("kuberay", "kuberay-staging")
+        applied, still_open = (json.loads(get(port, f"/api/v1/operators/{name}/recommendation")[1]) for name in names)
+        assert applied["needed"]["concurrency"] >= changes[-1]["settings"][0]["after"]
+        assert still_open["status"] == "change"
+        assert "RayClusters" in get(port, "/advisory/kuberay-staging")[1]
         keys = get(port, "/keys/kuberay")[1]
         assert "team-a/standing-0" in keys
         assert "cost-exporter" in keys

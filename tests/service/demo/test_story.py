@@ -23,6 +23,7 @@ from advisor.service.demo.demo_operator import (
     replay_history,
 )
 from advisor.service.demo.story import CHAPTERS, CLOSING_CHAPTER, PERIODS, START, Chapter, SeenFinding, Story, judge
+from advisor.service.scheduling.standing_store import StandingStore
 from advisor.service.state.history import StoreSink
 from advisor.service.state.notices import Notifier, NotifyRules
 from advisor.service.store.store import Store
@@ -54,7 +55,8 @@ class PhaseObserver:
             INTERVALS,
             lambda *args: self._see(PHASES[0], *args),
             is_due=lambda operator: STORY.is_decisive(operator.seconds, INTERVALS.analysis_seconds),
-            is_simulated=lambda operator: STORY.precedes_advice(operator.seconds, INTERVALS.analysis_seconds),
+            is_simulated=lambda operator: STORY.precedes_advice(operator.seconds),
+            standings=StandingStore(store),
         )
         self._beside = {
             phase: PastService(store, self._nowhere(), INTERVALS, lambda *args, phase=phase: self._see(phase, *args))

@@ -23,6 +23,7 @@ def create_pages(service: Service) -> Blueprint:
         "fleet": ("/", partial(fleet.make_view, rows=FleetRows(service))),
         "operator": ("/operators/<path:name>", partial(operator.make_view, draw=reports)),
         "report": ("/reports/<int:number>", partial(operator.make_report_view, draw=reports)),
+        "advisory": ("/advisory/<path:name>", operator.make_advisory_view),
         "object": ("/objects/<path:key>", object_page.make_view),
         "keys": ("/keys/<path:name>", keys.make_view),
         "priorities": ("/priorities/<path:name>", priorities.make_view),

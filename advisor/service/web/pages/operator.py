@@ -1,4 +1,4 @@
-"""Page of one operator with its last report, and pages of single reports."""
+"""Page of one operator with its last report, its advisory report, and pages of single reports."""
 
 from collections.abc import Callable, Iterator, Mapping
 from functools import lru_cache
@@ -25,6 +25,7 @@ from advisor.report.document_model import (
     Table,
 )
 from advisor.report.documents.incidents import make_incident_table
+from advisor.report.documents.recommendation import SECTION, TITLE, make_recommendation_blocks
 from advisor.report.documents.report import make_report_document
 from advisor.report.rendering.html_renderer import render_sections
 from advisor.report.report_wording import format_setting_changes, format_utc
@@ -36,7 +37,7 @@ from advisor.service.state.freshness import (
     get_data_age_seconds,
     get_platform_health,
 )
-from advisor.service.state.service_state import Service
+from advisor.service.state.service_state import Service, read_recommendation
 from advisor.service.state.state_history import make_segments, mark_unknown
 from advisor.service.store.errors import StoreReadError
 from advisor.service.store.records import OperatorStatus, ReportRow
@@ -114,13 +115,35 @@ def make_view(service: Service, draw: Draw, name: str) -> View:
     state = Region("State of the operator", [title, *notes])
     blocked = Section("Blocked objects", [] if outdated else list_blocked(name, row.verdict), "blocked")
     # The history has all incidents, and takes the place of the report's own.
-    details = [section for section in rendered.sections[1:] if section.name != "incidents"]
-    sections = [*rendered.sections[:1], blocked, *history, *details, *earlier]
+    details = [section for section in rendered.sections[1:] if section.name not in ("incidents", SECTION)]
+    sections = [*rendered.sections[:1], blocked, *_link_advisory(name, rendered), *history, *details, *earlier]
 
     def data() -> Mapping[str, object]:
         return {**make_status_values(service, status), "document": service.report(row)}
 
     return View(title=name, above=[state], headline=headline, sections=sections, skip=_SKIP, data=data, operator=name)
+
+
+def _link_advisory(name: str, rendered: Document) -> Iterator[Section]:
+    """Yield the advisory report, if the report has one, with a link to its own page."""
+    for section in rendered.sections:
+        if section.name == SECTION and section.blocks:
+            link = Span("This report alone", href=url_for("pages.advisory", name=name))
+            yield replace(section, blocks=[*section.blocks, Paragraph((link, ", to share or to save."), is_note=True)])
+
+
+def make_advisory_view(service: Service, name: str) -> View:
+    """Return an operator's advisory report as a page of its own, which can be exported for a review."""
+    status = get_status_or_404(service, name)
+    recommendation, title = read_recommendation(service.store, name), f"{TITLE} for {name}"
+    if status.report is None or recommendation is None:
+        text = Paragraph("There is no recommendation yet; the operator's next analysis makes one.", style="empty")
+        return View(title=title, headline=Headline(title), sections=[Section(TITLE, [text], SECTION)], operator=name)
+    as_of = Paragraph(("As of ", make_time_span(status.report.time), "."), style="source")
+    section = Section("Recommendation", list(make_recommendation_blocks(recommendation)), SECTION)
+    return View(
+        title=title, headline=Headline(title, blocks=[as_of]), sections=[section], data=recommendation, operator=name
+    )
 
 
 def _readable(service: Service, draw: Draw, row: ReportRow) -> Document | None:

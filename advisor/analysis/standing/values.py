@@ -1,0 +1,53 @@
+"""Values of settings by the names that advice has for them."""
+
+from collections.abc import Mapping
+from typing import Final
+
+from advisor.analysis.comparing.rollback import rank_value
+from advisor.model.advice import Advice, Direction, Knob
+
+SIZED: Final = ("concurrency", "qps", "burst", "cpu_cores")
+"""The settings that loads decide. Memory follows from the number of objects, which each analysis sees anew."""
+
+
+def is_at_least(values: Mapping[str, float], others: Mapping[str, float]) -> bool:
+    """Whether no setting that both have is lower than the other's."""
+    return all(
+        rank_value(values[name]) >= rank_value(others[name]) for name in SIZED if name in values and name in others
+    )
+
+
+def is_same(values: Mapping[str, float], others: Mapping[str, float]) -> bool:
+    """Whether the settings that both have are equal."""
+    return is_at_least(values, others) and is_at_least(others, values)
+
+
+def list_moves(advice: Advice) -> dict[str, Knob]:
+    """Return the sized settings that get another value, also those that need an upgrade first."""
+    return {
+        name: Knob(direction=knob.direction, current=knob.current, value=knob.value)
+        for name, knob in advice.after_upgrade().knobs()
+        if name in SIZED and knob.moves
+    }
+
+
+def get_values(moves: Mapping[str, Knob]) -> dict[str, float]:
+    """Return the values to set."""
+    return {name: knob.value for name, knob in moves.items() if knob.value is not None}
+
+
+def select_open(moves: Mapping[str, Knob], values: Mapping[str, float]) -> dict[str, float]:
+    """Return the values to set that ``values`` have not reached.
+
+    A setting that nothing shows, such as the CPU limit, is taken to be applied together with the others.
+    """
+    wanted = get_values(moves)
+
+    def is_reached(name: str) -> bool:
+        needed, present = rank_value(wanted[name]), rank_value(values[name])
+        return present <= needed if moves[name].direction is Direction.LOWER else present >= needed
+
+    reached = {name: is_reached(name) for name in wanted if name in values}
+    if reached and all(reached.values()):
+        return {}
+    return {name: value for name, value in wanted.items() if not reached.get(name)}

@@ -1,0 +1,105 @@
+"""The advisory report: the standing recommendation with the days and the loads behind it."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from advisor.model.formatting import UNKNOWN, format_kind, format_value
+from advisor.model.recommendation import Day, HardLoad, Occurrence, Recommendation, Status
+from advisor.model.signal import Unit
+from advisor.report import report_wording as wording
+from advisor.report.document_model import Block, Code, Heading, Line, Paragraph, Row, Section, Span, Table, View
+from advisor.report.summary import load_wording
+from advisor.report.summary.entries import choose_patches, make_patch_code
+from advisor.report.summary.headline import capitalise
+from advisor.report.summary.incident_wording import format_share
+
+TITLE: Final = "Advisory report"
+SECTION: Final = "recommendation"
+_LOAD_HEADS: Final = ("load", "seen", "measured", "predicted now", "with the advice", "objective")
+_ABOUT_LOADS: Final = (
+    "Times are operator delays: the median where measured, and the mean where predicted. "
+    "From metrics alone, a measured delay is a lower bound."
+)
+
+
+def make_recommendation_section(recommendation: Recommendation | None) -> Section:
+    """Build the section of a report; a terminal shows it with ``--verbose``."""
+    blocks = [] if recommendation is None else list(make_recommendation_blocks(recommendation))
+    return Section(TITLE, blocks, SECTION, views=~View.BRIEF)
+
+
+def make_recommendation_blocks(recommendation: Recommendation) -> Iterator[Block]:
+    """Yield all that a review needs to decide on the settings."""
+    yield Paragraph(Span(load_wording.describe_status(recommendation), "strong"))
+    yield Paragraph(load_wording.describe_headroom(recommendation))
+    yield Paragraph(load_wording.describe_standing(recommendation))
+    yield from _make_settings(recommendation)
+    if recommendation.loads:
+        yield Heading("The loads behind it")
+        yield Table("The hardest loads", _LOAD_HEADS, list(map(_make_load_row, recommendation.loads)), (1, 3, 4))
+        yield Paragraph(_ABOUT_LOADS, is_note=True)
+    if busiest := [_make_busiest_row(load) for load in recommendation.loads if load.keys or load.namespaces]:
+        yield Heading("Hot keys and namespaces", "their share of the workers' time")
+        yield Table("Hot keys and namespaces", ("load", "namespaces", "objects"), busiest)
+    if recommendation.days:
+        yield from _make_days(recommendation)
+
+
+def _make_settings(recommendation: Recommendation) -> Iterator[Block]:
+    if recommendation.status is not Status.CHANGE:
+        needed = load_wording.format_values(recommendation.needed)
+        yield Paragraph(needed and f"The loads were found to need {needed}.")
+        return
+    rows = [
+        (row.setting, row.now, Span(row.to_set or "keep", "strong" if row.to_set else ""), row.reason)
+        for row in wording.knob_rows(recommendation.advice)
+    ]
+    yield Table("Recommended settings", ("setting", "now", "recommended", "why"), rows, (1, 2))
+    for patch in choose_patches(recommendation.advice.patches):
+        yield Paragraph(f"Patch: {patch.title}", is_note=True)
+        yield Code(patch.command, "sh") if patch.command else make_patch_code(patch)
+
+
+def _make_load_row(load: HardLoad) -> Row:
+    worst, last = load.worst, load.occurrences[-1]
+    measured = [_describe_measured(seen) for seen in ((worst,) if last is worst else (worst, last))]
+    verdicts = {True: "met", False: "missed", None: UNKNOWN}
+    return (
+        capitalise(load_wording.name_load(load)),
+        f"{load.count} x",
+        tuple(part for parts in measured for part in parts),
+        _format_seconds(load.now_seconds),
+        _format_seconds(load.then_seconds),
+        verdicts[load.meets_objective],
+    )
+
+
+def _describe_measured(seen: Occurrence) -> tuple[str | Span, ...]:
+    verdict = "late" if seen.is_late else "in time"
+    result = verdict if seen.delay_seconds is None else f"{_format_seconds(seen.delay_seconds)}, {verdict}"
+    about = f"{load_wording.format_time(seen.since)}; {load_wording.format_values(seen.settings)}"
+    return (result, " ", Span(f"({about})", "note"), " ")
+
+
+def _format_seconds(seconds: float | None) -> str:
+    return UNKNOWN if seconds is None else format_value(seconds, Unit.SECONDS)
+
+
+def _make_busiest_row(load: HardLoad) -> Row:
+    namespaces = (f"{part.namespace} {part.busy_share:.0%}" for part in load.namespaces)
+    keys = (f"{format_kind(key.controller)} {key.namespace}/{key.name} {key.busy_share:.0%}" for key in load.keys)
+    return capitalise(load_wording.name_load(load)), ", ".join(namespaces), ", ".join(keys)
+
+
+def _make_days(recommendation: Recommendation) -> Iterator[Block]:
+    objective = recommendation.objective
+    limit = format_value(objective.delay_seconds, Unit.SECONDS)
+    yield Heading("The objective, day by day", f"{format_share(objective.ratio)} of the requests within {limit}; UTC")
+    rows = [_make_day_row(day, objective.ratio) for day in reversed(recommendation.days)]
+    yield Table("The objective, day by day", ("day", "in time", "of", "objective"), rows, (1,))
+
+
+def _make_day_row(day: Day, wanted_ratio: float) -> Row:
+    counted = "the time, from metrics" if day.request_count is None else f"{day.request_count:,} requests"
+    verdict: Line = "met" if day.met_ratio >= wanted_ratio else Span("missed", "badge", "warning")
+    return day.day, format_share(day.met_ratio), counted, verdict

@@ -1,0 +1,37 @@
+"""The share of the requests that met the objective, day by day."""
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from advisor.analysis.standing.days import DayCounts
+from advisor.model.incident import Delay, DelayOrigin, Objective, Request, RequestKind
+from advisor.model.recommendation import DAY_SECONDS, KEPT_DAYS, Day
+from advisor.signals.requests.measure import LateWait, Measure, measure_requests
+
+MIDNIGHT = 20_000 * DAY_SECONDS
+
+
+@given(st.lists(st.tuples(st.integers(-1500, 1500), st.sampled_from([1.0, 30.0])), min_size=1, max_size=40))
+def test_overlapping_analyses_count_each_request_once_on_its_day(drawn):
+    requests = [
+        Request(kind=RequestKind.RAYJOB, subject="", turns=((MIDNIGHT + begin, MIDNIGHT + begin + seconds),))
+        for begin, seconds in drawn
+    ]
+    counts = DayCounts()
+    for now in range(round(MIDNIGHT) - 1500, round(MIDNIGHT) + 2400, 300):
+        seen = [request for request in requests if now - 900 <= request.turns[0][0] <= now]
+        if measure := measure_requests(seen, now - 900, now, Objective()):
+            counts = counts.add_settled(measure, now - 900)
+    by_day = ([seconds for begin, seconds in drawn if (begin >= 0) == is_second] for is_second in (False, True))
+    expected = [(len(day), pytest.approx(day.count(1.0) / len(day), abs=1e-4)) for day in by_day if day]
+    assert [(day.request_count, day.met_ratio) for day in counts.list_days(None, 0.0)] == expected
+
+
+def test_metrics_give_a_share_of_the_time_for_the_last_days():
+    late = [LateWait(MIDNIGHT - 864, MIDNIGHT + 432, 60, 10, is_waiting=False)]
+    delay = Delay(objective=Objective(), origin=DelayOrigin.METRICS, met_ratio=1.0)
+    measure = Measure(delay, MIDNIGHT + DAY_SECONDS / 2, late, lambda _start, _end: 0.0, has_enough_data=True)
+    days = DayCounts().list_days(measure, MIDNIGHT - 30 * DAY_SECONDS)
+    assert days[-2:] == (Day(day="2024-10-03", met_ratio=0.99), Day(day="2024-10-04", met_ratio=0.99))
+    assert len(days) == KEPT_DAYS + 1

@@ -1,0 +1,223 @@
+"""The recommendation of a service that watches a simulated platform."""
+
+import html
+import re
+from dataclasses import dataclass, replace
+
+import msgspec
+import pytest
+from prometheus_client.parser import text_string_to_metric_families
+
+from advisor.analysis import Options
+from advisor.analysis.standing import recommending
+from advisor.model.incident import Objective
+from advisor.model.recommendation import LoadKind, Recommendation, Status
+from advisor.model.report import Report
+from advisor.report.summary.entries import choose_patches
+from advisor.service.state.change_wording import format_patches
+from advisor.service.state.notices import Notice, NoticeKind, Notifier, NotifyRules
+from advisor.simulator.workload import Restart
+from tests.service.mcp.test_stored_operators import call
+from tests.service.standing.watching import NAME, ONE_WORKER, make_sweep, open_platform
+from tests.service.web.running_service import World
+
+UNSIMULATED = recommending.without_simulation(Options())
+
+
+def list_recommended(notices: list[Notice]) -> list[Notice]:
+    return [notice for notice in notices if notice.kind is NoticeKind.RECOMMENDATION]
+
+
+def roll_out(at_seconds: float, **settings: float) -> tuple[Restart, ...]:
+    return (Restart(at_seconds, 5.0, replace(ONE_WORKER, **settings)),)
+
+
+@pytest.fixture
+def simulations(monkeypatch: pytest.MonkeyPatch) -> list[str]:
+    """The searches, and the forecasts without a search, in order."""
+    calls = []
+
+    def note(function):
+        def noted(*arguments, **keywords):
+            calls.append(function.__name__)
+            return function(*arguments, **keywords)
+
+        return noted
+
+    for function in (recommending.choose, recommending.assess):
+        monkeypatch.setattr(recommending, function.__name__, note(function))
+    return calls
+
+
+def test_recurring_sweep_is_sized_once_and_stands_until_it_is_applied(simulations: list[str]) -> None:
+    with open_platform() as platform:
+        first = platform.run(11, arrivals=make_sweep(400))
+        assert (first.status, first.revision, first.meets_objective) == (Status.CHANGE, 1, True)
+        assert first.needed["concurrency"] >= 4
+        assert first.loads[0].kind is LoadKind.RAYJOBS
+        during = next(report for report in platform.watcher.list_reports() if report.ongoing_incident)
+        assert during.recommendation.status is Status.PENDING
+        assert (during.advice.concurrency.should_change, during.advice.concurrency.value) == (True, None)
+
+        platform.watcher.restart()
+        again = platform.run(12, arrivals=make_sweep(1000, 45))
+        assert (again.needed, again.revision, again.since, again.why) == (first.needed, 1, first.since, first.why)
+        assert again.loads[0].count == 2
+
+        workers = round(first.needed["concurrency"])
+        limits = {"qps": first.advice.qps.value, "burst": round(first.advice.burst.value)}
+        applied = platform.run(13, restarts=roll_out(1400, concurrency=workers, **limits), arrivals=make_sweep(1700))
+        assert (applied.status, applied.revision, applied.needed) == (Status.SUFFICES, 1, first.needed)
+        assert not applied.advice.changes_settings
+        assert [seen.is_late for seen in applied.loads[0].occurrences] == [True, False]
+        assert applied.headroom > 1.0
+
+        # The lowered setting does harm, but what has stood all along undoes that as well.
+        lowered = platform.run(11, restarts=roll_out(2200, **limits), arrivals=make_sweep(2500))
+        assert (lowered.status, lowered.revision, lowered.advice.concurrency.value) == (Status.CHANGE, 1, workers)
+        assert simulations.count("choose") == 1
+        assert len(list_recommended(platform.watcher.notices)) == 1
+
+
+def test_harder_load_moves_it_and_is_named() -> None:
+    with open_platform() as platform:
+        first = platform.run(7, arrivals=make_sweep(200, 30))
+        second = platform.run(10, arrivals=make_sweep(600, 120))
+        assert first.needed["concurrency"] < second.needed["concurrency"]
+        assert (second.revision, second.since > first.since, second.why != first.why) == (2, True, True)
+        assert [load.kind for load in second.loads].count(LoadKind.RAYJOBS) == 1
+        assert [notice.summary for notice in list_recommended(platform.watcher.notices)] == [first.why, second.why]
+
+
+def test_platform_that_meets_the_objective_is_told_to_change_nothing(simulations: list[str]) -> None:
+    with open_platform(settings=replace(ONE_WORKER, concurrency=16)) as platform:
+        standing = platform.run(10, arrivals=make_sweep(200, 15))
+        assert (standing.status, standing.revision, standing.needed) == (Status.SUFFICES, 0, {})
+        assert not any(report.advice.changes_settings for report in platform.watcher.list_reports())
+        assert [day.met_ratio for day in standing.days] == [1.0]
+        assert platform.watcher.notices == []
+        assert "choose" not in simulations
+
+        simulations.clear()
+        platform.watcher.hurry()
+        assert platform.run(0.25).loads == standing.loads
+        assert simulations == []
+
+
+def test_outage_is_no_load() -> None:
+    with open_platform(has_sidecar=True, rates=None) as platform:
+        platform.watcher.options = UNSIMULATED
+        standing = platform.run(10, restarts=(Restart(120, 200.0),), arrivals=make_sweep(140, 6, "RayCluster"))
+        assert any(report.incidents for report in platform.watcher.list_reports())
+        assert not any(load.worst.is_late for load in standing.loads)
+        assert not standing.advice.changes_settings
+        assert standing.days[0].met_ratio < 0.95
+
+
+def test_change_that_did_harm_is_undone_where_nothing_stood_before() -> None:
+    with open_platform(settings=replace(ONE_WORKER, concurrency=24)) as platform:
+        platform.watcher.options = UNSIMULATED
+        platform.run(12, restarts=roll_out(360, concurrency=1), arrivals=make_sweep(560))
+        blamed = next(report for report in platform.watcher.list_reports() if report.change is not None)
+        assert blamed.recommendation.advice == blamed.advice
+        assert (blamed.recommendation.needed, blamed.recommendation.revision) == ({"concurrency": 24}, 1)
+        assert list_recommended(platform.watcher.notices)[0].recommended["concurrency"] == 24
+
+
+def test_looser_objective_withdraws_it_without_a_notice() -> None:
+    with open_platform() as platform:
+        platform.watcher.options = UNSIMULATED
+        assert platform.run(8, arrivals=make_sweep(200)).status is Status.CHANGE
+        platform.watcher.options = msgspec.structs.replace(UNSIMULATED, objective=Objective(delay_seconds=600.0))
+        platform.watcher.hurry()
+        standing = platform.run(0.25)
+        assert (standing.status, standing.needed, standing.revision) == (Status.SUFFICES, {}, 2)
+        assert len(list_recommended(platform.watcher.notices)) == 1
+
+
+@dataclass
+class Published:
+    """A service after one sweep."""
+
+    world: World
+    report: Report
+    notices: list[Notice]
+
+
+@pytest.fixture(scope="module")
+def published():
+    with open_platform(has_sidecar=True, rates=None) as platform:
+        platform.run(8, arrivals=make_sweep(200, 40, "RayCluster"))
+        world = World(store=platform.watcher.store, now=platform.watcher.clock.now, kind="sidecar")
+        yield Published(world, platform.report, platform.watcher.notices)
+
+
+def test_every_channel_gives_the_same_values(published: Published) -> None:
+    client, standing = published.world.client(), published.report.recommendation
+    values = {name: knob.value for name, knob in standing.advice.knobs() if knob.value is not None}
+    assert published.report.advice == standing.advice
+    assert standing.needed
+    assert standing.needed.items() <= values.items()
+
+    page_data = client.get(f"/operators/{NAME}?export=json").json["data"]
+    documents = (
+        client.get(f"/api/v1/operators/{NAME}/recommendation").json,
+        client.get(f"/advisory/{NAME}?export=json").json["data"],
+        page_data["document"]["recommendation"],
+    )
+    assert all(msgspec.convert(document, Recommendation) == standing for document in documents)
+
+    (listed,) = client.get("/api/v1/operators").json["operators"]
+    assert {name: listed["report"]["verdict"][name]["value"] for name in values} == values
+    families = {family.name: family for family in text_string_to_metric_families(client.get("/metrics").text)}
+    samples = families["kuberay_advisor_recommended"].samples
+    assert {sample.labels["setting"]: sample.value for sample in samples} == values
+    (notice,) = list_recommended(published.notices)
+    assert notice.recommended == values
+
+    forms = ("", "?export=html", "?export=markdown")
+    pages = [client.get(f"/{page}/{NAME}{form}").text for page in ("operators", "advisory") for form in forms]
+    tools = [call(published.world, tool) for tool in ("diagnose", "list_operators")]
+    for text in (*pages, *tools, client.get("/").text, notice.next_step):
+        plain = html.unescape(re.sub(r"<[^>]*>|\\", "", text))
+        assert set(re.findall(r"concurrency (?:from )?1 (?:->|to) (\d+)", plain)) == {f"{values['concurrency']:g}"}
+    assert notice.patch == format_patches(standing.advice.patches)
+
+
+def test_no_notice_has_other_values(published: Published) -> None:
+    workers = f" to {published.report.advice.concurrency.value:g}"
+    steps = [notice.next_step for notice in published.notices if "from 1 to" in notice.next_step]
+    assert all(workers in step for step in steps)
+    assert [notice.kind for notice in published.notices] == ["new", "resolved", "recommendation"]
+
+
+def test_advisory_report_has_days_loads_keys_and_patch(published: Published) -> None:
+    standing, text = published.report.recommendation, published.world.client().get(f"/advisory/{NAME}").text
+    sweep, (day,) = standing.loads[0], standing.days
+    assert sweep.object_count == pytest.approx(40, abs=2)
+    assert sweep.now_seconds > 10.0 > sweep.then_seconds
+    assert sweep.namespaces[0].namespace == "team-c"
+    assert day.request_count >= 40
+    assert day.met_ratio < 0.5
+    for part in (
+        day.day,
+        f"{sweep.object_count} RayClusters",
+        sweep.keys[0].name,
+        "team-c",
+        f"{standing.headroom:.2g} times",
+    ):
+        assert part in text
+    assert choose_patches(standing.advice.patches)[0].text.strip() in html.unescape(text)
+
+
+@pytest.mark.parametrize("rules", [NotifyRules(severities=()), NotifyRules(owners=("workload",))])
+def test_notice_follows_the_rules(published: Published, rules: NotifyRules) -> None:
+    assert Notifier(rules).recommend(NAME, 0.0, published.report) == ()
+
+
+def test_operator_without_a_recommendation_says_so() -> None:
+    world = World()
+    world.analysed("old")
+    assert world.client().get("/api/v1/operators/old/recommendation").status_code == 404
+    assert world.client().get("/advisory/old").status_code == 200
+    assert world.client().get("/advisory/other").status_code == 404
