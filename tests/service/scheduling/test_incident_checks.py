@@ -68,7 +68,7 @@ def test_check_analyses_only_when_an_incident_begins_and_without_a_simulation(wa
     watched.check(30)
     (row,) = watched.store.reports("eu")
     assert [notice.kind for notice in watched.notices] == ["new"]
-    assert not row.verdict.queue_wait_forecast.simulated
+    assert row.verdict.queue_wait_forecast is None  # only a simulation predicts for a burst that has just begun
     assert watched.calls == ["cancel", "hurry"]
 
 
