@@ -80,12 +80,13 @@ def test_recurring_sweep_is_sized_once_and_stands_until_it_is_applied(simulation
 
 
 def test_harder_load_moves_it_and_is_named() -> None:
-    with open_platform() as platform:
-        first = platform.run(7, arrivals=make_sweep(200, 30))
-        second = platform.run(10, arrivals=make_sweep(600, 120))
-        assert first.needed["concurrency"] < second.needed["concurrency"]
+    with open_platform(settings=replace(ONE_WORKER, qps=5.0), rates=None) as platform:
+        first = platform.run(7, arrivals=make_sweep(100, 30, "RayCluster"))
+        second = platform.run(9, arrivals=make_sweep(500, 150, "RayCluster"))
+        assert first.needed["concurrency"] <= second.needed["concurrency"]
+        assert ("qps" in first.needed, "qps" in second.needed) == (False, True)  # the first fits into the client's burst
         assert (second.revision, second.since > first.since, second.why != first.why) == (2, True, True)
-        assert [load.kind for load in second.loads].count(LoadKind.RAYJOBS) == 1
+        assert [load.kind for load in second.loads].count(LoadKind.RAYCLUSTERS) == 1
         assert [notice.summary for notice in list_recommended(platform.watcher.notices)] == [first.why, second.why]
 
 
