@@ -113,10 +113,19 @@ class Advisor:
 
     def start(self) -> None:
         """Start all threads."""
+        self.start_watching()
+        self.start_serving()
+
+    def start_serving(self) -> None:
+        """Answer requests from what is stored."""
+        threading.Thread(target=self._serve, name="server", daemon=True).start()
+
+    def start_watching(self) -> None:
+        """Start the analyses, and all other work that needs no request."""
         self._scheduler.start()
         if self._whatifs is not None:
             self._whatifs.start()
-        loops = {"server": self._serve, "pruning": self._prune, "contact": self._follow_contact, "checks": self._check}
+        loops = {"pruning": self._prune, "contact": self._follow_contact, "checks": self._check}
         for name, body in loops.items():
             threading.Thread(target=body, name=name, daemon=True).start()
 

@@ -105,9 +105,10 @@ def _run(port: int | None, *, opens: bool, seconds: float | None) -> int:
         live = LiveDemo(_free_port() if port is None else port, story, WatchIntervals())
         try:
             click.echo("simulating the last minutes; the address follows", err=True)
-            live.begin(stop)
+            live.begin(stop, lambda: _introduce(live, opens=opens))
             if not stop.is_set():
-                _introduce(live, opens=opens)
+                past = f"the last {live.seconds / 60:.0f} minutes are at {live.address}"
+                click.echo(f"{past}; from now on two simulated operators are live", err=True)
             _follow(live, story, stop, end)
         finally:
             live.end()
@@ -130,9 +131,9 @@ def _introduce(live: "LiveDemo", *, opens: bool) -> None:
 
     click.echo(
         f"serving {live.address}; Ctrl-C ends it\n"
-        f"the last {live.seconds / 60:.0f} minutes are there; from now on two simulated operators are live\n"
-        f"  {live.address}  both of them, worst first\n"
-        f"  {live.address}operators/{MAIN}  what holds one of them back, what to set, and what became of it",
+        f"  {live.address}  the simulated operators, worst first\n"
+        f"  {live.address}operators/{MAIN}  what holds one of them back, what to set, and what became of it\n"
+        "the pages fill up while the last minutes are replayed",
         err=True,
     )
     if opens:

@@ -1,4 +1,4 @@
-"""Runs the service with simulated operators, after it has filled their history."""
+"""Runs the service with simulated operators, whose history it replays first."""
 
 import gc
 import threading
@@ -55,6 +55,17 @@ class _FixedClock(Clock):
     def wall(self) -> float:
         """Return that time."""
         return self.time
+
+
+class _ReplayClock(Clock):
+    """The real clock, unless it stands at a time of the replayed past."""
+
+    replayed_time: float | None = None
+
+    def wall(self) -> float:
+        """Return Unix seconds."""
+        replayed_time = self.replayed_time
+        return super().wall() if replayed_time is None else replayed_time
 
 
 def make_operator_spec(operator: DemoOperator, intervals: WatchIntervals) -> OperatorSpec:
@@ -167,7 +178,8 @@ class LiveDemo:
         self._intervals = intervals
         self._story = story
         self._config = _config(port, intervals)
-        self._advisor = Advisor(self._config)
+        self._clock = _ReplayClock()
+        self._advisor = Advisor(self._config, self._clock)
         now = time.time()
         start = now - story.get_begin(story.get_number(CLOSING_CHAPTER)) - _PERIODS_BEFORE * intervals.analysis_seconds
         self._main = make_main_operator(story, start, self._advisor.store, intervals)
@@ -190,14 +202,24 @@ class LiveDemo:
         """Seconds since the start of the story."""
         return self._main.seconds
 
-    def begin(self, stop: threading.Event) -> None:
-        """Replay the past, then follow the clock and start the service, so that its first page has data."""
+    def begin(self, stop: threading.Event, on_serving: Callable[[], None] = lambda: None) -> None:
+        """Replay the past, and then follow the clock. Pages are served from the first report on."""
+
+        def show_report(_operator: str, past: float, _report: Report) -> None:
+            is_first = self._clock.replayed_time is None
+            # By the real clock, the pages would call each replayed report outdated.
+            self._clock.replayed_time = max(past, self._clock.replayed_time or past)
+            if is_first:
+                self._advisor.start_serving()
+                on_serving()
+
         for operator in self._operators:
             operator.serve()
         service = PastService(
             self._advisor.store,
             self._advisor.sink,
             self._intervals,
+            show_report,
             is_recent=lambda past: past >= time.time() - self._intervals.analysis_seconds,
             is_due=self._is_due,
             is_simulated=self._is_forecast_shown,
@@ -216,8 +238,9 @@ class LiveDemo:
         for operator, start in self._starts.items():
             operator.play(time.time() - start)
             operator.go_live()
+        self._clock.replayed_time = None
         self.tick()
-        self._advisor.start()
+        self._advisor.start_watching()
 
     def _is_due(self, operator: DemoOperator) -> bool:
         """Whether to analyse at this time of the past; with all analyses the start would take twice as long."""

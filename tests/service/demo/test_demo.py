@@ -56,6 +56,11 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
         until(lambda: read_port(log))
         port = read_port(log)
         assert port is not None
+        # The pages have a report as soon as the address is shown, long before the replay ends.
+        assert json.loads(get(port, "/api/v1/operators/kuberay/reports")[1])["reports"]
+        assert "check the source" not in get(port, "/")[1]
+        assert "are live" not in log.read_text().partition("serving ")[0]
+        until(lambda: "are live" in log.read_text())
         for path in ("/", "/operators/kuberay", "/operators/kuberay-staging", "/data"):
             assert get(port, path)[0] == 200
         assert "at least" not in get(port, "/objects")[1].lower()

@@ -26,11 +26,13 @@ from advisor.service.demo.story import CHAPTERS, CLOSING_CHAPTER, PERIODS, START
 from advisor.service.scheduling.standing_store import StandingStore
 from advisor.service.state.history import StoreSink
 from advisor.service.state.notices import Notifier, NotifyRules
+from advisor.service.state.service_state import decode_report
 from advisor.service.store.store import Store
 from advisor.signals.samples.series_names import SELECTION
 from advisor.simulator.metrics import operator_families
 from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser
 from advisor.sources.metrics.openmetrics_writer import exposition_text
+from tests.service.demo.test_demo import check_stuck_clusters_lead
 
 demo = importlib.import_module("advisor.cli.serving.demo")
 BEGIN = 1_790_000_000.0
@@ -123,6 +125,13 @@ def test_demo_applies_the_advice_and_service_records_changes(replayed_story: tup
     ]
     raised = next(after for setting, before, after in changes if setting == "qps" and before == 5.0)
     assert raised in {advice.qps.value for advice in advised}
+
+
+@pytest.mark.release
+def test_last_report_leads_with_the_stuck_clusters(replayed_story: tuple[PhaseObserver, Store]) -> None:
+    """test_demo.py sees the first report of that chapter. By its end, no earlier fault may have come back."""
+    store = replayed_story[1]
+    check_stuck_clusters_lead(decode_report(store.document(store.latest(MAIN).id)))
 
 
 def test_story_has_five_faults_between_healthy_chapters() -> None:
