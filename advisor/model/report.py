@@ -12,11 +12,8 @@ from advisor.model.inputs.change import CausingChange
 from advisor.model.inputs.settings import Settings
 from advisor.model.inputs.source_data import ReadNote
 from advisor.model.reason import KnownBug, Reason, ReasonKind, State
-<<<<<<< HEAD
-from advisor.model.results.load_delay import LoadDelay
-=======
 from advisor.model.recommendation import Recommendation
->>>>>>> 37268f58 (Keep the hardest loads of 14 days, and recommend one set of settings for them)
+from advisor.model.results.load_delay import LoadDelay
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, KeyLoad, NamespaceLoad
 from advisor.model.start import ClusterStart, UnreadyClusters
