@@ -74,6 +74,11 @@ def test_late_requests_close_to_each_other_are_one_incident_with_the_causes_of_i
     assert (first.causes, second.causes) == (["error-retries"], ["hot-key"])
 
 
+def test_wait_in_a_later_incident_does_not_count_for_an_earlier_one() -> None:
+    twice = [Request("RayJob", "", 2, [Turn(1000, 1020), Turn(2000, 2100)]) for _ in range(3)]
+    assert [incident.delay_seconds for incident in find_incidents(twice, [])] == [20, 120]
+
+
 def test_two_late_requests_among_many_are_no_incident() -> None:
     assert find_incidents(_make_requests((1000, 15), (1002, 13)), []) == []
 

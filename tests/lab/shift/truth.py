@@ -209,20 +209,25 @@ def find_incidents(requests: Sequence[Request], happenings: Sequence[Happening])
         # Beside another fault, the hot key is not what delays the requests.
         decisive = [fault for fault in faults if fault.name != HOT_KEY] or faults
         causes = sorted({cause for fault in decisive for cause in fault.causes})
-        median = statistics.median(request.delay_seconds for request in late)
+        median = statistics.median(_sum_delay_seconds(request, period) for request in late)
         names = [fault.name for fault in faults]
         incidents.append(TrueIncident(period.since, period.until, len(late), median, names, causes))
     return incidents
 
 
+def _sum_delay_seconds(request: Request, period: Turn) -> float:
+    """Return a request's delay without a long turn after the period, which belongs to a later one."""
+    later = (turn for turn in request.turns if _is_long(turn) and turn.since > period.until)
+    return request.delay_seconds - sum(turn.until - turn.since for turn in later)
+
+
+def _is_long(turn: Turn) -> bool:
+    return turn.until - turn.since > _OBJECTIVE_SECONDS / 2.0
+
+
 def _group_late_requests(requests: Sequence[Request]) -> Iterator[tuple[Turn, list[Request]]]:
     # Of a late request's two turns, one may have been quick, and minutes before the trouble.
-    waits = [
-        (turn, request)
-        for request in requests
-        for turn in request.turns
-        if request.is_late and turn.until - turn.since > _OBJECTIVE_SECONDS / 2.0
-    ]
+    waits = [(turn, request) for request in requests for turn in request.turns if request.is_late and _is_long(turn)]
     groups: list[tuple[Turn, dict[int, Request]]] = []
     for turn, request in sorted(waits, key=lambda wait: wait[0].since):
         if not groups or turn.since > groups[-1][0].until + _PAUSE_SECONDS:
