@@ -105,6 +105,13 @@ def test_exit_of_the_operator_ends_with_its_incident_unless_it_recurs(uptime_sec
     assert present.findings[0].severity is Severity.CRITICAL
 
 
+def test_starvation_follows_from_a_backlog_and_is_not_its_cause():
+    starving = builders.saturated(window=DURING, depth_by_priority=builders.priorities(p0=6.0, m100=1800.0))
+    (incident,) = judge([builders.case(starving, builders.loaded_client(), window=DURING)], ONGOING).incidents
+    assert incident.cause is FindingCode.WORKERS_SATURATED
+    assert FindingCode.PRIORITY_STARVATION in incident.findings
+
+
 @pytest.mark.parametrize(
     ("usual_seconds", "usual_per_second", "cause"),
     [(0.02, 2.0, FindingCode.API_SERVER_SLOW), (0.3, 0.2, FindingCode.WORKERS_SATURATED)],
