@@ -26,6 +26,7 @@ class _CheckState:
     began: float = -math.inf  # the last one, by the monotonic clock
     is_running: bool = False
     attempts: int = 0
+    is_blind: bool = False  # the last one could not read its source
 
 
 class IncidentChecks:
@@ -69,8 +70,13 @@ class IncidentChecks:
     def check(self, target: OperatorTarget, stop: threading.Event) -> None:
         """Check one operator now. The regular analysis reports a source that cannot be read."""
         state = self._states.setdefault(target.name, _CheckState())
+        was_blind, state.is_blind = state.is_blind, True
         try:
             measure = target.measure_delay()
+            state.is_blind = False
+            if was_blind and self._sink.has_failed(target.name):
+                # The pauses between failed analyses have grown, and the state would stay unknown for that long.
+                self._hurry(target.name)
             if measure is None or not has_turned(measure.find_incidents(), self._sink.list_incidents(target.name)):
                 state.attempts = 0
             elif state.attempts < _MAX_ATTEMPTS:

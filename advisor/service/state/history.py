@@ -158,6 +158,11 @@ class StoreSink:
         last = self._store.latest(operator)
         return () if last is None else last.verdict.incidents
 
+    def has_failed(self, operator: str) -> bool:
+        """Whether an operator's last analysis failed; raises a StoreReadError."""
+        status = self._store.status(operator)
+        return status is not None and status.failure is not None
+
     def contact(self, operator: str, time: float, outdated: Outdated | None) -> None:
         """Send a notice that an operator is lost, or that it is back if `outdated` is None."""
         if outdated is not None and operator not in self._lost:

@@ -6,6 +6,8 @@ from dataclasses import replace
 import pytest
 
 from advisor.analysis import Options
+from advisor.analysis.fleet import describe_failure
+from advisor.errors import InputNotFoundError
 from advisor.model.inputs.source_data import SeriesStore
 from advisor.service.configuration.operators import OperatorSpec
 from advisor.service.scheduling.incident_checks import IncidentChecks
@@ -75,6 +77,15 @@ def test_check_analyses_only_when_an_incident_begins_and_without_a_simulation(wa
 def test_check_of_a_source_without_data_reports_nothing(watched):
     watched.check(-100)
     assert (watched.store.statuses()[0].failure, watched.calls) == (None, [])
+
+
+@pytest.mark.parametrize(("has_failed", "calls"), [(True, ["hurry"]), (False, [])])
+def test_source_that_answers_again_ends_the_pause_after_a_failed_analysis(watched, has_failed, calls):
+    if has_failed:
+        watched.store.add_failure("eu", watched.start - 100, describe_failure(InputNotFoundError("no data")))
+    for seconds in (-100, 6, 8):
+        watched.check(seconds)
+    assert watched.calls == calls
 
 
 def test_analysis_that_keeps_failing_is_not_repeated_for_ever(watched):
