@@ -334,7 +334,8 @@ def _list_values(name: str, models: Sequence[_LoadModel], target: Target, policy
     if name == "concurrency":
         keys = (queue.keys or math.inf for queue in queues if queue.is_short or queue.steady_speedup)
         return list_values(name, value, min(highest, max(keys, default=math.inf)))
-    if short:
+    # A limit that binds rises with any change, but QPS only as far as a run shows that this is needed.
+    if short and (name == "cpu_cores" or any(model.simulated is None for model in short)):
         # Without a wait that could be shortened, nothing shows how much is missing.
         is_sized = any(model.simulated is not None or model.main_queue is not None for model in short)
         value = min(highest, round_up(name, value * (2.0 if is_sized else policy.largest_step)))
@@ -346,7 +347,7 @@ def _is_short(name: str, models: Sequence[_LoadModel], current: Sizing) -> bool:
 
 
 def _is_late(models: Sequence[_LoadModel], current: Sizing) -> bool:
-    """Whether a load that is short of something misses the objective by its own figures, or these do not show its delay."""
+    """Whether a load that lacks something misses the objective by its figures, or these do not show its delay."""
     short = (model for model in models if model.load.can_size)
     return any(model.main_queue is None or model.calculated.get_outcome(current).strain > 1.0 for model in short)
 

@@ -25,8 +25,10 @@ _COARSE_VALUES: Final = {
     "cpu_cores": _POWERS_OF_TWO,
 }
 """The values to advise. They are far apart, so that runs which differ by chance get the same advice."""
-_QPS_TOLERANCE_FACTOR: Final = 2.0
-"""QPS rises only for this many times the gain that more CPU has to bring."""
+_QPS_RATIO_FACTOR: Final = 2.0
+_QPS_SECONDS_FACTOR: Final = 3.0
+"""QPS rises only for this many times the gain that more CPU has to bring. With the default policy, the losses of all
+settings together then stay at about the 25 % or 2 s that count as close to the best (docs/validation/regret.md)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -163,8 +165,9 @@ def _get_tolerance(name: str, policy: Policy) -> tuple[float, float]:
     """Return the loss that a lower value of a setting may cause: a ratio, and seconds that are allowed in any case."""
     if name == "concurrency":
         return policy.close_ratio, policy.smallest_gain_ratio * policy.wait_target_seconds
-    factor = _QPS_TOLERANCE_FACTOR if name == "qps" else 1.0
-    return factor * policy.close_ratio, factor * policy.close_seconds
+    if name == "qps":
+        return _QPS_RATIO_FACTOR * policy.close_ratio, _QPS_SECONDS_FACTOR * policy.close_seconds
+    return policy.close_ratio, policy.close_seconds
 
 
 def _is_close(models: Sequence[Model], sizing: Sizing, reference: Sizing, tolerance: tuple[float, float]) -> bool:

@@ -21,8 +21,8 @@ class Policy(msgspec.Struct, frozen=True, kw_only=True):
     """Fraction by which a lower value of a setting may lengthen the operator delay, and twice that for QPS: equal runs
     differ by almost as much."""
     close_seconds: float = 0.5
-    """Time by which less CPU may lengthen it in any case, and twice that for QPS: half of the queue wait that is worth
-    a warning."""
+    """Time by which less CPU may lengthen it in any case, and three times that for QPS: half of the queue wait that is
+    worth a warning."""
     noticed_gain_ratio: float = 0.2
     """Fraction of what users wait for that new settings have to save, or else the wait target."""
     noticed_gain_seconds: float = 1.0
