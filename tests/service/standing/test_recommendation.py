@@ -9,10 +9,15 @@ import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
 from advisor.analysis import Options
+from advisor.analysis.comparing.rollback import Installation, lead_with_change
 from advisor.analysis.standing import recommending
+from advisor.analysis.standing.publishing import publish
+from advisor.model.finding import Severity
 from advisor.model.incident import Objective
+from advisor.model.inputs.change import CausingChange, ChangedSetting
 from advisor.model.recommendation import LoadKind, Recommendation, Status
 from advisor.model.report import Report
+from advisor.report.summary import make_summary
 from advisor.report.summary.entries import choose_patches
 from advisor.service.state.change_wording import format_patches
 from advisor.service.state.notices import Notice, NoticeKind, Notifier, NotifyRules
@@ -84,7 +89,11 @@ def test_harder_load_moves_it_and_is_named() -> None:
         first = platform.run(7, arrivals=make_sweep(100, 30, "RayCluster"))
         second = platform.run(9, arrivals=make_sweep(500, 150, "RayCluster"))
         assert first.needed["concurrency"] <= second.needed["concurrency"]
-        assert ("qps" in first.needed, "qps" in second.needed) == (False, True)  # the first fits into the client's burst
+        # The first fits into the client's burst.
+        assert ("qps" in first.needed, "qps" in second.needed) == (
+            False,
+            True,
+        )
         assert (second.revision, second.since > first.since, second.why != first.why) == (2, True, True)
         assert [load.kind for load in second.loads].count(LoadKind.RAYCLUSTERS) == 1
         assert [notice.summary for notice in list_recommended(platform.watcher.notices)] == [first.why, second.why]
@@ -113,16 +122,6 @@ def test_outage_is_no_load() -> None:
         assert not any(load.worst.is_late for load in standing.loads)
         assert not standing.advice.changes_settings
         assert standing.days[0].met_ratio < 0.95
-
-
-def test_change_that_did_harm_is_undone_where_nothing_stood_before() -> None:
-    with open_platform(settings=replace(ONE_WORKER, concurrency=24)) as platform:
-        platform.watcher.options = UNSIMULATED
-        platform.run(12, restarts=roll_out(360, concurrency=1), arrivals=make_sweep(560))
-        blamed = next(report for report in platform.watcher.list_reports() if report.change is not None)
-        assert blamed.recommendation.advice == blamed.advice
-        assert (blamed.recommendation.needed, blamed.recommendation.revision) == ({"concurrency": 24}, 1)
-        assert list_recommended(platform.watcher.notices)[0].recommended["concurrency"] == 24
 
 
 def test_looser_objective_withdraws_it_without_a_notice() -> None:
@@ -209,6 +208,32 @@ def test_advisory_report_has_days_loads_keys_and_patch(published: Published) -> 
     ):
         assert part in text
     assert choose_patches(standing.advice.patches)[0].text.strip() in html.unescape(text)
+
+
+def blame(report: Report, setting: str, before: float, after: float) -> Report:
+    """Return a report as the change log revises it after a change that did harm."""
+    changed = (ChangedSetting(setting, before, after),)
+    change = CausingChange(time=report.data_until, settings=changed, severity_before=Severity.INFO)
+    return lead_with_change(report, report.findings[0], change, Installation())
+
+
+@pytest.mark.parametrize(("change", "has_stood"), [(("concurrency", 48, 1), False), (("qps", 50, 100), True)])
+def test_change_that_did_harm_moves_it_back_and_is_named(published: Published, change, has_stood: bool) -> None:
+    proposed, (setting, before, _) = published.report, change
+    previous = msgspec.structs.replace(proposed.recommendation, **({} if has_stood else {"needed": {}}))
+    report = publish(proposed, blame(proposed, *change), previous)
+    standing = report.recommendation
+    assert (standing.needed, standing.revision, standing.advice) == ({setting: before}, 2, report.advice)
+    assert setting in standing.why
+    assert f" to {before}" in make_summary(report).next_step
+    assert publish(proposed, blame(proposed, *change), standing).recommendation == standing
+
+
+def test_it_stands_if_it_already_raises_what_was_lowered(published: Published) -> None:
+    proposed = published.report
+    report = publish(proposed, blame(proposed, "concurrency", 48, 1), proposed.recommendation)
+    assert (report.recommendation, report.advice) == (proposed.recommendation, proposed.advice)
+    assert f" to {proposed.advice.concurrency.value:g}" in make_summary(report).next_step
 
 
 @pytest.mark.parametrize("rules", [NotifyRules(severities=()), NotifyRules(owners=("workload",))])
