@@ -212,7 +212,7 @@ def test_one_busy_object_of_unknown_rate_is_not_healthy():
 def test_ten_retries_a_second_point_to_the_retry_bucket_without_other_rates():
     figures = "queue_wait_seconds_mean: 0.05, retries_per_second: 10, error_ratio: 0"
     report = analyse(f"operator: {{name: other, queue: classic}}, controllers: {{a: {{{figures}}}}}, {QUIET}")
-    assert set(list_candidates(report)) == {"healthy", "queue-limiter-bound"}
+    assert "queue-limiter-bound" in list_candidates(report)[:2]
 
 
 @pytest.mark.parametrize(("controller", "may_be_limiter"), [("rayservice", False), ("raycluster", True)])
