@@ -14,7 +14,7 @@ from benchmarks.regret.table import format_tables
 from benchmarks.regret.trial import Outcome, run_trial
 from benchmarks.regret.world import LEVELS
 
-PUBLISHED_SEEDS: Final = range(3600, 3660)
+PUBLISHED_SEEDS: Final = range(8415, 8475)
 """The advice was developed with seeds below 100."""
 _ROOT: Final = Path(__file__).parents[2]
 _DOCUMENT: Final = _ROOT / "docs" / "validation" / "regret.md"

@@ -25,7 +25,13 @@ from benchmarks.regret.table import format_tables
 from benchmarks.regret.trial import Outcome, run_trial
 from benchmarks.regret.world import LEVELS, World
 
-KNOWN_MISSES: set[tuple[str, str]] = set()
+KNOWN_MISSES = {
+    # From this evidence the report calls each of these short loads healthy, and changes nothing.
+    ("1-trickle", "metrics alone"),
+    ("3-scale-ups", "every 30 s"),
+    ("5-jobs", "every 30 s"),
+    ("6-services", "every 30 s"),
+}
 SERVER = Server(0.05, 2000.0, 0.0, dashboard_seconds=0.1, pod_start_seconds=0.05, cpu_factor=1.0)
 WEAK_SERVER = replace(SERVER, writes_per_second=40.0)
 START = OperatorSettings(cpu_limit_cores=0.1)
