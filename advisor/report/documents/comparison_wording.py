@@ -62,10 +62,9 @@ def name_load(load: LoadDelay) -> str:
 def format_load_delay(load: LoadDelay) -> str:
     """Format the delay of a load: a median, a range from metrics, or a minimum."""
     low = format_value(load.delay_seconds, Unit.SECONDS)
-    if not load.is_complete:
-        return f"at least {low}"
     high = low if load.high_seconds is None else format_value(load.high_seconds, Unit.SECONDS)
-    return low if low == high else f"{low} to {high}"
+    delay = low if low == high else f"{low} to {high}"
+    return delay if load.is_complete else f"at least {delay}"
 
 
 def describe_delay_change(change: DelayChange) -> str:
