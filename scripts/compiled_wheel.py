@@ -19,12 +19,12 @@ from zipfile import ZipFile
 # The modules where a simulation spends its time. `outcome` stays interpreted, so that its exceptions can be subclassed.
 _QUEUEING: Final = "priority_queue classic_queue pending_keys controller_loop rate_limiters types metrics"
 _WORLD: Final = (
-    "api_client virtual_time controller ray_clusters pods cluster_owners workload_driver background_requests"
+    "api_client virtual_time controller ray_clusters pods cluster_owners workload_driver background_requests "
+    "request_log"
 )
 _MODULES: Final = (
     *(f"advisor/simulator/queueing/{name}.py" for name in _QUEUEING.split()),
     *(f"advisor/simulator/world/{name}.py" for name in _WORLD.split()),
-    "advisor/simulator/operator_delay.py",
     "advisor/simulator/simulation.py",
 )
 # The package's dependencies are not installed here; `make types` checks the modules that use them.

@@ -15,11 +15,10 @@ from advisor.diagnosis.advice.plan import Operator, plan_changes, settle_finding
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.present import diagnose_observation
 from advisor.model.formatting import format_signal
-from advisor.model.incident import Incident
+from advisor.model.incident import Incident, LoadDelay
 from advisor.model.inputs.policy import Policy
 from advisor.model.recommendation import Status
 from advisor.model.report import EpisodeReport, Figure, MissingFigure, ProfileUsed, Report
-from advisor.model.results.load_delay import LoadDelay
 from advisor.model.signal import Quality, Signal, Window
 from advisor.model.signals import UNSTATED, ControllerSignals, Episode, EpisodeKind, PriorityDepth, VerbSignals
 from advisor.report.summary.headline import make_headline

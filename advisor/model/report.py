@@ -7,13 +7,12 @@ import msgspec
 from advisor.model.advice import Advice, Prediction
 from advisor.model.chain import Chain
 from advisor.model.finding import Finding, PossibleCause, Question
-from advisor.model.incident import Delay, Incident
+from advisor.model.incident import Delay, Incident, LoadDelay
 from advisor.model.inputs.change import CausingChange
 from advisor.model.inputs.settings import Settings
 from advisor.model.inputs.source_data import ReadNote
 from advisor.model.reason import KnownBug, Reason, ReasonKind, State
 from advisor.model.recommendation import Recommendation
-from advisor.model.results.load_delay import LoadDelay
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, KeyLoad, NamespaceLoad
 from advisor.model.start import ClusterStart, UnreadyClusters

@@ -9,12 +9,11 @@ import msgspec
 
 from advisor.knowledge.recognition import ProfileChoice, SeenOperator, recognise_profile
 from advisor.knowledge.versions import KubeRayVersion, infer_releases
-from advisor.model.incident import Objective, Request
+from advisor.model.incident import LoadDelay, Objective, Request
 from advisor.model.inputs.change import list_changed_values
 from advisor.model.inputs.settings import Setting, Settings
 from advisor.model.inputs.source_data import PROGRAM_SERIES, SeriesStore, Setup
 from advisor.model.report import Timeline, TimelineSeries
-from advisor.model.results.load_delay import LoadDelay
 from advisor.model.signal import Quality, Signal, Unit, Window, divide, unit_of
 from advisor.model.signals import UNSTATED, Episode, EpisodeKind, KeyLoad
 from advisor.model.start import ClusterStart

@@ -22,7 +22,6 @@ _WORLD_SOURCES: Final = (
     "advisor/simulator/queueing/*.py",
     "advisor/simulator/world/*.py",
     "advisor/simulator/metrics.py",
-    "advisor/simulator/operator_delay.py",
     "advisor/simulator/parameters.py",
     "advisor/simulator/simulation.py",
     "advisor/analysis/inputs/simulated_operator.py",

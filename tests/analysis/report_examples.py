@@ -8,11 +8,10 @@ import msgspec
 
 from advisor.analysis import Options, analyse
 from advisor.model.finding import FindingCode, Severity
-from advisor.model.incident import DelayOrigin, RequestKind
+from advisor.model.incident import DelayOrigin, LoadDelay, RequestKind
 from advisor.model.inputs.policy import Policy
 from advisor.model.inputs.settings import Setting, SettingSource
 from advisor.model.report import EpisodeReport, Figure, Report
-from advisor.model.results.load_delay import LoadDelay
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, EpisodeKind
 from advisor.sources.recordings.recording import RecordingSource

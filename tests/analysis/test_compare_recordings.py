@@ -10,9 +10,9 @@ from advisor.analysis import Options, analyse, load_source, override
 from advisor.analysis.comparing.comparison import compare_reports
 from advisor.analysis.comparing.delays import judge_delays
 from advisor.analysis.options import ComparisonRules
+from advisor.model.incident import LoadDelay
 from advisor.model.report import Report
 from advisor.model.results.comparison import Comparison, Outcome, PredictionResult, Quantity, Trend
-from advisor.model.results.load_delay import LoadDelay
 from advisor.signals.observations import Observations
 from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.report_examples import after_ten, example

@@ -8,9 +8,8 @@ from msgspec.structs import replace
 from advisor.analysis.comparing.comparison import compare_reports
 from advisor.analysis.comparing.delays import judge_delays
 from advisor.analysis.options import ComparisonRules
-from advisor.model.incident import DelayOrigin, RequestKind
+from advisor.model.incident import DelayOrigin, LoadDelay, RequestKind
 from advisor.model.results.comparison import Outcome, Trend
-from advisor.model.results.load_delay import LoadDelay
 from tests.analysis.report_examples import CONTROLLER, example, make_example, make_load, make_loaded_example
 from tests.messages import Mentions
 

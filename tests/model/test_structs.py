@@ -15,7 +15,16 @@ import advisor.model
 from advisor.model.advice import Advice, Contribution, Direction, Knob, KnobAdvice, Patch, Prediction, Risk, Upgrade
 from advisor.model.chain import Cause, Chain, ChainReport, ChainState, Link, LinkKind, LinkState
 from advisor.model.finding import Check, Confidence, Evidence, Finding, FindingCode, PossibleCause, Question, Severity
-from advisor.model.incident import Delay, DelayOrigin, Incident, Objective, Request, RequestCount, RequestKind
+from advisor.model.incident import (
+    Delay,
+    DelayOrigin,
+    Incident,
+    LoadDelay,
+    Objective,
+    Request,
+    RequestCount,
+    RequestKind,
+)
 from advisor.model.inputs.change import CausingChange, ChangedSetting
 from advisor.model.inputs.facts import (
     ClientFacts,
@@ -62,7 +71,6 @@ from advisor.model.results.comparison import (
 )
 from advisor.model.results.fleet import BlockedObjects, FleetFinding, FleetForecast, FleetPeriod
 from advisor.model.results.gate import AllowedRange, AllowedRanges, CheckedFigure
-from advisor.model.results.load_delay import LoadDelay
 from advisor.model.signal import Quality, Signal, Unit, Window, measured, missing
 from advisor.model.signals import ApiServerSignals, Episode, EpisodeKind, Figures, KeyLoad, NamespaceLoad
 from advisor.model.start import ClusterStart, PodStart, StartPhase, UnreadyClusters, UnreadyGroup

@@ -3,8 +3,7 @@
 import pytest
 from msgspec.structs import replace
 
-from advisor.model.incident import Objective, Request, RequestKind
-from advisor.model.results.load_delay import LoadDelay
+from advisor.model.incident import LoadDelay, Objective, Request, RequestKind
 from advisor.model.signal import Window
 from advisor.signals.requests.loads import list_request_loads
 

@@ -13,9 +13,8 @@ from itertools import product
 from typing import Final, NamedTuple
 
 from advisor.analysis.options import ComparisonRules
-from advisor.model.incident import DelayOrigin
+from advisor.model.incident import DelayOrigin, LoadDelay
 from advisor.model.results.comparison import DelayChange, Trend
-from advisor.model.results.load_delay import LoadDelay
 from advisor.signals.requests.loads import RUN_PAUSE_SECONDS
 
 _AT_ONCE_SECONDS: Final = 30.0

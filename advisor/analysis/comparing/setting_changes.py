@@ -15,12 +15,12 @@ from advisor.analysis.comparing.report_pair import ReportFigures
 from advisor.analysis.comparing.rollback import stops_operator
 from advisor.analysis.options import ComparisonRules
 from advisor.knowledge.versions import is_other_release
+from advisor.model.incident import LoadDelay
 from advisor.model.inputs.change import RELEASE, ChangedSetting
 from advisor.model.inputs.settings import Settings
 from advisor.model.report import Report
 from advisor.model.results.comparison import ChangeBasis, ChangeState, Comparison, Outcome
 from advisor.model.results.fleet import FleetVerdict
-from advisor.model.results.load_delay import LoadDelay
 from advisor.model.signals import EpisodeKind
 from advisor.report.summary.headline import describe_cause, get_measured_period
 

@@ -7,8 +7,8 @@ import msgspec
 
 from advisor.model.advice import Patch, Prediction
 from advisor.model.finding import FindingCode, Severity
+from advisor.model.incident import LoadDelay
 from advisor.model.report import Report
-from advisor.model.results.load_delay import LoadDelay
 from advisor.model.signals import EpisodeKind
 
 

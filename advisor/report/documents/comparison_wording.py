@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Sequence
 
 from advisor.model.formatting import describe_quantity, format_age, format_change, format_setting, format_value
+from advisor.model.incident import LoadDelay
 from advisor.model.results.comparison import (
     Comparison,
     DelayChange,
@@ -14,7 +15,6 @@ from advisor.model.results.comparison import (
     Side,
     Trend,
 )
-from advisor.model.results.load_delay import LoadDelay
 from advisor.model.signal import Unit
 from advisor.report.summary.incident_wording import count_requests
 

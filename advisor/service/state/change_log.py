@@ -35,11 +35,11 @@ from advisor.analysis.comparing.setting_changes import (
 )
 from advisor.analysis.fleet import summarise_report
 from advisor.model.finding import FindingCode
+from advisor.model.incident import LoadDelay
 from advisor.model.inputs.change import RELEASE, CausingChange, ChangedSetting, format_changed
 from advisor.model.report import Report
 from advisor.model.results.comparison import ChangeBasis, ChangeMeasurement, ChangePrediction, ChangeState, Outcome
 from advisor.model.results.fleet import FleetVerdict
-from advisor.model.results.load_delay import LoadDelay
 from advisor.service.state.service_state import decode_report
 from advisor.service.store.errors import StoreReadError
 from advisor.service.store.records import ChangeRow, ReportRow

@@ -10,8 +10,7 @@ from itertools import pairwise
 from statistics import median
 from typing import Final, NamedTuple
 
-from advisor.model.incident import DelayOrigin, Objective, RequestKind
-from advisor.model.results.load_delay import LoadDelay
+from advisor.model.incident import DelayOrigin, LoadDelay, Objective, RequestKind
 from advisor.model.signal import Window, divide
 from advisor.signals.metrics.controllers import ControllerSeries
 from advisor.signals.requests.estimate import OWNER_PASSES, OperatorSeries, list_delay_ranges

@@ -5,8 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence, Set
 from statistics import fmean, median, median_low
 from typing import Final, NamedTuple
 
-from advisor.model.incident import DelayOrigin, Objective, Request, RequestKind
-from advisor.model.results.load_delay import LoadDelay
+from advisor.model.incident import DelayOrigin, LoadDelay, Objective, Request, RequestKind
 from advisor.model.signal import Window
 
 RUN_PAUSE_SECONDS: Final = 5.0

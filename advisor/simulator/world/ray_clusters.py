@@ -7,7 +7,6 @@ from collections.abc import Callable, Generator
 from typing import NamedTuple
 
 from advisor.knowledge.defaults import RAYCLUSTER_SETTLE_SECONDS
-from advisor.simulator.operator_delay import RequestLog
 from advisor.simulator.parameters import Faults
 from advisor.simulator.queueing.outcome import ReconcileOutcome
 from advisor.simulator.queueing.types import to_ns
@@ -16,6 +15,7 @@ from advisor.simulator.world.background_requests import EventRecorder
 from advisor.simulator.world.controller import FAILED, GONE, Reconcile, SimulatedController
 from advisor.simulator.world.pods import ClusterPods, Group, Pod, Pods
 from advisor.simulator.world.recorded_lines import ClusterView
+from advisor.simulator.world.request_log import RequestLog
 
 # A global name is quicker to read than an attribute.
 _OK = Status.OK

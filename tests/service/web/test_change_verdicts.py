@@ -15,10 +15,10 @@ from advisor.analysis.fleet import summarise_report
 from advisor.knowledge.versions import is_other_release
 from advisor.model.advice import Direction, keep_setting
 from advisor.model.finding import FindingCode, Severity
+from advisor.model.incident import LoadDelay
 from advisor.model.inputs.placement import Placement
 from advisor.model.report import Report
 from advisor.model.results.comparison import Outcome
-from advisor.model.results.load_delay import LoadDelay
 from advisor.report.summary import make_summary
 from advisor.service.state.change_log import find_last_with_settings
 from advisor.service.state.change_wording import explain_verdict
