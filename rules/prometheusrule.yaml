@@ -272,7 +272,7 @@ spec:
             severity: critical
           annotations:
             summary: Requests wait for the operator longer than the objective allows, or fail.
-            description: '{{ $labels.job }} in {{ $labels.namespace }}: new RayJobs, RayServices, RayClusters, scale-ups and deletions have recently been late for {{ $value | humanizeDuration }}. Running clusters keep running. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            description: '{{ $labels.job }} in {{ $labels.namespace }}: new RayJobs, RayServices, RayClusters, scale-ups and deletions have recently been late for {{ $value | humanizeDuration }}. Running clusters keep running. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
             runbook: 'First open the operator''s page in the advisor, or run `kubectl kuberay-advisor analyze`: it names the cause of the incident, the objects that wait, and the next step. If writes failed, the message of the API server or webhook is quoted there. After such an outage, objects can wait up to 1000 s for their next retry; the report says how to end that sooner.'
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayOperatorDown
@@ -319,7 +319,7 @@ spec:
             severity: warning
           annotations:
             summary: All workers are busy and keys wait.
-            description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: at least {{ $value | humanize }} keys wait for a worker. Finding workers-saturated: All reconcile workers are busy. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: at least {{ $value | humanize }} keys wait for a worker. Finding workers-saturated: All reconcile workers are busy. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
             runbook: The operator's page in the advisor shows where the workers' time goes. If another cause fires too, such as a slow API server, the recommendation already weighs both.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayBacklogGrowing
@@ -333,7 +333,7 @@ spec:
             severity: warning
           annotations:
             summary: Keys arrive faster than they are reconciled.
-            description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: a new key waits about {{ $value | humanizeDuration }}, and the queue grows. Finding workers-saturated: All reconcile workers are busy. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: a new key waits about {{ $value | humanizeDuration }}, and the queue grows. Finding workers-saturated: All reconcile workers are busy. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
             runbook: The page Keys in the advisor shows which namespaces and objects bring the load, and whether it is a burst or lasts.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayQueueStuck
@@ -344,7 +344,7 @@ spec:
             severity: critical
           annotations:
             summary: Keys are ready, but no worker takes them.
-            description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanize }} keys are ready, and no worker has taken one for 15 minutes. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanize }} keys are ready, and no worker has taken one for 15 minutes. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
             runbook: First save the operator's log, whose last lines name the objects that the workers hang on. A restart frees the workers, but only until they reach those objects again.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayOneReconcileTakesLong
@@ -360,7 +360,7 @@ spec:
             severity: warning
           annotations:
             summary: Single reconciles are slow, and only one worker is busy.
-            description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: a reconcile took {{ $value | humanizeDuration }} while one worker was busy. Finding hot-key: One object takes most of the operator''s time. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: a reconcile took {{ $value | humanizeDuration }} while one worker was busy. Finding hot-key: One object takes most of the operator''s time. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
             runbook: The page Keys in the advisor names the object. Without a sidecar, look for a RayCluster that is being scaled by hundreds of Pods.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayLowPriorityStarved
@@ -375,7 +375,7 @@ spec:
             severity: warning
           annotations:
             summary: Keys of low priority are never reconciled.
-            description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanize }} keys of low priority stay ready, because keys of priority 0 keep arriving. Finding priority-starvation: Low-priority objects are never reconciled. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanize }} keys of low priority stay ready, because keys of priority 0 keep arriving. Finding priority-starvation: Low-priority objects are never reconciled. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
             runbook: The page Priorities in the advisor shows since when. Do not trust the wait histogram, which counts these keys only after they leave the queue.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
     - name: kuberay-advisor.alerts.client
@@ -401,7 +401,7 @@ spec:
             severity: warning
           annotations:
             summary: Workers wait for the operator's own rate limiter.
-            description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanizePercentage }} of busy worker time is spent waiting for --qps and --burst. Finding client-throttled: The operator''s own rate limit (QPS) delays its requests. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanizePercentage }} of busy worker time is spent waiting for --qps and --burst. Finding client-throttled: The operator''s own rate limit (QPS) delays its requests. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
             runbook: Check whether a rollout has changed these flags; the page Changes in the advisor lists them. The dashboard Client and API shows which requests wait.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRaySlowWritesOfUnknownCause
@@ -441,7 +441,7 @@ spec:
             severity: warning
           annotations:
             summary: The API server is slow, and workers wait for it.
-            description: '{{ $labels.job }} in {{ $labels.namespace }}: a write takes {{ $value | humanizeDuration }} at the API server, without limiter wait. Finding api-server-slow: The API server is slow or sheds load. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            description: '{{ $labels.job }} in {{ $labels.namespace }}: a write takes {{ $value | humanizeDuration }} at the API server, without limiter wait. Finding api-server-slow: The API server is slow or sheds load. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
             runbook: Look at the API server's `apiserver_admission_webhook_admission_duration_seconds` and `etcd_request_duration_seconds`, to see whether a webhook or etcd takes the time.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayAPIServerOverloaded
@@ -454,7 +454,7 @@ spec:
             severity: warning
           annotations:
             summary: The API server rejects the operator's requests with status 429.
-            description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanizePercentage }} of the responses have status 429, and workers wait before they retry. Finding api-server-slow: The API server is slow or sheds load. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanizePercentage }} of the responses have status 429, and workers wait before they retry. Finding api-server-slow: The API server is slow or sheds load. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
             runbook: The API server's `apiserver_flowcontrol_rejected_requests_total` names the flow schema and priority level that reject them.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayExternalCallsSlow
@@ -473,7 +473,7 @@ spec:
             severity: warning
           annotations:
             summary: Workers wait for slow Ray dashboards.
-            description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanize }} workers are busy with neither requests nor CPU work. Finding external-call-slow: Reconciles wait for slow external calls. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanize }} workers are busy with neither requests nor CPU work. Finding external-call-slow: Reconciles wait for slow external calls. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
             runbook: The page Keys in the advisor names the RayJobs and RayServices that occupy the workers. Check whether their head Pods respond.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayReconcilesFail
@@ -486,7 +486,7 @@ spec:
             severity: warning
           annotations:
             summary: Reconciles fail and are retried.
-            description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanizePercentage }} of the reconciles fail, not counting conflicts. Finding error-retries: Reconciles fail and are retried. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanizePercentage }} of the reconciles fail, not counting conflicts. Finding error-retries: Reconciles fail and are retried. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
             runbook: '`kubectl kuberay-advisor analyze` groups the errors by reason, such as a quota, a webhook or a missing permission, and says whose each one is.'
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayErrorStorm
@@ -500,7 +500,7 @@ spec:
             severity: critical
           annotations:
             summary: Every reconcile fails.
-            description: '{{ $labels.job }} in {{ $labels.namespace }}: for ten minutes no reconcile has succeeded. Finding error-retries: Reconciles fail and are retried. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            description: '{{ $labels.job }} in {{ $labels.namespace }}: for ten minutes no reconcile has succeeded. Finding error-retries: Reconciles fail and are retried. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
             runbook: First find the most frequent error in the operator's log. What fails every object is usually a permission, a webhook or the API server.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayWriteConflicts
@@ -513,7 +513,7 @@ spec:
             severity: warning
           annotations:
             summary: Updates fail because the object has changed.
-            description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanizePercentage }} of its updates conflict, and their reconciles run again. Finding write-conflicts: Updates are refused because the object changed. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanizePercentage }} of its updates conflict, and their reconciles run again. Finding write-conflicts: Updates are refused because the object changed. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
             runbook: The page Keys in the advisor names the other client that writes to these objects. If there is none, the operator reads its own stale cache.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayClustersNotProvisioned
@@ -529,7 +529,7 @@ spec:
             severity: info
           annotations:
             summary: RayClusters are not ready although the operator is idle.
-            description: '{{ $labels.job }}: {{ $value }} RayClusters have not become ready within 15 minutes, and the operator is idle without errors. They may only be suspended. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            description: '{{ $labels.job }}: {{ $value }} RayClusters have not become ready within 15 minutes, and the operator is idle without errors. They may only be suspended. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
             runbook: '`kubectl kuberay-advisor why --namespace NAMESPACE` says of each object whether it is suspended, queued or held up.'
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
     - name: kuberay-advisor.alerts.process
@@ -546,7 +546,7 @@ spec:
             severity: warning
           annotations:
             summary: The CPU limit throttles the operator.
-            description: '{{ $labels.pod }} in {{ $labels.namespace }}: throttled in {{ $value | humanizePercentage }} of the CPU periods while it uses its whole limit. Finding cpu-limited: The CPU limit throttles the operator. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            description: '{{ $labels.pod }} in {{ $labels.namespace }}: throttled in {{ $value | humanizePercentage }} of the CPU periods while it uses its whole limit. Finding cpu-limited: The CPU limit throttles the operator. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
             runbook: Look at this cause before others, since it also makes requests and reconciles look slow. `kubectl --namespace {{ $labels.namespace }} describe pod {{ $labels.pod }}` shows the limit.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayOperatorMemoryNearLimit
@@ -557,7 +557,7 @@ spec:
             severity: warning
           annotations:
             summary: The operator is close to its memory limit.
-            description: '{{ $labels.pod }} in {{ $labels.namespace }}: its working set is {{ $value | humanizePercentage }} of the memory limit. Finding memory-limited: The operator runs into its memory limit. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            description: '{{ $labels.pod }} in {{ $labels.namespace }}: its working set is {{ $value | humanizePercentage }} of the memory limit. Finding memory-limited: The operator runs into its memory limit. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
             runbook: Check whether it grows with the number of Pods and Ray objects, finished RayJobs included, or grows by itself.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayOperatorOOMKilled
@@ -570,7 +570,7 @@ spec:
             severity: critical
           annotations:
             summary: The operator was killed because of its memory limit.
-            description: '{{ $labels.pod }} in {{ $labels.namespace }}: restarted {{ $value | humanize }} times within an hour, the last time because it exceeded its memory limit. Finding memory-limited: The operator runs into its memory limit. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            description: '{{ $labels.pod }} in {{ $labels.namespace }}: restarted {{ $value | humanize }} times within an hour, the last time because it exceeded its memory limit. Finding memory-limited: The operator runs into its memory limit. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
             runbook: 'First check whether it runs now: `kubectl --namespace {{ $labels.namespace }} get pod {{ $labels.pod }}`. The next start needs as much memory, since it lists all objects again.'
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayOperatorRestarted
@@ -580,7 +580,7 @@ spec:
             severity: info
           annotations:
             summary: The operator restarted.
-            description: '{{ $labels.job }} in {{ $labels.namespace }}: its process started within the last 15 minutes. Finding resync-load: The initial list is being processed. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            description: '{{ $labels.job }} in {{ $labels.namespace }}: its process started within the last 15 minutes. Finding resync-load: The initial list is being processed. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
             runbook: A long but shrinking queue is normal now. If this was no rollout, `kubectl --namespace {{ $labels.namespace }} describe pods` shows why the container exited.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayOperatorRestartsOften
@@ -591,7 +591,7 @@ spec:
             severity: warning
           annotations:
             summary: The operator restarts repeatedly.
-            description: '{{ $labels.job }} in {{ $labels.namespace }}: started {{ $value }} times within an hour. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            description: '{{ $labels.job }} in {{ $labels.namespace }}: started {{ $value }} times within an hour. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
             runbook: '`kubectl --namespace {{ $labels.namespace }} describe pods` shows the last exit. Usual reasons are the memory limit, a lost lease, and a slow /metrics, whose probes have a timeout of 1 s.'
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
     - name: kuberay-advisor.alerts.leader
@@ -639,7 +639,7 @@ spec:
             severity: critical
           annotations:
             summary: No scraped replica of the operator is the leader.
-            description: '{{ $labels.job }} in {{ $labels.namespace }}: all scraped replicas are standbys. Nothing is reconciled, or the leader is not scraped. Finding not-leader: The scraped replica is a standby. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            description: '{{ $labels.job }} in {{ $labels.namespace }}: all scraped replicas are standbys. Nothing is reconciled, or the leader is not scraped. Finding not-leader: The scraped replica is a standby. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
             runbook: 'First see who holds the lease: `kubectl --namespace {{ $labels.namespace }} get leases`. If that Pod hangs, delete it; if it works, Prometheus does not scrape it.'
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayLeaderFlapping
@@ -650,7 +650,7 @@ spec:
             severity: warning
           annotations:
             summary: The leader changes repeatedly.
-            description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value }} changes of the leader''s status within an hour. Finding not-leader: The scraped replica is a standby. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value }} changes of the leader''s status within an hour. Finding not-leader: The scraped replica is a standby. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
             runbook: 'The last lines of the former leader''s log say why it could not renew its lease: a slow or unreachable API server, or too little CPU.'
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
     - name: kuberay-advisor.alerts.keys
@@ -664,7 +664,7 @@ spec:
             severity: warning
           annotations:
             summary: One object keeps a worker of the operator busy.
-            description: '{{ $labels.controller }}: {{ $labels.object_namespace }}/{{ $labels.object_name }} keeps a worker busy{{ if $labels.writer }}; most writes to it come from {{ $labels.writer }}{{ end }}. Finding hot-key: One object takes most of the operator''s time. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            description: '{{ $labels.controller }}: {{ $labels.object_namespace }}/{{ $labels.object_name }} keeps a worker busy{{ if $labels.writer }}; most writes to it come from {{ $labels.writer }}{{ end }}. Finding hot-key: One object takes most of the operator''s time. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
             runbook: The page Keys in the advisor shows whether its reconciles are frequent or long, and who writes to it.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayLowPriorityWaits
@@ -675,7 +675,7 @@ spec:
             severity: warning
           annotations:
             summary: A key of low priority has waited for more than a resync period.
-            description: '{{ $labels.controller }}: the oldest key of priority {{ $labels.priority }} has been ready for {{ $value | humanizeDuration }}. Finding priority-starvation: Low-priority objects are never reconciled. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            description: '{{ $labels.controller }}: the oldest key of priority {{ $labels.priority }} has been ready for {{ $value | humanizeDuration }}. Finding priority-starvation: Low-priority objects are never reconciled. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
             runbook: The page Priorities in the advisor shows how many keys wait, and what overtakes them.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayExpectationBlocked
@@ -686,7 +686,7 @@ spec:
             severity: warning
           annotations:
             summary: RayClusters are not scaled, because the operator waits for Pods.
-            description: '{{ $labels.controller }}: {{ $value }} RayClusters are skipped ({{ $labels.reason }}) while the operator looks idle and healthy. Finding cache-lag: Worker groups are skipped until the operator''s cache catches up. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            description: '{{ $labels.controller }}: {{ $value }} RayClusters are skipped ({{ $labels.reason }}) while the operator looks idle and healthy. Finding cache-lag: Worker groups are skipped until the operator''s cache catches up. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
             runbook: Look for Pods that stay Terminating or were never created. `kubectl kuberay-advisor analyze` names the RayClusters.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayObjectsBlocked
@@ -877,6 +877,6 @@ spec:
             severity: warning
           annotations:
             summary: The advisor has an ongoing finding that no single metric shows.
-            description: '{{ $labels.operator }}: {{ $labels.code }}. Whether a setting should change, and to what, is on the operator''s page in the advisor and in its metric kuberay_advisor_recommended.'
+            description: '{{ $labels.operator }}: {{ $labels.code }}. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
             runbook: '`kuberay-advisor explain {{ $labels.code }}` says what it means, and the operator''s page in the advisor has the evidence.'
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html

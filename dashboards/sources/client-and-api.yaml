@@ -60,14 +60,15 @@
                 min: 0
                 max: 1
                 warn: '{conflict_ratio}'
-                no_data: The operator wrote nothing in this time. {needs_operator}
+                no_data: '{needs_operator}'
+                none: {if: 'controller_runtime_max_concurrent_reconciles{{{ctl}}}', as: job}
                 targets:
                   - prometheus-target:
                       expr: >-
                         (sum by ({by}) (rate(rest_client_requests_total{{{op}, method=~"PUT|PATCH", code="409"}}[$__rate_interval]))
                         or 0 * sum by ({by}) (rate(rest_client_requests_total{{{op}, method=~"PUT|PATCH"}}[$__rate_interval])))
                         / (sum by ({by}) (rate(rest_client_requests_total{{{op}, method=~"PUT|PATCH"}}[$__rate_interval])) > 0)
-                      legendFormat: '{{{{namespace}}}}/{{{{job}}}}'
+                      legendFormat: '{{{{namespace}}}} {{{{job}}}}'
             - timeseries:
                 title: Answers 429
                 description: >-
@@ -96,7 +97,8 @@
                 finding: hot-key
                 unit: none
                 min: 0
-                no_data: No reconcile ended in this time. {needs_operator}
+                no_data: '{needs_operator}'
+                none: {if: 'controller_runtime_max_concurrent_reconciles{{{ctl}}}', as: namespace}
                 targets:
                   - prometheus-target:
                       expr: >-
@@ -242,7 +244,8 @@
                 finding: api-server-slow
                 unit: reqps
                 min: 0
-                no_data: No request had to be retried. {since17}
+                no_data: '{since17}'
+                none: {if: 'rate(rest_client_request_duration_seconds_count{{{op}}}[$__rate_interval])', as: code}
                 targets:
                   - prometheus-target:
                       expr: sum by ({by}, code) (rate(rest_client_request_retries_total{{{op}}}[$__rate_interval]))

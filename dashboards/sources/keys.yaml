@@ -82,6 +82,7 @@
                 stack: true
                 warn: '{target_utilisation}'
                 no_data: '{needs_sidecar}'
+                none: {if: 'kuberay_advisor_active_workers{{{side}}}', as: object_namespace}
                 targets:
                   - prometheus-target:
                       expr: >-
@@ -138,6 +139,7 @@
                 finding: hot-key
                 unit: none
                 no_data: '{needs_sidecar}'
+                none: {if: 'kuberay_advisor_active_workers{{{side}}}', as: object_name}
                 sort: Busy time
                 columns:
                   controller: Controller
@@ -200,11 +202,12 @@
                 finding: bottleneck-elsewhere
                 unit: s
                 min: 0
-                no_data: No key became ready in ten minutes. {needs_sidecar}
+                no_data: '{needs_sidecar}'
+                none: {if: 'kuberay_advisor_waiting_requests{{{watch}}}', as: controller}
                 targets:
                   - prometheus-target:
                       expr: max by ({byc}) (kuberay_advisor_ready_seconds_per_pod{{{side}}})
-                      legendFormat: '{{{{namespace}}}}/{{{{controller}}}}'
+                      legendFormat: '{{{{namespace}}}} {{{{controller}}}}'
             - timeseries:
                 title: Time until RayClusters were provisioned
                 description: >-
@@ -234,7 +237,8 @@
                 finding: bottleneck-elsewhere
                 unit: s
                 min: 0
-                no_data: No new RayCluster became ready. {needs_sidecar}
+                no_data: '{needs_sidecar}'
+                none: {if: 'kuberay_advisor_waiting_requests{{{watch}}}', as: phase}
                 targets:
                   - prometheus-target:
                       expr: >-

@@ -6,7 +6,7 @@
     templates: [variables, operator-variable, address-variable]
     rows:
       - row:
-          title: Objective and advice
+          title: Objective and recommendation
           panels:
             - stat-panel:
                 title: Requests in time
@@ -46,17 +46,18 @@
                         or on (operator) 0 - max by (operator) (kuberay_advisor_operator_state{{{adv}, state="unknown"}})
                       legendFormat: '{{{{operator}}}} {{{{cause}}}}'
             - table-panel:
-                title: Advice
+                title: Recommendation
                 span: 6
                 height: 7
                 description: >-
-                  Current and advised value of each setting, and the direction. Unknown settings have no row, and
-                  settings without advice have no direction. CPU is in cores, memory in bytes, and QPS in requests per
-                  second for each kind of object.
-                worry: The same advice stays open for many analyses.
+                  The service's standing recommendation, which stays while the operator is idle: current and advised
+                  value of each setting, and the direction. Unknown settings have no row, and settings without advice
+                  have no direction. CPU is in cores, memory in bytes, and QPS in requests per second for each kind of object.
+                worry: A setting is to be raised. The operator's page in the service has the reason and the patch.
                 finding: setting-not-applied
                 unit: none
-                no_data: No advice. {needs_service}
+                no_data: '{needs_service}'
+                none: {if: 'kuberay_advisor_operator_state{{{adv}}}', as: setting}
                 sort: Operator
                 columns: {operator: Operator, setting: Setting, 'Value #A': Now, 'Value #B': Advised, 'Value #C': Direction}
                 overrides:
@@ -120,7 +121,8 @@
                 unit: s
                 warn: '{wait_warning_seconds}'
                 critical: '{wait_target_seconds}'
-                no_data: No key reached a worker in this time. {needs_operator}
+                no_data: '{needs_operator}'
+                none: {if: 'controller_runtime_max_concurrent_reconciles{{{ctl}}}'}
                 targets:
                   - prometheus-target:
                       expr: >-
@@ -135,7 +137,8 @@
                 finding: error-retries
                 unit: percentunit
                 warn: '{error_ratio}'
-                no_data: No reconcile ended in this time. {needs_operator}
+                no_data: '{needs_operator}'
+                none: {if: 'controller_runtime_max_concurrent_reconciles{{{ctl}}}'}
                 targets:
                   - prometheus-target:
                       expr: >-
@@ -216,28 +219,29 @@
                   histograms, because the classic buckets are a factor of ten wide.
                 worry: >-
                   The mean is above {wait_warning_seconds:g} s, and seriously above {wait_target_seconds:g} s. This
-                  includes keys blocked by their own reconcile, so check Queue and priorities before adding workers.
+                  includes keys blocked by their own reconcile, which Queue and priorities shows. Recommendation says what to set.
                 finding: workers-saturated
                 unit: s
                 min: 0
                 warn: '{wait_warning_seconds}'
                 critical: '{wait_target_seconds}'
-                no_data: No key reached a worker in this time. {needs_operator}
+                no_data: '{needs_operator}'
+                none: {if: 'controller_runtime_max_concurrent_reconciles{{{ctl}}}', as: controller}
                 targets:
                   - prometheus-target:
                       expr: >-
                         sum by ({byc}) (rate(workqueue_queue_duration_seconds_sum{{{ctl}}}[$__rate_interval]))
                         / (sum by ({byc}) (rate(workqueue_queue_duration_seconds_count{{{ctl}}}[$__rate_interval])) > 0)
-                      legendFormat: '{{{{namespace}}}}/{{{{controller}}}} mean'
+                      legendFormat: '{{{{namespace}}}} {{{{controller}}}} mean'
                   - prometheus-target:
                       expr: >-
                         sum by ({byc}) (workqueue_depth{{{ctl}}})
                         / (sum by ({byc}) (rate(workqueue_work_duration_seconds_count{{{ctl}}}[$__rate_interval])) > 0)
-                      legendFormat: '{{{{namespace}}}}/{{{{controller}}}} expected'
+                      legendFormat: '{{{{namespace}}}} {{{{controller}}}} expected'
                   - prometheus-target:
                       expr: >-
                         histogram_quantile(0.99, sum by ({byc}) (rate(workqueue_queue_duration_seconds{{{ctl}}}[$__rate_interval])))
-                      legendFormat: '{{{{namespace}}}}/{{{{controller}}}} 0.99 (native)'
+                      legendFormat: '{{{{namespace}}}} {{{{controller}}}} 0.99 (native)'
             - timeseries:
                 title: Time of a reconcile
                 description: >-
@@ -248,18 +252,19 @@
                 unit: s
                 min: 0
                 critical: 60
-                no_data: No reconcile ended in this time. {needs_operator}
+                no_data: '{needs_operator}'
+                none: {if: 'controller_runtime_max_concurrent_reconciles{{{ctl}}}', as: controller}
                 targets:
                   - prometheus-target:
                       expr: >-
                         sum by ({byc}) (rate(controller_runtime_reconcile_time_seconds_sum{{{ctl}}}[$__rate_interval]))
                         / (sum by ({byc}) (rate(controller_runtime_reconcile_time_seconds_count{{{ctl}}}[$__rate_interval])) > 0)
-                      legendFormat: '{{{{namespace}}}}/{{{{controller}}}} mean'
+                      legendFormat: '{{{{namespace}}}} {{{{controller}}}} mean'
                   - prometheus-target:
                       expr: >-
                         histogram_quantile(0.99, sum by ({byc}) (rate(controller_runtime_reconcile_time_seconds{{{ctl}}}[$__rate_interval])))
                         or histogram_quantile(0.99, sum by ({byc}, le) (rate(controller_runtime_reconcile_time_seconds_bucket{{{ctl}}}[$__rate_interval])))
-                      legendFormat: '{{{{namespace}}}}/{{{{controller}}}} 0.99'
+                      legendFormat: '{{{{namespace}}}} {{{{controller}}}} 0.99'
             - timeseries:
                 title: Reconciles by result
                 description: >-
@@ -286,13 +291,14 @@
                 min: 0
                 max: 1
                 warn: '{error_ratio}'
-                no_data: No reconcile ended in this time. {needs_operator}
+                no_data: '{needs_operator}'
+                none: {if: 'controller_runtime_max_concurrent_reconciles{{{ctl}}}', as: controller}
                 targets:
                   - prometheus-target:
                       expr: >-
                         sum by ({byc}) (rate(controller_runtime_reconcile_total{{{ctl}, result="error"}}[$__rate_interval]))
                         / (sum by ({byc}) (rate(controller_runtime_reconcile_total{{{ctl}}}[$__rate_interval])) > 0)
-                      legendFormat: '{{{{namespace}}}}/{{{{controller}}}}'
+                      legendFormat: '{{{{namespace}}}} {{{{controller}}}}'
             - timeseries:
                 title: Busy time by cause
                 description: >-
@@ -394,7 +400,8 @@
                 min: 0
                 max: 1
                 warn: '{cpu_throttled_ratio}'
-                no_data: No throttling can be seen; the kubelet's cAdvisor is not scraped, or there is no CPU limit.
+                no_data: This needs the kubelet's cAdvisor, scraped by this data source.
+                none: {if: 'container_memory_working_set_bytes{{{box}}}', as: pod}
                 targets:
                   - prometheus-target:
                       expr: >-
@@ -496,7 +503,7 @@
                   - {value: 1, text: unknown, colour: blue}
                   - {value: 2, text: warning, colour: orange}
                   - {value: 3, text: critical, colour: red}
-                no_data: No operator has a state. {needs_service}
+                no_data: '{needs_service}'
                 targets:
                   - prometheus-target:
                       expr: >-
@@ -517,7 +524,7 @@
                   - {value: 1, text: unknown, colour: blue}
                   - {value: 2, text: warning, colour: orange}
                   - {value: 3, text: critical, colour: red}
-                no_data: No operator has a state. {needs_service}
+                no_data: '{needs_service}'
                 targets:
                   - prometheus-target:
                       expr: >-
@@ -570,7 +577,8 @@
                 worry: A critical finding is ongoing.
                 finding: workers-saturated
                 unit: none
-                no_data: No finding. {needs_service}
+                no_data: '{needs_service}'
+                none: {if: 'kuberay_advisor_operator_state{{{adv}}}', as: code}
                 sort: Lost time
                 columns: {operator: Operator, code: Finding, severity: Severity, 'Value #A': State, 'Value #B': Lost time}
                 overrides:
@@ -603,7 +611,8 @@
                 min: 0
                 warn: '{wait_warning_seconds}'
                 critical: '{wait_target_seconds}'
-                no_data: Nothing is predicted. {needs_service}
+                no_data: '{needs_service}'
+                none: {if: 'kuberay_advisor_operator_state{{{adv}}}', as: quantile}
                 targets:
                   - prometheus-target:
                       expr: max by (operator, quantile) (kuberay_advisor_predicted_queue_wait_seconds{{{adv}}})
@@ -617,7 +626,8 @@
                 unit: s
                 warn: 900
                 critical: 3600
-                no_data: Nothing was analysed. {needs_service}
+                no_data: '{needs_service}'
+                none: {if: 'kuberay_advisor_operator_state{{{adv}}}'}
                 targets:
                   - prometheus-target:
                       expr: time() - max by (operator) (kuberay_advisor_analysis_last_success_timestamp_seconds{{{adv}}})
@@ -631,7 +641,7 @@
                 unit: none
                 warn: 1
                 critical: 3
-                no_data: No analysis is planned. {needs_service}
+                no_data: '{needs_service}'
                 targets:
                   - prometheus-target:
                       expr: max by (operator, source) (kuberay_advisor_analysis_failures_in_a_row{{{adv}}})

@@ -52,8 +52,8 @@
             - timeseries:
                 title: Keys that wait behind their own run
                 description: >-
-                  Ready keys while a worker is idle. These are hot keys, blocked by their own reconcile, so more workers
-                  do not help. The panel is empty while all workers are busy, when only the sidecar can identify blocked
+                  Ready keys while a worker is idle. These are hot keys, which wait for their own reconcile and not for
+                  a worker. Other keys may still need more workers: see Recommendation in the overview. The panel is empty while all workers are busy, when only the sidecar can identify blocked
                   keys, and while ready keys outnumber busy workers, as during start-up.
                 worry: It is above 0 most of the time. The Keys dashboard names them.
                 finding: hot-key
@@ -96,7 +96,7 @@
                 worry: The bands above 1 s darken; bands at 0.1 s and below are healthy.
                 finding: metrics-misread
                 unit: s
-                no_data: No key reached a worker in this time. {needs_operator}
+                no_data: '{needs_operator}'
                 targets:
                   - prometheus-target:
                       expr: >-
@@ -138,12 +138,13 @@
                 warn: '{wait_warning_seconds}'
                 critical: '{wait_target_seconds}'
                 no_data: '{needs_sidecar}'
+                none: {if: 'kuberay_advisor_active_workers{{{side}}}', as: priority}
                 targets:
                   - prometheus-target:
                       expr: >-
                         sum by ({byc}, priority) (rate(kuberay_advisor_workqueue_queue_duration_seconds_sum{{{side}}}[$__rate_interval]))
                         / (sum by ({byc}, priority) (rate(kuberay_advisor_workqueue_queue_duration_seconds_count{{{side}}}[$__rate_interval])) > 0)
-                      legendFormat: '{{{{namespace}}}}/{{{{controller}}}} priority {{{{priority}}}}'
+                      legendFormat: '{{{{namespace}}}} {{{{controller}}}} priority {{{{priority}}}}'
             - timeseries:
                 title: Age of the oldest ready key
                 description: >-
@@ -198,7 +199,7 @@
                 title: Blocked keys
                 description: >-
                   Ready keys that are blocked by their own reconcile, by priority, beside all ready keys.
-                  More workers do not help blocked keys.
+                  A blocked key waits for that reconcile; the others wait for a worker.
                 worry: Most ready keys are blocked for minutes.
                 finding: hot-key
                 unit: none

@@ -11,7 +11,7 @@ from grafana_dashboards.components.targets import Targets
 from grafana_dashboards.components.templates import TemplatesItemBase
 
 Json = dict[str, Any]
-_WARN, _CRITICAL, _PLAIN, _NEUTRAL = "orange", "red", "green", "text"
+_WARN, _CRITICAL, _PLAIN, _NEUTRAL, _NONE = "orange", "red", "green", "text", "blue"
 _LEGEND = {"displayMode": "table", "placement": "bottom", "showLegend": True, "calcs": ["lastNotNull", "max"]}
 
 
@@ -21,7 +21,8 @@ class QueryPanel(PanelsItemBase):  # type: ignore[misc]  # the builder has no ty
     Keys: title, description (how to read it), worry (when to act), finding (code of the linked page), unit, no_data
     (reasons for missing data), targets. Optional: span (of 12), height (in Grafana's grid), min, max, decimals, and
     thresholds as warn and critical, or as steps. A panel whose series exist only while there is something to show has
-    the key none: a series (if) that proves that its source is there, and the label (as) that then says "none".
+    the key none: a series (if) that proves that its source is there, and the label (as) that then says "none". So
+    no_data is only for a source that is missing.
     """
 
     _default_span = 6
@@ -36,8 +37,7 @@ class QueryPanel(PanelsItemBase):  # type: ignore[misc]  # the builder has no ty
         panel["finding"] = data["finding"]
         panel["targets"] = self.registry.create_component(Targets, {"targets": data["targets"]}).gen_json()
         if "none" in data:
-            first, none = panel["targets"][0], data["none"]
-            first["expr"] += f' or on () label_replace(0 * max by () ({none["if"]}), "{none["as"]}", "none", "", "")'
+            panel["targets"][0]["expr"] += f" or on () {self.format_none(data['none'])}"
         defaults: Json = {
             "unit": data["unit"],
             "noValue": data["no_data"].strip(),
@@ -51,6 +51,10 @@ class QueryPanel(PanelsItemBase):  # type: ignore[misc]  # the builder has no ty
         if "transformations" in data:
             panel["transformations"] = data["transformations"]
         return panel
+
+    def format_none(self, none: Json) -> str:
+        """Return the query of a series that shows "none" while the source is there."""
+        return f'label_replace(0 * max by () ({none["if"]}), "{none["as"]}", "none", "", "")'
 
     def colours(self) -> Json:
         """Return the colour scheme."""
@@ -154,9 +158,16 @@ class StatPanel(QueryPanel):
         """Return the panel with instant queries: a range would keep showing the last value of a series that is gone."""
         # Grafana gives the text for missing data the colour of the lowest threshold, usually green.
         no_data = {"type": "special", "options": {"match": "null", "result": {"color": _NEUTRAL}}}
-        panel: Json = super().gen_json_from_data({**data, "mappings": [*data.get("mappings", ()), no_data]}, context)
+        mappings = [*data.get("mappings", ()), no_data]
+        if "none" in data:
+            mappings.append({"type": "value", "options": {"-1": {"text": "none", "color": _NONE}}})
+        panel: Json = super().gen_json_from_data({**data, "mappings": mappings}, context)
         panel["targets"] = [{**target, "instant": True} for target in panel["targets"]]
         return panel
+
+    def format_none(self, none: Json) -> str:
+        """Return the query of -1, which is mapped to "none": a stat shows a value, not a label."""
+        return f"0 * max by () ({none['if']}) - 1"
 
     def options(self, data: Json) -> Json:
         """Return options for the value of each series, coloured by thresholds."""

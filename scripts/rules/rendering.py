@@ -39,8 +39,8 @@ GUIDE: Final = "https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/obs
 """KubeRay's public guide: the link where no runbooks are served. The annotation ``runbook`` has their text."""
 _FINDINGS: Final = {rule.code: rule for rule in RULES}
 _RECOMMENDATION: Final = (
-    "Whether a setting should change, and to what, is on the operator's page in the advisor and in its metric "
-    "kuberay_advisor_recommended."
+    "The advisor's standing recommendation says whether a setting should change, and to what: see the operator's "
+    "page, or the metric kuberay_advisor_recommended."
 )
 _OBJECTIVE: Final = Objective()
 _WITHOUT_NAMESPACE: Final = frozenset({"KubeRayClustersNotProvisioned", "KubeRayNoOperatorScraped"})

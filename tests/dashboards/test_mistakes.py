@@ -132,6 +132,12 @@ def test_each_panel_has_description_empty_text_unit_and_thresholds(panel: Panel)
 
 
 @each_panel
+def test_text_for_a_missing_source_does_not_also_mean_none(panel: Panel) -> None:
+    text = panel.json["fieldConfig"]["defaults"]["noValue"]
+    assert not re.search(r"\. (This needs|No operator metrics|KubeRay exposes this)", text)
+
+
+@each_panel
 def test_each_link_leads_to_a_finding(panel: Panel) -> None:
     (link,) = panel.json["links"]
     found = re.fullmatch(r"\$\{advisor\}/findings/([a-z0-9-]+)", link["url"])
@@ -171,7 +177,7 @@ def test_overview_starts_with_objective_and_advice_then_stats_that_need_only_the
     first, second, *rest = [panel for panel in DASHBOARDS["operator-overview"]["panels"] if panel["type"] == "row"]
     unfolded = [panel for panel in DASHBOARDS["operator-overview"]["panels"] if panel["type"] != "row"]
     top, figures = unfolded[:3], unfolded[3:]
-    assert [panel["title"] for panel in top] == ["Requests in time", "Incident", "Advice"]
+    assert [panel["title"] for panel in top] == ["Requests in time", "Incident", "Recommendation"]
     assert [figure["type"] for figure in figures] == ["stat"] * 5
     optional = f"unless on (cluster, controller) {EMBEDDED_RECORD}"
     needed = [target["expr"].replace(optional, "") for figure in figures for target in figure["targets"]]

@@ -55,9 +55,15 @@ def answers(address: str, recording: Path) -> Answers:
         for query in queries():
             expr = filled(query.expr, INTERVAL, RANGE)
             curves, complaint = ranged(client, expr, setup["start"], setup["end"])
+            curves = [curve for curve in curves if not _says_none(curve)]
             highest = max((value for curve in curves for _, value in curve["values"]), default=0.0)
             found[str(query)] = Answer(len(curves), complaint, highest)
     return found
+
+
+def _says_none(curve) -> bool:
+    """Return whether a curve only shows that the source is there: by a label, or in a stat by -1."""
+    return list(curve["metric"].values()) == ["none"] or (not curve["metric"] and curve["values"][0][1] == -1.0)
 
 
 class RecordingQueries:
@@ -108,7 +114,7 @@ def test_empty_panels_on_kuberay_1_6_give_a_reason(recording_queries: RecordingQ
         str(panel): panel.json["fieldConfig"]["defaults"]["noValue"] for panel in panels() if panel.type != "text"
     }
     for panel in empty:
-        reasons = (SINCE_17, "sidecar", "service", "No RayCluster", "was busy", "were busy", "no CPU limit")
+        reasons = (SINCE_17, "sidecar", "service", "No RayCluster", "was busy", "were busy", "cAdvisor")
         assert any(reason in no_value_texts[panel] for reason in reasons), panel
     since = {panel for panel, text in no_value_texts.items() if SINCE_17 in text}
     assert since <= empty
@@ -214,7 +220,11 @@ def test_panels_ignore_standbys_neighbours_and_embedded_controllers(
     assert [name for name in ("advisor-raycluster", "kueue", "coredns") if name in str(found)] == []
     # The service is there and the sidecar is not.
     assert found["operator-overview: Blocked objects [0]"] == [({"reason": "none"}, 0.0)]
+    assert found["operator-overview: Findings [0]"] == [({"code": "none"}, 0.0)]
     assert found["keys: Blocked objects by reason [0]"] == []
+    # The operator is there, and no key has reached a worker.
+    assert found["operator-overview: Mean queue wait [0]"] == [({}, -1.0)]
+    assert found["operator-overview: Queue wait [0]"] == [({"controller": "none"}, 0.0)]
     assert found["operator-overview: Incident [0]"] == [({"operator": "one"}, 0.0)]
     assert found["operator-overview: Requests in time [0]"] == [({"operator": "one"}, -1.0)]
     assert [labels["instance"] for labels, _ in found["operator-overview: CPU [0]"]] == ["a:8080"]
