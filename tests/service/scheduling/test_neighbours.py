@@ -1,0 +1,57 @@
+"""The service on a real Prometheus in which a healthy operator has overloaded neighbours."""
+
+import threading
+from dataclasses import dataclass
+
+import pytest
+
+from advisor.service.configuration.settings import load_config
+from advisor.service.scheduling.targets import AnalysisContext, make_watch_plan
+from advisor.sources.metrics.scraping import Clock
+from tests.prometheusserver.fixtures import system_prometheus_of
+from tests.prometheusserver.neighbours import copy_as_neighbours
+from tests.service.scheduling.test_targets import MemoryHistory, run_inline
+from tests.sources.prometheus.histories import numbers, read_recording_window, read_text, write_history
+from tests.support import HANG_SECONDS, UNSIMULATED
+
+__all__ = ["system_prometheus_of"]
+
+
+@dataclass
+class StoppedClock(Clock):
+    now: float
+
+    def wall(self) -> float:
+        return self.now
+
+
+@pytest.fixture(scope="module")
+def watch(shared, system_prometheus_of, tmp_path_factory):
+    """Return the service's target for a store with or without the neighbours."""
+    healthy, overloaded = (shared / "recordings" / name for name in ("healthy-steady", "cpu-limited"))
+    end = read_recording_window(healthy).end
+    neighbours = tmp_path_factory.mktemp("neighbours") / "metrics.om"
+    lateness = end - read_recording_window(overloaded).end
+    write_history(copy_as_neighbours(read_text(overloaded), "kuberay"), neighbours, {}, late=lateness)
+
+    def make_target(kind, *, has_neighbours):
+        url = system_prometheus_of([healthy, neighbours] if has_neighbours else [healthy])
+        config = load_config(None, {}, {"operators": [{"name": "eu", kind: {"url": url}}]})
+        context = AnalysisContext(UNSIMULATED, HANG_SECONDS, 3600.0, run_inline, StoppedClock(end))
+        (target,) = make_watch_plan(config.operators, context, MemoryHistory()).targets
+        return target
+
+    return make_target
+
+
+def test_fleet_finds_only_kuberay(watch):
+    found = watch("fleet", has_neighbours=True).analyse(threading.Event())
+    assert [target.name for target in found] == ["eu/kuberay/kuberay-operator"]
+
+
+def test_neighbours_change_neither_report_nor_delay(watch):
+    alone, among = (watch("prometheus", has_neighbours=has_neighbours) for has_neighbours in (False, True))
+    report = numbers(among.analyse(threading.Event()))
+    assert report["findings"][0] == "healthy"
+    assert report == numbers(alone.analyse(threading.Event()))
+    assert among.measure_delay().delay == alone.measure_delay().delay
