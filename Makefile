@@ -281,6 +281,11 @@ lab-node: lab-node-build ## start a real node with KubeRay and the chart; Ctrl-C
 lab-node-test: lab-node-build ## break real Ray on a real node and check the verdicts (CASES=NAME for one)
 	$(LAB).node test $(CASES) $(LAB_ARGS)
 
+.PHONY: lab-node-install
+lab-node-install: lab-node-build ## on a real node, install beside Prometheus Operator, and run two replicas of KubeRay (half an hour)
+	@scripts/system-deps.sh prometheus-alertmanager:prometheus-alertmanager
+	$(LAB).node installation $(LAB_ARGS)
+
 .PHONY: lab-proxy
 lab-proxy: ## test the lab's fault proxy, if Go is installed
 	@if command -v go >/dev/null; then \

@@ -1,6 +1,7 @@
 """A cluster for ``check``: KubeRay, kube-prometheus-stack with its default selectors, and the rendered chart.
 
-No Prometheus Operator runs. Each case states the targets and rules that its Prometheus would have.
+Each case states the targets and rules that its Prometheus would have. The lab gives the same objects to a real
+Prometheus Operator (tests/lab/test_prometheus_operator.py).
 """
 
 import copy
@@ -135,3 +136,17 @@ class CheckedCluster:
             if name in pods:
                 path = f"/api/v1/namespaces/{pods[name]['metadata']['namespace']}/pods/{name}-0:{route}"
                 api.proxied[path] = lambda body=body: body
+
+
+def use_openshift(cluster: CheckedCluster) -> None:
+    """Selectors of openshift/cluster-monitoring-operator, assets/prometheus-user-workload/prometheus.yaml."""
+    allowed = {"matchExpressions": [{"key": "openshift.io/user-monitoring", "operator": "NotIn", "values": ["false"]}]}
+    leaf = {"key": "openshift.io/prometheus-rule-evaluation-scope", "operator": "In", "values": ["leaf-prometheus"]}
+    server = cluster.get("Prometheus", "prom")
+    server["metadata"]["namespace"] = place = "openshift-user-workload-monitoring"
+    server["spec"] |= dict.fromkeys((key for key in server["spec"] if key.endswith("Selector")), allowed)
+    server["spec"] |= {"ruleSelector": {"matchExpressions": [leaf]}, "enforcedNamespaceLabel": "namespace"}
+    server["spec"] |= {"ignoreNamespaceSelectors": True}
+    ruler = {"ruleSelector": {}, "ruleNamespaceSelector": allowed, "enforcedNamespaceLabel": "namespace"}
+    cluster.objects.append(make_object("ThanosRuler", place, "ruler", queryEndpoints=["querier:9091"], **ruler))
+    cluster.objects += [make_object("Namespace", "", name) for name in (NAMESPACE, "tools")]

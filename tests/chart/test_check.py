@@ -3,23 +3,31 @@
 import json
 import shlex
 import time
-from collections.abc import Callable
-from dataclasses import dataclass, field, replace
-from typing import Final
 
 import jsonschema
 import pytest
 
 from advisor.model.results.checks import Link
 from advisor.report.rendering.json_report import check_schema
-from advisor.sidecar.export.input_checks import check_log, check_objects
-from tests.chart.checked_cluster import NAMESPACE, OPERATOR, SERVICE, STACK, WATCHER, CheckedCluster, make_object
-from tests.service.web.running_service import failure
+from tests.chart.broken_installations import (
+    BROKEN,
+    SIDECAR,
+    add_second_monitor,
+    inject,
+    list_value_options,
+    select_nothing,
+    use_old_prometheus,
+)
+from tests.chart.checked_cluster import (
+    NAMESPACE,
+    OPERATOR,
+    SERVICE,
+    STACK,
+    CheckedCluster,
+    use_openshift,
+)
 from tests.sources.kubernetes.fake_api_server import ApiServer, served, write_kubeconfig
-from tests.sources.kubernetes.operator_cluster import format_time
 from tests.support import run
-
-SIDECAR: Final = {**STACK, "sidecar.enabled": True, "watcher.enabled": False}
 
 
 @pytest.fixture
@@ -62,12 +70,6 @@ def list_links(checks, outcome):
     return {check["link"] for check in select(checks, outcome)}
 
 
-def get_values(command):
-    """Return the options of a helm command that set values."""
-    words = shlex.split(command)
-    return words[next(place for place, word in enumerate(words) if word.startswith("--set")) :]
-
-
 def refuse_pods(request):
     return 403 if "/proxy/" in request.path or request.path.endswith("/portforward") else None
 
@@ -91,128 +93,6 @@ def test_parts_that_are_not_enabled_are_no_fault(install, check):
     assert "monitoring.kubePrometheusStack=prom" in select(checks, "off")[0]["command"]
 
 
-@dataclass(frozen=True)
-class Broken:
-    """A broken installation: the links that fail, a text that the first must name, and the value that mends it."""
-
-    links: set[str]
-    named: str
-    change: Callable[[CheckedCluster], object] = lambda _: None
-    values: dict[str, object] = field(default_factory=lambda: STACK)
-    namespace: str = NAMESPACE
-    mended_by: str = ""
-
-
-def select_nothing(cluster):
-    cluster.targets, cluster.groups = {}, []
-
-
-def add_unselected_monitor(cluster):
-    cluster.add_kuberay_monitor()
-    cluster.targets[OPERATOR] = []
-
-
-def add_second_monitor(cluster):
-    cluster.add_kuberay_monitor("monitoring", release="prom")
-    cluster.targets[OPERATOR] *= 2
-
-
-def confine_prometheus(cluster):
-    for kind in ("serviceMonitor", "rule"):
-        del cluster.get("Prometheus", "prom")["spec"][f"{kind}NamespaceSelector"]
-    select_nothing(cluster)
-
-
-def fail_image_pull(cluster):
-    waiting = {"reason": "ImagePullBackOff", "message": "Back-off pulling image"}
-    status = {"phase": "Pending", "conditions": [], "containerStatuses": [{"state": {"waiting": waiting}}]}
-    cluster.get("Pod", f"{WATCHER}-0")["status"] |= status
-
-
-def withhold_rbac(cluster):
-    cluster.inputs[1:] = [check_log("403: forbidden", is_file=False), check_objects(["RayCluster"])]
-
-
-def expire_lease(cluster):
-    cluster.get("Lease", "ray-operator-leader")["spec"]["renewTime"] = format_time(cluster.now - 7200)
-
-
-def inject(cluster):
-    sidecar = {"name": "kuberay-advisor-sidecar", "ports": [{"name": "advisor", "containerPort": 8090}]}
-    cluster.get("Pod", f"{OPERATOR}-0")["spec"]["initContainers"] = [sidecar]
-
-
-def fail_analyses(cluster):
-    cluster.analyses = replace(cluster.analyses, failures=2, last_failure=failure("connection refused"))
-
-
-def confine_grafana(cluster):
-    cluster.get("Pod", "grafana-0")["spec"]["containers"][0]["env"].pop()
-
-
-NO_OPERATOR_MONITOR: Final = {**STACK, "monitoring.operatorMonitor": False}
-BROKEN: Final = {
-    "wrong name of the stack": Broken(
-        {"scrape", "rules"},
-        "release=monitoring",
-        select_nothing,
-        {"monitoring.kubePrometheusStack": "monitoring"},
-        mended_by="monitoring.kubePrometheusStack=prom",
-    ),
-    "only KubeRay's monitor, without the label": Broken(
-        {"scrape"},
-        "ServiceMonitor kuberay/kuberay-operator",
-        add_unselected_monitor,
-        NO_OPERATOR_MONITOR,
-        mended_by="monitoring.operatorMonitor=true",
-    ),
-    "second monitor in another namespace": Broken(
-        {"scrape"}, "2 times", add_second_monitor, mended_by="monitoring.operatorMonitor=false"
-    ),
-    "PodMonitors, but none for the operator": Broken(
-        {"scrape"},
-        "operator is not scraped",
-        lambda cluster: cluster.targets.pop(OPERATOR),
-        {**NO_OPERATOR_MONITOR, "podMonitor.enabled": True},
-        mended_by="monitoring.operatorMonitor=true",
-    ),
-    "chart in another namespace": Broken(
-        {"watcher"},
-        "in tools",
-        values={},
-        namespace="tools",
-        mended_by=f"operator.namespace={NAMESPACE}",
-    ),
-    "Grafana sees only its namespace": Broken(
-        {"dashboards"}, "only into monitoring", confine_grafana, mended_by="dashboards.namespace=monitoring"
-    ),
-    "sidecar removed by an upgrade": Broken({"watcher"}, "post-renderer", values=SIDECAR),
-    "watcher beside a sidecar": Broken({"watcher"}, "beside", inject),
-    "Prometheus sees only its namespace": Broken({"scrape", "rules"}, "its own namespace", confine_prometheus),
-    "image cannot be pulled": Broken({"watcher"}, "ImagePullBackOff", fail_image_pull),
-    "no RBAC rules": Broken({"log", "rbac"}, "403", withhold_rbac),
-    "expired Lease": Broken({"leader"}, "expired", expire_lease),
-    "service cannot reach the watcher": Broken({"service"}, "connection refused", fail_analyses),
-    "scrape is blocked": Broken(
-        {"scrape"}, "deadline exceeded", lambda cluster: cluster.targets[SERVICE][0].update(error="deadline exceeded")
-    ),
-    "job that the rules do not read": Broken(
-        {"scrape"}, "job ray", lambda cluster: cluster.targets[OPERATOR][0].update(job="ray")
-    ),
-    "monitor rejected": Broken({"scrape"}, "no target", lambda cluster: cluster.targets.pop(WATCHER)),
-    "rules rejected": Broken({"rules"}, "not loaded", lambda cluster: cluster.groups.clear()),
-    "rule fails": Broken(
-        {"rules"},
-        "duplicate series",
-        lambda cluster: cluster.groups[0]["rules"][0].update(health="err", lastError="duplicate series"),
-    ),
-    "no Alertmanager configured": Broken(
-        {"alertmanager"}, "no Alertmanager", lambda cluster: cluster.get("Prometheus", "prom")["spec"].pop("alerting")
-    ),
-    "no Alertmanager runs": Broken({"alertmanager"}, "none of its", lambda cluster: cluster.alertmanagers.clear()),
-}
-
-
 @pytest.mark.parametrize("case", BROKEN.values(), ids=list(BROKEN))
 def test_broken_installation_is_named_with_a_fix(install, check, case):
     cluster = install(case.values, namespace=case.namespace)
@@ -230,7 +110,7 @@ def test_suggested_command_mends_what_the_objects_alone_show(install, check, nam
     case.change(cluster)
     command = select(check(cluster, code=1, refuse=refuse_pods), "failed")[0]["command"]
     assert case.mended_by in shlex.split(command)
-    mended = install(case.values, *get_values(command), namespace=case.namespace)
+    mended = install(case.values, *list_value_options(command), namespace=case.namespace)
     case.change(mended)
     assert not select(check(mended, refuse=refuse_pods), "failed")
 
@@ -270,19 +150,6 @@ def test_injected_sidecar_reports_its_inputs(install, check):
     assert {"watcher", "metrics", "log", "rbac"} <= list_links(checks, "ok")
 
 
-def use_openshift(cluster):
-    """Selectors of openshift/cluster-monitoring-operator, assets/prometheus-user-workload/prometheus.yaml."""
-    allowed = {"matchExpressions": [{"key": "openshift.io/user-monitoring", "operator": "NotIn", "values": ["false"]}]}
-    leaf = {"key": "openshift.io/prometheus-rule-evaluation-scope", "operator": "In", "values": ["leaf-prometheus"]}
-    server = cluster.get("Prometheus", "prom")
-    server["metadata"]["namespace"] = place = "openshift-user-workload-monitoring"
-    server["spec"] |= dict.fromkeys((key for key in server["spec"] if key.endswith("Selector")), allowed)
-    server["spec"] |= {"ruleSelector": {"matchExpressions": [leaf]}, "enforcedNamespaceLabel": "namespace"}
-    server["spec"] |= {"ignoreNamespaceSelectors": True}
-    cluster.objects.append(make_object("ThanosRuler", place, "ruler", ruleSelector={}, ruleNamespaceSelector=allowed))
-    cluster.objects += [make_object("Namespace", "", name) for name in (NAMESPACE, "tools")]
-
-
 def use_google(cluster):
     cluster.objects.remove(cluster.get("Prometheus", "prom"))
 
@@ -297,11 +164,12 @@ def use_team_label(cluster):
     [
         (lambda _: None, "monitoring.kubePrometheusStack=prom"),
         (lambda cluster: cluster.add_kuberay_monitor(release="prom"), "monitoring.operatorMonitor=false"),
+        (use_old_prometheus, "nativeHistograms=never"),
         (use_team_label, "serviceMonitor.labels.example\\.com/team=1"),
         (use_openshift, "monitoring.platform=openshift"),
         (use_google, "monitoring.platform=google"),
     ],
-    ids=["stack", "scraped already", "other labels", "OpenShift", "Google"],
+    ids=["stack", "scraped already", "old Prometheus", "other labels", "OpenShift", "Google"],
 )
 def test_install_line_gives_an_installation_without_failures(install, check, change, value):
     empty = CheckedCluster([], time.time())
@@ -312,7 +180,7 @@ def test_install_line_gives_an_installation_without_failures(install, check, cha
     assert {NAMESPACE, value, "image.registry=registry.example.com", "operator.watchNamespaces={team-a,team-b}"} <= {
         *words
     }
-    cluster = install({}, *get_values(missing["command"]))
+    cluster = install({}, *list_value_options(missing["command"]))
     change(cluster)
     checks = check(cluster, refuse=refuse_pods)
     assert not list_links(checks, "off") - {"dashboards"}

@@ -62,6 +62,7 @@ KUBERAY_RELEASES: Final[tuple[KubeRayRelease, ...]] = get_args(KubeRayRelease)
 
 _KUBERNETES: Final = "k8s.io/kubernetes/cmd"
 _PROMETHEUS: Final = "github.com/prometheus/prometheus/cmd"
+_PROMETHEUS_OPERATOR: Final = "github.com/prometheus-operator/prometheus-operator"
 _RAY_OPERATOR: Final = "github.com/ray-project/kuberay/ray-operator"
 
 MODULES: Final = (
@@ -126,6 +127,15 @@ MODULES: Final = (
         {},
         "remove_all_sd",
     ),
+    Module(
+        "prometheus-operator",
+        {
+            "prometheus-operator": f"{_PROMETHEUS_OPERATOR}/cmd/operator",
+            "prometheus-config-reloader": f"{_PROMETHEUS_OPERATOR}/cmd/prometheus-config-reloader",
+        },
+        {"prometheus-operator-crds": (_PROMETHEUS_OPERATOR, "example/prometheus-operator-crd/*.yaml")},
+    ),
+    Module("google", {}, {"google-crds": ("github.com/GoogleCloudPlatform/prometheus-engine", "manifests/setup.yaml")}),
 )
 
 
@@ -220,8 +230,7 @@ def find_operator_source(version: KubeRayRelease) -> Path:
 
 def find_source(name: str, dependency: str) -> Path:
     """The folder of a module's dependency in Go's module cache."""
-    module = next(module for module in MODULES if module.name == name)
-    return Path(json.loads(_go(module, "mod", "download", "-json", dependency))["Dir"])
+    return _download(next(module for module in MODULES if module.name == name), dependency)
 
 
 def _make_module(module: Module, place: Path, say: Callable[[str], None], *, compiles: bool) -> None:
@@ -238,7 +247,7 @@ def _make_module(module: Module, place: Path, say: Callable[[str], None], *, com
             say(f"{module.name}: building {program}")
             _build_program(module, program, part)
     for folder, (dependency, pattern) in module.copies.items():
-        _copy(Path(_directory(module, dependency)), pattern, part / folder)
+        _copy(_download(module, dependency), pattern, part / folder)
     part.rename(place)
 
 
@@ -266,8 +275,8 @@ def _go(module: Module, *arguments: str) -> str:
     return done.stdout
 
 
-def _directory(module: Module, dependency: str) -> str:
-    return str(json.loads(_go(module, "list", "-m", "-json", dependency))["Dir"])
+def _download(module: Module, dependency: str) -> Path:
+    return Path(json.loads(_go(module, "mod", "download", "-json", dependency))["Dir"])
 
 
 def _copy(source: Path, pattern: str, target: Path) -> None:

@@ -37,7 +37,7 @@ build)
   while [ "$1" != -o ]; do shift; done
   echo "built from $3" > "$2"
   ;;
-list)
+mod)
   printf '{"Path": "%s", "Dir": "%s"}' "$4" "$FAKE_GO_MODULES/$4"
   ;;
 esac
@@ -205,7 +205,7 @@ class TestBuild:
         assert [call.split()[:3] for call in calls] == [
             [str(sources / "tool"), "0", "build"],
             [str(sources / "tool"), "0", "build"],
-            [str(sources / "tool"), "0", "list"],
+            [str(sources / "tool"), "0", "mod"],
             [str(sources / "other"), "0", "build"],
         ]
 

@@ -50,11 +50,19 @@ def check_rules(installation: Installation) -> Iterator[Check]:
         command = installation.upgrade(rejection.values) if rejection.values else ""
         yield Check(Link.RULES, Outcome.FAILED, rejection.text, rejection.fix, command)
         return
+    if (values := monitoring.make_version_values(server)) and _reads_native_histograms(rules):
+        text = f"{server.title} has the release {server.spec.version}, which cannot load queries of native histograms."
+        yield Check(Link.RULES, Outcome.FAILED, text, "Leave them out:", installation.upgrade(values))
+        return
     try:
         answer = monitoring.ask_prometheus(reader, server, "rules", Response[RuleGroups], exclude_alerts="true")[0]
     except NotReadError as error:
         raise NotReadError(f"{server.title} selects {rules.title}. {error.message}", hint=error.hint) from error
     yield _check_loaded(installation, rules, server, answer)
+
+
+def _reads_native_histograms(rules: PrometheusRule) -> bool:
+    return any("histogram_sum(" in str(rule.expr) for group in rules.spec.groups or () for rule in group.rules or ())
 
 
 def _check_loaded(installation: Installation, rules: PrometheusRule, server: Prometheus, answer: RuleGroups) -> Check:

@@ -5,6 +5,7 @@ from typing import Final, NamedTuple, TypeVar
 
 from advisor.analysis.installation.commands import Values
 from advisor.analysis.installation.installation import Installation, Part, read_operator
+from advisor.knowledge.versions import parse_release
 from advisor.sources.kubernetes.deployment import Selector
 from advisor.sources.kubernetes.installation import monitors as kinds
 from advisor.sources.kubernetes.installation.monitors import Monitor, PodMonitoring
@@ -31,6 +32,8 @@ _VALUE_SECTIONS: Final = {
     "PodMonitor": "podMonitor",
     "PrometheusRule": "prometheusRule",
 }
+_NATIVE_HISTOGRAMS_RELEASE: Final = (2, 40, 0)
+"""The first Prometheus with histogram_sum (prometheus/prometheus, CHANGELOG.md)."""
 
 
 class Rejection(NamedTuple):
@@ -156,7 +159,8 @@ def make_monitoring_values(reader: InstallationReader, operator: InstalledOperat
     if servers:
         server = servers[0]
         covering = filter_covering(reader, list_monitors(reader), part)
-        values, scraping = _make_server_values(server), filter_scraping(reader, server, covering, operator.namespace)
+        values = {**_make_server_values(server), **make_version_values(server)}
+        scraping = filter_scraping(reader, server, covering, operator.namespace)
     elif reader.is_served(kinds.POD_MONITORINGS, PodMonitoring, ""):
         values, scraping = (
             {"monitoring.platform": "google"},
@@ -166,6 +170,17 @@ def make_monitoring_values(reader: InstallationReader, operator: InstalledOperat
         return {}
     # Explicit, since the chart's own search knows neither the server's selectors nor, under Argo CD, the cluster.
     return {**values, "monitoring.operatorMonitor": not scraping}
+
+
+def make_version_values(server: Prometheus) -> Values:
+    """Return the chart's values that an old Prometheus needs.
+
+    Prometheus Operator removes the fields that a release lacks, but does not look for such functions in a query
+    (pkg/operator/rules.go). One of them makes Prometheus refuse all its rule files.
+    """
+    release = parse_release(server.spec.version)
+    is_old = release is not None and release < _NATIVE_HISTOGRAMS_RELEASE
+    return {"nativeHistograms": "never"} if is_old else {}
 
 
 def _make_server_values(server: Prometheus) -> Values:

@@ -7,18 +7,29 @@ import signal
 import sys
 import time
 from pathlib import Path
+from typing import Final
 
 import click
 
+from advisor import __version__
 from tests.lab.binaries import BuildError, cache_folder
 from tests.lab.node.cases import RECORDINGS, load_cases
-from tests.lab.node.deploy import IN_OPERATOR_NAMESPACE, RELEASE, install
+from tests.lab.node.deploy import IN_OPERATOR_NAMESPACE, RELEASE, install, push
 from tests.lab.node.images import build_images, list_images
+from tests.lab.node.installation import try_two_commands
 from tests.lab.node.machine import USER, Node, start_node
 from tests.lab.node.programs import build_programs
+from tests.lab.node.replicas import try_handovers, try_saturation
 from tests.lab.node.round_trip import FOLDER
 from tests.lab.node.runner import run_case
+from tests.lab.node.stack import install_stack, make_stack_image
 from tests.lab.processes import LabError
+
+_INSTALLATION_STEPS: Final = {
+    "two-commands": try_two_commands,
+    "handovers": try_handovers,
+    "saturation": try_saturation,
+}
 
 
 def _say(text: str) -> None:
@@ -98,6 +109,28 @@ def test(names: tuple[str, ...], out: Path, keep_recordings: bool, lean: bool) -
                     shutil.copytree(out / name / "recording", RECORDINGS / name)
                 shutil.copytree(out / name / FOLDER, RECORDINGS / name / FOLDER, dirs_exist_ok=True)
     click.echo(f"{len(cases)} cases, {len(faults)} faults; reports and evidence are in {out}")
+    sys.exit(1 if faults else 0)
+
+
+@main.command("installation")
+@click.argument("names", nargs=-1, type=click.Choice(list(_INSTALLATION_STEPS)))
+@click.option("--out", type=click.Path(path_type=Path), default=Path("lab-recordings/installation"), show_default=True)
+def installation_command(names: tuple[str, ...], out: Path) -> None:
+    """Install the chart beside a Prometheus Operator, and run two replicas of KubeRay; later steps need the first."""
+    node, faults = _open_node(), []
+    images = list_images(build_programs(_say))
+    stack_image, tools = make_stack_image(images["base"], _say)
+    build_images([*images.values(), stack_image], _say)
+    with contextlib.ExitStack() as stack:
+        _prepare(stack, node, has_chart=False)
+        push(node, images[RELEASE], __version__)
+        install_stack(node, tools, stack_image)
+        for name in names or _INSTALLATION_STEPS:
+            (out / name).mkdir(parents=True, exist_ok=True)
+            found = _INSTALLATION_STEPS[name](node, out / name, _say)
+            _say(f"{name}: {'; '.join(found) or 'right'}")
+            faults += found
+    click.echo(f"{len(faults)} faults; reports are in {out}")
     sys.exit(1 if faults else 0)
 
 

@@ -37,13 +37,18 @@ def apply(node: Node, manifests: Manifests, namespace: str = OPERATOR_NAMESPACE)
     node.run("kubectl", "apply", *options, "--filename=-", stdin=objects)
 
 
+def push(node: Node, image: Image, tag: str) -> None:
+    """Put an image into the node's registry."""
+    target = f"docker://{NODE_ADDRESS}/{image.name}:{tag}"
+    node.run(*buildah("push", "--quiet", "--tls-verify=false", image.reference(), target))
+
+
 def install(node: Node, tools: Toolbox, images: Mapping[str, Image]) -> None:
     """Install or update everything; the chart only if its image is given."""
     tags = {"pause": "1", **RAY_VERSIONS, "kuberay-operator": f"v{_KUBERAY}"}
     tags |= {RELEASE: images[RELEASE].tag()} if RELEASE in images else {}
     for name, tag in tags.items():
-        target = f"docker://{NODE_ADDRESS}/{name}:{tag}"
-        node.run(*buildah("push", "--quiet", "--tls-verify=false", images[name].reference(), target))
+        push(node, images[name], tag)
     node.run("kubectl", "apply", "--server-side", f"--filename={tools.path(f'crds-{_KUBERAY}')}")
     apply(node, [create_namespace(OPERATOR_NAMESPACE), *read_documented_role("pods/proxy", USER), *read_kuberay()])
     if RELEASE not in images:

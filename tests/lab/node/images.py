@@ -20,7 +20,7 @@ from tests.lab.binaries import KUBERAY_RELEASES, Toolbox, cache_folder
 from tests.lab.processes import run_command
 from tests.support import ROOT
 
-_RECIPES: Final = Path(__file__).parent / "images"
+RECIPES: Final = Path(__file__).parent / "images"
 _DEBIAN: Final = "bookworm"
 _CERTIFICATES: Final = "etc/ssl/certs/ca-certificates.crt"
 
@@ -69,17 +69,17 @@ def buildah(*arguments: str | Path) -> list[str | Path]:
 def list_images(tools: Toolbox) -> dict[str, Image]:
     """Return all images by name, in dependency order."""
     base, old_base = _make_base("base", "python=3.13.16"), _make_base("old-base", "python=3.12.15")
-    old_ray = {".": _RECIPES / "ray", "requirements.txt": _RECIPES / "old-ray" / "requirements.txt"}
+    old_ray = {".": RECIPES / "ray", "requirements.txt": RECIPES / "old-ray" / "requirements.txt"}
     on_base = {"BASE_IMAGE": base.reference()}
-    compiler = Image("compiler", {".": _RECIPES / "compiler"}, on_base)
+    compiler = Image("compiler", {".": RECIPES / "compiler"}, on_base)
     operator = tools.path(f"operator-{KUBERAY_RELEASES[-1]}")
     images = (
         base,
-        Image("pause", {".": _RECIPES / "pause", "busybox": Path(shutil.which("busybox") or "busybox")}),
-        Image("ray", {".": _RECIPES / "ray"}, on_base),
+        Image("pause", {".": RECIPES / "pause", "busybox": Path(shutil.which("busybox") or "busybox")}),
+        Image("ray", {".": RECIPES / "ray"}, on_base),
         old_base,
         Image("old-ray", old_ray, {"BASE_IMAGE": old_base.reference()}),
-        Image("kuberay-operator", {".": _RECIPES / "operator", "manager": operator}),
+        Image("kuberay-operator", {".": RECIPES / "operator", "manager": operator}),
         compiler,
         Image(
             "kuberay-advisor",
@@ -91,7 +91,7 @@ def list_images(tools: Toolbox) -> dict[str, Image]:
 
 
 def _make_base(name: str, python: str) -> Image:
-    return Image(name, {".": _RECIPES / "base"}, {"DEBIAN": _DEBIAN, "PYTHON": python}, partial(_install_root, python))
+    return Image(name, {".": RECIPES / "base"}, {"DEBIAN": _DEBIAN, "PYTHON": python}, partial(_install_root, python))
 
 
 def build_images(images: Iterable[Image], say: Callable[[str], None]) -> None:

@@ -138,7 +138,7 @@ def _check_service(node: Node, case: Case, ready_at: float, out: Path) -> list[s
     faults = ["no report of the case"]
     deadline = time.monotonic() + _SERVICE_SECONDS
     while time.monotonic() < deadline:
-        report = _fetch_latest_report(node)
+        report = fetch_latest_report(node)
         if report and report["source"]["window"]["end"] >= ready_at:
             out.write_text(json.dumps(report, indent=2), encoding="utf-8")
             faults = check_report(case, report)
@@ -148,12 +148,14 @@ def _check_service(node: Node, case: Case, ready_at: float, out: Path) -> list[s
     return faults
 
 
-def _fetch_latest_report(node: Node) -> dict[str, Any] | None:
+def get_from_service(node: Node, path: str) -> Any:
+    """Return the answer of the service's API."""
     address = node.run("kubectl", "get", "service", RELEASE, IN_OPERATOR_NAMESPACE, "-o=jsonpath={.spec.clusterIP}")
+    host = ("--connect-to", f"::{address}:")
+    return json.loads(node.run("curl", "--silent", "--fail", *host, f"http://{RELEASE}:8095/api/v1/{path}"))
 
-    def get(path: str) -> Any:
-        host = ("--connect-to", f"::{address}:")
-        return json.loads(node.run("curl", "--silent", "--fail", *host, f"http://{RELEASE}:8095/api/v1/{path}"))
 
-    reports = get("operators/kuberay/kuberay-operator/reports?limit=1")["reports"]
-    return get(f"reports/{reports[0]['id']}") if reports else None
+def fetch_latest_report(node: Node) -> dict[str, Any] | None:
+    """Return the service's latest report, if it has one."""
+    rows = [operator["report"] for operator in get_from_service(node, "operators")["operators"] if operator["report"]]
+    return get_from_service(node, f"reports/{rows[0]['id']}") if rows else None

@@ -8,6 +8,7 @@ from tests.lab.node.cases import Case, ExpectedReason, RayObject, check_audit_lo
 from tests.lab.node.images import Image
 from tests.lab.node.machine import parse_hierarchies
 from tests.lab.node.ray_manifest import render_ray_object
+from tests.lab.node.replicas import compare_advice
 from tests.lab.processes import LabError, run_command
 
 HEALTHY = Case(description="")
@@ -109,3 +110,24 @@ def test_ray_job_wraps_cluster_with_overrides():
 def test_failed_command_reports_its_error_output():
     with pytest.raises(LabError, match="ended with 3:\nbroken"):
         run_command(["sh", "-c", "echo broken >&2; exit 3"])
+
+
+def make_advised(cause="workers-saturated", **values):
+    report = make_report(**dict.fromkeys(values, "raise"))
+    for name, value in values.items():
+        report["advice"][name]["value"] = value
+    return report | {"findings": [{"code": cause}]}
+
+
+@pytest.mark.parametrize(
+    ("replicated", "alone", "fault_count"),
+    [
+        (make_advised(concurrency=8), make_advised(concurrency=12), 0),
+        (make_advised(concurrency=4), make_advised(concurrency=12), 1),
+        (make_advised(concurrency=8, qps=200), make_advised(concurrency=8), 1),
+        (make_advised("resync-load"), make_advised(concurrency=8), 2),
+        (make_advised("healthy"), make_advised("healthy"), 1),
+    ],
+)
+def test_other_advice_for_two_replicas_is_a_fault(replicated, alone, fault_count):
+    assert len(compare_advice(replicated, alone)) == fault_count

@@ -72,6 +72,7 @@ class _ServerSpec(ObjectPart, frozen=True):
     additional_alert_manager_configs: dict[str, msgspec.Raw] | None = None
     alerting: _Alerting | None = None
     route_prefix: str = ""
+    version: str = ""
 
 
 class Selectors(NamedTuple):
