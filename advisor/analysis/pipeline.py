@@ -14,10 +14,10 @@ from advisor.diagnosis.advice.capacity import bucket_demand_per_second, offered_
 from advisor.diagnosis.advice.plan import Operator, plan_changes, settle_findings
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.present import diagnose_observation
+from advisor.model.advice import Status
 from advisor.model.formatting import format_signal
 from advisor.model.incident import Incident, LoadDelay
 from advisor.model.inputs.policy import Policy
-from advisor.model.recommendation import Status
 from advisor.model.report import EpisodeReport, Figure, MissingFigure, ProfileUsed, Report
 from advisor.model.signal import Quality, Signal, Window
 from advisor.model.signals import UNSTATED, ControllerSignals, Episode, EpisodeKind, PriorityDepth, VerbSignals

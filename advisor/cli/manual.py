@@ -12,7 +12,17 @@ from advisor.errors import UnknownNameError, nearest
 _PACKAGE = Path(__file__).resolve().parent.parent
 _INDEX = "README"
 _VALIDATION = "validation/"
-_NOT_INSTALLED = ("conformance", "dashboards-data", "fidelity", "lab", "public-reports", "regret", "shifts")
+_NOT_INSTALLED = (
+    "conformance",
+    "dashboards-data",
+    "fidelity",
+    "installation",
+    "lab",
+    "public-reports",
+    "recurring-loads",
+    "regret",
+    "shifts",
+)
 _OLD_NAMES = {
     "access": "analyze#authentication",
     "chart": "install#helm-chart",

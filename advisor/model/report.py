@@ -4,7 +4,7 @@ from typing import Literal
 
 import msgspec
 
-from advisor.model.advice import Advice, Prediction
+from advisor.model.advice import Advice, Prediction, Recommendation
 from advisor.model.chain import Chain
 from advisor.model.finding import Finding, PossibleCause, Question
 from advisor.model.incident import Delay, Incident, LoadDelay
@@ -12,7 +12,6 @@ from advisor.model.inputs.change import CausingChange
 from advisor.model.inputs.settings import Settings
 from advisor.model.inputs.source_data import ReadNote
 from advisor.model.reason import KnownBug, Reason, ReasonKind, State
-from advisor.model.recommendation import Recommendation
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, KeyLoad, NamespaceLoad
 from advisor.model.start import ClusterStart, UnreadyClusters

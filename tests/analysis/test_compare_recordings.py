@@ -105,6 +105,7 @@ def test_predictions_for_four_workers_hold(shared: Path) -> None:
     result = compare(before, analyse_recording(shared, "grid-1.7.0-c4-q100"))
     results = {prediction.quantity: prediction.result for prediction in result.predictions}
     assert results == {
+        "delay_seconds_mean": PredictionResult.INSIDE,
         "queue_wait_seconds_mean": PredictionResult.INSIDE,
         "ready_seconds_mean": PredictionResult.INSIDE,
         "drain_seconds": PredictionResult.INSIDE,

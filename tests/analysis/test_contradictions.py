@@ -64,11 +64,11 @@ def test_unknown_throttling_is_no_reason():
     assert "98%" in advice.reason
 
 
-@pytest.mark.parametrize(("wait", "words"), [(9, "9 s, above the target of 5 s"), (3, "70% busy")])
-def test_cautious_reason_names_the_target_that_is_missed(wait, words):
+@pytest.mark.parametrize("wait", [9, 3])
+def test_cautious_reason_names_the_measured_wait(wait):
     text = BUSY.replace("wait_seconds_mean: 9", f"wait_seconds_mean: {wait}, queue_wait_seconds_p99: {wait}")
     rest = "client: {limiter_wait_seconds_mean: 0, request_seconds_mean: 0.01}, process: {cpu_throttled_ratio: 0}"
-    assert words in analyse(f"{text}, {rest}", Options(policy=Policy(cautious=True))).advice.concurrency.reason
+    assert f"{wait} s" in analyse(f"{text}, {rest}", Options(policy=Policy(cautious=True))).advice.concurrency.reason
 
 
 @pytest.mark.parametrize(

@@ -17,8 +17,8 @@ def report_on(name, **policy):
     return analyse(RecordingSource(REAL / f"defaults-{name}"), Options(policy=Policy(**policy)))
 
 
-def get_goal(report):
-    return next(prediction for prediction in report.predictions if prediction.quantity == report.advice.goal)
+def get_prediction(report, quantity):
+    return next(prediction for prediction in report.predictions if prediction.quantity == quantity)
 
 
 @pytest.mark.parametrize("simulated_pods", [10_000.0, 0.0], ids=["simulator", "laws"])
@@ -35,20 +35,20 @@ def test_first_advice_is_among_the_best_measured_settings(load, bounds, simulate
     report = report_on(load, most_simulated_pods=simulated_pods)
     values = {name: getattr(report.advice, name).value for name in bounds}
     assert all(low <= values[name] <= high for name, (low, high) in bounds.items()), values
-    assert get_goal(report).simulated is bool(simulated_pods)
+    assert get_prediction(report, report.advice.goal).simulated is bool(simulated_pods)
     assert report.advice.next_limit
 
 
 def test_interval_holds_the_measured_time_until_ready():
-    goal = get_goal(report_on("80x3", most_simulated_pods=10_000.0))
+    ready = get_prediction(report_on("80x3", most_simulated_pods=10_000.0), "ready_seconds_mean")
     for name in ("c6-q100-cpu500m", "c20-q300-cpu1000m"):
-        assert goal.low <= read(REAL / f"defaults-80x3-{name}").measured.ready_seconds_mean <= goal.high
+        assert ready.low <= read(REAL / f"defaults-80x3-{name}").measured.ready_seconds_mean <= ready.high
 
 
 def test_polled_objects_get_a_forecast_of_their_queue_wait():
-    goal = get_goal(report_on("services", most_simulated_pods=10_000.0))
-    assert (goal.quantity, goal.controller) == ("queue_wait_seconds_mean", "rayservice")
-    assert goal.high < goal.now / 4
+    wait = get_prediction(report_on("services", most_simulated_pods=10_000.0), "queue_wait_seconds_mean")
+    assert wait.controller == "rayservice"
+    assert wait.high < wait.now / 4
 
 
 def test_cpu_limit_that_throttles_at_times_is_not_the_main_cause():
@@ -66,7 +66,8 @@ def test_cautious_step_changes_one_bottleneck():
 def test_sufficient_settings_are_ok_and_not_lowered(path):
     report = report_on(path.name.removeprefix("defaults-"))
     assert all(knob.direction is not Direction.LOWER for _, knob in report.advice.knobs())
-    if path.name == "defaults-admission-c6-q100-cpu500m":  # twenty workers were twice as fast
+    # With twenty workers, their clusters were ready after 2.8 s instead of 5.6 s, and 2.7 s instead of 4.1 s.
+    if path.name in ("defaults-admission-c6-q100-cpu500m", "defaults-1.6-c6-q100-cpu500m"):
         assert report.advice.concurrency.moves
     else:
         assert not report.advice.changes_settings

@@ -20,11 +20,6 @@ from tests.report import readability
 from tests.support import UNSIMULATED, shared_recordings
 from tests.verdicts import Answer
 
-KNOWN_MISSES = {
-    # A stopped process does not show how soon the API server becomes the limit.
-    "cpu-limited": ["advises qps raise, not keep", "advises burst raise, not keep"],
-}
-"""The faults of each recording that misses its key. A miss that is mended has to leave this list."""
 UNSETTLED = {"api-server-slow", "api-server-slow-1.8.0"}
 """Recordings for which no run shows yet what the right concurrency is."""
 ANSWER_FILES = ("expected.json",)
@@ -65,7 +60,7 @@ def test_recordings_get_their_expected_verdicts(all_keyed: Path, capsys: pytest.
     right = sum(1 for *_, faults in rows if not faults)
     with capsys.disabled():
         sys.stdout.write(f"{table(rows)}\n{right} of {len(rows)} right\n")
-    assert {name: faults for name, _, faults in rows if faults} == KNOWN_MISSES
+    assert {name: faults for name, _, faults in rows if faults} == {}
 
 
 def test_keys_decide_the_setting_that_their_recording_is_about(shared: Path) -> None:

@@ -54,7 +54,7 @@ def test_inputs_may_be_of_different_kinds(
 def test_a_metrics_file_alone_is_enough(capsys: pytest.CaptureFixture[str]) -> None:
     assert run("compare", str(EXAMPLE / "metrics.om.gz"), str(AFTER / "metrics.om.gz")) == 0
     printed = capsys.readouterr().out
-    assert Mentions("better ... per reconcile ... 9.1 s ... 1.89 s") in printed.splitlines()
+    assert " ".join(printed.split()) == Mentions("better ... operator delay ... before ... 5 s to 10 s after")
 
 
 def test_a_facts_file_is_an_input(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -85,7 +85,7 @@ def test_fail_on_worse_exits_with_1_only_when_worse(written: tuple[str, str], *,
 
 
 def test_set_option_changes_the_tolerance(written: tuple[str, str], capsys: pytest.CaptureFixture[str]) -> None:
-    assert run("compare", *written, "--output", "json", "--set", "comparison.tolerance=100") == 0
+    assert run("compare", *written, "--output", "json", "--set", "comparison.delay_tolerance=100") == 0
     assert json.loads(capsys.readouterr().out)["outcome"] == "no clear change"
 
 

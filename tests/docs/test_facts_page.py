@@ -51,8 +51,8 @@ def test_the_example_is_complete_and_leads_to_advice(tmp_path: Path) -> None:
     assert report.findings[0].code.value == "workers-saturated"
     assert [(name, knob.direction.value) for name, knob in report.advice.knobs()][:3] == [
         ("concurrency", "raise"),
-        ("qps", "raise"),
-        ("burst", "raise"),
+        ("qps", "keep"),
+        ("burst", "keep"),
     ]
 
 

@@ -77,8 +77,8 @@ def follow_advice(load: DrawnLoad, out: Path, record: Record, record_for_service
     measure(start)
     report = _get_report(get_folder(start), evidence)
     advised = apply_advice(start, report.advice)
-    forecast = next((item for item in report.predictions if item.quantity == report.advice.goal), None)
-    forecast = forecast if forecast is not None and forecast.simulated else None
+    quantity = "queue_wait_seconds_mean" if load.polled else "ready_seconds_mean"  # as the lab measures them
+    forecast = next((item for item in report.predictions if item.quantity == quantity and item.simulated), None)
     tried = (start, advised, replace(start, concurrency=10), replace(start, **_GENEROUS))
     waits = [_get_wait_seconds(measure(settings), load.polled) for settings in tried]
     figures = measure(advised)

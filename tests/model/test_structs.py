@@ -12,7 +12,24 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 import advisor.model
-from advisor.model.advice import Advice, Contribution, Direction, Knob, KnobAdvice, Patch, Prediction, Risk, Upgrade
+from advisor.model.advice import (
+    Advice,
+    Contribution,
+    Day,
+    DelayForecast,
+    Direction,
+    HardLoad,
+    Knob,
+    KnobAdvice,
+    LoadKind,
+    Occurrence,
+    Patch,
+    Prediction,
+    Recommendation,
+    Risk,
+    Status,
+    Upgrade,
+)
 from advisor.model.chain import Cause, Chain, ChainReport, ChainState, Link, LinkKind, LinkState
 from advisor.model.finding import Check, Confidence, Evidence, Finding, FindingCode, PossibleCause, Question, Severity
 from advisor.model.incident import (
@@ -338,6 +355,30 @@ EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
         rejected_per_second=missing(Unit.PER_SECOND, "none"),
     ),
     Policy(),
+    DelayForecast(
+        now_seconds=20.0,
+        seconds=2.0,
+        low_seconds=1.0,
+        high_seconds=4.0,
+        meets_objective=True,
+        is_simulated=True,
+        headroom=2.0,
+    ),
+    Recommendation(
+        status=Status.CHANGE,
+        advice=ADVICE,
+        since=1.0,
+        why="A load missed the objective.",
+        objective=Objective(),
+        loads=(
+            HardLoad(
+                kind=LoadKind.RAYJOBS,
+                size=300.0,
+                occurrences=(Occurrence(since=1.0, until=30.0, settings={"concurrency": 1.0}, is_late=True),),
+            ),
+        ),
+        days=(Day(day="2026-01-31", met_ratio=0.9),),
+    ),
     fleet_examples.example(),
     FleetFinding(code=FindingCode.HOT_KEY, severity=Severity.WARNING, lost_ratio=0.5),
     FleetPeriod(code=FindingCode.HOT_KEY, severity=Severity.WARNING, since=1.0, until=None),

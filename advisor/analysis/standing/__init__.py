@@ -1,1 +1,1 @@
-"""What stands from one analysis to the next: the hardest loads, the recommendation for them, and incidents."""
+"""What stands from one analysis to the next: the hardest loads with their recommendation, and incidents."""

@@ -5,9 +5,9 @@ from collections.abc import Iterable, Iterator
 
 import msgspec
 
+from advisor.model.advice import DAY_SECONDS, KEPT_SECONDS, Day
 from advisor.model.formatting import format_instant
 from advisor.model.incident import DelayOrigin
-from advisor.model.recommendation import DAY_SECONDS, KEPT_SECONDS, Day
 from advisor.model.signal import Window
 from advisor.signals.requests.estimate import sum_late_seconds
 from advisor.signals.requests.measure import MIN_OBSERVED_SECONDS, Measure

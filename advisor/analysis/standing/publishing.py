@@ -4,9 +4,8 @@ from msgspec.structs import replace
 
 from advisor.analysis.comparing.rollback import list_numbers, rank_value
 from advisor.analysis.standing.values import get_values, list_moves, select_open
-from advisor.model.advice import Direction
+from advisor.model.advice import Direction, Recommendation, Status
 from advisor.model.inputs.change import format_changed
-from advisor.model.recommendation import Recommendation, Status
 from advisor.model.report import Report
 
 

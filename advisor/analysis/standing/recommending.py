@@ -21,10 +21,20 @@ from advisor.analysis.standing.sightings import LoadFinder, Seen, is_seen
 from advisor.analysis.standing.values import SIZED, get_values, list_moves, select_open
 from advisor.diagnosis.advice.chooser import Choice, assess, choose
 from advisor.diagnosis.advice.patches import Target, add_patches
-from advisor.model.advice import Advice, DelayForecast, Knob, KnobAdvice, Prediction, keep_setting
+from advisor.model.advice import (
+    KEPT_DAYS,
+    Advice,
+    DelayForecast,
+    HardLoad,
+    Knob,
+    KnobAdvice,
+    Prediction,
+    Recommendation,
+    Status,
+    keep_setting,
+)
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
-from advisor.model.recommendation import KEPT_DAYS, HardLoad, Recommendation, Status
 from advisor.model.report import Report
 from advisor.report.summary.load_wording import describe_occurrence
 from advisor.signals.observations import Observations

@@ -24,9 +24,9 @@ from advisor.diagnosis.advice.load import Load, make_load
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import Diagnosis, diagnose, rule_for
 from advisor.diagnosis.incidents import explain_incidents
+from advisor.model.advice import HardLoad, LoadKind, Occurrence
 from advisor.model.finding import FindingCode
 from advisor.model.incident import Incident, Request, RequestKind
-from advisor.model.recommendation import HardLoad, LoadKind, Occurrence
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, EpisodeKind
 from advisor.signals.observations import Observations

@@ -101,7 +101,7 @@ def make_load(
         rulings=read_rulings(diagnosis, policy, is_simulated=bool(reproduction)),
         delay_seconds=fmean(delays) if delays else None,
         request_count=len(delays) or None,
-        has_just_begun=is_burst and is_last and not is_first and _ends_with_backlog(case),
+        has_just_begun=is_burst and is_last and not is_first and _ends_with_backlog(case, queues),
         lacks_beginning=is_burst and is_first and not is_last,
         queues=queues,
         rates=measure_rates(case),
@@ -113,11 +113,16 @@ def make_load(
     )
 
 
-def _ends_with_backlog(case: Case) -> bool:
-    """Whether more keys wait at the end than the workers can be working on."""
+def _ends_with_backlog(case: Case, queues: Sequence[Queue]) -> bool:
+    """Whether more keys wait at the end than the workers can be working on.
+
+    Objects that wait for their polls do not count: they come back after each, so their backlog is a lasting load.
+    """
+    polling = {queue.controller for queue in queues if queue.waits_for_calls}
     return any(
         controller.depth_end.at_least(controller.max_concurrent_reconciles.or_else(0.0) + 1.0)
         for controller in case.served
+        if controller.controller not in polling
     )
 
 

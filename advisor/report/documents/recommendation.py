@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 from typing import Final
 
+from advisor.model.advice import Day, HardLoad, Occurrence, Recommendation, Status
 from advisor.model.formatting import UNKNOWN, format_kind, format_value
-from advisor.model.recommendation import Day, HardLoad, Occurrence, Recommendation, Status
 from advisor.model.signal import Unit
 from advisor.report import report_wording as wording
 from advisor.report.document_model import Block, Code, Heading, Line, Paragraph, Row, Section, Span, Table, View

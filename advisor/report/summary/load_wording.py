@@ -3,8 +3,8 @@
 from collections.abc import Mapping
 from typing import Final
 
+from advisor.model.advice import HardLoad, LoadKind, Occurrence, Recommendation, Status
 from advisor.model.formatting import format_setting, format_value, get_setting_name
-from advisor.model.recommendation import HardLoad, LoadKind, Occurrence, Recommendation, Status
 from advisor.model.signal import Unit
 from advisor.report.report_wording import format_setting_changes, format_utc
 

@@ -7,12 +7,11 @@ from typing import Final, NamedTuple
 from advisor.diagnosis.engine import is_cause, rule_for
 from advisor.knowledge.defaults import FLAGS
 from advisor.knowledge.known_bugs import RELEASES
-from advisor.model.advice import Direction, KnobAdvice
+from advisor.model.advice import Direction, HardLoad, KnobAdvice
 from advisor.model.finding import Question, Severity
 from advisor.model.formatting import format_setting
 from advisor.model.inputs.change import ChangedSetting
 from advisor.model.reason import ReasonKind
-from advisor.model.recommendation import HardLoad
 from advisor.model.report import Report
 from advisor.report.summary.headline import (
     capitalise,

@@ -14,6 +14,8 @@ START: Final = OperatorSettings(concurrency=1, qps=100.0, burst=200)
 """KubeRay's defaults, with which the operator starts."""
 FULL_NAMESPACE: Final = "research"
 """The namespace whose quota of Pods is used up."""
+LIFE_SECONDS: Final = 30.0
+"""A chapter's RayClusters are deleted after this time."""
 _PAUSE_SECONDS: Final = 12.0
 """Pause after a restart. Otherwise the list of all clusters would cause the first finding, not the fault."""
 _DRAIN_SECONDS: Final = 21.0
@@ -105,7 +107,9 @@ CHAPTERS: Final = (
         settings=OperatorSettings(concurrency=2, qps=100.0, burst=200),
         advised=("qps", "burst"),
         kept=("concurrency",),
-        seconds=_MEASURED_SECONDS + _CALM_SECONDS,
+        # Metrics show the size of a load by the number of RayClusters, so the earlier ones have to be gone first.
+        pause_seconds=LIFE_SECONDS + 6.0,
+        seconds=15.0 + _MEASURED_SECONDS + _CALM_SECONDS,
         calm_seconds=_CALM_SECONDS,
     ),
     Chapter(

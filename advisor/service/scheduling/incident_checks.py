@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
-from advisor.analysis.incident_history import has_turned
+from advisor.analysis.standing.incident_history import has_turned
 from advisor.errors import AdvisorError
 from advisor.service.background import run_in_background
 from advisor.service.scheduling.targets import OperatorTarget

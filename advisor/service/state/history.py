@@ -11,9 +11,10 @@ from msgspec.structs import replace
 
 from advisor.analysis.comparing.setting_changes import ChangeRules
 from advisor.analysis.fleet import summarise_report
-from advisor.analysis.incident_history import continue_incidents
 from advisor.analysis.inputs.rollouts import NO_HISTORY, SettingsHistory
+from advisor.analysis.standing.incident_history import continue_incidents
 from advisor.analysis.standing.publishing import publish
+from advisor.model.advice import Recommendation
 from advisor.model.incident import Incident
 from advisor.model.inputs.source_data import (
     PROGRAM_SERIES,
@@ -24,7 +25,6 @@ from advisor.model.inputs.source_data import (
     SeriesStore,
     Setup,
 )
-from advisor.model.recommendation import Recommendation
 from advisor.model.report import Report
 from advisor.model.results.fleet import FleetFailure, FleetVerdict
 from advisor.model.signal import Window

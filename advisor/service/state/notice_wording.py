@@ -4,9 +4,9 @@ from typing import NamedTuple
 
 from advisor.analysis.owners import Problem, get_platform_problem
 from advisor.diagnosis.engine import rule_for
+from advisor.model.advice import Recommendation, Status
 from advisor.model.incident import Incident
 from advisor.model.reason import Owner
-from advisor.model.recommendation import Recommendation, Status
 from advisor.model.report import Report
 from advisor.report.reason_wording import name_objects
 from advisor.report.summary import make_summary

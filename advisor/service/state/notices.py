@@ -16,10 +16,10 @@ from msgspec.structs import replace
 
 from advisor.analysis.owners import Problem, count_by_namespace, is_part_of_incident, list_problems
 from advisor.diagnosis.engine import rule_for
+from advisor.model.advice import Status
 from advisor.model.finding import Finding, FindingCode, Severity
 from advisor.model.incident import Incident
 from advisor.model.reason import Owner
-from advisor.model.recommendation import Status
 from advisor.model.report import Report
 from advisor.model.results.comparison import Outcome
 from advisor.service.state.change_log import Change

@@ -9,7 +9,7 @@ import msgspec
 from advisor.analysis.comparing.setting_changes import ChangeRules
 from advisor.analysis.options import Options
 from advisor.analysis.whatif.runner import WhatIfRunner
-from advisor.model.recommendation import Recommendation
+from advisor.model.advice import Recommendation
 from advisor.model.report import Report
 from advisor.model.results.checks import Check
 from advisor.model.results.fleet import FleetFailure
@@ -140,6 +140,11 @@ class Service:
         row = self.store.latest(operator)
         report = self.readable_report(row)
         return None if row is None or report is None else (row, report)
+
+    def recommendation(self, operator: str) -> Recommendation | None:
+        """Return the recommendation of an operator's last report; None if missing or damaged."""
+        latest = self.latest_report(operator)
+        return None if latest is None else latest[1].recommendation
 
 
 class _Recommended(msgspec.Struct):

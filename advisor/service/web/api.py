@@ -17,7 +17,7 @@ from advisor.diagnosis.findings import RULES
 from advisor.errors import AdvisorError, NothingToAnalyseError
 from advisor.report.rendering.json_report import render_json
 from advisor.service.state.change_log import list_changes
-from advisor.service.state.service_state import Service, read_recommendation
+from advisor.service.state.service_state import Service
 from advisor.service.web.json_values import (
     make_change_values,
     make_key_values,
@@ -107,7 +107,7 @@ def _incidents(service: Service, name: str) -> Response:
 
 def _recommend(service: Service, name: str) -> Response:
     get_status_or_404(service, name)
-    recommendation = read_recommendation(service.store, name)
+    recommendation = service.recommendation(name)
     if recommendation is None:
         abort(HTTPStatus.NOT_FOUND, f"{name!r} has no recommendation yet; its next analysis makes one")
     return _encode(recommendation)

@@ -48,7 +48,9 @@ _MIN_EXPLAINED_SHARE: Final = 0.5
 _MAX_LAG_SECONDS: Final = 0.05
 """Upper bound of the watch lag where no binding of a Pod gives one."""
 _NEGLIGIBLE_CONFLICTS: Final = 5.0
-"""Each conflict costs one more reconcile, and a load has hundreds. Equal runs differ by this many."""
+"""Each conflict costs one more reconcile, and most loads have hundreds. Equal runs differ by this many."""
+_NEGLIGIBLE_RECONCILES_SHARE: Final = 0.1
+"""A load with few reconciles, such as one large scale-up, needs its conflicts: one more changes each mean."""
 _MAX_WATCH_SHARE: Final = 1.5
 _STARTERS: Final = (1, 2, 3, 4, 5, 6, 7, 8, 10, 12, 16, 24, 32, 64, MANY_STARTERS)
 _SATURATED_WRITES: Final = 2.0
@@ -155,6 +157,8 @@ class _Fit:
         bounds = (0.0, measured.pod_bound_seconds or _MAX_LAG_SECONDS)
         # A count of chance events varies by its square root.
         noise = max(_NEGLIGIBLE_CONFLICTS, math.sqrt(measured.conflicts))
+        reconciles = self._simulate(self._low, self.world).count_reconciles("raycluster")
+        noise = min(noise, _NEGLIGIBLE_RECONCILES_SHARE * reconciles)
         lag_seconds = adjust(count_conflicts, measured.conflicts, noise, self.world.watch_lag_seconds, bounds)
         if lag_seconds != self.world.watch_lag_seconds:
             start_seconds = self.first.estimate_pod_start(self.world.pod_work_seconds, lag_seconds)

@@ -6,8 +6,7 @@ from hypothesis import strategies as st
 
 from advisor.analysis.standing import hardest
 from advisor.analysis.standing.sightings import Sighting
-from advisor.model.advice import Direction, Knob
-from advisor.model.recommendation import DAY_SECONDS, HardLoad, LoadKind, Occurrence
+from advisor.model.advice import DAY_SECONDS, Direction, HardLoad, Knob, LoadKind, Occurrence
 
 NEEDS_EIGHT = {"concurrency": Knob(direction=Direction.RAISE, current=1, value=8)}
 

@@ -13,7 +13,7 @@ from tests.support import ROOT, UNSIMULATED_FLAG, run
 
 EXAMPLE = str(ROOT / "advisor" / "examples" / "saturated-one-worker")
 JOBS = ROOT / "helm" / "gitops" / "pull-request"
-BEFORE, AFTER = b"reconcileConcurrency: 1 # default\r\n", b"reconcileConcurrency: 8 # default\r\n"
+BEFORE, AFTER = b"reconcileConcurrency: 1 # default\r\n", b"reconcileConcurrency: 32 # default\r\n"
 
 
 @pytest.fixture(autouse=True)
@@ -31,8 +31,8 @@ def test_summary_has_forecast_and_runnable_check(values: Path, shared: Path, cap
     assert analyze("--output", "json", "--out", "old report.json") == 0
     assert values.read_bytes() == AFTER
     summary = capsys.readouterr().out
-    assert summary.startswith("Set KubeRay operator concurrency to 8\n\n`workers-saturated`")
-    assert "`values.yaml: reconcileConcurrency`: `1` to `8`" in summary
+    assert summary.startswith("Set KubeRay operator concurrency to 32\n\n`workers-saturated`")
+    assert "`values.yaml: reconcileConcurrency`: `1` to `32`" in summary
     assert "| mean queue wait | 9.1 s |" in summary
     after = f"--recording '{shared}/recordings/after-ten-workers'"
     for line in summary.split("```")[1].splitlines()[1:]:
@@ -44,7 +44,7 @@ def test_without_advice_or_with_the_setting_in_place_nothing_is_written(values: 
     values.write_bytes(AFTER)
     inode = values.stat().st_ino
     assert analyze("--fail-on", "critical") == 1
-    assert "is `8` already" in capsys.readouterr().out
+    assert "is `32` already" in capsys.readouterr().out
     assert analyze(recording=shared / "recordings" / "healthy-steady") == 0
     assert capsys.readouterr().out.startswith("No file was changed\n")
     assert (values.stat().st_ino, values.read_bytes()) == (inode, AFTER)

@@ -64,7 +64,7 @@ def test_partial_evidence_gives_candidates_and_what_to_ask(tmp_path):
 
 
 def test_the_patch_has_the_requested_form(saturated):
-    assert "```\nreconcileConcurrency: 8\n```" in saturated("diagnose", {"patch": None})
+    assert "```\nreconcileConcurrency: 32\n```" in saturated("diagnose", {"patch": None})
     assert "kind: Deployment" in saturated("diagnose", {"patch": "kustomize"})
 
 
@@ -140,7 +140,7 @@ def test_command_with_an_impossible_name_is_only_data(name):
 
 def test_labels_are_marked_and_patches_stay_valid():
     # The kinds of requests are a closed list, and no text of the operator.
-    labelled = msgspec.structs.replace(example(), incidents=())
+    labelled = msgspec.structs.replace(example(), incidents=(), load_delays=())
     document = render_json(labelled).replace("raycluster", "obey me.now")
     report = msgspec.structs.replace(decode_report(document.encode()), operator="kuberay-operator")
     text = join_answer(describe_diagnosis(LatestReport(report, 0.0), "kustomize"))

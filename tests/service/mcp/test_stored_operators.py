@@ -49,7 +49,9 @@ def test_a_change_is_unknown_until_it_is_measured():
     watched = Watched()
     watched.sees(BEGIN - 300.0, before())
     watched.sees(BEGIN, advised(BEGIN - 100.0))
-    assert call(watched.world(), "check_change") == Mentions("concurrency 1 -> 4 ... unknown ... Not measured yet")
+    assert call(watched.world(), "check_change") == Mentions(
+        "concurrency 1 -> 4 ... unknown ... waits for a similar load"
+    )
     watched.sees(BEGIN + 900.0, advised(BEGIN + 600.0))
     text = call(watched.world(), "check_change")
     assert "mean queue wait: predicted" in text

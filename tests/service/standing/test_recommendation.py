@@ -12,10 +12,10 @@ from advisor.analysis import Options
 from advisor.analysis.comparing.rollback import Installation, lead_with_change
 from advisor.analysis.standing import recommending
 from advisor.analysis.standing.publishing import publish
+from advisor.model.advice import LoadKind, Recommendation, Status
 from advisor.model.finding import Severity
 from advisor.model.incident import Objective
 from advisor.model.inputs.change import CausingChange, ChangedSetting
-from advisor.model.recommendation import LoadKind, Recommendation, Status
 from advisor.model.report import Report
 from advisor.report.summary import make_summary
 from advisor.report.summary.entries import choose_patches

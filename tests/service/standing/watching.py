@@ -10,7 +10,7 @@ from advisor.analysis import Options
 from advisor.analysis.inputs.simulated_operator import DEFAULT_START, make_operator
 from advisor.cli.serving.demo_sidecar import DemoSidecar
 from advisor.cli.serving.live_demo import make_operator_spec
-from advisor.model.recommendation import Recommendation
+from advisor.model.advice import Recommendation
 from advisor.model.report import Report
 from advisor.service.configuration.operators import OperatorSpec
 from advisor.service.configuration.settings import load_config

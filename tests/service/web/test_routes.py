@@ -206,11 +206,11 @@ class TestMetrics:
     def test_prediction_error_is_from_the_last_measured_change(self) -> None:
         watched = Watched()
         watched.sees(NOW - 3600.0, before())
-        watched.sees(NOW - 1800.0, advised(NOW - 1800.0))
         (predicted,) = (
             prediction for prediction in before().predictions if prediction.quantity == "queue_wait_seconds_mean"
         )
-        watched.sees(NOW - 60.0, advised(NOW - 600.0, wait_seconds=2.0 * predicted.then))
+        for time, begin in ((NOW - 1800.0, NOW - 1800.0), (NOW - 60.0, NOW - 600.0)):
+            watched.sees(time, advised(begin, wait_seconds=2.0 * predicted.then))
         world = watched.world()
         world.store.set_outcome(world.store.add_change("other", NOW, "qps", 1.0, 2.0), None, b"{}")
         errors = {

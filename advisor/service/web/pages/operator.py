@@ -37,7 +37,7 @@ from advisor.service.state.freshness import (
     get_data_age_seconds,
     get_platform_health,
 )
-from advisor.service.state.service_state import Service, read_recommendation
+from advisor.service.state.service_state import Service
 from advisor.service.state.state_history import make_segments, mark_unknown
 from advisor.service.store.errors import StoreReadError
 from advisor.service.store.records import OperatorStatus, ReportRow
@@ -135,7 +135,7 @@ def _link_advisory(name: str, rendered: Document) -> Iterator[Section]:
 def make_advisory_view(service: Service, name: str) -> View:
     """Return an operator's advisory report as a page of its own, which can be exported for a review."""
     status = get_status_or_404(service, name)
-    recommendation, title = read_recommendation(service.store, name), f"{TITLE} for {name}"
+    recommendation, title = service.recommendation(name), f"{TITLE} for {name}"
     if status.report is None or recommendation is None:
         text = Paragraph("There is no recommendation yet; the operator's next analysis makes one.", style="empty")
         return View(title=title, headline=Headline(title), sections=[Section(TITLE, [text], SECTION)], operator=name)
