@@ -14,11 +14,9 @@ from advisor.diagnosis.rule import Resource, Role, Rule
 from advisor.knowledge.versions import lookup
 from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode, Severity
-from advisor.model.inputs.policy import Policy
+from advisor.model.inputs.policy import MIN_FULL_WRITES_PER_SECOND, Policy
 from advisor.model.signals import EpisodeKind
 
-_MIN_FULL_WRITES_PER_SECOND = 20.0
-"""An API server that fewer writes slow down is not full, but has a problem of its own."""
 _MIN_QUEUED_SECONDS = 30.0
 """Total queue wait of RayClusters below which no burst can have lost seconds: that of ten requests of 3 s."""
 _QUEUED_MEAN_SECONDS, _QUEUED_PEAK_SECONDS = 0.1, 1.0
@@ -140,7 +138,7 @@ def is_resync(diagnosis: Diagnosis) -> bool:
 
 def loads_server_fully(case: Case) -> bool:
     """Whether the operator writes enough to fill an API server."""
-    return case.signals.client.write_requests_per_second.at_least(_MIN_FULL_WRITES_PER_SECOND)
+    return case.signals.client.write_requests_per_second.at_least(MIN_FULL_WRITES_PER_SECOND)
 
 
 def _has_no_cause(diagnosis: Diagnosis) -> bool:

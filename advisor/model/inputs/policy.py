@@ -1,6 +1,6 @@
 """Bounds of the advice: settings with a default and its reason."""
 
-from typing import Annotated
+from typing import Annotated, Final
 
 import msgspec
 
@@ -8,6 +8,9 @@ Positive = Annotated[float, msgspec.Meta(gt=0.0)]
 """A setting that figures are divided by."""
 Factor = Annotated[float, msgspec.Meta(ge=0.001, le=1000.0)]
 """A setting that values are scaled by."""
+MIN_FULL_WRITES_PER_SECOND: Final = 20.0
+"""An API server that fewer writes slow down is not full, but has a problem of its own: the lab's, on two shared cores,
+handles more than 150."""
 
 
 class Policy(msgspec.Struct, frozen=True, kw_only=True):

@@ -14,6 +14,7 @@ from dataclasses import replace
 from typing import Final
 
 from advisor.model.formatting import format_workers
+from advisor.model.inputs.policy import MIN_FULL_WRITES_PER_SECOND
 from advisor.simulator.fitting.burst_contention import MIN_STARTERS, BurstContention
 from advisor.simulator.fitting.calibration_result import (
     UNKNOWN_REQUEST_SECONDS,
@@ -87,7 +88,7 @@ class _Fit:
         self._high = first.high
         self._random = random
         self._runs: dict[tuple[int, str], RunResult] = {}
-        self._max_work_seconds = _MAX_FITTED_WORK_SHARE * first.write_seconds
+        self._max_work_seconds = min(_MAX_FITTED_WORK_SHARE * first.write_seconds, 1.0 / MIN_FULL_WRITES_PER_SECOND)
 
     def is_queueing_unexplained(self) -> bool:
         """Whether writes were slower in busy times than this load could make them, even at the slowest possible server.

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from advisor.knowledge.defaults import LEASE_NAME
+from advisor.signals.requests.measure import CALM_SECONDS
 from tests.lab.node.cases import NAMESPACE
 from tests.lab.node.deploy import IN_OPERATOR_NAMESPACE, RELEASE, apply, create_namespace
 from tests.lab.node.installation import list_open_checks
@@ -159,11 +160,12 @@ def _saturate(node: Node) -> dict[str, Any]:
 
     apply(node, [_make_gated_cluster(f"burst-{number}") for number in range(_BURST_CLUSTERS)], NAMESPACE)
     wait_until("the Pods of the burst", has_all_pods, _REPORT_SECONDS, pause=_POLL_SECONDS)
-    return _wait_for_report(node, time.time())
+    # A load is sized when its incident is over.
+    return _wait_for_report(node, time.time() + CALM_SECONDS)
 
 
 def _get_cause(report: Mapping[str, Any]) -> str:
-    return str(report["findings"][0]["code"])
+    return ", ".join(str(incident["cause"]) for incident in report["incidents"]) or "no incident"
 
 
 def compare_advice(replicated: Mapping[str, Any], alone: Mapping[str, Any]) -> list[str]:

@@ -116,7 +116,7 @@ def make_advised(cause="workers-saturated", **values):
     report = make_report(**dict.fromkeys(values, "raise"))
     for name, value in values.items():
         report["advice"][name]["value"] = value
-    return report | {"findings": [{"code": cause}]}
+    return report | {"incidents": [{"cause": cause}]}
 
 
 @pytest.mark.parametrize(
