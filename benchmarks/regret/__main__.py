@@ -6,6 +6,7 @@ It prints each miss, and tables that it also writes into the manual if it ran th
 import argparse
 from concurrent.futures import ProcessPoolExecutor
 from functools import partial
+from itertools import chain
 from pathlib import Path
 from typing import Final
 
@@ -43,20 +44,18 @@ def _parse_arguments() -> argparse.Namespace:
     return parser.parse_args()
 
 
-def _try_seed(given: argparse.Namespace, seed: int) -> list[Outcome]:
-    outcomes = run_trial(draw_platform(seed), given.cache, given.level or LEVELS, tries_other_noise=given.other_noise)
-    for outcome in outcomes:
-        if outcome.column in LEVELS and (misses := outcome.describe_misses()):
-            print(misses, flush=True)
-    return outcomes
-
-
 def main() -> None:
     """Run the trials in parallel."""
     given = _parse_arguments()
     seeds = [seed for seeds in given.seeds or [PUBLISHED_SEEDS] for seed in seeds]
+    run = partial(run_trial, cache=given.cache, levels=given.level or LEVELS, tries_other_noise=given.other_noise)
+    outcomes: list[Outcome] = []
     with ProcessPoolExecutor(given.jobs) as pool:
-        tables = format_tables([item for items in pool.map(partial(_try_seed, given), seeds) for item in items])
+        for outcome in chain.from_iterable(pool.map(run, map(draw_platform, seeds))):
+            outcomes.append(outcome)
+            if outcome.column in LEVELS and (misses := outcome.describe_misses()):
+                print(misses, flush=True)
+    tables = format_tables(outcomes)
     print(tables, end="")
     if not (given.seeds or given.level):
         text = _DOCUMENT.read_text(encoding="utf-8")

@@ -40,12 +40,12 @@ def test_waits_for_the_cpu_quota_are_not_a_queue_at_the_server() -> None:
     assert prediction.result.ready_seconds_mean == pytest.approx(2.7, rel=0.3)
 
 
-def test_server_that_ten_writes_a_second_slow_down_does_not_bound_the_forecast() -> None:
+def test_server_that_ten_writes_a_second_slow_down_is_not_taken_to_be_full() -> None:
     """It has a problem of its own, such as a busy node, which says nothing about its capacity on other days."""
     point = read(REAL / "sizing-100x3")
     slow = dict.fromkeys(point.measured.api_seconds_by_verb, 0.3)
     measured = replace(point.measured, api_seconds_by_verb=slow, queueing_seconds=0.17)
-    assert calibrate([replace(point, measured=measured)], random.Random).is_capacity_assumed
+    assert calibrate([replace(point, measured=measured)], random.Random).world.server_work_seconds <= 1 / 20
 
 
 @pytest.mark.parametrize("lag_seconds", [0.002, 0.02])

@@ -139,6 +139,19 @@ def test_quick_polls_do_not_dilute_the_wait_of_a_backlog():
     assert (incident.since, incident.until, incident.request_count) == (280, 420, None)
 
 
+def test_backlog_ends_with_its_process():
+    """At one scrape the next process still waits for the lease, and has no queues."""
+
+    def without_scrape(one):
+        samples = dict(zip(one.times, one.values, strict=True))
+        del samples[TIMES[11]]
+        return series(one.name, one.labels, samples)
+
+    rayjob = queue("rayjob", depth=during(10, 10, 3), adds=during(11, 11, 0, usual=30))
+    leader = series("leader_election_master_status", {}, dict(zip(TIMES, during(11, 11, 0, usual=1), strict=True)))
+    assert not estimate(leader, rayjob=[*map(without_scrape, rayjob)]).late
+
+
 def test_initial_list_delays_no_request():
     assert estimate(rayjob=queue("rayjob", initial=during(10, 14, 500))).find_incidents() == ()
 

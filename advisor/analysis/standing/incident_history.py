@@ -14,11 +14,14 @@ from advisor.report.summary.headline import get_leading_incident, make_headline
 from advisor.signals.requests.measure import CALM_SECONDS
 
 
-def continue_incidents(report: Report, known: Sequence[Incident]) -> Report:
-    """Return a report whose incidents continue the known ones, which are those of the report before it."""
+def continue_incidents(report: Report, known: Sequence[Incident], *, mixes_settings: bool = False) -> Report:
+    """Return a report whose incidents continue the known ones, which are those of the report before it.
+
+    A report that ``mixes_settings`` judges the time before a rollout by the new ones, so the known causes stay.
+    """
     if report.delay is None:  # nothing is measured, so nothing has ended
         return replace(report, incidents=tuple(incident for incident in known if incident.until is None))
-    continued = [_continue(incident, known) for incident in report.incidents]
+    continued = [_continue(incident, known, keeps_cause=mixes_settings) for incident in report.incidents]
     # A rollout, or a pause of the service, can leave the end of an incident outside of the window.
     ended = [
         replace(incident, until=incident.last_late, waiting_count=0)
@@ -35,11 +38,12 @@ def continue_incidents(report: Report, known: Sequence[Incident]) -> Report:
     return replace(report, verdict=make_headline(report))
 
 
-def _continue(incident: Incident, known: Sequence[Incident]) -> Incident:
+def _continue(incident: Incident, known: Sequence[Incident], *, keeps_cause: bool) -> Incident:
     earlier = next((other for other in known if _is_same(other, incident)), None)
     if earlier is None:
         return incident
-    if incident.cause is None:  # the samples that proved it may have left the window
+    # Without a cause, the samples that proved it may have left the window.
+    if incident.cause is None or (keeps_cause and earlier.cause is not None):
         incident = replace(incident, cause=earlier.cause, reason=earlier.reason, holders=earlier.holders)
     if incident.longest_seconds >= earlier.longest_seconds and _get_cost(incident) >= _get_cost(earlier):
         return replace(incident, since=earlier.since)

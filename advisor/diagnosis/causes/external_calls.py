@@ -24,9 +24,17 @@ def external_bound(case: Case) -> bool:
     if external_share.known:
         certain_share = external_share.low or 0.0
         return certain_share >= case.thresholds.external_share * callers_share
-    if cpu_bound(case) or limiter_bound(case):
+    if cpu_bound(case) or limiter_bound(case) or _may_wait_in_limiter(case):
         return False
     return _are_slower_than_their_writes(case)
+
+
+def _may_wait_in_limiter(case: Case) -> bool:
+    """Whether the writes are enough to empty a bucket, in a release that does not show the waits for it."""
+    qps, client = case.signals.settings.qps.value, case.signals.client
+    if qps is None or qps <= 0.0 or client.limiter_wait_seconds_mean.known:
+        return False
+    return client.write_requests_per_second.at_least(qps)
 
 
 def calls_never_end(case: Case) -> bool:

@@ -97,8 +97,12 @@ class FleetVerdict(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def is_unknown(self) -> bool:
-        """Whether the data shows no problem, but is too little to rule one out."""
-        return self.finding is FindingCode.INSUFFICIENT_DATA and self.severity_now is Severity.INFO
+        """Whether the data shows no problem, but is too little to rule one out.
+
+        The same finding also leads for a past incident whose cause is open, which says nothing about the present.
+        """
+        is_open = self.finding is FindingCode.INSUFFICIENT_DATA and not self.is_over
+        return is_open and self.severity_now is Severity.INFO
 
     @property
     def severity_now(self) -> Severity:

@@ -189,7 +189,8 @@ class StoreSink:
         last, decided, proposed = None, [], report
         with self._tracking(operator):
             last, known = self._store.latest(operator), find_last_with_settings(self._store, operator)
-            report = continue_incidents(report, () if last is None else last.verdict.incidents)
+            incidents = () if last is None else last.verdict.incidents
+            report = continue_incidents(report, incidents, mixes_settings=self.changes.mixes_settings(operator, report))
             if known is not None and (shows_settings(summarise_report(report)) or not shows_settings(known.verdict)):
                 decided += self.changes.record(operator, time, report, known)
                 report = self.changes.revise(operator, time, report, known)

@@ -123,7 +123,8 @@ def decide_notices(
     known, notices = _decide_incidents(known, operator, time, report, rules)
     after = {key: known.pop(key) for key in (_INCIDENT,) if key in known}
     known = {_get_present_key(key, sent, problems): sent for key, sent in known.items()}
-    lacks_data = any(finding.refuses or finding.code is FindingCode.INSUFFICIENT_DATA for finding in report.findings)
+    present = (finding for finding in report.findings if finding.until is None)
+    lacks_data = any(finding.refuses or finding.code is FindingCode.INSUFFICIENT_DATA for finding in present)
     for key in {**problems, **known}:
         problem, sent = problems.get(key), _limit_times(known.get(key), time)
         code, owner = _split_key(key)

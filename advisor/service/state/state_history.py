@@ -37,7 +37,9 @@ def make_segments(reports: Sequence[RecentVerdict], now: float, stale_seconds: f
                 health = Health.from_severity(period.severity)
                 _append(segments, Segment(start, end, health, period.code, report.report_id, period.reason))
                 _append(segments, Segment(end, time, Health.OK))
-        is_unknown = report.finding == FindingCode.INSUFFICIENT_DATA and report.severity is Severity.INFO
+        # With periods, this finding is about a past incident whose cause is open.
+        lacks_data = report.finding == FindingCode.INSUFFICIENT_DATA and not report.periods
+        is_unknown = lacks_data and report.severity is Severity.INFO
         health = Health.from_severity(None if is_unknown else report.severity)
         reason = next((period.reason for period in report.periods if period.until is None), "")
         is_problem = health in (Health.CRITICAL, Health.WARNING)

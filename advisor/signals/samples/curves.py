@@ -115,10 +115,10 @@ class Gauge:
         return float(values[-1]) if len(values) else None
 
     def last_each(self, times: Sequence[float]) -> list[float | None]:
-        """Return the last sample of each interval between consecutive times."""
+        """Return the last sample of each interval between consecutive times; one at its start is the earlier one's."""
         indices = _indices(self.times, times)[1:]
         return [
-            self.values[index] if index >= 0 and self.times[index] >= start else None
+            self.values[index] if index >= 0 and self.times[index] > start else None
             for index, start in zip(indices, times, strict=False)
         ]
 

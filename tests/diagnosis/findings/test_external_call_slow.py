@@ -92,6 +92,13 @@ def test_before_1_7_many_or_unknown_writes_rule_out_external_call_slow(writes: f
     assert (examine(CODE, case(*classic(writes))) is not None) == holds
 
 
+@pytest.mark.parametrize(("qps", "holds"), [(3.0, False), (100.0, True)])
+def test_before_1_7_writes_that_can_empty_a_bucket_rule_out_external_call_slow(qps: float, holds: bool) -> None:
+    jobs, requests, _ = classic(4.0)
+    known = settings(version="1.6.1", concurrency=2.0, qps=qps)
+    assert (examine(CODE, case(jobs, requests, known)) is not None) == holds
+
+
 def test_slow_write_time_is_configurable() -> None:
     assert examine(CODE, case(*classic(), thresholds=adjusted(slow_write_seconds=1.0))) is None
 

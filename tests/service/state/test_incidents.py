@@ -5,12 +5,14 @@ from dataclasses import replace as replace_field
 import pytest
 from msgspec.structs import replace
 
+from advisor.analysis.comparing.rollback import Installation
 from advisor.analysis.standing.incident_history import has_turned
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.formatting import format_instant
 from advisor.model.incident import Incident, RequestCount, RequestKind
 from advisor.model.reason import Owner, State
 from advisor.report.summary.headline import make_headline
+from advisor.service.state.freshness import Health, get_platform_health
 from advisor.service.state.history import StoreSink, load_sent_notices
 from advisor.service.state.notices import Notifier, NotifyRules
 from tests.analysis.report_examples import example
@@ -35,7 +37,10 @@ def incident(since=0, last=20, *, is_over=False, count=10, cause=FindingCode.WOR
 
 def make_report(*incidents, code=FindingCode.HEALTHY, severity=Severity.INFO):
     """A report that leads with the last of some incidents, or else with a finding that lasts."""
-    first, state = replace(example().findings[0], code=code, severity=severity, until=None), example().state
+    first, state = (
+        replace(example().findings[0], code=code, severity=severity, until=None),
+        State(is_ongoing=True, since=format_instant(BEGIN), until=None),
+    )
     for last in incidents[-1:]:
         code = last.cause or FindingCode.INSUFFICIENT_DATA
         first = replace(first, code=code, severity=Severity.CRITICAL, until=last.until)
@@ -90,6 +95,22 @@ def test_proven_cause_stays_when_its_samples_have_left_the_window():
     watched.analyse(make_report(incident()), make_report(incident(last=80, is_over=True, cause=None)))
     assert [known["cause"] for known in watched.list_incidents()] == [SATURATED]
     assert "workers were busy" in watched.notices[1].summary
+
+
+def test_state_is_ok_after_an_incident_whose_cause_stays_open():
+    watched = Watched()
+    watched.analyse(make_report(incident(cause=None)), make_report(incident(is_over=True, cause=None)))
+    assert get_platform_health(watched.world.store.status("eu"), is_outdated=False) is Health.OK
+    watched.analyse(make_report(code=FindingCode.INSUFFICIENT_DATA))
+    assert get_platform_health(watched.world.store.status("eu"), is_outdated=False) is Health.UNKNOWN
+
+
+def test_cause_stays_when_a_report_judges_its_time_by_the_settings_after_a_rollout():
+    watched = Watched()
+    watched.analyse(make_report(incident(cause=FindingCode.CLIENT_THROTTLED)))
+    watched.sink.changes.installations["eu"] = Installation(rolled_out_at=example().source.window.end)
+    watched.analyse(make_report(incident(last=80, is_over=True, cause=FindingCode.API_SERVER_SLOW)))
+    assert [known["cause"] for known in watched.list_incidents()] == ["client-throttled"]
 
 
 def test_begin_and_cost_do_not_move_with_the_window():
