@@ -87,9 +87,9 @@ def get_leading_incident(report: Report) -> Incident | None:
     first = report.findings[0]
     if first.severity is not Severity.CRITICAL:
         return None
-    # The service may know the cause from an earlier report, while this one's figures leave it open.
-    is_open = first.code is FindingCode.INSUFFICIENT_DATA
-    own = (incident for incident in report.incidents if is_open or incident.cause is first.code)
+    # The service may know the cause from an earlier report, so the end of a past incident identifies it alone.
+    fits_any_cause = first.code is FindingCode.INSUFFICIENT_DATA or first.until is not None
+    own = (incident for incident in report.incidents if fits_any_cause or incident.cause is first.code)
     return next((incident for incident in own if incident.until == first.until), None)
 
 
