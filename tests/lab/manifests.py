@@ -24,6 +24,13 @@ _FOREIGN: Final = {
 }
 
 
+class _Loader(yaml.CSafeLoader):
+    """Reads a bare ``=`` as text, as Kubernetes does; Prometheus Operator's CRDs have one."""
+
+
+_Loader.add_constructor("tag:yaml.org,2002:value", _Loader.construct_yaml_str)
+
+
 def modes() -> list[Path]:
     """Return the chart's CI values files, one per mode."""
     return sorted((CHART / "ci").glob("*-values.yaml"))
@@ -31,7 +38,7 @@ def modes() -> list[Path]:
 
 def read_all(text: str) -> Manifests:
     """Parse YAML documents, skipping empty ones."""
-    return [manifest for manifest in yaml.load_all(text, yaml.CSafeLoader) if manifest]
+    return [manifest for manifest in yaml.load_all(text, _Loader) if manifest]
 
 
 def rendered(tools: Toolbox, *arguments: str | Path, namespace: str, release: str = "advisor") -> Manifests:

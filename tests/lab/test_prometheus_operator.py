@@ -132,7 +132,7 @@ def make_cluster(helm, values=STACK, *more, namespace=NAMESPACE):
 
 def predict_selected(kubeconfig):
     """Return the monitors and rules that ``check`` takes the cluster's Prometheus to select."""
-    with closing(connect(ClientSettings(kubeconfig), threading.Event())) as client:
+    with closing(connect(ClientSettings(kubeconfig=kubeconfig), threading.Event())) as client:
         reader = InstallationReader(client)
         (server,) = reader.list_objects(PROMETHEUSES, Prometheus)
         candidates = (*monitoring.list_monitors(reader), *reader.list_objects(PROMETHEUS_RULES, PrometheusRule))

@@ -68,7 +68,7 @@ def test_delays_are_those_that_the_tracker_finds_in_the_recording(seed, tmp_path
         for number in range(12)
     ]
     workload = Workload(
-        existing=(Existing("a/old", 1), Existing("a/older", 1)),
+        existing=(Existing("a/old", 1), Existing("a/older", 1), Existing("a/serving", 1, kind="RayService")),
         arrivals=tuple(new),
         scalings=(Scaling(1.0, "a/old", 4), Scaling(1.5, "a/older", 6)),
         duration_seconds=45.0,
@@ -81,6 +81,7 @@ def test_delays_are_those_that_the_tracker_finds_in_the_recording(seed, tmp_path
     def summarise(requests):
         return sorted((item.subject, item.kind, item.pod_count, item.get_delay_seconds(0.0)) for item in requests)
 
+    assert tracker.follows_all_kinds
     assert len(tracked) == 14
     for simulated, found in zip(summarise(result.user_requests), summarise(tracked), strict=True):
         assert simulated[:3] == found[:3]

@@ -59,10 +59,13 @@ class RecordingPlan:
     get_pod_delay_ns: Callable[[str], int] | None = None
 
 
-def make_operator(file: WorkloadFile, start: float, *, keeps_lines: bool = True) -> SimulatedOperator:
-    """Make the operator of a workload file, ready to run from a Unix time on."""
+def make_operator(
+    file: WorkloadFile, start: float, *, keeps_lines: bool = True, has_details: bool = False
+) -> SimulatedOperator:
+    """Make the operator of a workload file, ready to run from a Unix time on; `RecordingPlan` explains the details."""
     generator = random.Random(file.seed)
     watcher = RunRecorder(start_ms=round(start * 1000), keeps_lines=keeps_lines)
+    watcher.objects.has_details = has_details
     operator = SimulatedOperator(Simulation(file.workload, file.settings, file.world, generator), watcher)
     names = (*CONTROLLERS, *sorted(file.settings.gates))
     watcher.leads(0, {name: FIXED_WORKERS.get(name, file.settings.concurrency) for name in names})
@@ -118,9 +121,8 @@ def record_simulation(
 
 
 def _write_recording(file: WorkloadFile, folder: Path, plan: RecordingPlan, progress: Progress) -> RunResult:
-    operator = make_operator(file, plan.start)
+    operator = make_operator(file, plan.start, has_details=plan.has_details)
     simulation, watcher = operator.simulation, operator.watcher
-    watcher.objects.has_details = plan.has_details
     simulation.clusters.pods.get_delay_ns = plan.get_pod_delay_ns
     with (
         closing(SampleSpool(folder / _METRICS)) as spool,

@@ -241,7 +241,9 @@ def _operator(
     existing: tuple[Existing, ...], settings: OperatorSettings, start: float, *, keeps_lines: bool = False
 ) -> SimulatedOperator:
     workload = Workload(existing=existing, limit_seconds=_FOREVER_SECONDS)
-    return make_operator(WorkloadFile(workload, _WORLD, settings, _SEED), start, keeps_lines=keeps_lines)
+    return make_operator(
+        WorkloadFile(workload, _WORLD, settings, _SEED), start, keeps_lines=keeps_lines, has_details=True
+    )
 
 
 class _StoryWorkload:

@@ -84,12 +84,11 @@ class Rates:
 
 
 class OrdinaryLife:
-    """Plans each hour of a run when it begins; the run must have the objects of `EXISTING`."""
+    """Plans each hour of a run when it begins; the run needs the objects of `EXISTING`, and `has_details`."""
 
     def __init__(self, operator: SimulatedOperator, rates: Rates, seed: int) -> None:
         self._simulation = simulation = operator.simulation
         self._draws = LifeDraws(rates, seed)
-        operator.watcher.objects.has_details = True
         simulation.clusters.pods.get_delay_ns = self._draws.draw_pod_delay_ns
         simulation.engine.at(0, self._plan_hour, 0.0)
 

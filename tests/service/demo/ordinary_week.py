@@ -111,7 +111,7 @@ def _make_operator(plan: Plan) -> DemoOperator:
         for number in range(round(plan.hours / plan.rollout_hours))
     )
     workload = Workload(existing=EXISTING, restarts=rollouts, limit_seconds=2 * plan.hours * _HOUR_SECONDS)
-    simulated = make_operator(WorkloadFile(workload, _WORLD, _SETTINGS, plan.seed), DEFAULT_START)
+    simulated = make_operator(WorkloadFile(workload, _WORLD, _SETTINGS, plan.seed), DEFAULT_START, has_details=True)
     OrdinaryLife(simulated, plan.rates, plan.seed)
     return DemoOperator("sidecar", simulated)
 

@@ -165,11 +165,11 @@ def open_platform(
 ) -> Iterator[Platform]:
     """Start a platform; ``world`` changes the parameters of the simulation.
 
-    Without ``rates`` it has only RayClusters. A sidecar then sees single requests; simulated RayJobs have none.
+    Without ``rates`` it has only RayClusters.
     """
     existing = tuple(known for known in EXISTING if rates is not None or known.kind == "RayCluster")
     workload = WorkloadFile(Workload(existing=existing, limit_seconds=1e9), replace(WORLD, **world), settings, 1)
-    simulated = make_operator(workload, DEFAULT_START, keeps_lines=has_sidecar)
+    simulated = make_operator(workload, DEFAULT_START, keeps_lines=has_sidecar, has_details=True)
     OrdinaryLife(simulated, rates or Rates(jobs=0.0, jobs_on_new_nodes=0.0, scalings=30.0), 1)
     operator = DemoOperator(NAME, simulated)
     if has_sidecar:
