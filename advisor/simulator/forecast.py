@@ -24,7 +24,7 @@ from advisor.simulator.world.api_client import Random
 # factors (docs/validation/fidelity.md). The mean queue wait depends on how many short last reconciles precede the
 # last scrape.
 _RESIDUAL = {
-    "delay_seconds_mean": 1.10,
+    "delay_seconds_mean": 1.25,
     "makespan_seconds": 1.02,
     "ready_seconds_mean": 1.02,
     "queue_wait_seconds_mean": 1.10,
@@ -34,9 +34,11 @@ QUANTITIES = tuple(_RESIDUAL)
 # With enough workers, polled objects wait only while they are new, which the simulator models only roughly.
 _POLLED_RESIDUAL = {"queue_wait_seconds_mean": 2.0}
 # Metrics show neither the time of each arrival nor that of each Pod's start (docs/validation/regret.md).
-_REBUILT_RESIDUAL = {"delay_seconds_mean": 1.3, "ready_seconds_mean": 1.05, "queue_wait_seconds_mean": 2.5}
+_REBUILT_RESIDUAL = {"delay_seconds_mean": 1.5, "ready_seconds_mean": 1.05, "queue_wait_seconds_mean": 2.5}
 # Their mean queue wait may also be lower by this much, since events that no run has add short reconciles.
 _UNRESOLVED_WAIT_SECONDS = 0.1
+# The mean delay may be lower by this much: it counts ordinary requests around a load, which a run has only in part.
+_UNRESOLVED_DELAY_SECONDS = 0.5
 # Bound of the 80 % interval of a standard normal number.
 _Z80 = 1.2816
 # Beyond this factor of the calibrated workers a forecast is a guess about contention.
@@ -151,7 +153,9 @@ def forecast(task: ForecastTask, random: RandomSource, cache: RunCache | None = 
             samples[quantity].append(value * math.exp(noise * math.log(residual[quantity]) / _Z80))
     estimates = tuple(_estimate(name, value, samples[name]) for name, value in _quantities(central, task.controller))
     if task.draws and (task.is_rebuilt or task.controller != "raycluster"):
-        estimates = tuple(map(_allow_short_reconciles, estimates))
+        estimates = _extend_down(estimates, "queue_wait_seconds_mean", _UNRESOLVED_WAIT_SECONDS)
+    if task.draws:
+        estimates = _extend_down(estimates, "delay_seconds_mean", _UNRESOLVED_DELAY_SECONDS)
     most_trusted_workers = _TRUSTED_FACTOR * calibration.most_workers
     is_beyond = not calibration.fewest_trusted_workers <= settings.concurrency <= most_trusted_workers
     assumes = calibration.is_capacity_assumed and any(
@@ -182,9 +186,11 @@ def _estimate(quantity: str, value: float, samples: list[float]) -> Estimate:
     return Estimate(quantity, value, min(value, _quantile(ordered, 0.1)), max(value, _quantile(ordered, 0.9)))
 
 
-def _allow_short_reconciles(estimate: Estimate) -> Estimate:
-    is_wait = estimate.quantity == "queue_wait_seconds_mean"
-    return replace(estimate, low=max(0.0, estimate.low - _UNRESOLVED_WAIT_SECONDS)) if is_wait else estimate
+def _extend_down(estimates: Iterable[Estimate], quantity: str, seconds: float) -> tuple[Estimate, ...]:
+    return tuple(
+        replace(estimate, low=max(0.0, estimate.low - seconds)) if estimate.quantity == quantity else estimate
+        for estimate in estimates
+    )
 
 
 def _quantile(ordered: list[float], share: float) -> float:

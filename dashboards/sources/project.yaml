@@ -23,6 +23,8 @@
     by: cluster, namespace, job
     byc: cluster, namespace, job, controller
     since17: KubeRay exposes this from 1.7 on. For 1.4 to 1.6 look at requests by method and code, and at the advisor's findings.
-    needs_sidecar: This needs the advisor's sidecar beside the operator, and its log; see kuberay-advisor docs sidecar.
+    needs_sidecar: >-
+      This needs the advisor's sidecar and the operator's log, in which it has seen a reconcile; see kuberay-advisor docs
+      sidecar.
     needs_service: This needs the advisor's service, scraped by this data source; see kuberay-advisor docs service.
     needs_operator: No operator metrics. Check that it is scraped, that it has a leader, and the filters above.

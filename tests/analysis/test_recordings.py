@@ -20,8 +20,6 @@ from tests.report import readability
 from tests.support import UNSIMULATED, shared_recordings
 from tests.verdicts import Answer
 
-UNSETTLED = {"api-server-slow", "api-server-slow-1.8.0"}
-"""Recordings for which no run shows yet what the right concurrency is."""
 ANSWER_FILES = ("expected.json",)
 OPERATORS_OWN = ("version", "args", "start", "end")
 """Of setup.json, what an operator knows about itself; everything else may be part of the answer key."""
@@ -64,9 +62,7 @@ def test_recordings_get_their_expected_verdicts(all_keyed: Path, capsys: pytest.
 
 
 def test_keys_decide_the_setting_that_their_recording_is_about(shared: Path) -> None:
-    assert {
-        folder.name for folder, answer in recordings_with_verdict(shared) if answer.leaves_subject_open
-    } == UNSETTLED
+    assert [folder.name for folder, answer in recordings_with_verdict(shared) if answer.leaves_subject_open] == []
 
 
 @pytest.fixture(params=["with a verdict", pytest.param("others", marks=pytest.mark.release)])

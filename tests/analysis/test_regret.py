@@ -93,6 +93,15 @@ def test_only_the_patch_is_applied(tmp_path):
     assert apply_patch(START, replace_fields(advice, patches=(), min_cpu_cores=4.0)) == START
 
 
+@pytest.mark.slow
+def test_sweep_is_sized_for_although_a_milder_incident_has_followed_it(tmp_path):
+    """68 RayJobs arrive together. Their polls then make a few ordinary requests late, twice."""
+    load = draw_platform(8465)
+    report = analyse(World(load).record(tmp_path)[0], Options())
+    assert len(report.incidents) == 3
+    assert apply_patch(load.settings, report.advice).cpu_limit_cores > load.settings.cpu_limit_cores
+
+
 def test_kept_runs_are_read_instead_of_simulated(tmp_path):
     first = make_world(5, 1, folder=tmp_path).run(START)
     assert make_world(9, 1, folder=tmp_path).run(START) == first != make_world(9, 1).run(START)

@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 
 _MAX_ACTIONS = 6
 _WORSE_FACTOR = 2.0
-"""Another episode needs settings of its own if its keys wait this many times as long as the simulated ones."""
+"""Another episode needs settings of its own if its keys or requests wait this many times as long as the first's."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,29 +128,42 @@ def _get_decisive_diagnosis(diagnoses: Sequence[Diagnosis], verdict: Diagnosis) 
 def _list_loads(diagnoses: Sequence[Diagnosis], basis: Diagnosis, operator: Operator, policy: Policy) -> list[Load]:
     """Return the load of the basis, then those of the other episodes that had its settings and lacked capacity.
 
-    Only the first is simulated, since that takes most of a report's time. It then stands for the others, unless they
-    waited much longer.
+    A simulation takes most of a report's time. So the first load stands for the others, unless they waited much longer;
+    of those, only the one whose requests lost most time is simulated too.
     """
     if not (is_short_of_something(basis) or has_queued_calmly(basis)):
         return [make_load(basis, policy, requests=operator.requests)]
-    points = operator.list_points(basis.case.episode.window)
-    first = make_load(basis, policy, points=points, requests=operator.requests, random=operator.random)
+
+    def reproduce(diagnosis: Diagnosis) -> Load:
+        points = operator.list_points(diagnosis.case.episode.window)
+        return make_load(diagnosis, policy, points=points, requests=operator.requests, random=operator.random)
+
+    first = reproduce(basis)
     if not lacks_capacity(basis):
         return [first]
     start = basis.case.episode.window.start
     if any(diagnosis.case.episode.window.end == start and lacks_capacity(diagnosis) for diagnosis in diagnoses):
         first = replace(first, has_just_begun=False)  # the trouble is older than its last episode
-    others = (
-        make_load(diagnosis, policy, requests=operator.requests)
+    others = [
+        (diagnosis, make_load(diagnosis, policy, requests=operator.requests))
         for diagnosis in diagnoses
         if diagnosis is not basis
         and lacks_capacity(diagnosis)
         and not is_resync(diagnosis)
         and diagnosis.case.signals.settings == basis.case.signals.settings
-    )
+    ]
+    helped = [(diagnosis, load) for diagnosis, load in others if load.rulings.concurrency.may_help]
+    helped.sort(key=lambda pair: _sum_delay(pair[1]), reverse=True)
+    loads = [first]
+    if helped and _sum_delay(helped[0][1]) > _WORSE_FACTOR * _sum_delay(first):
+        loads.append(reproduce(helped.pop(0)[0]))
     least_seconds = _WORSE_FACTOR * _get_longest_wait(first) if first.reproduction else 0.0
-    helped = (load for load in others if load.rulings.concurrency.may_help)
-    return [first, *(load for load in helped if _get_longest_wait(load) > least_seconds)]
+    return [*loads, *(load for _, load in helped if _get_longest_wait(load) > least_seconds)]
+
+
+def _sum_delay(load: Load) -> float:
+    """Return the operator delay of all of a load's requests in seconds; 0 if they were not seen."""
+    return (load.delay_seconds or 0.0) * (load.request_count or 0)
 
 
 def _get_longest_wait(load: Load) -> float:

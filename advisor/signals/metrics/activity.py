@@ -82,12 +82,13 @@ class ActivitySeries:
         )
 
     def find_worst_part(self, times: Sequence[float], max_posts: float) -> Window:
-        """Return the part of a long load in which keys waited most.
+        """Return the part of a long load in which keys waited most, weighted by the creations that they held up.
 
         It begins and ends where no new object waits, so it stands by itself. It has about `max_posts` POST requests, or
         more if the longest backlog does.
         """
-        costs, updates = (self._client.list_requests(verb, times) for verb in ("POST", "PUT"))
+        posts, updates = (self._client.list_requests(verb, times) for verb in ("POST", "PUT"))
+        costs = list(posts)
         jobs = self._count(self._store.get(OBJECT_SERIES["RayJob"]), times)
         waits, is_open = [0.0] * len(costs), [False] * len(costs)
         for name, controller in self._controllers.items():
@@ -103,7 +104,8 @@ class ActivitySeries:
                 is_open[index] |= bool(backlogs[index]) and is_starting and jobs[index + 1] <= jobs[index]
         cuts = [0, *(index for index in range(1, len(costs)) if not is_open[index]), len(costs)]
         first, last = _grow_around_worst(
-            [sum(waits[low:high]) for low, high in pairwise(cuts)],
+            # Polls wait as long after a sweep as during it, but only the sweep shows what its requests need.
+            [sum(waits[low:high]) * (1.0 + sum(posts[low:high])) for low, high in pairwise(cuts)],
             [sum(costs[low:high]) for low, high in pairwise(cuts)],
             max_posts,
         )

@@ -30,7 +30,7 @@ _PANELS_WITH_DATA: Final = (
     "Operator",
     "Leads",
     "Backlog",
-    "Blocked keys",
+    "Peaks between scrapes",
 )
 """Some of the service, the operator and the watcher, which need no load."""
 

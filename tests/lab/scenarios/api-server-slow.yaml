@@ -13,4 +13,4 @@ expected:
   primary: api-server-slow
   also_accept: [workers-saturated]
   must_not: [client-throttled, hot-key, healthy, cpu-limited]
-  advice: {qps: keep, burst: keep}
+  advice: {concurrency: raise, qps: keep, burst: keep}
