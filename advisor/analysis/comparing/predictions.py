@@ -112,7 +112,9 @@ def _describe_deviation(knob: KnobAdvice, actual: float | None, *, is_exact: boo
     if knob.value is None:
         return ""
     if actual is None:
-        return f"was to become {knob.value:g} and is not known after" if knob.should_change else ""
+        # A limit that was not known before is no part of the forecast either.
+        is_forecast = knob.should_change and knob.current is not None
+        return f"was to become {knob.value:g} and is not known after" if is_forecast else ""
     accepted = [rank_value(knob.value)]
     if not is_exact and knob.current is not None:
         accepted.append(rank_value(knob.current))

@@ -35,10 +35,11 @@ from advisor.model.advice import (
 )
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
+from advisor.model.inputs.settings import Settings
 from advisor.model.report import Report
 from advisor.report.summary.load_wording import describe_occurrence
 from advisor.signals.observations import Observations
-from advisor.signals.settings import get_known_values
+from advisor.signals.settings import get_known_values, get_measured_values
 
 _NEVER_MISSED: Final = "No load has missed the objective."
 _NOT_SIZED: Final = "the value follows when the load is over, or has lasted ten minutes"
@@ -70,6 +71,7 @@ class Standing(msgspec.Struct, frozen=True, kw_only=True):
     why: str = _NEVER_MISSED
     objective: Objective | None = None
     bounds: str = ""  # a digest of the policy
+    stated: dict[str, float] = {}  # the settings of the last analysis that no series shows
     forecast: Forecast | None = None
 
 
@@ -91,6 +93,7 @@ def recommend(
     target = Target(observed.settings(whole), observed.choice.profile, loaded.args, loaded.placement)
     if not is_quick:
         standing = _follow_options(standing, options, whole.end)
+        standing = _follow_stated(standing, target.settings, observed.starts)
         standing = _take_loads(standing, finder, loaded, options, is_calm=report.ongoing_incident is None)
     # A new Pod shows no settings while it waits for the lease.
     if target.settings.concurrency.known:
@@ -131,6 +134,15 @@ def _follow_options(standing: Standing, options: Options, now: float) -> Standin
     why = f"The {'objective has' if objective != standing.objective else 'bounds of the advice have'} changed."
     loads = tuple(replace(known, is_sized=False) for known in loads)
     return replace(followed, loads=loads, needed={}, since=now, why=why, forecast=None)
+
+
+def _follow_stated(standing: Standing, settings: Settings, starts: Sequence[float]) -> Standing:
+    """Pass over the loads before the last restart if a stated setting has changed: they would get its new value."""
+    measured = get_measured_values(settings)
+    stated = {name: value for name, value in get_known_values(settings).items() if name not in measured}
+    has_changed = any(standing.stated.get(name, value) != value for name, value in stated.items())
+    seen = standing.seen.skip_to(starts[-1]) if has_changed and starts else standing.seen
+    return replace(standing, stated=standing.stated | stated, seen=seen)
 
 
 def _take_loads(

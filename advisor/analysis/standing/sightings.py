@@ -66,6 +66,12 @@ class Seen(msgspec.Struct, frozen=True, kw_only=True):
     bursts: float = 0.0
     ordinary: float = 0.0
 
+    def skip_to(self, time: float) -> "Seen":
+        """Return the times with which no load before a Unix time is taken any more."""
+        return Seen(
+            incidents=max(self.incidents, time), bursts=max(self.bursts, time), ordinary=max(self.ordinary, time)
+        )
+
 
 @dataclass(frozen=True, slots=True)
 class Sighting:

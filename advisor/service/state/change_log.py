@@ -37,6 +37,7 @@ from advisor.analysis.fleet import summarise_report
 from advisor.model.finding import FindingCode
 from advisor.model.incident import LoadDelay
 from advisor.model.inputs.change import RELEASE, CausingChange, ChangedSetting, format_changed
+from advisor.model.inputs.settings import Settings
 from advisor.model.report import Report
 from advisor.model.results.comparison import ChangeBasis, ChangeMeasurement, ChangePrediction, ChangeState, Outcome
 from advisor.model.results.fleet import FleetVerdict
@@ -217,7 +218,7 @@ class ChangeLog:
         missed = [load for load in report.load_delays if rollout is not None and since <= load.since < rollout]
         known = [load for load in (*before.load_delays, *missed) if load.ran_with(old_values)]
         before = replace(before, load_delays=remember_loads((), known, row.time, self.rules))
-        return replace(make_change_baseline(before, row.id, row.time, report.settings), rollout=rollout)
+        return replace(make_change_baseline(before, row.id, row.time, _get_present_settings(report)), rollout=rollout)
 
     def revise(self, operator: str, time: float, report: Report, last: ReportRow) -> Report:
         """Return a report with what the history adds: earlier loads, and the effect of earlier changes.
@@ -296,6 +297,19 @@ class ChangeLog:
             measured = replace(measured, patches_back=back.patches)
         self._store.set_outcome(change.id, None, msgspec.json.encode(measured))
         return comparison.outcome is not change.outcome
+
+
+def _get_present_settings(report: Report) -> Settings:
+    """Return the settings at the end of a report's data; its own are those of its main episode."""
+    settings, advice = report.settings, report.advice
+    return replace(
+        settings,
+        concurrency=replace(settings.concurrency, value=advice.concurrency.current),
+        qps=replace(settings.qps, value=advice.qps.current),
+        burst=replace(settings.burst, value=advice.burst.current),
+        cpu_limit_cores=replace(settings.cpu_limit_cores, value=advice.cpu_cores.current),
+        memory_limit_bytes=replace(settings.memory_limit_bytes, value=advice.memory_bytes.current),
+    )
 
 
 def _is_same_rollout(change: Change, changed: Sequence[ChangedSetting], rollout: float) -> bool:

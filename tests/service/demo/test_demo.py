@@ -87,6 +87,7 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
         names = ("kuberay", "kuberay-staging")
         applied, still_open = (json.loads(get(port, f"/api/v1/operators/{name}/recommendation")[1]) for name in names)
         assert applied["needed"]["concurrency"] >= changes[-1]["settings"][0]["after"]
+        assert applied["needed"].get("qps", 0) <= 100  # no load needs more than it had before the bad change
         assert still_open["status"] == "change"
         assert "RayClusters" in get(port, "/advisory/kuberay-staging")[1]
         keys = get(port, "/keys/kuberay")[1]

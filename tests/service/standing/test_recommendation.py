@@ -114,6 +114,15 @@ def test_platform_that_meets_the_objective_is_told_to_change_nothing(simulations
         assert simulations == []
 
 
+def test_load_that_a_rollout_ends_is_not_taken_for_one_with_the_newly_stated_qps() -> None:
+    with open_platform(settings=replace(ONE_WORKER, concurrency=8, qps=2.0, burst=4), rates=None) as platform:
+        platform.watcher.options = UNSIMULATED
+        standing = platform.run(16, arrivals=make_sweep(400, 100, "RayCluster"), restarts=roll_out(640, concurrency=8))
+        assert any(report.incidents for report in platform.watcher.list_reports())
+        assert not any(load.worst.is_late for load in standing.loads)
+        assert not standing.advice.changes_settings
+
+
 def test_outage_is_no_load() -> None:
     with open_platform(has_sidecar=True, rates=None) as platform:
         platform.watcher.options = UNSIMULATED
