@@ -61,7 +61,8 @@ class TestManyTimes:
     def test_batch_lookups_equal_single_lookups(self, sampled: list[int], asked: list[int]) -> None:
         found = gauge({time: float(7 * time % 5) for time in sampled})
         assert found.get_each(asked) == [found.get(time) for time in asked]
-        assert found.last_each(asked) == [found.last(Window(*pair)) for pair in pairwise(asked)]
+        # A sample at the start of an interval belongs to the one before.
+        assert found.last_each(asked) == [found.last(Window(start + 0.5, end)) for start, end in pairwise(asked)]
 
     def test_lookup_at_sample_times_returns_the_samples(self) -> None:
         found = gauge(every(10, 3, 8, 4))

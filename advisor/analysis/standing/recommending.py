@@ -289,8 +289,9 @@ def _add_forecasts(standing: Standing, values: Mapping[str, float]) -> tuple[Har
     for known in standing.loads:
         load, delay = known.load, delays.get(known.name)
         if delay is not None:
+            then_seconds = delay.now_seconds if keeps_settings else delay.seconds
             load = replace(
-                load, now_seconds=delay.now_seconds, then_seconds=delay.seconds, meets_objective=delay.meets_objective
+                load, now_seconds=delay.now_seconds, then_seconds=then_seconds, meets_objective=delay.meets_objective
             )
         if hardest.is_served_with(load, values):
             load = replace(load, meets_objective=True)

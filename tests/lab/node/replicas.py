@@ -29,7 +29,8 @@ _POLLS_BETWEEN_EVENTS: Final = 7
 """More than the minute between two of the service's checks for an incident."""
 _POLLS_BETWEEN_REQUESTS: Final = 3
 _LOST_LEASE: Final = re.compile(r"(lost|losing) its lease")
-_BURST_CLUSTERS: Final = 80
+_BURST_CLUSTERS: Final = 200
+"""On a quiet machine, 80 wait only 7 s, which about meets the objective."""
 _BURST_WORKERS: Final = 4
 _SETTINGS: Final = ("concurrency", "qps", "burst", "cpu_cores", "memory_bytes")
 _MAX_FACTOR: Final = 2.0

@@ -105,6 +105,7 @@ def test_platform_that_meets_the_objective_is_told_to_change_nothing(simulations
         assert (standing.status, standing.revision, standing.needed) == (Status.SUFFICES, 0, {})
         assert not any(report.advice.changes_settings for report in platform.watcher.list_reports())
         assert [day.met_ratio for day in standing.days] == [1.0]
+        assert [load.then_seconds for load in standing.loads] == [load.now_seconds for load in standing.loads]
         assert platform.watcher.notices == []
         assert "choose" not in simulations
 
