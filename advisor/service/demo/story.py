@@ -101,7 +101,7 @@ CHAPTERS: Final = (
     ),
     Chapter(
         name="going back",
-        title="The operator gets its earlier QPS and burst again, as the last report advises.",
+        title="The operator gets the QPS and burst that the last report advises.",
         expected=FindingCode.HEALTHY,
         clusters_per_second=1.6,
         settings=OperatorSettings(concurrency=2, qps=100.0, burst=200),
