@@ -40,7 +40,7 @@ from advisor.signals.operator_signals import OperatorSignals
 from advisor.signals.outages import find_outages
 from advisor.signals.requests.bursts import Creations
 from advisor.signals.requests.estimate import OperatorSeries, estimate_delay
-from advisor.signals.requests.estimated_loads import estimate_loads
+from advisor.signals.requests.estimated_loads import estimate_loads, list_late_bursts
 from advisor.signals.requests.loads import list_request_loads
 from advisor.signals.requests.measure import Measure, measure_requests
 from advisor.signals.requests.periods import skip_handover
@@ -130,7 +130,12 @@ class Observations:
         now = max(scrapes[-1], self.ended or 0.0)
         if (measured := measure_requests(self.requests, scrapes[0], now, objective)) is not None:
             return measured
-        return estimate_delay(self._select_series(), objective)
+        series = self._select_series()
+        starts = [start for start in self.starts if scrapes[0] < start < now]
+        first, *later = (Window(*bounds) for bounds in pairwise((scrapes[0], *starts, now)))
+        periods = (first, *(skip_handover(series, lifetime) for lifetime in later))
+        bursts = (burst for period in periods for burst in list_late_bursts(series, period, objective))
+        return estimate_delay(series, objective, bursts)
 
     def list_load_delays(self, objective: Objective, episode: Window) -> tuple[LoadDelay, ...]:
         """Return the delay of the loads since the last rollout and of those before it, in order of time.

@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
 from advisor.model.incident import DelayOrigin, Objective, Request, RequestKind
-from advisor.signals.requests.measure import CALM_SECONDS, measure_requests
+from advisor.signals.requests.measure import CALM_SECONDS, list_observed, measure_requests
 from tests.signals.builders import controller, observations, requests, series
 
 HOUR = 3600.0
@@ -99,7 +99,7 @@ def during(first, last, value, usual=0):
     return [value if first <= number <= last else usual for number in range(len(TIMES))]
 
 
-def queue(name, *, depth=None, initial=None, adds=None, longest=None):
+def queue(name, *, depth=None, initial=None, adds=None, longest=None, waits=None):
     """A controller with one worker, and by default an empty queue and one quick reconcile a second."""
     totals = list(accumulate(adds or [30] * len(TIMES)))
     idle = [0] * len(TIMES)
@@ -113,7 +113,7 @@ def queue(name, *, depth=None, initial=None, adds=None, longest=None):
         longest=longest or idle,
         adds=totals,
         gets=totals,
-        wait=[0.001 * total for total in totals],
+        wait=list(accumulate(waits)) if waits else [0.001 * total for total in totals],
         work=[0.01 * total for total in totals],
     )
 
@@ -137,6 +137,30 @@ def test_quick_polls_do_not_dilute_the_wait_of_a_backlog():
     (incident,) = estimate(rayjob=queue("rayjob", depth=during(10, 14, 21))).find_incidents()
     assert (incident.delay_seconds, incident.high_seconds) == pytest.approx((20, 60), abs=0.1)
     assert (incident.since, incident.until, incident.request_count) == (280, 420, None)
+
+
+@pytest.mark.parametrize(("wait_seconds", "count"), [(1500, 1), (100, 0)])
+def test_burst_between_two_scrapes_is_an_incident_if_its_objects_waited(wait_seconds, count):
+    """No scrape shows a queue, but the counters show 60 new RayJobs and how long their RayClusters waited."""
+    jobs = [
+        series("kuberay_job_info", {"name": f"job-{number}", "namespace": "a"}, dict.fromkeys(TIMES[10:], 1))
+        for number in range(60)
+    ]
+    clusters = queue("raycluster", adds=during(10, 10, 210, usual=30), waits=during(10, 10, wait_seconds))
+    incidents = estimate(*jobs, posts("201", during(10, 10, 240)), raycluster=clusters).find_incidents()
+    assert [(incident.since, incident.until) for incident in incidents] == [(285, 300)] * count
+
+
+@pytest.mark.parametrize(
+    ("times", "parts"),
+    [
+        ([0, 30, 60, 300, 330], [(0, 330)]),
+        ([0, 30, 60, 9000, 9030], [(0, 60), (9000, 9030)]),
+        ([0, 600, 1200, 2400, 3000], [(0, 3000)]),
+    ],
+)
+def test_a_gap_is_longer_than_five_minutes_and_than_a_few_steps(times, parts):
+    assert [(window.start, window.end) for window in list_observed(times)] == parts
 
 
 def test_backlog_ends_with_its_process():

@@ -39,7 +39,7 @@ class DayCounts(msgspec.Struct, frozen=True, kw_only=True):
         return tuple(_make_day(count) for count in counts.days if count.requests or count.seconds)
 
     def _add(self, measure: Measure, start: float, end: float) -> "DayCounts":
-        start = max(start, self.until)
+        start = max(start, self.until, end - KEPT_SECONDS - DAY_SECONDS)
         if start >= end:
             return self
         by_start = {count.start: count for count in self.days}
@@ -57,8 +57,9 @@ def _cut_at_midnight(window: Window) -> Iterator[tuple[float, Window]]:
 
 def _count(count: DayCount, measure: Measure, part: Window) -> DayCount:
     if measure.delay.origin is DelayOrigin.METRICS:
-        late_seconds = count.late_seconds + sum_late_seconds(measure.late, part)
-        return msgspec.structs.replace(count, seconds=count.seconds + part.seconds, late_seconds=late_seconds)
+        seconds = sum(part.overlap(window.start, window.end) for window in measure.observed)
+        late_seconds = count.late_seconds + min(seconds, sum_late_seconds(measure.late, part))
+        return msgspec.structs.replace(count, seconds=count.seconds + seconds, late_seconds=late_seconds)
     # A request at the very end belongs to the next part.
     end = math.nextafter(part.end, 0.0)
     requests = round(measure.count_requests(part.start, end))

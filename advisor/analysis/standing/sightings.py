@@ -31,7 +31,7 @@ from advisor.model.signal import Window
 from advisor.model.signals import Episode, EpisodeKind
 from advisor.signals.observations import Observations
 from advisor.signals.operator_signals import OperatorSignals
-from advisor.signals.requests.measure import CALM_SECONDS, MIN_OBSERVED_SECONDS, Measure
+from advisor.signals.requests.measure import CALM_SECONDS, MIN_OBSERVED_SECONDS, Measure, list_observed
 from advisor.signals.samples.curves import select_scrapes
 from advisor.signals.settings import get_known_values
 
@@ -154,9 +154,11 @@ class LoadFinder:
         return [*incidents, *((start - pause_seconds, start + pause_seconds) for start in self._observed.starts)]
 
     def _find_ordinary(self, since: float) -> list[Window]:
-        """Return the five minutes with most creations that are apart from all bursts and troubles, if there are any."""
+        """Return the five minutes with most creations that are apart from all bursts, troubles and gaps, if any are."""
         free, reached = list[Window](), max(since, self._whole.start)
-        taken = sorted((*self._troubles, *((burst.start, burst.end) for burst in self._bursts)))
+        bursts = ((burst.start, burst.end) for burst in self._bursts)
+        gaps = ((before.end, after.start) for before, after in pairwise(list_observed(self._observed.scrapes)))
+        taken = sorted((*self._troubles, *bursts, *gaps))
         for start, end in (*taken, (self._whole.end - CALM_SECONDS, self._whole.end)):
             while reached + MIN_OBSERVED_SECONDS <= start:
                 free.append(Window(reached, reached + MIN_OBSERVED_SECONDS))

@@ -15,7 +15,7 @@ from advisor.model.incident import Delay, DelayOrigin, Objective
 from advisor.model.signal import Window
 from advisor.signals.metrics.client import ClientSeries
 from advisor.signals.metrics.controllers import ControllerSeries
-from advisor.signals.requests.measure import CALM_SECONDS, MIN_OBSERVED_SECONDS, LateWait, Measure
+from advisor.signals.requests.measure import CALM_SECONDS, MIN_OBSERVED_SECONDS, LateWait, Measure, list_observed
 from advisor.signals.samples.curves import Gauge, get_usual_pause
 
 _REQUEST_PAUSE_SECONDS: Final = 5.0
@@ -56,8 +56,12 @@ class OperatorSeries:
     is_kuberay: bool
 
 
-def estimate_delay(series: OperatorSeries, objective: Objective) -> Measure | None:
-    """Estimate the operator delay; None without the series of a work queue."""
+def estimate_delay(series: OperatorSeries, objective: Objective, bursts: Iterable[LateWait]) -> Measure | None:
+    """Estimate the operator delay; None without the series of a work queue.
+
+    A backlog can come and go between two scrapes. So the waits of late ``bursts``, which follow from counters, are
+    added where the scrapes show no incident.
+    """
     scrapes = series.scrapes
     if len(scrapes) < 2 or not any(len(controller.depth.times) for controller in series.controllers):
         return None
@@ -66,14 +70,30 @@ def estimate_delay(series: OperatorSeries, objective: Objective) -> Measure | No
     stops = (*_find_failing_creations(series, objective, calm_seconds), *_find_downtimes(series.up, scrapes[0]))
     late = [*_list_queue_waits(series, objective)]
     late += [wait for stop in stops for wait in _list_blocked_waits(stop, now, objective)]
-    met_ratio = max(0.0, 1.0 - sum_late_seconds(late, Window(-math.inf, now)) / (now - scrapes[0]))
+    # A scrape that fails shows that the operator is down, so it is no gap.
+    observed = list_observed(sorted({*scrapes, *(time for time in series.up.times if time > scrapes[0])}))
+    seen = _make_measure(late, observed, objective, calm_seconds).find_incidents()
+    unseen = [
+        burst
+        for burst in bursts
+        if not any(incident.since <= burst.until and burst.since <= incident.last_late for incident in seen)
+    ]
+    return _make_measure(late + unseen, observed, objective, calm_seconds)
+
+
+def _make_measure(
+    late: Sequence[LateWait], observed: Sequence[Window], objective: Objective, calm_seconds: float
+) -> Measure:
+    begin, now, seconds = observed[0].start, observed[-1].end, sum(part.seconds for part in observed)
+    met_ratio = max(0.0, 1.0 - sum_late_seconds(late, Window(-math.inf, now)) / seconds)
     return Measure(
         Delay(objective=objective, origin=DelayOrigin.METRICS, met_ratio=met_ratio),
         now,
         late,
-        lambda start, end: (end - max(start, scrapes[0])) / _REQUEST_PAUSE_SECONDS,
-        has_enough_data=now - scrapes[0] >= MIN_OBSERVED_SECONDS,
+        lambda start, end: (end - max(start, begin)) / _REQUEST_PAUSE_SECONDS,
+        has_enough_data=seconds >= MIN_OBSERVED_SECONDS,
         calm_seconds=calm_seconds,
+        observed=observed,
     )
 
 

@@ -7,7 +7,7 @@ which also hold a backlog that came and went between two scrapes.
 import math
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
-from statistics import median
+from statistics import fmean, median
 from typing import Final, NamedTuple
 
 from advisor.model.incident import DelayOrigin, LoadDelay, Objective, RequestKind
@@ -21,6 +21,7 @@ from advisor.signals.requests.loads import (
     RUN_PAUSE_SECONDS,
     select_largest,
 )
+from advisor.signals.requests.measure import LateWait
 from advisor.signals.samples.curves import Gauge, increase, select_scrapes
 from advisor.signals.samples.series_names import OBJECT_SERIES
 
@@ -68,6 +69,29 @@ def estimate_loads(series: OperatorSeries, period: Window, episode: Window, obje
     return select_largest(bursts) + [_make_steady_load(series, part, objective) for part in steady]
 
 
+def list_late_bursts(series: OperatorSeries, period: Window, objective: Objective) -> Iterator[LateWait]:
+    """Yield a wait for each burst that missed the objective, of those that lie wholly in a period with one process."""
+    times = select_scrapes(series.scrapes, period)
+    for served in _list_served(series, times) if series.is_kuberay else ():
+        burst, window = served.burst, served.window
+        # With only its last objects, a burst would get the time that all of them waited.
+        if not served.is_complete or window.start == times[0]:
+            continue
+        load = _make_burst_load(series, served, objective)
+        pod_count = round(_count_creations(series, window) / burst.size)  # with a few Services among them
+        allowed_seconds = objective.get_allowed_seconds(pod_count)
+        if load.typical_seconds > allowed_seconds:
+            yield LateWait(
+                since=fmean(burst.scrapes[:2]),  # its first objects came at some time between these scrapes
+                until=select_scrapes(times, window)[-2],  # the last interval was calm
+                seconds=load.typical_seconds,
+                allowed_seconds=allowed_seconds,
+                is_waiting=False,
+                weight=burst.size,
+                bounds=(load.delay_seconds, load.high_seconds or load.delay_seconds),
+            )
+
+
 def _list_served(series: OperatorSeries, times: Sequence[float]) -> list[_Served]:
     """Return the bursts of all kinds, except the RayClusters that follow from a burst of their owners."""
     kinds = (RequestKind(name.lower()) for name in OBJECT_SERIES)
@@ -110,8 +134,7 @@ def _follow(series: OperatorSeries, burst: _Burst, times: Sequence[float]) -> _S
 
     def has_pods(end: float) -> bool:
         """The queue of RayClusters is also calm while their owners still wait in theirs."""
-        created = series.client.requests(Window(begin, end), lambda code, _: code == "201") or 0.0
-        return created >= _MIN_CREATIONS * burst.size
+        return _count_creations(series, Window(begin, end)) >= _MIN_CREATIONS * burst.size
 
     def count_keys(time: float) -> float:
         return sum((one.depth.get(time) or 0.0) + (one.active.get(time) or 0.0) for one in controllers)
@@ -133,6 +156,10 @@ def _select(series: OperatorSeries, kind: RequestKind) -> list[ControllerSeries]
 def _sum_key_seconds(controllers: Sequence[ControllerSeries], window: Window) -> float:
     """Return the time that all keys together spent in the queues and in reconciles."""
     return sum(increase((*controller.wait, *controller.work), window) or 0.0 for controller in controllers)
+
+
+def _count_creations(series: OperatorSeries, window: Window) -> float:
+    return series.client.requests(window, lambda code, _: code == "201") or 0.0
 
 
 def _count_reconciles(controllers: Sequence[ControllerSeries], window: Window) -> float:

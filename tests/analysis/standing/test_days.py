@@ -7,6 +7,7 @@ from hypothesis import strategies as st
 from advisor.analysis.standing.days import DayCounts
 from advisor.model.advice import DAY_SECONDS, KEPT_DAYS, Day
 from advisor.model.incident import Delay, DelayOrigin, Objective, Request, RequestKind
+from advisor.model.signal import Window
 from advisor.signals.requests.measure import LateWait, Measure, measure_requests
 
 MIDNIGHT = 20_000 * DAY_SECONDS
@@ -28,10 +29,21 @@ def test_overlapping_analyses_count_each_request_once_on_its_day(drawn):
     assert [(day.request_count, day.met_ratio) for day in counts.list_days(None, 0.0)] == expected
 
 
+def list_days_from_metrics(late, *observed):
+    delay = Delay(objective=Objective(), origin=DelayOrigin.METRICS, met_ratio=1.0)
+    measure = Measure(delay, observed[-1].end, late, lambda _start, _end: 0.0, has_enough_data=True, observed=observed)
+    return DayCounts().list_days(measure, observed[0].start)
+
+
 def test_metrics_give_a_share_of_the_time_for_the_last_days():
     late = [LateWait(MIDNIGHT - 864, MIDNIGHT + 432, 60, 10, is_waiting=False)]
-    delay = Delay(objective=Objective(), origin=DelayOrigin.METRICS, met_ratio=1.0)
-    measure = Measure(delay, MIDNIGHT + DAY_SECONDS / 2, late, lambda _start, _end: 0.0, has_enough_data=True)
-    days = DayCounts().list_days(measure, MIDNIGHT - 30 * DAY_SECONDS)
+    days = list_days_from_metrics(late, Window(MIDNIGHT - 30 * DAY_SECONDS, MIDNIGHT + DAY_SECONDS / 2))
     assert days[-2:] == (Day(day="2024-10-03", met_ratio=0.99), Day(day="2024-10-04", met_ratio=0.99))
     assert len(days) == KEPT_DAYS + 1
+
+
+def test_time_without_samples_does_not_count_as_met():
+    late = [LateWait(MIDNIGHT, MIDNIGHT + 360, 60, 10, is_waiting=False)]
+    hours = (Window(start, start + 3600) for start in (MIDNIGHT - 3 * DAY_SECONDS, MIDNIGHT))
+    expected = (Day(day="2024-10-01", met_ratio=1.0), Day(day="2024-10-04", met_ratio=0.9))
+    assert list_days_from_metrics(late, *hours) == expected
