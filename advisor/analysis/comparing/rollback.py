@@ -59,6 +59,12 @@ def list_numbers(settings: Iterable[ChangedSetting]) -> Iterator[tuple[str, floa
             yield changed.setting, changed.before, changed.after
 
 
+def is_only_reduction(settings: Sequence[ChangedSetting]) -> bool:
+    """Whether a change can have done harm only by what it lowered. More CPU or memory beside that does none."""
+    raised = {name for name, before, after in list_numbers(settings) if rank_value(after) > rank_value(before)}
+    return raised.isdisjoint(_AFTER_RAISING) and all(changed.setting != RELEASE for changed in settings)
+
+
 def list_own_problems(report: Report) -> list[Finding]:
     """Return the ongoing problems of the operator itself, in rank order."""
     return [finding for finding in report.findings if finding.until is None and _is_own_problem(finding)]

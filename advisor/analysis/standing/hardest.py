@@ -115,8 +115,17 @@ def is_late_with(load: HardLoad, values: Mapping[str, float]) -> bool:
 
 
 def is_served_with(load: HardLoad, values: Mapping[str, float]) -> bool:
-    """Whether a load has met the objective with these settings or lower ones, and never missed it with these."""
-    has_met = any(not seen.is_late and is_at_least(values, seen.settings) for seen in load.occurrences)
+    """Whether a load has met the objective with these settings or lower ones, and never missed it with these.
+
+    Meeting it with lower settings was luck, and says nothing, if the load has also missed it with those or higher ones.
+    """
+    late = [seen.settings for seen in load.occurrences if seen.is_late]
+
+    def vouches(settings: Mapping[str, float]) -> bool:
+        was_luck = any(is_at_least(missed, settings) for missed in late)
+        return is_same(values, settings) or (is_at_least(values, settings) and not was_luck)
+
+    has_met = any(vouches(seen.settings) for seen in load.occurrences if not seen.is_late)
     return has_met and not is_late_with(load, values)
 
 

@@ -2,7 +2,7 @@
 
 from msgspec.structs import replace
 
-from advisor.analysis.comparing.rollback import list_numbers, rank_value
+from advisor.analysis.comparing.rollback import is_only_reduction, list_numbers, rank_value
 from advisor.analysis.standing.values import get_values, list_moves, select_open
 from advisor.model.advice import Direction, Recommendation, Status
 from advisor.model.inputs.change import format_changed
@@ -28,13 +28,18 @@ def publish(proposed: Report, revised: Report, previous: Recommendation | None) 
 
 
 def _undoes_change(recommendation: Recommendation, revised: Report, previous: Recommendation | None) -> bool:
-    """Whether what has stood all along raises a setting whose lowering did harm, so that it need not move."""
-    if revised.change is None or previous is None or previous.needed != recommendation.needed:
+    """Whether what has stood since before a harmful change raises a setting that it lowered, and so need not move.
+
+    Values that were chosen after the change rest on a forecast alone, whereas the old ones are known to work.
+    """
+    if revised.change is None or previous is None:
+        return False
+    if previous.needed != recommendation.needed or recommendation.since > revised.change.time:
         return False
     changed = revised.change.settings
     lowered = {name for name, before, after in list_numbers(changed) if rank_value(after) < rank_value(before)}
     raised = {name for name, knob in list_moves(recommendation.advice).items() if knob.direction is Direction.RAISE}
-    return len(lowered) == len(changed) and not lowered.isdisjoint(raised)
+    return is_only_reduction(changed) and not lowered.isdisjoint(raised)
 
 
 def _overrule(recommendation: Recommendation, revised: Report) -> Recommendation:

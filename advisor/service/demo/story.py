@@ -127,7 +127,7 @@ CHAPTERS: Final = (
         pause_seconds=_DRAIN_SECONDS,
         seconds=90.0,
         expected=FindingCode.API_SERVER_SLOW,
-        clusters_per_second=1.2,
+        clusters_per_second=2.4,  # with fewer, the late requests add up to an incident only in the third analysis
         slow_factor=30.0,
     ),
     Chapter(

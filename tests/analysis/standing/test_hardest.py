@@ -54,7 +54,7 @@ def test_timely_repeat_shows_that_settings_serve_it_unless_it_came_more_slowly()
 
 def test_load_at_the_limit_stays_late_when_it_is_timely_once():
     (known,) = keep(sight(0, 700, delay=12), sight(1, 700, delay=8))
-    assert not hardest.is_served_with(known.load, {"concurrency": 1})
+    assert [hardest.is_served_with(known.load, {"concurrency": workers}) for workers in (1, 2, 32)] == [0, 0, 0]
 
 
 @pytest.mark.parametrize(("day", "count"), [(18, 1), (20, 0)])

@@ -220,10 +220,10 @@ def test_advisory_report_has_days_loads_keys_and_patch(published: Published) -> 
     assert choose_patches(standing.advice.patches)[0].text.strip() in html.unescape(text)
 
 
-def blame(report: Report, setting: str, before: float, after: float) -> Report:
+def blame(report: Report, *changes: tuple[str, float, float], time: float | None = None) -> Report:
     """Return a report as the change log revises it after a change that did harm."""
-    changed = (ChangedSetting(setting, before, after),)
-    change = CausingChange(time=report.data_until, settings=changed, severity_before=Severity.INFO)
+    changed = tuple(ChangedSetting(*change) for change in changes)
+    change = CausingChange(time=time or report.data_until, settings=changed, severity_before=Severity.INFO)
     return lead_with_change(report, report.findings[0], change, Installation())
 
 
@@ -231,17 +231,24 @@ def blame(report: Report, setting: str, before: float, after: float) -> Report:
 def test_change_that_did_harm_moves_it_back_and_is_named(published: Published, change, has_stood: bool) -> None:
     proposed, (setting, before, _) = published.report, change
     previous = msgspec.structs.replace(proposed.recommendation, **({} if has_stood else {"needed": {}}))
-    report = publish(proposed, blame(proposed, *change), previous)
+    report = publish(proposed, blame(proposed, change), previous)
     standing = report.recommendation
     assert (standing.needed, standing.revision, standing.advice) == ({setting: before}, 2, report.advice)
     assert setting in standing.why
     assert f" to {before}" in make_summary(report).next_step
-    assert publish(proposed, blame(proposed, *change), standing).recommendation == standing
+    assert publish(proposed, blame(proposed, change), standing).recommendation == standing
 
 
-def test_it_stands_if_it_already_raises_what_was_lowered(published: Published) -> None:
+def test_values_that_were_chosen_after_a_harmful_change_give_way_to_the_old_ones(published: Published) -> None:
     proposed = published.report
-    report = publish(proposed, blame(proposed, "concurrency", 48, 1), proposed.recommendation)
+    blamed = blame(proposed, ("concurrency", 48, 1), time=proposed.recommendation.since - 60)
+    assert publish(proposed, blamed, proposed.recommendation).recommendation.needed == {"concurrency": 48}
+
+
+@pytest.mark.parametrize("beside", [(), (("cpu_cores", 0.5, 1),)])
+def test_it_stands_if_it_already_raises_what_was_lowered(published: Published, beside) -> None:
+    proposed = published.report
+    report = publish(proposed, blame(proposed, ("concurrency", 48, 1), *beside), proposed.recommendation)
     assert (report.recommendation, report.advice) == (proposed.recommendation, proposed.advice)
     assert f" to {proposed.advice.concurrency.value:g}" in make_summary(report).next_step
 
