@@ -1,6 +1,7 @@
 """Diagnoses of recordings of a real operator, against their expected verdicts."""
 
 import functools
+import gzip
 import json
 import shutil
 import sys
@@ -81,6 +82,16 @@ def test_default_reports_are_short_and_in_the_readers_words(reports: dict[str, R
 def test_reports_do_not_contradict_themselves(reports: dict[str, Report]) -> None:
     faults = {name: find_contradictions(report) for name, report in reports.items()}
     assert {name: found for name, found in faults.items() if found} == {}
+
+
+def test_healthy_operator_is_not_restarted_for_a_forecast_gain_below_a_second(shared: Path, tmp_path: Path) -> None:
+    """Without the client's histograms, single runs differ by a second, but the forecast expects a third of that."""
+    folder = shared_recordings(shared)["pods-stay-pending"]
+    lines = gzip.decompress((folder / "metrics.om.gz").read_bytes()).splitlines(keepends=True)
+    histograms = (b"rest_client_request_duration", b"rest_client_rate_limiter")
+    (tmp_path / "metrics.om").write_bytes(b"".join(line for line in lines if not line.startswith(histograms)))
+    shutil.copy(folder / "setup.json", tmp_path)
+    assert not analyse(RecordingSource(tmp_path), Options()).advice.changes_settings
 
 
 @pytest.mark.parametrize("left_out", ["operator.log.gz", "objects.jsonl.gz"])

@@ -90,6 +90,8 @@ def choose(
     sizing_models = _select_sizing_models(models)
     chosen = _search(sizing_models, models, target, policy, previous)
     choice = _make_choice(models, sizing_models, chosen, target, policy)
+    if choice.advice.changes_settings and not _is_worth_restart(choice, loads, policy):
+        choice = _make_choice(models, sizing_models, Sizing.from_settings(target.settings), target, policy)
     if choice.advice.changes_settings or choice.advice.upgrade is not None:
         return choice
     if (upgraded := find_workers_release(models[0].load, target)) is None:
@@ -113,6 +115,15 @@ def assess(
     models = [_LoadModel(load, target, objective, policy, random) for load in loads]
     sizing = _raise_to(Sizing.from_settings(target.settings), values)
     return _make_choice(models, _select_sizing_models(models), sizing, target, policy)
+
+
+def _is_worth_restart(choice: Choice, loads: Sequence[Load], policy: Policy) -> bool:
+    """Whether a finding calls for a change, or else its forecast shows a gain that users would notice.
+
+    The search compares single runs. The forecast also allows for what the data leaves open, and may expect less.
+    """
+    gains = (forecast.now_seconds - forecast.seconds for forecast in choice.forecasts if forecast is not None)
+    return any(load.can_size for load in loads) or max(gains, default=0.0) >= policy.noticed_gain_seconds
 
 
 class _Effects(NamedTuple):
