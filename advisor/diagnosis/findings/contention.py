@@ -1,7 +1,7 @@
 """More workers get less done."""
 
 from advisor.diagnosis import causes
-from advisor.diagnosis.candidates import EVEN, LONG_RECONCILE_SECONDS, SLIGHT, Candidate
+from advisor.diagnosis.candidates import LONG_RECONCILE_SECONDS, SLIGHT, Candidate
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding, warning_at_least
 from advisor.model.advice import Direction, KnobAdvice
@@ -28,8 +28,6 @@ _PAGE = Page(
     ),
     thresholds=("slower_with_more_ratio",),
 )
-_MANY_WORKERS = 8.0
-"""Workers from which slow reconciles are as likely due to each other as to their work. Assumed."""
 
 
 def _list_best_workers(case: Case) -> list[tuple[ControllerSignals, float]]:
@@ -77,8 +75,7 @@ def _suspect(case: Case) -> Candidate | None:
         if workers > 1.0 and are_reconciles_long and not controller.scaling:
             work = format_value(controller.work_seconds_mean.or_else(0.0), "seconds")
             reason = f"{workers:.0f} reconcile workers may slow each other down: a reconcile takes {work}"
-            weight = EVEN if workers >= _MANY_WORKERS else SLIGHT
-            return Candidate(_PAGE.code, weight, reason, (f"controllers.{controller.controller}.scaling",))
+            return Candidate(_PAGE.code, SLIGHT, reason, (f"controllers.{controller.controller}.scaling",))
     return None
 
 
