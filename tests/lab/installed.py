@@ -42,8 +42,16 @@ NEEDED: Final = (
     *(f"crds-{KUBERAY_RELEASES[-1]}", f"operator-{_RELEASE}", "helm", "prometheus"),
 )
 """The required programs and folders."""
-NOT_SHOWN: Final = ("make image", "docker push", 'kubectl --namespace "$namespace" port-forward')
-"""Prefixes of the commands that are skipped because they need a kubelet or a container engine."""
+NOT_SHOWN: Final = (
+    "make image",
+    "docker push",
+    'kubectl --namespace "$namespace" port-forward',
+    "kubectl kuberay-advisor check",
+    "helm test",
+)
+"""Prefixes of the commands that are skipped because they need a kubelet or a container engine.
+
+docs/validation/installation.md says where the last two are run."""
 _NAMESPACE: Final = "namespace="
 """Prefix of the command that stores the operator's namespace for later commands."""
 _SIDECAR_VALUES: Final = "--reuse-values --set watcher.enabled=false,sidecar.enabled=true,sidecar.rbac.create=true"

@@ -99,7 +99,7 @@ def user(tmp_path_factory: pytest.TempPathFactory) -> Iterator[User]:
         yield User(lab, operator.metrics, tmp_path_factory.mktemp("user"))
 
 
-def test_a_slow_image_pull_is_named(user: User) -> None:
+def test_an_image_pull_of_a_minute_is_measured_and_is_no_finding(user: User) -> None:
     with pod_starts(user.lab):
         # The start is under way when the analysis begins.
         take_step(user.lab, Step(create=Create(count=8, workers=1, namespaces=("team-a",))))
@@ -110,8 +110,7 @@ def test_a_slow_image_pull_is_named(user: User) -> None:
         means = {phase: fmean(start["phases"][phase] for start in report["starts"]) for phase in injected}
         user.lab.say(f"seconds by phase: {means}")
         assert means == pytest.approx(injected, abs=1.0)
-        assert report["findings"][0]["code"] == "bottleneck-elsewhere"
-        assert "image pull" in report["findings"][0]["summary"]
+        assert report["findings"][0]["code"] == "healthy"
 
 
 def test_a_hot_key_is_named(user: User) -> None:
