@@ -207,7 +207,7 @@ fidelity: .venv-test/.stamp ## predict recordings of a real operator and write d
 	$(TEST)/python -m scripts.fidelity $(RECORDINGS)
 
 .PHONY: week
-week: .venv-test/.stamp ## watch a simulated healthy week; fails unless the platform stays OK (about 45 minutes; WEEK_ARGS="--hours 24")
+week: .venv-test/.stamp ## watch a simulated healthy week; fails unless the platform stays OK (about an hour; WEEK_ARGS="--hours 24")
 	$(TEST)/python -m tests.service.demo.ordinary_week $(WEEK_ARGS)
 
 .PHONY: regret

@@ -54,9 +54,11 @@ inhibitions for those who install all alerts |
 
 ## Essential alerts
 
-The chart installs these with `prometheusRule.set: essential`. They need no routes or inhibitions. Two are critical,
-and [page on symptoms](#what-pages). The warnings name a cause, reach the team whose objects are blocked, or say that
-the advisor is blind. No alert recommends a setting: two causes can fire together, and only the service weighs them.
+The chart installs these with `prometheusRule.set: essential`. They are quiet enough for one receiver, without
+inhibitions. Two are critical, and [page on symptoms](#what-pages). The warnings name a cause, a namespace whose objects
+are blocked, or a gap in the advisor's data. To send `KubeRayNamespaceObjectsBlocked` to the team that owns the objects,
+route it by its label `namespace`. No alert recommends a setting: two causes can fire together, and only the service
+weighs them.
 
 | alert | severity | fires when |
 | --- | --- | --- |

@@ -165,4 +165,4 @@ def test_the_documentation_names_each_default() -> None:
     assert f"tolerance is {rules.tolerance:.0%}" in page
     assert f"a tolerance of {rules.tolerance_per_pass:.0%}" in page
     assert f"by more than a factor of {rules.load_factor:g} " in page
-    assert f"({rules.reconciles_factor:g} for reconciles)" in page
+    assert f"may differ by a factor of {rules.reconciles_factor:g};" in page
