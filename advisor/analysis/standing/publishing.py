@@ -47,10 +47,12 @@ def _overrule(recommendation: Recommendation, revised: Report) -> Recommendation
     why = "An earlier change in this direction made requests wait longer."
     if revised.change is not None:
         why = f"A change of settings did harm: {format_changed(revised.change.settings)}."
+    pending = list_moves(recommendation.advice)
+    applied = {name: value for name, value in recommendation.needed.items() if name not in pending}
     return replace(
         recommendation,
         status=Status.CHANGE if revised.advice.patches else Status.NEAREST,
-        needed=get_values(list_moves(revised.advice)),
+        needed=applied | get_values(list_moves(revised.advice)),
         since=revised.data_until,
         why=why,
         meets_objective=None,

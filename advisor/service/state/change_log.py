@@ -34,6 +34,7 @@ from advisor.analysis.comparing.setting_changes import (
     remember_loads,
 )
 from advisor.analysis.fleet import summarise_report
+from advisor.analysis.standing.values import is_at_least
 from advisor.model.finding import FindingCode
 from advisor.model.incident import LoadDelay
 from advisor.model.inputs.change import RELEASE, CausingChange, ChangedSetting, format_changed
@@ -223,13 +224,16 @@ class ChangeLog:
     def revise(self, operator: str, time: float, report: Report, last: ReportRow) -> Report:
         """Return a report with what the history adds: earlier loads, and the effect of earlier changes.
 
-        If the last change caused the report's problem, the advice is to go back. Otherwise it avoids what did worse.
+        If the last change caused the report's problem, or a load is still late for it, the advice is to go back.
+        Otherwise it avoids what did worse.
         """
         installation = self.installations.get(operator, Installation())
         changes = list_changes(self._store, operator, time, self.rules, limit=_MAX_REMEMBERED)
         report = self._add_earlier_loads(report, last, changes[0].since if changes else -math.inf)
         if changes and (blamed := self._blame(changes[0], time, report, last.verdict, installation)) is not None:
             return blamed
+        if changes and self._should_be_undone(changes[0], report):
+            return replace(report, advice=advise_going_back(report, changes[0].changed, installation), predictions=())
         measured = [
             MeasuredChange(change.time, change.changed, change.predicted, change.measured.comparison)
             for change in changes
@@ -267,6 +271,19 @@ class ChangeLog:
         suspect = CausingChange(time=change.since, settings=change.changed, severity_before=severity)
         finding = find_caused(report, suspect, has_delay_risen=has_delay_risen, ran_well=ran_well)
         return None if finding is None else lead_with_change(report, finding, suspect, installation)
+
+    def _should_be_undone(self, change: Change, report: Report) -> bool:
+        """Whether a load has missed the objective since a change that did worse, and the loads advise nothing else."""
+        needed = {} if report.recommendation is None else report.recommendation.needed
+        old_values = {name: old for name, old, _ in list_numbers(change.changed)}
+        if change.outcome is not Outcome.WORSE or report.advice.changes_settings or not is_at_least(old_values, needed):
+            return False
+        baseline = _read_baseline(change)
+        if baseline is None:
+            return False
+        # The outcome is that of the first similar load. A later one may have been in time.
+        latest = judge_change(baseline.before, report, change.since, self.rules)
+        return latest.deciding is not None and latest.has_risen and latest.deciding.after.is_late
 
     def mixes_settings(self, operator: str, report: Report) -> bool:
         """Whether a report mixes figures from before and after a rollout; it does until enough scrapes follow."""

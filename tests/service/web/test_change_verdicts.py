@@ -345,3 +345,12 @@ class TestLearning:
         for _ in range(2):
             operator.then(advised(0.0, wait_seconds=2.0 * predicted))
         assert 1.2 * predicted < get_wait(operator.then(before())) < 2.0 * predicted
+
+
+def test_advice_to_go_back_outlasts_the_incident_until_the_load_is_in_time_again() -> None:
+    operator = Operator()
+    operator.then(running(FindingCode.HEALTHY, qps=100))
+    operator.then(running(FindingCode.API_SERVER_SLOW, qps=300))
+    calm = [operator.then(running(FindingCode.HEALTHY, qps=300, loads=())) for _ in range(3)]
+    assert [(report.change, report.advice.qps.value) for report in calm] == [(None, 100)] * 3
+    assert not operator.then(running(FindingCode.HEALTHY, qps=300)).advice.changes_settings
