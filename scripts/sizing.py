@@ -70,12 +70,14 @@ and encloses KubeRay's `benchmark/memory_benchmark`.
 
 ## Compared with the real operator
 
-KubeRay 1.8.0 ran the loads with three worker Pods in the lab, once each, at the defaults and with higher settings. The
-lab's control plane shares two cores with the operator, so it is simulated with the pace at which it accepted the
-clusters and `--request-ms {request_ms} --api-writes-per-second {capacity}
---pod-start {pod_start:g}s --pod-bytes {pod_bytes}`. Write time and capacity
-come from the rows marked "calibration"; the other times are forecasts. The bounds of CPU and memory were
-chosen with these runs; how memory grows with larger Pods was not measured.
+Each row is one run of the real KubeRay 1.8.0 in [the lab](validation/lab.md), with three worker Pods in each cluster.
+The lab's API server is real too, but slow, because it shares two cores with the operator. So the simulated columns use
+options that imitate it: the column "created a second" as `--per-second`, and
+`--request-ms {request_ms} --api-writes-per-second {capacity} --pod-start {pod_start:g}s --pod-bytes {pod_bytes}`.
+
+`--request-ms` and `--api-writes-per-second` were fitted to the rows marked "calibration", so only the other rows test
+the forecast of "all ready". The bounds of CPU and memory were chosen with all these runs. How memory grows with larger
+Pods was not measured.
 
 {recorded}
 
