@@ -155,8 +155,8 @@
             - timeseries:
                 title: Requests that waited in the limiter
                 description: >-
-                  Share of requests that waited more than 5 ms, the first bound of the histogram. Waits of zero are
-                  counted as well, so the share is exact.
+                  Share of requests that waited more than 5 ms, the first bound of the histogram. Requests that did
+                  not wait are part of the total, so the share is exact.
                 worry: It is above {limited_requests_share:.0%}. A bucket that runs empty this often is at its ceiling.
                 finding: client-throttled
                 unit: percentunit

@@ -266,9 +266,9 @@
                 title: Keys that wait for Pods in vain
                 description: >-
                   RayClusters that KubeRay does not scale, because a created Pod has not appeared or a deleted one is
-                  still there. KubeRay checks again after five minutes, and its own metrics do not show this.
+                  still there. KubeRay checks again within five minutes, and its own metrics do not show this.
                 worry: It is above 0. stuck_terminating never ends by itself; check the Pod's finalizers and node.
-                finding: bottleneck-elsewhere
+                finding: cache-lag
                 unit: none
                 min: 0
                 warn: 1

@@ -25,7 +25,7 @@ _KEYS: Final = (
             "busy{{ if $labels.writer }}; most writes to it come from {{ $labels.writer }}{{ end }}."
         ),
         runbook=(
-            "The page Keys in the advisor shows whether its reconciles are frequent or long, and who writes to it."
+            "The advisor's web page Keys shows whether its reconciles are frequent or long, and who writes to it."
         ),
         labels=("cluster", "namespace", "job", "controller", "object_namespace", "object_name", "writer"),
         findings=(FindingCode.HOT_KEY,),
@@ -46,7 +46,7 @@ _KEYS: Final = (
             "{{ $labels.controller }}: the oldest key of priority {{ $labels.priority }} has been ready for {{ "
             "$value | humanizeDuration }}."
         ),
-        runbook="The page Priorities in the advisor shows how many keys wait, and what overtakes them.",
+        runbook="The advisor's web page Priorities shows how many keys wait, and what overtakes them.",
         labels=("cluster", "namespace", "job", "controller", "priority"),
         findings=(FindingCode.PRIORITY_STARVATION,),
         need="sidecar",
@@ -167,7 +167,7 @@ _KEYS: Final = (
             "New RayClusters waited {{ $value | humanizeDuration }} for the operator in {{ $labels.namespace }}: "
             "its queue, the creation of Pods and the last status write."
         ),
-        runbook="The operator's page in the advisor shows the phases of a start, and names the cause.",
+        runbook="The advisor's web page of the operator shows the phases of a start, and names the cause.",
         labels=("cluster", "namespace", "job"),
         need="sidecar",
         inhibited_by=(
@@ -205,7 +205,7 @@ _HEALTH: Final = (
             "{{ $labels.operator }}: the last {{ $value }} analyses from {{ $labels.source }} failed. The last "
             "report stays available."
         ),
-        runbook="The page Data in the advisor and the service's log have the error of the analysis.",
+        runbook="The advisor's web page Data and the service's log have the error of the analysis.",
         labels=("cluster", "namespace", "job", "operator", "source"),
         need="service",
         inhibited_by=("KubeRayAdvisorDown",),
@@ -222,7 +222,7 @@ _HEALTH: Final = (
             "current state is unknown."
         ),
         runbook=(
-            "The page Data in the advisor has the error of the scrape. Check that the target runs, and that no "
+            "The advisor's web page Data has the error of the scrape. Check that the target runs, and that no "
             "NetworkPolicy keeps the service from it."
         ),
         labels=("cluster", "namespace", "job", "operator", "url"),
@@ -244,7 +244,7 @@ _HEALTH: Final = (
         summary="The advisor does not know an operator's state.",
         description="{{ $labels.operator }}: the advisor has no report or only old data, so it notices no incident.",
         runbook=(
-            "The page Data in the advisor shows how old the data of each source are. Check that the source still "
+            "The advisor's web page Data shows how old the data of each source are. Check that the source still "
             "receives the operator's metrics."
         ),
         labels=("cluster", "namespace", "job", "operator"),
@@ -266,7 +266,7 @@ _HEALTH: Final = (
             "metrics show the state at that time."
         ),
         runbook=(
-            "The page Data in the advisor shows when the next analysis is due, and why the last ones gave no report."
+            "The advisor's web page Data shows when the next analysis is due, and why the last ones gave no report."
         ),
         labels=("cluster", "namespace", "job", "operator"),
         need="service",
@@ -317,7 +317,7 @@ _ADVICE: Final = (
             "{{ $labels.operator }}: the advisor has recommended changing {{ $labels.setting }} for three days."
         ),
         runbook=(
-            "The operator's page in the advisor has the patch and its expected effect. Silence this alert if you "
+            "The advisor's web page of the operator has the patch and its expected effect. Silence this alert if you "
             "decided against it."
         ),
         labels=("cluster", "namespace", "job", "operator", "setting"),
@@ -345,8 +345,8 @@ _FINDING: Final = Alert(
     summary="The advisor has an ongoing finding that no single metric shows.",
     description="{{ $labels.operator }}: {{ $labels.code }}.",
     runbook=(
-        "`kuberay-advisor explain {{ $labels.code }}` says what it means, and the operator's page in the "
-        "advisor has the evidence."
+        "`kuberay-advisor explain {{ $labels.code }}` says what it means, and the advisor's web page of the "
+        "operator has the evidence."
     ),
     labels=("cluster", "namespace", "job", "operator", "code"),
     findings=_UNCOVERED,

@@ -68,7 +68,7 @@ _QUEUE: Final = (
         summary="All workers are busy and keys wait.",
         description=f"{_OF}: at least {{{{ $value | humanize }}}} keys wait for a worker.",
         runbook=(
-            "The operator's page in the advisor shows where the workers' time goes. If another cause fires too, "
+            "The advisor's web page of the operator shows where the workers' time goes. If another cause fires too, "
             "such as a slow API server, the recommendation already weighs both."
         ),
         labels=_CONTROLLER,
@@ -88,7 +88,7 @@ _QUEUE: Final = (
         summary="Keys arrive faster than they are reconciled.",
         description=f"{_OF}: a new key waits about {{{{ $value | humanizeDuration }}}}, and the queue grows.",
         runbook=(
-            "The page Keys in the advisor shows which namespaces and objects bring the load, and whether it is a "
+            "The advisor's web page Keys shows which namespaces and objects bring the load, and whether it is a "
             "burst or lasts."
         ),
         labels=_CONTROLLER,
@@ -125,7 +125,7 @@ _QUEUE: Final = (
         summary="Single reconciles are slow, and only one worker is busy.",
         description=f"{_OF}: a reconcile took {{{{ $value | humanizeDuration }}}} while one worker was busy.",
         runbook=(
-            "The page Keys in the advisor names the object. Without a sidecar, look for a RayCluster that is "
+            "The advisor's web page Keys names the object. Without a sidecar, look for a RayCluster that is "
             "being scaled by hundreds of Pods."
         ),
         labels=_CONTROLLER,
@@ -148,7 +148,7 @@ _QUEUE: Final = (
             "arriving."
         ),
         runbook=(
-            "The page Priorities in the advisor shows since when. Do not trust the wait histogram, which counts "
+            "The advisor's web page Priorities shows when this began. Do not trust the wait histogram, which counts "
             "these keys only after they leave the queue."
         ),
         labels=_CONTROLLER,
@@ -169,7 +169,7 @@ _CLIENT: Final = (
             f"{WHO}: {{{{ $value | humanizePercentage }}}} of busy worker time is spent waiting for --qps and --burst."
         ),
         runbook=(
-            "Check whether a rollout has changed these flags; the page Changes in the advisor lists them. The "
+            "Check whether a rollout has changed these flags; the advisor's web page Changes lists them. The "
             "dashboard Client and API shows which requests wait."
         ),
         labels=OPERATOR_LABELS,
@@ -250,7 +250,7 @@ _CLIENT: Final = (
         summary="Workers wait for slow Ray dashboards.",
         description=f"{WHO}: {{{{ $value | humanize }}}} workers are busy with neither requests nor CPU work.",
         runbook=(
-            "The page Keys in the advisor names the RayJobs and RayServices that occupy the workers. Check "
+            "The advisor's web page Keys names the RayJobs and RayServices that occupy the workers. Check "
             "whether their head Pods respond."
         ),
         labels=OPERATOR_LABELS,
@@ -309,7 +309,7 @@ _CLIENT: Final = (
             f"{WHO}: {{{{ $value | humanizePercentage }}}} of its updates conflict, and their reconciles run again."
         ),
         runbook=(
-            "The page Keys in the advisor names the other client that writes to these objects. If there is none, "
+            "The advisor's web page Keys names the other client that writes to these objects. If there is none, "
             "the operator reads its own stale cache."
         ),
         labels=OPERATOR_LABELS,

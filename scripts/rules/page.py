@@ -40,6 +40,8 @@ inhibitions for those who install all alerts |
 - Each alert has its runbook in the annotation `runbook`. With the chart, `runbook_url` leads to the same text in the
   service. For the files, `--runbooks BASE` is the URL of this folder; without it they link to
   [KubeRay's own guide]({GUIDE}).
+- Runbooks name [web pages of the service](service.md#pages), such as Keys for `/keys/NAME`. If you do not run the
+  service, use `kuberay-advisor analyze --verbose` instead.
 - Alerts about causes use `keep_firing_for`, which Prometheus has from 2.42 on. For an older one pass
   `--no-keep-firing`, which `--classic-histograms` implies, or set the chart's `prometheusRule.keepFiring` to false;
   they can then flap. The chart does so

@@ -238,7 +238,7 @@ _ALERTS: Final = (
             "{{ $value | humanizeDuration }}. Running clusters keep running."
         ),
         runbook=(
-            "First open the operator's page in the advisor, or run `kubectl kuberay-advisor analyze`: it names the "
+            "First open the advisor's web page of the operator, or run `kubectl kuberay-advisor analyze`: it names the "
             "cause of the incident, the objects that wait, and the next step. If writes failed, the message of the "
             "API server or webhook is quoted there. After such an outage, objects can wait up to 1000 s for their "
             "next retry; the report says how to end that sooner."

@@ -292,7 +292,7 @@ groups:
         annotations:
           summary: Requests wait for the operator longer than the objective allows, or fail.
           description: '{{ $labels.job }} in {{ $labels.namespace }}: new RayJobs, RayServices, RayClusters, scale-ups and deletions have recently been late for {{ $value | humanizeDuration }}. Running clusters keep running. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
-          runbook: 'First open the operator''s page in the advisor, or run `kubectl kuberay-advisor analyze`: it names the cause of the incident, the objects that wait, and the next step. If writes failed, the message of the API server or webhook is quoted there. After such an outage, objects can wait up to 1000 s for their next retry; the report says how to end that sooner.'
+          runbook: 'First open the advisor''s web page of the operator, or run `kubectl kuberay-advisor analyze`: it names the cause of the incident, the objects that wait, and the next step. If writes failed, the message of the API server or webhook is quoted there. After such an outage, objects can wait up to 1000 s for their next retry; the report says how to end that sooner.'
           runbook_url: '@RUNBOOKS@/alerts.md#kuberayrequestslate'
       - alert: KubeRayOperatorDown
         expr: |-
@@ -338,7 +338,7 @@ groups:
         annotations:
           summary: All workers are busy and keys wait.
           description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: at least {{ $value | humanize }} keys wait for a worker. Finding workers-saturated: All reconcile workers are busy. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
-          runbook: The operator's page in the advisor shows where the workers' time goes. If another cause fires too, such as a slow API server, the recommendation already weighs both.
+          runbook: The advisor's web page of the operator shows where the workers' time goes. If another cause fires too, such as a slow API server, the recommendation already weighs both.
           runbook_url: '@RUNBOOKS@/alerts.md#kuberayworkerssaturated'
       - alert: KubeRayBacklogGrowing
         expr: |-
@@ -352,7 +352,7 @@ groups:
         annotations:
           summary: Keys arrive faster than they are reconciled.
           description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: a new key waits about {{ $value | humanizeDuration }}, and the queue grows. Finding workers-saturated: All reconcile workers are busy. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
-          runbook: The page Keys in the advisor shows which namespaces and objects bring the load, and whether it is a burst or lasts.
+          runbook: The advisor's web page Keys shows which namespaces and objects bring the load, and whether it is a burst or lasts.
           runbook_url: '@RUNBOOKS@/alerts.md#kuberaybackloggrowing'
       - alert: KubeRayQueueStuck
         expr: controller:workqueue_depth:sum >= 1 and controller:workqueue_handed_out:rate5m == 0
@@ -379,7 +379,7 @@ groups:
         annotations:
           summary: Single reconciles are slow, and only one worker is busy.
           description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: a reconcile took {{ $value | humanizeDuration }} while one worker was busy. Finding hot-key: One object takes most of the operator''s time. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
-          runbook: The page Keys in the advisor names the object. Without a sidecar, look for a RayCluster that is being scaled by hundreds of Pods.
+          runbook: The advisor's web page Keys names the object. Without a sidecar, look for a RayCluster that is being scaled by hundreds of Pods.
           runbook_url: '@RUNBOOKS@/alerts.md#kuberayonereconciletakeslong'
       - alert: KubeRayLowPriorityStarved
         expr: |-
@@ -394,7 +394,7 @@ groups:
         annotations:
           summary: Keys of low priority are never reconciled.
           description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanize }} keys of low priority stay ready, because keys of priority 0 keep arriving. Finding priority-starvation: Low-priority objects are never reconciled. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
-          runbook: The page Priorities in the advisor shows since when. Do not trust the wait histogram, which counts these keys only after they leave the queue.
+          runbook: The advisor's web page Priorities shows when this began. Do not trust the wait histogram, which counts these keys only after they leave the queue.
           runbook_url: '@RUNBOOKS@/alerts.md#kuberaylowprioritystarved'
   - name: kuberay-advisor.alerts.client
     rules:
@@ -419,7 +419,7 @@ groups:
         annotations:
           summary: Workers wait for the operator's own rate limiter.
           description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanizePercentage }} of busy worker time is spent waiting for --qps and --burst. Finding client-throttled: The operator''s own rate limit (QPS) delays its requests. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
-          runbook: Check whether a rollout has changed these flags; the page Changes in the advisor lists them. The dashboard Client and API shows which requests wait.
+          runbook: Check whether a rollout has changed these flags; the advisor's web page Changes lists them. The dashboard Client and API shows which requests wait.
           runbook_url: '@RUNBOOKS@/alerts.md#kuberayclientthrottled'
       - alert: KubeRaySlowWritesOfUnknownCause
         expr: |-
@@ -491,7 +491,7 @@ groups:
         annotations:
           summary: Workers wait for slow Ray dashboards.
           description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanize }} workers are busy with neither requests nor CPU work. Finding external-call-slow: Reconciles wait for slow external calls. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
-          runbook: The page Keys in the advisor names the RayJobs and RayServices that occupy the workers. Check whether their head Pods respond.
+          runbook: The advisor's web page Keys names the RayJobs and RayServices that occupy the workers. Check whether their head Pods respond.
           runbook_url: '@RUNBOOKS@/alerts.md#kuberayexternalcallsslow'
       - alert: KubeRayReconcilesFail
         expr: |-
@@ -531,7 +531,7 @@ groups:
         annotations:
           summary: Updates fail because the object has changed.
           description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanizePercentage }} of its updates conflict, and their reconciles run again. Finding write-conflicts: Updates are refused because the object changed. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
-          runbook: The page Keys in the advisor names the other client that writes to these objects. If there is none, the operator reads its own stale cache.
+          runbook: The advisor's web page Keys names the other client that writes to these objects. If there is none, the operator reads its own stale cache.
           runbook_url: '@RUNBOOKS@/alerts.md#kuberaywriteconflicts'
       - alert: KubeRayClustersNotProvisioned
         expr: |-
@@ -679,7 +679,7 @@ groups:
         annotations:
           summary: One object keeps a worker of the operator busy.
           description: '{{ $labels.controller }}: {{ $labels.object_namespace }}/{{ $labels.object_name }} keeps a worker busy{{ if $labels.writer }}; most writes to it come from {{ $labels.writer }}{{ end }}. Finding hot-key: One object takes most of the operator''s time. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
-          runbook: The page Keys in the advisor shows whether its reconciles are frequent or long, and who writes to it.
+          runbook: The advisor's web page Keys shows whether its reconciles are frequent or long, and who writes to it.
           runbook_url: '@RUNBOOKS@/alerts.md#kuberayhotkey'
       - alert: KubeRayLowPriorityWaits
         expr: max by (cluster, namespace, job, controller, priority) (kuberay_advisor_oldest_ready_age_seconds{priority=~"-.+"}) >= 300
@@ -690,7 +690,7 @@ groups:
         annotations:
           summary: A key of low priority has waited for more than a resync period.
           description: '{{ $labels.controller }}: the oldest key of priority {{ $labels.priority }} has been ready for {{ $value | humanizeDuration }}. Finding priority-starvation: Low-priority objects are never reconciled. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
-          runbook: The page Priorities in the advisor shows how many keys wait, and what overtakes them.
+          runbook: The advisor's web page Priorities shows how many keys wait, and what overtakes them.
           runbook_url: '@RUNBOOKS@/alerts.md#kuberaylowprioritywaits'
       - alert: KubeRayExpectationBlocked
         expr: sum by (cluster, namespace, job, controller, reason) (kuberay_advisor_expectation_blocked_keys) >= 1
@@ -786,7 +786,7 @@ groups:
         annotations:
           summary: The operator itself delays the start of RayClusters.
           description: 'New RayClusters waited {{ $value | humanizeDuration }} for the operator in {{ $labels.namespace }}: its queue, the creation of Pods and the last status write.'
-          runbook: The operator's page in the advisor shows the phases of a start, and names the cause.
+          runbook: The advisor's web page of the operator shows the phases of a start, and names the cause.
           runbook_url: '@RUNBOOKS@/alerts.md#kuberayoperatordelaysstarts'
   - name: kuberay-advisor.alerts.advisor
     rules:
@@ -813,7 +813,7 @@ groups:
         annotations:
           summary: The advisor cannot analyse an operator.
           description: '{{ $labels.operator }}: the last {{ $value }} analyses from {{ $labels.source }} failed. The last report stays available.'
-          runbook: The page Data in the advisor and the service's log have the error of the analysis.
+          runbook: The advisor's web page Data and the service's log have the error of the analysis.
           runbook_url: '@RUNBOOKS@/alerts.md#kuberayadvisoranalysisfails'
       - alert: KubeRayAdvisorScrapeFails
         expr: max by (cluster, namespace, job, operator, url) (kuberay_advisor_scrape_failures_in_a_row) >= 3
@@ -823,7 +823,7 @@ groups:
         annotations:
           summary: The advisor gets no data from an operator.
           description: '{{ $labels.operator }}: the last {{ $value }} scrapes of {{ $labels.url }} failed. The operator''s current state is unknown.'
-          runbook: The page Data in the advisor has the error of the scrape. Check that the target runs, and that no NetworkPolicy keeps the service from it.
+          runbook: The advisor's web page Data has the error of the scrape. Check that the target runs, and that no NetworkPolicy keeps the service from it.
           runbook_url: '@RUNBOOKS@/alerts.md#kuberayadvisorscrapefails'
       - alert: KubeRayAdvisorBlind
         expr: |-
@@ -837,7 +837,7 @@ groups:
         annotations:
           summary: The advisor does not know an operator's state.
           description: '{{ $labels.operator }}: the advisor has no report or only old data, so it notices no incident.'
-          runbook: The page Data in the advisor shows how old the data of each source are. Check that the source still receives the operator's metrics.
+          runbook: The advisor's web page Data shows how old the data of each source are. Check that the source still receives the operator's metrics.
           runbook_url: '@RUNBOOKS@/alerts.md#kuberayadvisorblind'
       - alert: KubeRayAdvisorReportOld
         expr: time() - max by (cluster, namespace, job, operator) (kuberay_advisor_analysis_last_success_timestamp_seconds) >= 7200
@@ -847,7 +847,7 @@ groups:
         annotations:
           summary: The advisor's last report on an operator is old.
           description: '{{ $labels.operator }}: the last analysis was {{ $value | humanizeDuration }} ago. Its page and metrics show the state at that time.'
-          runbook: The page Data in the advisor shows when the next analysis is due, and why the last ones gave no report.
+          runbook: The advisor's web page Data shows when the next analysis is due, and why the last ones gave no report.
           runbook_url: '@RUNBOOKS@/alerts.md#kuberayadvisorreportold'
       - alert: KubeRaySidecarBehind
         expr: max by (cluster, namespace, job) (kuberay_advisor_sidecar_log_lag_seconds) >= 60
@@ -879,7 +879,7 @@ groups:
         annotations:
           summary: Advice has been open for three days.
           description: '{{ $labels.operator }}: the advisor has recommended changing {{ $labels.setting }} for three days.'
-          runbook: The operator's page in the advisor has the patch and its expected effect. Silence this alert if you decided against it.
+          runbook: The advisor's web page of the operator has the patch and its expected effect. Silence this alert if you decided against it.
           runbook_url: '@RUNBOOKS@/alerts.md#kuberayadviceopen'
       - alert: KubeRayAdvisorFinding
         expr: max by (cluster, namespace, job, operator, code) (kuberay_advisor_finding{code=~"contention|metrics-misread|queue-limiter-bound|queue-not-served|setting-not-applied",severity=~"critical|warning"}) == 1
@@ -890,5 +890,5 @@ groups:
         annotations:
           summary: The advisor has an ongoing finding that no single metric shows.
           description: '{{ $labels.operator }}: {{ $labels.code }}. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
-          runbook: '`kuberay-advisor explain {{ $labels.code }}` says what it means, and the operator''s page in the advisor has the evidence.'
+          runbook: '`kuberay-advisor explain {{ $labels.code }}` says what it means, and the advisor''s web page of the operator has the evidence.'
           runbook_url: '@RUNBOOKS@/alerts.md#kuberayadvisorfinding'
