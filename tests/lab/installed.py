@@ -106,8 +106,9 @@ class Seen:
 
 
 def commands() -> list[str]:
-    """The commands of the manual's section, in order."""
-    return [line for _, _, block in BLOCK.findall(read_section("install", "helm-chart")) for line in block.splitlines()]
+    """The commands of the manual's section, in order, without the blocks that show output."""
+    blocks = BLOCK.findall(read_section("install", "helm-chart"))
+    return [line for _, language, block in blocks if language != "text" for line in block.splitlines()]
 
 
 @contextmanager
