@@ -134,7 +134,7 @@ class Observations:
         starts = [start for start in self.starts if scrapes[0] < start < now]
         first, *later = (Window(*bounds) for bounds in pairwise((scrapes[0], *starts, now)))
         periods = (first, *(skip_handover(series, lifetime) for lifetime in later))
-        bursts = (burst for period in periods for burst in list_late_bursts(series, period, objective))
+        bursts = [burst for period in periods for burst in list_late_bursts(series, period, objective)]
         return estimate_delay(series, objective, bursts)
 
     def list_load_delays(self, objective: Objective, episode: Window) -> tuple[LoadDelay, ...]:

@@ -56,7 +56,7 @@ class OperatorSeries:
     is_kuberay: bool
 
 
-def estimate_delay(series: OperatorSeries, objective: Objective, bursts: Iterable[LateWait]) -> Measure | None:
+def estimate_delay(series: OperatorSeries, objective: Objective, bursts: Sequence[LateWait]) -> Measure | None:
     """Estimate the operator delay; None without the series of a work queue.
 
     A backlog can come and go between two scrapes. So the waits of late ``bursts``, which follow from counters, are
@@ -72,7 +72,10 @@ def estimate_delay(series: OperatorSeries, objective: Objective, bursts: Iterabl
     late += [wait for stop in stops for wait in _list_blocked_waits(stop, now, objective)]
     # A scrape that fails shows that the operator is down, so it is no gap.
     observed = list_observed(sorted({*scrapes, *(time for time in series.up.times if time > scrapes[0])}))
-    seen = _make_measure(late, observed, objective, calm_seconds).find_incidents()
+    measure = _make_measure(late, observed, objective, calm_seconds)
+    if not bursts:
+        return measure
+    seen = measure.find_incidents()
     unseen = [
         burst
         for burst in bursts
