@@ -10,6 +10,7 @@ import msgspec
 
 from advisor.analysis.inputs.loading import LoadedInput, Observation, Progress, Source, ignore_progress, load_source
 from advisor.analysis.options import Options
+from advisor.delay.measure import CALM_SECONDS, Measure
 from advisor.diagnosis.advice.capacity import bucket_demand_per_second, offered_workers
 from advisor.diagnosis.advice.plan import Operator, plan_changes, settle_findings
 from advisor.diagnosis.case import Case
@@ -25,7 +26,6 @@ from advisor.report.summary.headline import make_headline
 from advisor.signals.facts.facts_signals import FactsObservation
 from advisor.signals.objects.bug_signs import find_report_bugs
 from advisor.signals.operator_signals import OperatorSignals
-from advisor.signals.requests.measure import CALM_SECONDS, Measure
 
 if TYPE_CHECKING:
     from advisor.simulator.fitting.operating_point import OperatingPoint

@@ -21,7 +21,7 @@ from advisor.reasons.component import Stage
 from advisor.reasons.kinds import PAGES, get_owner
 
 if TYPE_CHECKING:
-    from advisor.signals.requests.measure import Measure
+    from advisor.delay.measure import Measure
 
 _MAX_HOLDERS: Final = 8
 _HOLDER_FACTOR: Final = 4.0

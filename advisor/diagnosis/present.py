@@ -32,7 +32,7 @@ from advisor.model.start import MIN_USUAL_START_SECONDS
 from advisor.reasons.ranking import rate_reason
 
 if TYPE_CHECKING:
-    from advisor.signals.requests.measure import Measure
+    from advisor.delay.measure import Measure
 
 
 @dataclass(frozen=True, slots=True)

@@ -3,16 +3,22 @@
 import enum
 import math
 from collections.abc import Mapping
-from typing import Annotated
+from typing import Annotated, Final
 
 import msgspec
 
 from advisor.model.finding import FindingCode
 from advisor.model.inputs.policy import Positive
 
+CLEANUP_SECONDS: Final = 120.0
+"""Operator delay that a clean-up may always have: no user waits for it, but its Pods keep their nodes and quota."""
+
 
 class RequestKind(enum.StrEnum):
-    """What a user asks of the operator."""
+    """What a request is for. Released readers reject other values, so `Category` and the step say the rest.
+
+    A repair is a ``scale-up``, since it creates Pods of a RayCluster that exists. Every clean-up is a ``deletion``.
+    """
 
     RAYJOB = "rayjob"
     RAYSERVICE = "rayservice"
@@ -21,12 +27,28 @@ class RequestKind(enum.StrEnum):
     DELETION = "deletion"
 
 
-class Request(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """One request, with the times at which its next step was the operator's, in Unix seconds.
+class Category(enum.StrEnum):
+    """The requests that are judged together, so that many quick ones of one sort cannot hide late ones of another."""
 
-    The operator's first turn lasts until all Pods exist. A new object has a second turn from the time that its Pods are
-    ready until the status says so, and for a RayJob until it is Running. ``turns`` has start and end of those that are
-    over, and ``waiting_since`` the start of the present one.
+    START = "start"  # a new or resumed object, a retry, an update, a scale-up
+    REPAIR = "repair"  # the replacement of lost Pods
+    CLEANUP = "clean-up"  # a scale-down, a suspension, a deadline, a deletion, the RayCluster of a finished job
+
+
+class Blame(enum.StrEnum):
+    """Who is responsible for a wait, by the evidence."""
+
+    OPERATOR = "operator"
+    PLATFORM = "platform"  # a policy or webhook that stops several teams
+    TEAM = "team"
+    UNEXPLAINED = "unexplained"
+
+
+class Request(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """One request, with the times in which it waited for the operator, in Unix seconds.
+
+    ``turns`` has start and end of the waits that are over, and ``waiting_since`` the start of the present one. A wait
+    that is not charged to the operator or the platform is in neither; it has ``held_since``.
     """
 
     kind: RequestKind
@@ -34,6 +56,19 @@ class Request(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     pod_count: int = 0
     turns: tuple[tuple[float, float], ...] = ()
     waiting_since: float | None = None
+    category: Category = Category.START
+    key: str = ""  # made from the objects alone, so that a restarted watcher finds the same
+    step: str = ""  # the present or last step of the operator
+    is_lower_bound: bool = False  # no object says when it became due, so it counts from first sight
+    blame: Blame = Blame.OPERATOR  # of the present or last wait
+    quote: str = ""  # the evidence for that
+    held_since: float | None = None
+
+    @property
+    def identity(self) -> str:
+        """What distinguishes it from all other requests; those of earlier releases have no key."""
+        key = self.key or str(self.turns[0][0] if self.turns else self.waiting_since)
+        return f"{self.subject} {self.category} {key}"
 
     def list_turns(self, now: float) -> tuple[tuple[float, float], ...]:
         """Return start and end of the operator's turns; one that lasts ends at ``now``."""
@@ -57,13 +92,14 @@ class Objective(msgspec.Struct, frozen=True, kw_only=True):
     ratio: Annotated[float, msgspec.Meta(gt=0.0, le=1.0)] = 0.95
     """Share of the requests that have to be served within that time."""
 
-    def get_allowed_seconds(self, pod_count: float) -> float:
+    def get_allowed_seconds(self, pod_count: float, category: Category = Category.START) -> float:
         """Return the operator delay that a request for that many Pods may have."""
-        return self.delay_seconds + self.seconds_per_pod * pod_count
+        seconds = max(CLEANUP_SECONDS, self.delay_seconds) if category is Category.CLEANUP else self.delay_seconds
+        return seconds + self.seconds_per_pod * pod_count
 
     def is_late(self, request: Request, now: float) -> bool:
         """Whether a request has waited longer than it may, up to ``now``."""
-        return request.get_delay_seconds(now) > self.get_allowed_seconds(request.pod_count)
+        return request.get_delay_seconds(now) > self.get_allowed_seconds(request.pod_count, request.category)
 
 
 class DelayOrigin(enum.StrEnum):
@@ -71,6 +107,19 @@ class DelayOrigin(enum.StrEnum):
 
     REQUESTS = "requests"  # each one, from the changes of Ray objects and Pods
     METRICS = "metrics"  # what a request would wait, from queues, failed creations and failed scrapes
+
+
+class CategoryShare(msgspec.Struct, frozen=True, kw_only=True):
+    """The requests of one category, and how many of them were late."""
+
+    category: Category
+    request_count: int
+    late_count: int
+
+    @property
+    def met_ratio(self) -> float:
+        """The share of them that were in time."""
+        return (self.request_count - self.late_count) / self.request_count
 
 
 class Delay(msgspec.Struct, frozen=True, kw_only=True):
@@ -86,6 +135,17 @@ class Delay(msgspec.Struct, frozen=True, kw_only=True):
     request_count: int | None = None
     late_count: int | None = None
     median_seconds: float | None = None
+    categories: tuple[CategoryShare, ...] = ()  # those that had requests
+
+    @property
+    def worst(self) -> CategoryShare | None:
+        """The category with the smallest share in time; None without requests."""
+        return min(self.categories, key=lambda share: share.met_ratio, default=None)
+
+    @property
+    def is_met(self) -> bool:
+        """Whether the share in time reaches the objective, in each category."""
+        return (self.worst or self).met_ratio >= self.objective.ratio
 
 
 class RequestCount(msgspec.Struct, frozen=True):
@@ -93,6 +153,7 @@ class RequestCount(msgspec.Struct, frozen=True):
 
     kind: RequestKind
     count: int
+    category: Category = Category.START
 
 
 class Incident(msgspec.Struct, frozen=True, kw_only=True):

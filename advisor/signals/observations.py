@@ -7,6 +7,7 @@ from itertools import pairwise
 
 import msgspec
 
+from advisor.delay.measure import Measure, measure_requests
 from advisor.knowledge.recognition import ProfileChoice, SeenOperator, recognise_profile
 from advisor.knowledge.versions import KubeRayVersion, infer_releases
 from advisor.model.incident import LoadDelay, Objective, Request
@@ -42,7 +43,6 @@ from advisor.signals.requests.bursts import Creations
 from advisor.signals.requests.estimate import OperatorSeries, estimate_delay
 from advisor.signals.requests.estimated_loads import estimate_loads, list_late_bursts
 from advisor.signals.requests.loads import list_request_loads
-from advisor.signals.requests.measure import Measure, measure_requests
 from advisor.signals.requests.periods import skip_handover
 from advisor.signals.samples.binned_series import Intervals, round_value
 from advisor.signals.samples.curves import increase, merge_times

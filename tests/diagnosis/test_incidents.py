@@ -3,13 +3,13 @@
 import pytest
 from msgspec.structs import replace
 
+from advisor.delay.measure import Measure
 from advisor.diagnosis.present import diagnose_observation
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.formatting import format_instant
 from advisor.model.incident import Delay, DelayOrigin, Incident, Objective
 from advisor.model.reason import Reason, ReasonKind
 from advisor.model.signal import Window
-from advisor.signals.requests.measure import Measure
 from tests.diagnosis import builders
 
 BEFORE, DURING, AFTER = Window(0.0, 100.0), Window(100.0, 200.0), Window(200.0, 300.0)

@@ -33,6 +33,8 @@ from advisor.model.advice import (
 from advisor.model.chain import Cause, Chain, ChainReport, ChainState, Link, LinkKind, LinkState
 from advisor.model.finding import Check, Confidence, Evidence, Finding, FindingCode, PossibleCause, Question, Severity
 from advisor.model.incident import (
+    Category,
+    CategoryShare,
     Delay,
     DelayOrigin,
     Incident,
@@ -287,6 +289,7 @@ EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
     missing(Unit.RATIO, "off"),
     checks.CheckReport(checks=(checks.Check(checks.Link.LEADER, checks.Outcome.FAILED, "no leader", "wait"),)),
     Request(kind=RequestKind.RAYJOB, subject="RayJob a/b", turns=((1.0, 2.0),), waiting_since=9.0),
+    CategoryShare(category=Category.REPAIR, request_count=4, late_count=2),
     Delay(objective=Objective(), origin=DelayOrigin.REQUESTS, met_ratio=0.5, request_count=4, late_count=2),
     Incident(
         since=1.0,

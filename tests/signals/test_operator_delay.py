@@ -6,9 +6,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from advisor.delay.measure import CALM_SECONDS, measure_requests
 from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
 from advisor.model.incident import DelayOrigin, Objective, Request, RequestKind
-from advisor.signals.requests.measure import CALM_SECONDS, list_observed, measure_requests
+from advisor.signals.requests.estimate import list_observed
 from tests.signals.builders import controller, observations, requests, series
 
 HOUR = 3600.0

@@ -7,11 +7,11 @@ import msgspec
 
 from advisor.analysis.inputs.loading import Source, load_source
 from advisor.analysis.inputs.prometheus_source import open_prometheus
+from advisor.delay.measure import CALM_SECONDS, Measure, measure_requests
 from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
 from advisor.model.incident import Objective
 from advisor.model.inputs.source_data import Setup
 from advisor.signals.observations import Observations
-from advisor.signals.requests.measure import CALM_SECONDS, Measure, measure_requests
 from advisor.signals.samples.series_names import OBJECT_SERIES, SELECTION
 from advisor.sources.fleet_file import make_scrape_access
 from advisor.sources.recordings.sidecar import parse_sidecar_url, read_requests

@@ -5,12 +5,12 @@ from collections.abc import Iterable, Iterator
 
 import msgspec
 
+from advisor.delay.measure import MIN_OBSERVED_SECONDS, Measure
 from advisor.model.advice import DAY_SECONDS, KEPT_SECONDS, Day
 from advisor.model.formatting import format_instant
 from advisor.model.incident import DelayOrigin
 from advisor.model.signal import Window
 from advisor.signals.requests.estimate import sum_late_seconds
-from advisor.signals.requests.measure import MIN_OBSERVED_SECONDS, Measure
 
 
 class DayCount(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):

@@ -10,11 +10,11 @@ from advisor.analysis.inputs.loading import LoadedInput
 from advisor.analysis.options import Options
 from advisor.analysis.standing.sightings import LoadFinder, Seen, Sighting, name_busiest
 from advisor.analysis.standing.values import is_at_least, is_same, select_open
+from advisor.delay.measure import CALM_SECONDS
 from advisor.diagnosis.advice.load import Load
 from advisor.model.advice import KEPT_SECONDS, HardLoad, Knob, LoadKind, Occurrence
 from advisor.model.incident import Objective
 from advisor.model.signal import Window
-from advisor.signals.requests.measure import CALM_SECONDS
 
 MAX_LOADS: Final = 4
 """Each costs its own simulations in every search."""

@@ -7,11 +7,11 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
+from advisor.delay.measure import CALM_SECONDS
 from advisor.model.formatting import format_instant
 from advisor.model.incident import Incident
 from advisor.model.report import Report
 from advisor.report.summary.headline import get_leading_incident, make_headline
-from advisor.signals.requests.measure import CALM_SECONDS
 
 
 def continue_incidents(report: Report, known: Sequence[Incident], *, mixes_settings: bool = False) -> Report:

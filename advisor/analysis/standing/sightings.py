@@ -20,6 +20,7 @@ from msgspec.structs import replace
 from advisor.analysis.inputs.loading import LoadedInput
 from advisor.analysis.operating_points import list_points
 from advisor.analysis.options import Options
+from advisor.delay.measure import CALM_SECONDS, MIN_OBSERVED_SECONDS, Measure
 from advisor.diagnosis.advice.load import Load, make_load
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import Diagnosis, diagnose, rule_for
@@ -31,7 +32,7 @@ from advisor.model.signal import Window
 from advisor.model.signals import Episode, EpisodeKind
 from advisor.signals.observations import Observations
 from advisor.signals.operator_signals import OperatorSignals
-from advisor.signals.requests.measure import CALM_SECONDS, MIN_OBSERVED_SECONDS, Measure, list_observed
+from advisor.signals.requests.estimate import list_observed
 from advisor.signals.samples.curves import select_scrapes
 from advisor.signals.settings import get_known_values
 

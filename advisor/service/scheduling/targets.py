@@ -21,6 +21,7 @@ from advisor.analysis.inputs.source_opening import open_source
 from advisor.analysis.pipeline import make_own_report
 from advisor.analysis.standing.recommending import Standing, recommend, without_simulation
 from advisor.analysis.whatif.scenario import encode_snapshot, take_snapshot
+from advisor.delay.measure import Measure
 from advisor.errors import AdvisorError, InputNotFoundError, NothingToAnalyseError
 from advisor.model.report import Report
 from advisor.model.signal import Window
@@ -36,7 +37,6 @@ from advisor.service.state.service_state import find_outages
 from advisor.service.store.errors import StoreWriteError
 from advisor.service.store.store import Store
 from advisor.signals.observations import Observations
-from advisor.signals.requests.measure import Measure
 from advisor.signals.samples.series_names import SIDECAR_SELECTION
 from advisor.sources.fleet_file import make_scrape_access, scrape_plan
 from advisor.sources.metrics.scraping import Clock

@@ -1,1 +1,1 @@
-"""The operator delay: how long requests wait for the operator, and when that misses the objective."""
+"""Requests as the metrics show them, and the delay of single loads."""

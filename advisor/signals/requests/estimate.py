@@ -10,16 +10,18 @@ from dataclasses import dataclass, replace
 from itertools import pairwise
 from typing import Final, NamedTuple
 
+from advisor.delay.measure import CALM_SECONDS, MIN_OBSERVED_SECONDS, LateWait, Measure
 from advisor.knowledge.defaults import FIRST_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS
 from advisor.model.incident import Delay, DelayOrigin, Objective
 from advisor.model.signal import Window
 from advisor.signals.metrics.client import ClientSeries
 from advisor.signals.metrics.controllers import ControllerSeries
-from advisor.signals.requests.measure import CALM_SECONDS, MIN_OBSERVED_SECONDS, LateWait, Measure, list_observed
 from advisor.signals.samples.curves import Gauge, get_usual_pause
 
 _REQUEST_PAUSE_SECONDS: Final = 5.0
 """Time between two assumed requests. An ordinary hour in the lab's shifts has a turn of the operator every 8 s."""
+_GAP_PAUSES: Final = 5.0
+"""With long steps between samples, a gap is at least this many of them: a few may be missing by chance."""
 _CALM_SCRAPES: Final = 2
 _FAILING_SHARE: Final = 0.2
 """Share of failed creations that counts, as in the alerts. With a dead webhook for Pods in the lab, it often stayed
@@ -82,6 +84,14 @@ def estimate_delay(series: OperatorSeries, objective: Objective, bursts: Sequenc
         if not any(incident.since <= burst.until and burst.since <= incident.last_late for incident in seen)
     ]
     return _make_measure(late + unseen, observed, objective, calm_seconds)
+
+
+def list_observed(times: Sequence[float]) -> list[Window]:
+    """Return the times that samples cover. They are divided by gaps that could hide a whole load."""
+    gap_seconds = max(MIN_OBSERVED_SECONDS, _GAP_PAUSES * get_usual_pause(times))
+    gaps = [(before, after) for before, after in pairwise(times) if after - before > gap_seconds]
+    starts, ends = [*times[:1], *(after for _, after in gaps)], [*(before for before, _ in gaps), *times[-1:]]
+    return [Window(start, end) for start, end in zip(starts, ends, strict=True)]
 
 
 def _make_measure(

@@ -10,6 +10,7 @@ from itertools import pairwise
 from statistics import fmean, median
 from typing import Final, NamedTuple
 
+from advisor.delay.measure import LateWait
 from advisor.model.incident import DelayOrigin, LoadDelay, Objective, RequestKind
 from advisor.model.signal import Window, divide
 from advisor.signals.metrics.controllers import ControllerSeries
@@ -21,7 +22,6 @@ from advisor.signals.requests.loads import (
     RUN_PAUSE_SECONDS,
     select_largest,
 )
-from advisor.signals.requests.measure import LateWait
 from advisor.signals.samples.curves import Gauge, increase, select_scrapes
 from advisor.signals.samples.series_names import OBJECT_SERIES
 

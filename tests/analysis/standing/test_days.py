@@ -5,10 +5,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor.analysis.standing.days import DayCounts
+from advisor.delay.measure import LateWait, Measure, measure_requests
 from advisor.model.advice import DAY_SECONDS, KEPT_DAYS, Day
 from advisor.model.incident import Delay, DelayOrigin, Objective, Request, RequestKind
 from advisor.model.signal import Window
-from advisor.signals.requests.measure import LateWait, Measure, measure_requests
 
 MIDNIGHT = 20_000 * DAY_SECONDS
 

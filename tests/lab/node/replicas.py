@@ -8,8 +8,8 @@ from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Any, Final
 
+from advisor.delay.measure import CALM_SECONDS
 from advisor.knowledge.defaults import LEASE_NAME
-from advisor.signals.requests.measure import CALM_SECONDS
 from tests.lab.node.cases import NAMESPACE
 from tests.lab.node.deploy import IN_OPERATOR_NAMESPACE, RELEASE, apply, create_namespace
 from tests.lab.node.installation import list_open_checks

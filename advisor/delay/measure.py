@@ -5,14 +5,13 @@ from bisect import bisect_left, bisect_right
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
-from itertools import accumulate, pairwise
+from itertools import accumulate
 from operator import attrgetter
 from typing import Final, NamedTuple
 
 from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
 from advisor.model.incident import Delay, DelayOrigin, Incident, Objective, Request, RequestCount, RequestKind
 from advisor.model.signal import Window
-from advisor.signals.samples.curves import get_usual_pause
 
 CALM_SECONDS: Final = 80.0
 """An incident is over when no request has been late for this long. With four requests a minute, a pause of this length
@@ -28,8 +27,6 @@ _MIN_INCIDENT_SECONDS: Final = 60.0
 _MIN_LASTING_COUNT: Final = 5
 """Late requests that make a lasting incident, however little each one is late."""
 _MAX_NAMED: Final = 5
-_GAP_PAUSES: Final = 5.0
-"""With long steps between samples, a gap is at least this many of them: a few may be missing by chance."""
 
 
 class LateWait(NamedTuple):
@@ -129,14 +126,6 @@ def _find_median(waits: Sequence[LateWait]) -> LateWait:
     return ordered[bisect_left(totals, totals[-1] / 2.0)]
 
 
-def list_observed(times: Sequence[float]) -> list[Window]:
-    """Return the times that samples cover. They are divided by gaps that could hide a whole load."""
-    gap_seconds = max(MIN_OBSERVED_SECONDS, _GAP_PAUSES * get_usual_pause(times))
-    gaps = [(before, after) for before, after in pairwise(times) if after - before > gap_seconds]
-    starts, ends = [*times[:1], *(after for _, after in gaps)], [*(before for before, _ in gaps), *times[-1:]]
-    return [Window(start, end) for start, end in zip(starts, ends, strict=True)]
-
-
 def measure_requests(requests: Iterable[Request], start: float, now: float, objective: Objective) -> Measure | None:
     """Measure the delay of observed requests; None if none waited for the operator from ``start`` on.
 
@@ -185,7 +174,7 @@ def _make_wait(request: Request, now: float, objective: Objective, served: Seque
     object, and no longer keeps an incident open.
     """
     since, until = _get_longest_turn(request, now)
-    allowed_seconds = objective.get_allowed_seconds(request.pod_count)
+    allowed_seconds = objective.get_allowed_seconds(request.pod_count, request.category)
     is_waiting = request.waiting_since == since
     following = bisect_right(served, since + allowed_seconds)
     if following < len(served) and served[following] + MAX_BACKOFF_SECONDS < until:
