@@ -5,7 +5,7 @@ Equal arguments give an equal run. tests/simulator checks that, and so runs with
 
 from typing import Final
 
-from advisor.diagnosis.advice import simulated_predictions
+from advisor.advice.loads import simulated_predictions
 from advisor.simulator import forecast
 from advisor.simulator.fitting import calibration, even_load, reduced_load
 from advisor.simulator.simulation import simulate

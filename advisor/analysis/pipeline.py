@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from advisor.advice.loads.capacity import bucket_demand_per_second, offered_workers
+from advisor.advice.plan import Operator, plan_changes, settle_findings
 from advisor.analysis.inputs.loading import LoadedInput, Observation, Progress, Source, ignore_progress, load_source
 from advisor.analysis.options import Options
 from advisor.delay.measure import CALM_SECONDS, Measure
-from advisor.diagnosis.advice.capacity import bucket_demand_per_second, offered_workers
-from advisor.diagnosis.advice.plan import Operator, plan_changes, settle_findings
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.present import diagnose_observation
 from advisor.model.advice import Status

@@ -239,6 +239,40 @@ class Day(msgspec.Struct, frozen=True, kw_only=True):
     request_count: int | None = None  # null from metrics
 
 
+class CurvePoint(msgspec.Struct, frozen=True, kw_only=True):
+    """The predicted mean operator delay with one value of a setting; the interval is as in `Prediction`."""
+
+    value: float
+    seconds: float
+    low_seconds: float
+    high_seconds: float
+    meets_objective: bool  # by the share of the requests in time, which the mean does not show
+
+
+class MeasuredDelay(msgspec.Struct, frozen=True, kw_only=True):
+    """The operator delay that a load had with one value of a setting, and with the other ``settings`` of its time."""
+
+    value: float
+    seconds: float  # as `Occurrence.delay_seconds`
+    time: float  # Unix time
+    is_late: bool
+    settings: dict[str, float]
+
+
+class DelayCurve(msgspec.Struct, frozen=True, kw_only=True):
+    """The predicted operator delay of one load along the setting that limits it: concurrency, qps or cpu_cores."""
+
+    setting: str
+    load: int  # index in `Recommendation.loads`
+    current: float
+    recommended: float
+    others: dict[str, float]  # the recommended values of the other settings, which all points assume
+    points: tuple[CurvePoint, ...]  # in rising order; they include the present and the recommended value
+    measured: tuple[MeasuredDelay, ...] = ()
+    allowed_seconds: float  # what the objective allows the load's median request
+    is_simulated: bool
+
+
 class Status(enum.StrEnum):
     """What a recommendation asks for."""
 
@@ -268,3 +302,5 @@ class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
     headroom: float | None = None  # the factor by which the loads may then grow
     loads: tuple[HardLoad, ...] = ()  # the hardest first
     days: tuple[Day, ...] = ()  # in order of time
+    curve: DelayCurve | None = None  # null if no load has a predicted delay
+    assumes: tuple[str, ...] = ()  # the unknown settings that the predictions take to be no limit: qps, cpu_cores

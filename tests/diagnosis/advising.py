@@ -2,7 +2,7 @@
 
 import random
 
-from advisor.diagnosis.advice.plan import Operator, plan_changes
+from advisor.advice.plan import Operator, plan_changes
 from advisor.diagnosis.present import Present
 from advisor.model.incident import Objective
 from advisor.model.inputs.placement import UNKNOWN_PLACEMENT

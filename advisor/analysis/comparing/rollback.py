@@ -6,7 +6,7 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from advisor.diagnosis.advice.patches import profile_patches, render_patches
+from advisor.advice.patches import profile_patches, render_patches
 from advisor.diagnosis.engine import is_cause
 from advisor.knowledge.profile import Profile
 from advisor.knowledge.profiles import GENERIC, get_profile

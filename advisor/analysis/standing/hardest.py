@@ -6,12 +6,12 @@ from typing import Final, NamedTuple
 import msgspec
 from msgspec.structs import replace
 
+from advisor.advice.loads.load import Load
 from advisor.analysis.inputs.loading import LoadedInput
 from advisor.analysis.options import Options
 from advisor.analysis.standing.sightings import LoadFinder, Seen, Sighting, name_busiest
 from advisor.analysis.standing.values import is_at_least, is_same, select_open
 from advisor.delay.measure import CALM_SECONDS
-from advisor.diagnosis.advice.load import Load
 from advisor.model.advice import KEPT_SECONDS, HardLoad, Knob, LoadKind, Occurrence
 from advisor.model.incident import Objective
 from advisor.model.signal import Window

@@ -12,6 +12,8 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
+from advisor.advice.chooser import Choice, assess, choose
+from advisor.advice.patches import Target, add_patches
 from advisor.analysis.inputs.loading import LoadedInput
 from advisor.analysis.options import Options
 from advisor.analysis.standing import hardest
@@ -19,8 +21,6 @@ from advisor.analysis.standing.days import DayCounts
 from advisor.analysis.standing.hardest import KeptLoad
 from advisor.analysis.standing.sightings import LoadFinder, Seen, is_seen
 from advisor.analysis.standing.values import SIZED, get_values, list_moves, select_open
-from advisor.diagnosis.advice.chooser import Choice, assess, choose
-from advisor.diagnosis.advice.patches import Target, add_patches
 from advisor.model.advice import (
     KEPT_DAYS,
     Advice,

@@ -17,11 +17,11 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
+from advisor.advice.loads.load import Load, make_load
 from advisor.analysis.inputs.loading import LoadedInput
 from advisor.analysis.operating_points import list_points
 from advisor.analysis.options import Options
 from advisor.delay.measure import CALM_SECONDS, MIN_OBSERVED_SECONDS, Measure
-from advisor.diagnosis.advice.load import Load, make_load
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import Diagnosis, diagnose, rule_for
 from advisor.diagnosis.incidents import explain_incidents

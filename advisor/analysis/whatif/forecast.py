@@ -5,10 +5,10 @@ from dataclasses import asdict, dataclass, field, replace
 from random import Random
 from typing import Any
 
+from advisor.advice.grid_choice import choose_cell
 from advisor.analysis.engines.base import Engine
 from advisor.analysis.inputs.loading import Progress, ignore_progress
 from advisor.analysis.whatif.scenario import Scenario
-from advisor.diagnosis.advice.grid_choice import choose_cell
 from advisor.model.formatting import format_value
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy

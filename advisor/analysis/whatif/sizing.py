@@ -9,10 +9,10 @@ from typing import Final
 
 import msgspec
 
+from advisor.advice import search
+from advisor.advice.loads.simulated_predictions import rate_run
+from advisor.advice.resources import size_burst
 from advisor.analysis.inputs.loading import Progress, ignore_progress
-from advisor.diagnosis.advice import search
-from advisor.diagnosis.advice.resources import size_burst
-from advisor.diagnosis.advice.simulated_predictions import rate_run
 from advisor.knowledge import defaults
 from advisor.knowledge.reconcile_programs import WRITE_VERBS
 from advisor.model.formatting import format_value

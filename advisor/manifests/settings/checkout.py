@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
-from advisor.diagnosis.advice.patches import format_advised_values
+from advisor.advice.patches import format_advised_values
 from advisor.errors import InputFormatError, InputNotFoundError, NothingToAnalyseError, SettingsError
 from advisor.manifests.quantity import parse_kubernetes_quantity
 from advisor.manifests.settings.files import Files

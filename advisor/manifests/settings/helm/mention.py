@@ -4,7 +4,7 @@ import re
 from dataclasses import dataclass
 from typing import Final, NoReturn
 
-from advisor.diagnosis.advice.patches import format_helm_values
+from advisor.advice.patches import format_helm_values
 from advisor.knowledge.charts import CHART, FIRST_CHART_WITH_VALUES
 from advisor.knowledge.defaults import FLAGS
 from advisor.manifests.settings.helm.refusal import list_advised_values, make_template_error

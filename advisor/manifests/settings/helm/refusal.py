@@ -7,7 +7,7 @@ from dataclasses import replace
 from textwrap import indent
 from typing import NoReturn
 
-from advisor.diagnosis.advice.patches import format_helm_values, list_argument_operations
+from advisor.advice.patches import format_helm_values, list_argument_operations
 from advisor.errors import SettingsError
 from advisor.knowledge.charts import FIRST_CHART_WITH_VALUES
 from advisor.knowledge.command_line import is_started_indirectly

@@ -2,9 +2,9 @@ import random
 
 import pytest
 
-from advisor.diagnosis.advice.chooser import assess
-from advisor.diagnosis.advice.load import make_load
-from advisor.diagnosis.advice.patches import Target
+from advisor.advice.chooser import assess
+from advisor.advice.loads.load import make_load
+from advisor.advice.patches import Target
 from advisor.knowledge.profiles import KUBERAY
 from advisor.model.advice import Prediction
 from advisor.model.finding import FindingCode, Severity

@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
+from advisor.advice.loads.capacity import Queue, Rates, measure_queues, measure_rates
+from advisor.advice.loads.rulings import Effect, Rulings, lacks_capacity, read_rulings
+from advisor.advice.search import SETTINGS
 from advisor.diagnosis import causes
-from advisor.diagnosis.advice.capacity import Queue, Rates, measure_queues, measure_rates
-from advisor.diagnosis.advice.rulings import Effect, Rulings, lacks_capacity, read_rulings
-from advisor.diagnosis.advice.search import SETTINGS
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import Diagnosis
 from advisor.model.finding import FindingCode
@@ -85,7 +85,7 @@ def make_load(
     reproduction, hides_request_time = "", False
     if random is not None and case.scrapes is not None and policy.most_simulated_pods:
         # Imported here: most reports simulate nothing, and are faster without.
-        from advisor.diagnosis.advice.simulated_predictions import reproduce_load
+        from advisor.advice.loads.simulated_predictions import reproduce_load
 
         if (found := reproduce_load(points, delays, policy, random)) is not None:
             hides_request_time = not found.can_forecast

@@ -8,8 +8,8 @@ import dataclasses
 
 from msgspec.structs import replace
 
-from advisor.diagnosis.advice.load import Load
-from advisor.diagnosis.advice.patches import Target, render_upgrade_patches
+from advisor.advice.loads.load import Load
+from advisor.advice.patches import Target, render_upgrade_patches
 from advisor.diagnosis.causes import flag_reaches
 from advisor.knowledge.versions import VERSIONS, KubeRayVersion, find_controller, find_qps_upgrade
 from advisor.model.advice import Advice, Direction, KnobAdvice, Upgrade

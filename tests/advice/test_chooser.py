@@ -5,9 +5,9 @@ import random
 import msgspec
 import pytest
 
-from advisor.diagnosis.advice.chooser import assess, choose
-from advisor.diagnosis.advice.load import Load, make_load
-from advisor.diagnosis.advice.patches import Target
+from advisor.advice.chooser import assess, choose
+from advisor.advice.loads.load import Load, make_load
+from advisor.advice.patches import Target
 from advisor.diagnosis.candidates import Candidate
 from advisor.diagnosis.engine import Diagnosis, diagnose
 from advisor.knowledge.profiles import KUBERAY

@@ -5,7 +5,7 @@ import msgspec
 import pytest
 import yaml
 
-from advisor.diagnosis.advice.patches import render_patches
+from advisor.advice.patches import render_patches
 from advisor.model.advice import Advice, Direction, KnobAdvice, keep_setting
 from advisor.model.inputs.placement import Placement
 from advisor.sources.kubernetes.deployment import Deployment

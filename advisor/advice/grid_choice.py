@@ -4,8 +4,8 @@ import math
 from collections.abc import Mapping, Sequence
 from itertools import product
 
-from advisor.diagnosis.advice.search import SETTINGS, Outcome, Sizing, get_highest, is_noticed_gain, search_settings
-from advisor.diagnosis.advice.simulated_predictions import rate_run
+from advisor.advice.loads.simulated_predictions import rate_run
+from advisor.advice.search import SETTINGS, Outcome, Sizing, get_highest, is_noticed_gain, search_settings
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
 from advisor.simulator.forecast import Cell, Grid

@@ -3,13 +3,13 @@
 import math
 from collections.abc import Callable, Sequence
 
+from advisor.advice.loads.capacity import Queue
+from advisor.advice.loads.load import Load
+from advisor.advice.loads.rulings import Effect, Ruling
+from advisor.advice.patches import Target
+from advisor.advice.search import SETTINGS, Sizing
+from advisor.advice.upgrade import find_qps_release
 from advisor.diagnosis import causes
-from advisor.diagnosis.advice.capacity import Queue
-from advisor.diagnosis.advice.load import Load
-from advisor.diagnosis.advice.patches import Target
-from advisor.diagnosis.advice.rulings import Effect, Ruling
-from advisor.diagnosis.advice.search import SETTINGS, Sizing
-from advisor.diagnosis.advice.upgrade import find_qps_release
 from advisor.model.advice import (
     Advice,
     Contribution,

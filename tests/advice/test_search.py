@@ -5,7 +5,7 @@ import math
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.diagnosis.advice.search import (
+from advisor.advice.search import (
     SETTINGS,
     Outcome,
     Sizing,

@@ -11,8 +11,8 @@ from dataclasses import dataclass
 
 import msgspec
 
+from advisor.advice.search import Outcome, Sizing
 from advisor.diagnosis import causes
-from advisor.diagnosis.advice.search import Outcome, Sizing
 from advisor.diagnosis.case import Case
 from advisor.knowledge.profile import Profile
 from advisor.knowledge.profiles import KUBERAY

@@ -7,13 +7,10 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from advisor.diagnosis import causes
-from advisor.diagnosis.advice.chooser import choose
-from advisor.diagnosis.advice.explanation import API_SERVER_IS_LIMIT
-from advisor.diagnosis.advice.load import Load, make_load
-from advisor.diagnosis.advice.patches import Target, add_patches
-from advisor.diagnosis.advice.resources import advise_memory_after_kill
-from advisor.diagnosis.advice.rulings import (
+from advisor.advice.chooser import choose
+from advisor.advice.explanation import API_SERVER_IS_LIMIT
+from advisor.advice.loads.load import Load, make_load
+from advisor.advice.loads.rulings import (
     has_queued_calmly,
     is_resync,
     is_short_of_something,
@@ -21,6 +18,9 @@ from advisor.diagnosis.advice.rulings import (
     lacks_capacity,
     loads_server_fully,
 )
+from advisor.advice.patches import Target, add_patches
+from advisor.advice.resources import advise_memory_after_kill
+from advisor.diagnosis import causes
 from advisor.diagnosis.engine import Diagnosis, rule_for
 from advisor.diagnosis.present import Present
 from advisor.model.advice import Advice, Prediction

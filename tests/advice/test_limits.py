@@ -1,8 +1,8 @@
 import msgspec
 import pytest
 
-from advisor.diagnosis.advice.capacity import bucket_demand_per_second
-from advisor.diagnosis.advice.resources import advise_burst
+from advisor.advice.loads.capacity import bucket_demand_per_second
+from advisor.advice.resources import advise_burst
 from advisor.model.advice import Direction, KnobAdvice, raise_setting
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.inputs.policy import Policy

@@ -12,7 +12,7 @@ from statistics import fmean
 
 import msgspec
 
-from advisor.diagnosis.advice.search import Outcome, Sizing
+from advisor.advice.search import Outcome, Sizing
 from advisor.model.advice import Prediction
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy

@@ -3,7 +3,7 @@
 import math
 from collections.abc import Sequence
 
-from advisor.diagnosis.advice.load import Load
+from advisor.advice.loads.load import Load
 from advisor.knowledge.defaults import CHART_MEMORY_LIMIT_BYTES
 from advisor.model.advice import Direction, KnobAdvice, keep_setting, raise_setting
 from advisor.model.inputs.policy import Policy

@@ -6,7 +6,7 @@ from typing import Any, Final, TypeAlias
 import pytest
 import yaml
 
-from advisor.diagnosis.advice.patches import render_patches
+from advisor.advice.patches import render_patches
 from advisor.knowledge.command_line import effective_flags, flag_values
 from advisor.knowledge.defaults import FLAGS
 from advisor.model.advice import Advice, Direction, KnobAdvice, Patch

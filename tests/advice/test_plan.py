@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.diagnosis.advice.plan import Operator, plan_changes, settle_findings
+from advisor.advice.plan import Operator, plan_changes, settle_findings
 from advisor.diagnosis.present import diagnose_observation
 from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode, Severity

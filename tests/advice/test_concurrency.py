@@ -3,7 +3,7 @@ import re
 import msgspec
 import pytest
 
-from advisor.diagnosis.advice.capacity import offered_workers
+from advisor.advice.loads.capacity import offered_workers
 from advisor.diagnosis.causes import flag_reaches, stuck_workers
 from advisor.diagnosis.engine import diagnose
 from advisor.model.advice import Direction

@@ -14,14 +14,13 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
 
-from advisor.diagnosis import causes
-from advisor.diagnosis.advice.capacity import CalculatedLoad, Queue
-from advisor.diagnosis.advice.explanation import describe_next_limit, describe_risk, list_contributions, make_knob
-from advisor.diagnosis.advice.load import Load
-from advisor.diagnosis.advice.patches import Target, add_patches
-from advisor.diagnosis.advice.resources import advise_burst, advise_memory, size_burst
-from advisor.diagnosis.advice.rulings import Effect
-from advisor.diagnosis.advice.search import (
+from advisor.advice.explanation import describe_next_limit, describe_risk, list_contributions, make_knob
+from advisor.advice.loads.capacity import CalculatedLoad, Queue
+from advisor.advice.loads.load import Load
+from advisor.advice.loads.rulings import Effect
+from advisor.advice.patches import Target, add_patches
+from advisor.advice.resources import advise_burst, advise_memory, size_burst
+from advisor.advice.search import (
     SETTINGS,
     Outcome,
     Sizing,
@@ -30,19 +29,20 @@ from advisor.diagnosis.advice.search import (
     round_up,
     search_settings,
 )
-from advisor.diagnosis.advice.upgrade import (
+from advisor.advice.upgrade import (
     find_qps_release,
     find_workers_release,
     upgrade_for_qps,
     upgrade_for_workers,
 )
+from advisor.diagnosis import causes
 from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
 from advisor.model.advice import Advice, DelayForecast, Direction, KnobAdvice, Prediction, keep_setting
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
 
 if TYPE_CHECKING:
-    from advisor.diagnosis.advice.simulated_predictions import SimulatedLoad
+    from advisor.advice.loads.simulated_predictions import SimulatedLoad
     from advisor.simulator.fitting.calibration import RandomSource
 
 _DELAY = "delay_seconds_mean"
@@ -154,7 +154,7 @@ class _LoadModel:
         ):
             return None
         # Imported here: most reports simulate nothing, and are faster without.
-        from advisor.diagnosis.advice.simulated_predictions import Reproduction, SimulatedLoad
+        from advisor.advice.loads.simulated_predictions import Reproduction, SimulatedLoad
 
         if (reproduction := Reproduction.decode(self.load.reproduction)) is None:
             return None

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from advisor.diagnosis.advice.search import SETTINGS, Sizing, list_values, search_settings
-from advisor.diagnosis.advice.simulated_predictions import Reproduction, SimulatedLoad, rate_run, reproduce_load
+from advisor.advice.loads.simulated_predictions import Reproduction, SimulatedLoad, rate_run, reproduce_load
+from advisor.advice.search import SETTINGS, Sizing, list_values, search_settings
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
 from advisor.simulator.parameters import OperatorSettings

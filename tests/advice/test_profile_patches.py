@@ -5,7 +5,7 @@ import json
 import pytest
 import yaml
 
-from advisor.diagnosis.advice.patches import profile_patches
+from advisor.advice.patches import profile_patches
 from advisor.knowledge.profile import Knob, Profile
 from advisor.knowledge.profiles import GENERIC, get_profile
 from advisor.model.advice import Advice, Direction, KnobAdvice, Patch
