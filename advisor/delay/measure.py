@@ -18,6 +18,8 @@ CALM_SECONDS: Final = 80.0
 is chance in one case of 200, and the end is still announced within two minutes."""
 MIN_OBSERVED_SECONDS: Final = 300.0
 """KubeRay reconciles every RayCluster within this time, so a shorter observation can miss its regular load."""
+MAX_BLIND_SECONDS: Final = 6 * 3600.0
+"""An incident outlasts a gap in the data up to this length: longer than the repair of a node, shorter than a night."""
 _RECENT_SECONDS: Final = 300.0
 """The share of late requests is that of this time: the short window of the SRE workbook's fastest alert
 (sre.google/workbook/alerting-on-slos)."""
@@ -30,7 +32,7 @@ _MAX_NAMED: Final = 5
 
 
 class LateWait(NamedTuple):
-    """A wait that missed the objective, in Unix seconds; from metrics it stands for ``weight`` assumed requests."""
+    """A wait that missed the objective, in Unix seconds; it stands for ``weight`` similar or assumed requests."""
 
     since: float
     until: float
@@ -57,14 +59,33 @@ class Measure:
     count_requests: Callable[[float, float], float]
     has_enough_data: bool  # to say that the objective is met
     calm_seconds: float = CALM_SECONDS
-    observed: Sequence[Window] = ()  # for a delay from metrics: the times that have samples
+    observed: Sequence[Window] = ()  # the times that have data, in order; none if there is no gap
+    vanished_at: float | None = None  # the last trace of an operator that counts as down only because it is missing
 
     def find_incidents(self) -> tuple[Incident, ...]:
         """Return the incidents in order of time, without their causes."""
-        groups = _group(self._select_counting(), self.calm_seconds)
-        return tuple(self._make_incident(group) for group in groups if _is_incident(group))
+        return tuple(map(self.make_incident, self.group_incidents(self.select_counting())))
 
-    def _select_counting(self) -> list[LateWait]:
+    def group_incidents(self, waits: Iterable[LateWait]) -> list[list[LateWait]]:
+        """Return the waits of each incident. Only a calm time that was observed divides an incident."""
+        groups: list[list[LateWait]] = []
+        reached = -math.inf
+        for wait in sorted(waits, key=attrgetter("late_at")):
+            is_apart = wait.late_at - reached >= self.calm_seconds
+            if is_apart and (self.has_ended(reached, wait.late_at) or not _is_incident(groups[-1])):
+                groups.append([])
+            groups[-1].append(wait)
+            reached = max(reached, wait.until)
+        return list(filter(_is_incident, groups))
+
+    def has_ended(self, last_late: float, time: float) -> bool:
+        """Whether an incident is over at a time, if no request was seen to be late in between."""
+        seconds = time - last_late
+        if self.observed and seconds < MAX_BLIND_SECONDS:
+            seconds = sum(window.overlap(last_late, time) for window in self.observed)
+        return seconds >= self.calm_seconds
+
+    def select_counting(self) -> list[LateWait]:
         """Return the waits that became late while more were late than the objective allows, or shortly before."""
         late = sorted(self.late, key=attrgetter("late_at"))
         times, totals = [wait.late_at for wait in late], [0.0, *accumulate(wait.weight for wait in late)]
@@ -77,38 +98,31 @@ class Measure:
         misses = [*filter(is_missed, times), math.inf]
         return [wait for wait in late if misses[bisect_left(misses, wait.late_at)] - wait.late_at < self.calm_seconds]
 
-    def _make_incident(self, group: Sequence[LateWait]) -> Incident:
+    def make_incident(self, group: Sequence[LateWait]) -> Incident:
+        """Return the figures of one incident's waits."""
         until, middle = max(wait.until for wait in group), _find_median(group)
         by_delay = sorted(group, key=attrgetter("seconds"), reverse=True)
         # Metrics do not show when most requests came, so their range reaches up to the worst time.
         low = middle.seconds if middle.bounds is None else middle.bounds[0]
         high = max((wait.bounds[1] for wait in group if wait.bounds is not None), default=None)
         requests = [wait.request for wait in by_delay if wait.request is not None]
+        kinds = Counter[RequestKind]()
+        for wait in by_delay:
+            if wait.request is not None:
+                kinds[wait.request.kind] += round(wait.weight)
         return Incident(
             since=round(min(wait.since for wait in group), 3),
-            until=round(until, 3) if self.now - until >= self.calm_seconds else None,
+            until=round(until, 3) if self.has_ended(until, self.now) else None,
             last_late=round(until, 3),
             delay_seconds=round(low, 3),
             longest_seconds=round(by_delay[0].seconds, 3),
             high_seconds=None if high is None else round(high, 3),
-            request_count=len(requests) or None,
-            total_seconds=round(sum(wait.seconds for wait in group), 3) if requests else None,
+            request_count=kinds.total() or None,
+            total_seconds=round(sum(wait.weight * wait.seconds for wait in group), 3) if requests else None,
             waiting_count=sum(wait.is_waiting for wait in group if wait.request is not None),
-            kinds=tuple(RequestCount(*pair) for pair in Counter(request.kind for request in requests).most_common()),
+            kinds=tuple(RequestCount(*pair) for pair in kinds.most_common()),
             objects=tuple(dict.fromkeys(request.subject for request in requests))[:_MAX_NAMED],
         )
-
-
-def _group(waits: Iterable[LateWait], calm_seconds: float) -> list[list[LateWait]]:
-    """Join waits, given in the order in which they became late, unless there is a calm time between them."""
-    groups: list[list[LateWait]] = []
-    reached = 0.0
-    for wait in waits:
-        if not groups or wait.late_at - reached >= calm_seconds:
-            groups.append([])
-        groups[-1].append(wait)
-        reached = max(reached, wait.until)
-    return groups
 
 
 def _is_incident(group: Sequence[LateWait]) -> bool:

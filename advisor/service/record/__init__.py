@@ -1,0 +1,1 @@
+"""The record of each operator: its delay, its incidents, and the times that were observed."""

@@ -1,0 +1,98 @@
+"""What the record returns. Times are Unix seconds."""
+
+import enum
+from typing import NamedTuple
+
+import msgspec
+
+from advisor.model.finding import Finding, FindingCode
+from advisor.model.incident import Delay, Incident, Request
+from advisor.model.report import Timeline
+from advisor.model.signal import Window
+
+
+class Ending(enum.StrEnum):
+    """Whether and how an incident has ended."""
+
+    ONGOING = "ongoing"
+    OVER = "over"
+    NOT_OBSERVED = "end not observed"  # it lasted at least to its `until`
+
+
+class Explanation(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """What an analysis said about the cause of an incident."""
+
+    finding: Finding | None = None
+    quote: str = ""
+    next_step: str = ""
+    command: str = ""
+
+
+class RecordedIncident(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """An incident with its permanent id, which is unique among all operators; 0 until it is stored."""
+
+    id: int = 0
+    operator: str
+    incident: Incident
+    is_end_observed: bool = True
+    explanation: Explanation = Explanation()
+    teams: dict[str, int] = {}  # late requests by namespace, the largest number first
+    announced_as: FindingCode | None = None  # the code of its first notice, which the last one repeats
+    is_fixed: bool = False  # it is over and explained, so nothing changes it any more
+
+    @property
+    def ending(self) -> Ending:
+        """Whether and how it has ended."""
+        if self.incident.until is None:
+            return Ending.ONGOING
+        return Ending.OVER if self.is_end_observed else Ending.NOT_OBSERVED
+
+
+class DelayChart(msgspec.Struct, frozen=True, kw_only=True):
+    """The operator delay in equal intervals; interval i lies between bounds i and i + 1.
+
+    An interval has the requests whose wait ended in it, and those that still waited at its end. From metrics it has
+    only the range from ``low_seconds`` to ``high_seconds`` at its worst time. None means that there is no value: in
+    ``gaps`` nothing was observed, and elsewhere nothing was requested.
+    """
+
+    bounds: tuple[float, ...]
+    median_seconds: tuple[float | None, ...]
+    p95_seconds: tuple[float | None, ...]
+    longest_seconds: tuple[float | None, ...]
+    low_seconds: tuple[float | None, ...]
+    high_seconds: tuple[float | None, ...]
+    gaps: tuple[Window, ...]
+
+
+class DelayHistory(NamedTuple):
+    """The operator delay of a time range; ``delay`` is None if it has neither requests nor metrics."""
+
+    chart: DelayChart
+    delay: Delay | None
+    p95_seconds: float | None
+
+
+class IncidentDetails(msgspec.Struct, frozen=True, kw_only=True):
+    """The larger parts of an incident; those of earlier releases have none."""
+
+    requests: tuple[Request, ...] = ()  # the late ones that waited longest, in that order
+    delay: DelayChart | None = None
+    timeline: Timeline | None = None  # backlog, busy workers and their limit
+
+
+class DeliveryState(enum.StrEnum):
+    """What has become of a notice for one receiver."""
+
+    PENDING = "pending"
+    DELIVERED = "delivered"
+    DROPPED = "dropped"
+
+
+class Delivery(NamedTuple):
+    """One notice for one receiver; ``time`` is when it got its state."""
+
+    receiver: str
+    kind: str
+    time: float
+    state: DeliveryState
