@@ -139,6 +139,49 @@ class Statement(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         return f"container {self.about}: {text}" if self.source is StatementSource.CONTAINER and self.about else text
 
 
+class Loop(msgspec.Struct, frozen=True, kw_only=True):
+    """A corrective step that the operator repeats on one object without progress; times are Unix seconds.
+
+    ``count`` and ``since`` reach only as far back as the input. The rates are those of the latest repetitions.
+    """
+
+    kind: str
+    namespace: str
+    name: str
+    step: str
+    action: str  # the step in words, such as "replaces its head Pod"
+    count: int
+    since: float
+    last: float
+    per_second: float
+    requests_per_second: float  # its creations and deletions, without the writes of statuses and Events
+    driver: str  # in a few words: a Pod's stated reason, a finalizer, or a field and its writers; "" if unknown
+    busy_share: float | None = None  # of the operator's reconcile time; needs the log
+    request_share: float | None = None  # of the operator's API requests; needs its metrics
+
+    @property
+    def subject(self) -> str:
+        """The object as ``Kind namespace/name``."""
+        return f"{self.kind} {self.namespace}/{self.name}"
+
+    @property
+    def text(self) -> str:
+        """The step and its rate."""
+        per_minute = 60.0 * self.per_second
+        rate = f"{per_minute:,.0f} times a minute" if per_minute >= 2.0 else f"{60.0 * per_minute:.0f} times an hour"
+        return f"the operator {self.action} again and again, {rate}"
+
+    @property
+    def cost_text(self) -> str:
+        """Its shares of the operator's work; "" if they are unknown."""
+        shares = ((self.busy_share, "reconcile time"), (self.request_share, "API requests"))
+        return " and ".join(f"{share:.0%} of the {whole}" for share, whole in shares if share is not None)
+
+    def covers(self, subject: str, time: float) -> bool:
+        """Whether a request of ``subject`` at that time is a part of the loop, give or take a minute."""
+        return subject == self.subject and self.since - 60.0 <= time <= self.last + 60.0
+
+
 class Reason(msgspec.Struct, frozen=True, kw_only=True):
     """Statements of one kind and pattern, and the objects that they hold up; times are RFC 3339 in UTC.
 
@@ -167,6 +210,7 @@ class Reason(msgspec.Struct, frozen=True, kw_only=True):
     retry_by: str | None = None
     owner: Owner | None = None  # None in reports of older versions
     namespaces: dict[str, int] = {}  # objects by namespace, for those with most
+    loops: tuple[Loop, ...] = ()  # those that it drives, of the first few objects
 
     @property
     def meaning(self) -> str:
