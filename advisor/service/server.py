@@ -94,6 +94,7 @@ class Advisor:
             options=lambda: self._options,
         )
         self.objects = service.objects
+        self._loads = service.loads
         self._lost = LostOperators(service)
         self._schedule = config.schedule
         self._options = config.analysis
@@ -273,6 +274,7 @@ class Advisor:
             try:
                 self.store.prune(self._clock.wall())
                 self.sink.forget()
+                self._loads.summarise()
             except (StoreReadError, StoreWriteError) as error:
                 _LOG.warning("old history could not be deleted: %s", error)
 

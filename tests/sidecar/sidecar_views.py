@@ -140,6 +140,7 @@ def full() -> SidecarView:
             longest_running_seconds={"raycluster": 7.25},
         ),
         keys=KeysView(
+            namespace_seconds=(("team-a", 2.5),),
             totals=(
                 key_total("raycluster", "team-a/rc-000", 8),
                 key_total("raycluster", 'team-b/odd"na\\me', 3),
@@ -192,6 +193,7 @@ def worst_case(controllers: tuple[str, ...] = KUBERAY, keys: int = 20) -> Sideca
         ),
         peaks=PeaksView(depth=peaks, active_workers=peaks, longest_running_seconds=peaks),
         keys=KeysView(
+            namespace_seconds=tuple((f"team-{number}", 1.0) for number in range(15)),
             totals=tuple(
                 key_total(controllers[number % len(controllers)], f"team-{number % 7}/key-{number}", number + 1)
                 for number in range(keys)

@@ -6,7 +6,7 @@ def test_selected_names_are_exposed_by_the_sidecar() -> None:
     exposed = {
         f"{family.name}{ending}"
         for family in ALL
-        for ending in (("_sum", "_count") if family.type == "histogram" else ("",))
+        for ending in (("_bucket", "_sum", "_count") if family.type == "histogram" else ("",))
     }
     assert SIDECAR_SELECTION.names <= exposed
     assert SIDECAR_SELECTION.names == KEY_NAMES | PRIORITY_NAMES

@@ -32,6 +32,11 @@ class KeyPast(msgspec.Struct, frozen=True, kw_only=True):
     shares: tuple[float | None, ...]
     rates: tuple[float | None, ...]
 
+    @property
+    def was_hot(self) -> bool:
+        """Whether it was hot at any time of the period."""
+        return self.hot_seconds > 0.0 or self.hot_since is not None
+
 
 class OtherPast(msgspec.Struct, frozen=True, kw_only=True):
     """Sum of all keys of a controller without series of their own.
@@ -51,7 +56,7 @@ class OtherPast(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class NamespacePast(msgspec.Struct, frozen=True, kw_only=True):
-    """Sum of all keys of a namespace with series of their own."""
+    """One namespace. The busy time is that of all its keys, if the sidecar counts it; the rest is of its top keys."""
 
     namespace: str
     keys: int
@@ -83,6 +88,25 @@ class KeyHistory(msgspec.Struct, frozen=True, kw_only=True):
     series_dropped: float | None
 
 
+class Buckets(msgspec.Struct, frozen=True):
+    """A histogram: the number of observations up to each bound, and last the number of all."""
+
+    bounds_seconds: tuple[float, ...]
+    counts: tuple[float, ...]
+
+
+class QueueWork(msgspec.Struct, frozen=True, kw_only=True):
+    """What the workers did for a queue, or for one of its priorities; null or empty where it is unknown."""
+
+    reconciles: float | None = None
+    errors: float | None = None
+    active_mean: float | None = None
+    wait_buckets: Buckets | None = None
+    time_buckets: Buckets | None = None  # of reconciles
+    actives: tuple[float | None, ...] = ()  # the mean number of active workers in each interval
+    p95_waits: tuple[float | None, ...] = ()
+
+
 class PriorityPast(msgspec.Struct, frozen=True, kw_only=True):
     """One priority of one controller's queue; "" is the classic queue, which has none.
 
@@ -110,12 +134,14 @@ class PriorityPast(msgspec.Struct, frozen=True, kw_only=True):
     depths: tuple[float | None, ...]
     waits: tuple[float | None, ...]
     oldest: tuple[float | None, ...]
+    work: QueueWork = QueueWork()
 
 
 class ControllerPriorities(msgspec.Struct, frozen=True, kw_only=True):
     """The queue of one controller: its priorities, the highest first, and the mean wait.
 
-    ``origin`` is the source of the figures: the operator, or the sidecar's model of its queue.
+    ``origin`` is the source of the figures: the operator, or the sidecar's model of its queue. An operator in
+    Prometheus has no ``priorities``. ``limits`` has the number of workers in each interval, if the source shows it.
     """
 
     controller: str
@@ -124,6 +150,10 @@ class ControllerPriorities(msgspec.Struct, frozen=True, kw_only=True):
     served: float | None
     waits: tuple[float | None, ...]
     priorities: tuple[PriorityPast, ...]
+    depth_peak: float | None = None
+    depths: tuple[float | None, ...] = ()
+    limits: tuple[float | None, ...] = ()
+    work: QueueWork = QueueWork()
 
 
 class PriorityHistory(msgspec.Struct, frozen=True, kw_only=True):

@@ -1,20 +1,31 @@
-"""Histories of an operator's keys and priorities, computed from stored samples.
+"""Histories of an operator's keys and priorities, from stored samples or, without any, from its reports.
 
-Reading a week of samples takes up to a second. Results are cached for as long as a chart of them would not change.
+The last hour is computed from the samples. A longer time is joined from parts: summaries of ten minutes or two hours,
+which are computed once and stored, since the samples of two weeks take far too long to read.
 """
 
+import math
 import threading
+from bisect import bisect_left
 from collections import OrderedDict
-from collections.abc import Callable, Hashable
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, Final, Generic, TypeVar
 
-from advisor.model.inputs.source_data import SeriesStore
+import msgspec
+
+from advisor.model.advice import KEPT_SECONDS
+from advisor.model.inputs.source_data import Series, SeriesStore
+from advisor.model.report import Timeline
 from advisor.model.results.load_history import KeyHistory, PriorityHistory
 from advisor.model.signal import Window
+from advisor.service.store.errors import StoreReadError, StoreWriteError
+from advisor.service.store.retention import DAY, HOUR, TIERS
 from advisor.service.store.store import Store
-from advisor.signals.metrics.key_history import make_key_history
-from advisor.signals.metrics.priority_history import make_priority_history
+from advisor.signals.metrics.joined_history import join_key_histories, join_priority_histories
+from advisor.signals.metrics.key_history import MAX_LISTED_KEYS, make_key_history
+from advisor.signals.metrics.priority_history import make_priority_history, read_timeline_queues
 from advisor.signals.samples.series_names import KEY_NAMES, PRIORITY_NAMES, SELECTION
 
 Key = TypeVar("Key", bound=Hashable)
@@ -23,12 +34,14 @@ _MAX_ENTRIES: Final = 32
 _INTERVALS: Final = 240
 _MIN_SECONDS: Final = 1.0
 _MAX_SECONDS: Final = 60.0
-_OWN_NAMES: Final = frozenset(
-    name
-    for name in SELECTION.names
-    if name.startswith(("workqueue_", "controller_runtime_active", "controller_runtime_max"))
-)
-"""Series of the operator itself that show its priorities."""
+_QUEUE_NAMES: Final = PRIORITY_NAMES | {
+    name for name in SELECTION.names if name.startswith(("workqueue_", "controller_runtime_"))
+}
+_SHORT_PART_SECONDS: Final = 600
+_LONG_PART_SECONDS: Final = 7200
+_KEYS_OF_A_PART: Final = 20
+_LOOK_BACK_SECONDS: Final = 1.1 * TIERS[-1].bucket_seconds
+"""How long before a part the scrape may be from which its counters start."""
 
 
 @dataclass(slots=True)
@@ -68,38 +81,149 @@ class TtlCache(Generic[Key, Value]):
             return value
 
 
+class _Load(msgspec.Struct, frozen=True):
+    """Both histories of one time; this is also the stored form of a part."""
+
+    keys: KeyHistory | None = None
+    priorities: PriorityHistory | None = None
+
+
+class _ReportTimeline(msgspec.Struct):
+    timeline: Timeline | None = None
+
+
+_PART: Final = msgspec.json.Decoder(_Load)
+
+
 class LoadHistory:
-    """Computes and caches histories from one store."""
+    """Computes histories from one store, and caches them for as long as their charts would not change."""
 
     def __init__(self, store: Store, clock: Callable[[], float]) -> None:
         self._store = store
         self._clock = clock
-        self._keys: TtlCache[tuple[str, float], KeyHistory | None] = TtlCache(clock)
-        self._priorities: TtlCache[tuple[str, float], PriorityHistory | None] = TtlCache(clock)
+        self._cache: TtlCache[tuple[str, float], _Load] = TtlCache(clock)
+        self._summarised: dict[str, float] = {}
 
     def keys(self, operator: str, seconds: float) -> KeyHistory | None:
         """Return the history of keys over a time range; None without samples."""
-
-        def make() -> tuple[KeyHistory | None, float]:
-            history = make_key_history(SeriesStore(self._store.series(operator, self._window(seconds), KEY_NAMES)))
-            return history, _get_cache_seconds(history)
-
-        return self._keys.get((operator, seconds), make)
+        return self._get(operator, seconds).keys
 
     def priorities(self, operator: str, seconds: float) -> PriorityHistory | None:
-        """Return the history of priorities over a time range; None without samples."""
+        """Return the history of queues over a time range; None without data."""
+        return self._get(operator, seconds).priorities
 
-        def make() -> tuple[PriorityHistory | None, float]:
-            window, names = self._window(seconds), PRIORITY_NAMES | _OWN_NAMES
-            series, peaks = (read(operator, window, names) for read in (self._store.series, self._store.peaks))
-            history = make_priority_history(SeriesStore(series), SeriesStore(peaks))
-            return history, _get_cache_seconds(history)
+    def summarise(self) -> None:
+        """Store the parts that have ended, so that no reader waits for them, and delete old ones."""
+        now, summarised = self._clock(), {}
+        for operator in self._store.operators():
+            reader, since = _Reader(self._store, operator), self._summarised.get(operator, -math.inf)
+            reader.list_parts(_SHORT_PART_SECONDS, max(since - _SHORT_PART_SECONDS, now - DAY), now)
+            reader.list_parts(_LONG_PART_SECONDS, max(since - _LONG_PART_SECONDS, now - KEPT_SECONDS), now)
+            summarised[operator] = min(now, reader.span.end)
+        self._summarised = summarised
+        self._store.load_parts.prune(_SHORT_PART_SECONDS, now - DAY)
+        self._store.load_parts.prune(_LONG_PART_SECONDS, now - KEPT_SECONDS)
 
-        return self._priorities.get((operator, seconds), make)
+    def _get(self, operator: str, seconds: float) -> _Load:
+        def make() -> tuple[_Load, float]:
+            now = self._clock()
+            load = _Reader(self._store, operator).read(Window(now - seconds, now))
+            return load, _get_cache_seconds(load.priorities or load.keys)
 
-    def _window(self, seconds: float) -> Window:
-        now = self._clock()
-        return Window(now - seconds, now)
+        return self._cache.get((operator, seconds), make)
+
+
+class _Reader:
+    """Reads the load of one operator; `span` is the time in which it can have data."""
+
+    def __init__(self, store: Store, operator: str) -> None:
+        self._store = store
+        self._operator = operator
+        self._reports = [(time, number) for number, time in reversed(store.report_times(operator))]
+        self._sampled = store.get_sampled_span(operator)
+        self.span = self._sampled or Window(0.0, 0.0)
+        # An operator whose source has become a Prometheus still has its old samples.
+        if self._reports and self._reports[-1][0] > self.span.end + HOUR:
+            self.span = Window(self._reports[0][0] - HOUR, self._reports[-1][0])
+
+    def read(self, window: Window) -> _Load:
+        """Return the load in a window; the longer its data, the longer its intervals."""
+        seconds = window.overlap(self.span.start, self.span.end)
+        if seconds <= HOUR:
+            return self._compute(window, 0.0)
+        parts, since = list[_Load](), window.start
+        for length in (_LONG_PART_SECONDS, _SHORT_PART_SECONDS) if seconds > DAY else (_SHORT_PART_SECONDS,):
+            parts += self.list_parts(length, since, window.end)
+            since = min(window.end, self.span.end) // length * length
+        return _join([*parts, self._compute(Window(since, window.end), _LOOK_BACK_SECONDS)], MAX_LISTED_KEYS)
+
+    def list_parts(self, length: int, since: float, until: float) -> list[_Load]:
+        """Return the whole parts between two Unix times; those that are not stored yet are computed."""
+        first = max(math.ceil(since / length), math.floor(self.span.start / length)) * length
+        starts = range(first, math.floor(min(until, self.span.end)) - length + 1, length)
+        stored = self._store.load_parts.read(self._operator, length, first)
+        return [_decode_part(stored.get(start)) or self._add_part(length, start) for start in starts]
+
+    def _add_part(self, length: int, start: int) -> _Load:
+        part = _join([self._compute(Window(start, start + length), _LOOK_BACK_SECONDS)], _KEYS_OF_A_PART)
+        with suppress(StoreWriteError):  # it is then computed again
+            self._store.load_parts.add(self._operator, length, start, msgspec.json.encode(part))
+        return part
+
+    def _compute(self, window: Window, look_back_seconds: float) -> _Load:
+        if self._sampled is None or not window.overlap(self._sampled.start, self._sampled.end):
+            histories = [] if self.span is self._sampled else list(self._read_timelines(window))[::-1]
+            return _Load(priorities=histories[0] if len(histories) == 1 else join_priority_histories(histories))
+        wider = Window(window.start - look_back_seconds, window.end)
+        keys = _trim(self._store.series(self._operator, wider, KEY_NAMES), window.start)
+        queues = _trim(self._store.series(self._operator, wider, _QUEUE_NAMES), window.start)
+        peaks = SeriesStore(self._store.peaks(self._operator, window, _QUEUE_NAMES))
+        return _Load(make_key_history(keys), make_priority_history(queues, peaks))
+
+    def _read_timelines(self, window: Window) -> Iterator[PriorityHistory]:
+        """Yield the queues of the fewest reports that cover a window, the newest first."""
+        end, index = window.end, len(self._reports)
+        while end > window.start + _MAX_SECONDS or end == window.end:
+            index = min(index - 1, bisect_left(self._reports, (end, 0)))
+            if index < 0 or self._reports[index][0] < window.start:
+                return
+            timeline = self._read_timeline(self._reports[index][1])
+            history = timeline and read_timeline_queues(timeline, Window(window.start, end))
+            if history is not None:
+                yield history
+                end = history.window.start
+
+    def _read_timeline(self, report_id: int) -> Timeline | None:
+        try:
+            return msgspec.json.decode(self._store.document(report_id) or b"{}", type=_ReportTimeline).timeline
+        except (StoreReadError, msgspec.DecodeError):
+            return None
+
+
+def _decode_part(document: bytes | None) -> _Load | None:
+    try:
+        return None if document is None else _PART.decode(document)
+    except msgspec.DecodeError:
+        return None
+
+
+def _join(parts: Sequence[_Load], max_keys: int) -> _Load:
+    return _Load(
+        join_key_histories([part.keys for part in parts if part.keys is not None], max_keys),
+        join_priority_histories([part.priorities for part in parts if part.priorities is not None]),
+    )
+
+
+def _trim(members: Sequence[Series], start: float) -> SeriesStore:
+    """Drop the samples before the last scrape up to ``start``, with which the part before has ended."""
+    earlier = (series.times[index] for series in members if (index := series.index_at(start)) >= 0)
+    first = max(earlier, default=start)
+    cuts = ((series, bisect_left(series.times, first)) for series in members)
+    return SeriesStore(
+        Series(series.name, series.labels, series.times[cut:], series.values[cut:])
+        for series, cut in cuts
+        if cut < len(series)
+    )
 
 
 def _get_cache_seconds(history: KeyHistory | PriorityHistory | None) -> float:

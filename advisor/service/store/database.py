@@ -166,7 +166,12 @@ _FIRST: Final = (
 _BASES: Final = (
     """CREATE TABLE bases (operator_id INTEGER PRIMARY KEY, time REAL, data BLOB, missing TEXT NOT NULL)""",
 )
-_TOLD: Final = ("CREATE TABLE told (operator_id INTEGER PRIMARY KEY, data BLOB NOT NULL)",)
+_TOLD: Final = (
+    "CREATE TABLE told (operator_id INTEGER PRIMARY KEY, data BLOB NOT NULL)",
+    """CREATE TABLE IF NOT EXISTS load_parts (
+        operator TEXT, seconds INTEGER, start INTEGER, data BLOB NOT NULL, PRIMARY KEY (operator, seconds, start)
+    )""",
+)
 
 MIGRATIONS: Final[tuple[tuple[str, ...], ...]] = (_FIRST, _BASES, _TOLD)
 """Statements from each version to the next; released steps must never change."""

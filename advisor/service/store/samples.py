@@ -18,6 +18,7 @@ from advisor.service.store.compression import Block, decode, encode
 from advisor.service.store.database import Connections
 from advisor.service.store.errors import StoreReadError, UnreadableRows
 from advisor.service.store.retention import TIERS
+from advisor.signals.samples.series_names import KEY_NAMES
 
 Identity = tuple[str, tuple[tuple[str, str], ...]]
 """Name and labels of a series."""
@@ -142,11 +143,15 @@ class Samples:
         self._shapes: dict[int, Shape] = {}
 
     def add(self, connection: sqlite3.Connection, operator_id: int, time: float, row: dict[Identity, float]) -> None:
-        """Add one scrape in the caller's transaction."""
-        identities = tuple(sorted(row))
-        columns_id = self._columns_id(connection, identities)
-        data = encode(Block([time], [[row[identity]] for identity in identities], {}))
-        connection.execute(_INSERT, (operator_id, 0, columns_id, time, time, data))
+        """Add one scrape in the caller's transaction.
+
+        The series of keys come and go. They get a row of their own, so that the others are thinned into long blocks.
+        """
+        of_keys = {identity for identity in row if identity[0] in KEY_NAMES}
+        for identities in filter(None, (tuple(sorted(row.keys() - of_keys)), tuple(sorted(of_keys)))):
+            columns_id = self._columns_id(connection, identities)
+            data = encode(Block([time], [[row[identity]] for identity in identities], {}))
+            connection.execute(_INSERT, (operator_id, 0, columns_id, time, time, data))
 
     def series(self, operator_id: int, window: Window, names: Container[str] | None = None) -> list[Series]:
         """Return the samples of a window, ends included."""
@@ -156,13 +161,17 @@ class Samples:
                 series.add(shape.identities[place], block.times, block.columns[place], window)
         return series.result()
 
-    def until(self, operator_id: int) -> float | None:
-        """Return the time of the last scrape."""
+    def get_span(self, operator_id: int) -> Window | None:
+        """Return the time from the first scrape to the last."""
+        query = "SELECT begins, ends FROM samples WHERE operator_id = ? AND tier = ? ORDER BY ends {} LIMIT 1"
         with self._connections.read() as connection:
-            (ends,) = connection.execute(
-                "SELECT max(ends) FROM samples WHERE operator_id = ?", (operator_id,)
-            ).fetchone()
-        return None if ends is None else float(ends)
+            rows = [
+                row
+                for tier in range(len(TIERS))
+                for order in ("ASC", "DESC")
+                for row in connection.execute(query.format(order), (operator_id, tier))
+            ]
+        return Window(min(begins for begins, _ in rows), max(ends for _, ends in rows)) if rows else None
 
     def peaks(self, operator_id: int, window: Window, names: Container[str] | None = None) -> list[Series]:
         """Return gauges' largest values since the previous sample."""
@@ -250,7 +259,7 @@ class Samples:
         requested = {columns_id: frozenset(indices) for columns_id, indices in places.items()}
         single: dict[int, list[Block]] = {}
         for row, columns_id, data in stored_blocks:
-            block = self._decoded(row, data, requested[columns_id]) if columns_id in shapes else None
+            block = self._decoded(row, data, requested[columns_id]) if requested.get(columns_id) else None
             if block is None:
                 continue
             if len(block.times) > 1 or block.peaks:

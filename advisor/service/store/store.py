@@ -21,6 +21,7 @@ from advisor.service.store import compression
 from advisor.service.store import reports as tables
 from advisor.service.store.database import Connections, open_database
 from advisor.service.store.errors import StoreReadError, UnreadableRows
+from advisor.service.store.load_parts import LoadParts
 from advisor.service.store.records import ChangeRow, OperatorStatus, RecentVerdict, ReportRow, WhatIfSnapshotRow
 from advisor.service.store.reports import RowFilter
 from advisor.service.store.retention import Retention, get_trusted_time
@@ -44,6 +45,7 @@ class Store:
         self._path = path
         self.unreadable = UnreadableRows()
         self._samples = Samples(connections, self.unreadable)
+        self.load_parts = LoadParts(connections)
         self._pruning = threading.Lock()
         self._statuses: tuple[int, tuple[OperatorStatus, ...]] = (-1, ())
 
@@ -180,8 +182,13 @@ class Store:
 
     def sampled_until(self, operator: str) -> float | None:
         """Return the Unix time of an operator's last scrape, None without any."""
+        span = self.get_sampled_span(operator)
+        return None if span is None else span.end
+
+    def get_sampled_span(self, operator: str) -> Window | None:
+        """Return the time from an operator's first stored scrape to its last, None without any."""
         operator_id = self._find_operator_id(operator)
-        return None if operator_id is None else self._samples.until(operator_id)
+        return None if operator_id is None else self._samples.get_span(operator_id)
 
     def peaks(self, operator: str, window: Window, names: Container[str] | None = None) -> list[Series]:
         """Return gauges' largest values since the previous sample, thinned ones included: for charts, not for means."""

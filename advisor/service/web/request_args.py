@@ -28,6 +28,7 @@ TIME_RANGES: Final = {
         TimeRange("6h", 6 * HOUR, "last 6 hours"),
         TimeRange("24h", DAY, "last 24 hours"),
         TimeRange("7d", 7 * DAY, "last 7 days"),
+        TimeRange("14d", 14 * DAY, "last 14 days"),
     )
 }
 
@@ -37,9 +38,9 @@ def get_status_or_404(service: Service, operator: str) -> OperatorStatus:
     return service.store.status(operator) or abort_unknown_operator(operator)
 
 
-def get_time_range() -> TimeRange:
+def get_time_range(default: str = "1h") -> TimeRange:
     """Return the requested time range."""
-    window = request.args.get("window", "1h")
+    window = request.args.get("window", default)
     if window not in TIME_RANGES:
         abort(HTTPStatus.BAD_REQUEST, f"window must be one of {', '.join(TIME_RANGES)}, not {window!r}")
     return TIME_RANGES[window]

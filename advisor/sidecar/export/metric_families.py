@@ -110,6 +110,12 @@ KEY_BUSY_ERROR = Family(
     "Upper bound of one object's part of the reconcile time in other.",
     _CONTROLLER,
 )
+NAMESPACE_BUSY = Family(
+    "kuberay_advisor_namespace_busy_seconds_total",
+    "counter",
+    "Reconcile time of all objects of the busiest namespaces.",
+    ("object_namespace",),
+)
 LIMITER_WAIT = Family(
     "kuberay_advisor_limiter_wait_seconds_total", "counter", "Time that requests waited for a token.", ("kind", "verb")
 )
@@ -350,6 +356,7 @@ EXPOSED = (
     Exposed(_KEYS, KEY_ERRORS, _SAMPLED, _LOG, "k + c"),
     Exposed(_KEYS, KEY_CONFLICTS, _SAMPLED, _LOG, "k + c", "Included in the errors."),
     Exposed(_KEYS, KEY_BUSY_ERROR, "upper bound", _LOG, "c"),
+    Exposed(_KEYS, NAMESPACE_BUSY, "lower bound", _LOG, "at most 15"),
     Exposed(_KEYS, HOT_KEY, "estimated", _LOG, "at most 10", "The writer is empty without watches."),
     Exposed(
         _STATE,

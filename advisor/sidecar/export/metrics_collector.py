@@ -124,10 +124,7 @@ def _collect_families(view: SidecarView) -> Families:
         _add_shadow(families, shadow)
     _add_peaks(families, view.peaks)
     if view.keys is not None:
-        _add_keys(families, _heaviest(view.keys))
-        _add_rest(families, view.keys)
-        for label, seconds in view.keys.error_seconds.items():
-            families.add(sidecar.KEY_BUSY_ERROR, (label,), seconds)
+        _add_load(families, view.keys)
     for hot in sorted(view.hot_keys, key=lambda key: -key.busy_share)[:_MAX_HOT_KEYS]:
         families.add(sidecar.HOT_KEY, (hot.controller, *_object(hot.key), hot.writer), 1)
     _add_key_state(families, view.key_state)
@@ -207,6 +204,15 @@ def _add_peaks(families: Families, peaks: PeaksView) -> None:
     ):
         for controller, value in values.items():
             families.add(family, (controller,), value)
+
+
+def _add_load(families: Families, keys: KeysView) -> None:
+    _add_keys(families, _heaviest(keys))
+    _add_rest(families, keys)
+    for controller, seconds in keys.error_seconds.items():
+        families.add(sidecar.KEY_BUSY_ERROR, (controller,), seconds)
+    for namespace, seconds in keys.namespace_seconds:
+        families.add(sidecar.NAMESPACE_BUSY, (namespace,), seconds)
 
 
 def _heaviest(keys: KeysView) -> list[KeyTotal]:

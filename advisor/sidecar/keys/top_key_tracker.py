@@ -15,6 +15,8 @@ from advisor.simulator.queueing.types import NANOSECONDS_PER_SECOND, to_ns
 
 DEFAULT_PLACES = 20
 """Number of keys with series of their own."""
+MAX_NAMESPACES = 15
+"""Number of namespaces with a series of their own."""
 _RANKED = 256
 """Number of ranked keys; includes each key with more than 1/256 of a measure."""
 _BOUNDED = 1024
@@ -196,6 +198,7 @@ class TopKeyTracker:
         self._most = places
         self._ranking = _Ranking()
         self._busy = TopKeys(max(_BOUNDED, 4 * places))
+        self._namespaces = TopKeys(MAX_NAMESPACES)
         self._places: dict[_Key, _Counts] = {}
         self._rest: dict[str, _Counts] = {}
         self._reviewed = float("-inf")
@@ -213,6 +216,7 @@ class TopKeyTracker:
         text = key.text
         self._ranking.add(reconcile.ended, text, counts)
         self._busy.add(text, counts.busy_ns)
+        self._namespaces.add(key.key.rpartition("/")[0], counts.busy_ns)
         place = self._places.get(key)
         if place is None and len(self._places) < self._most:
             place = self._places[key] = _Counts()
@@ -229,6 +233,9 @@ class TopKeyTracker:
             totals=tuple(counts.total(*key) for key, counts in heaviest_first),
             rest=tuple(counts.total(controller, "") for controller, counts in sorted(self._rest.items())),
             error_seconds={name: bound / NANOSECONDS_PER_SECOND for name, bound in sorted(self._bounds().items())},
+            namespace_seconds=tuple(
+                sorted((load.key, load.weight / NANOSECONDS_PER_SECOND) for load in self._namespaces)
+            ),
         )
 
     def _review(self) -> None:

@@ -7,7 +7,7 @@ If a key loses its series, the sidecar adds all of its counts to the sum of othe
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import pairwise
 from typing import Any
 
@@ -16,7 +16,7 @@ from advisor.model.results.load_history import KeyHistory, KeyPast, NamespacePas
 from advisor.model.signal import Window, divide
 from advisor.signals.objects.log_signals import Key
 from advisor.signals.samples import series_names as names
-from advisor.signals.samples.binned_series import Intervals, round_value
+from advisor.signals.samples.binned_series import Intervals, get_nearby_pause, round_value
 from advisor.signals.samples.curves import LONGEST_PAUSE, Curve, get_usual_pause, increase
 from advisor.signals.samples.instances import Instances, get_instance
 
@@ -40,7 +40,7 @@ class HotSpells:
 
     def __init__(self, hot_series: Iterable[Series], scrapes: Sequence[float]) -> None:
         self._scrapes = scrapes
-        self._longest = LONGEST_PAUSE * get_usual_pause(scrapes)
+        self._usual_pause = get_usual_pause(scrapes)
         self._times: dict[Key, set[float]] = {}
         self._writers: dict[Key, dict[str, float]] = {}
         for series in hot_series:
@@ -60,11 +60,7 @@ class HotSpells:
         if not times:
             return HotSpell()
         places = [bisect_left(self._scrapes, time) for time in times]
-        seconds = sum(
-            min(self._longest, self._scrapes[place + 1] - self._scrapes[place])
-            for place in places
-            if place + 1 < len(self._scrapes)
-        )
+        seconds = sum(self._get_observed_seconds(place) for place in places if place + 1 < len(self._scrapes))
         since, throughout = None, False
         if places[-1] == len(self._scrapes) - 1:
             first = len(places) - 1
@@ -74,6 +70,11 @@ class HotSpells:
         last = self._writers.get(key, {})
         writers = tuple(sorted(last, key=lambda writer: (-last[writer], writer)))
         return HotSpell(seconds, since, throughout, writers)
+
+    def _get_observed_seconds(self, place: int) -> float:
+        """Return the time from one scrape to the next, without a gap."""
+        longest = LONGEST_PAUSE * max(self._usual_pause, get_nearby_pause(self._scrapes, place))
+        return min(longest, self._scrapes[place + 1] - self._scrapes[place])
 
 
 def make_rest_curve(rest: Series, keys: Sequence[Series], instances: Instances) -> Curve:
@@ -117,7 +118,7 @@ def _endings(series: Series, rest: Series) -> list[tuple[float, float]]:
 
 
 _COUNTERS = (names.KEY_BUSY, names.KEY_RECONCILES, names.KEY_ERRORS, names.KEY_CONFLICTS)
-_MAX_KEYS = 200
+MAX_LISTED_KEYS = 200
 """Number of listed keys: ten times as many as a sidecar exposes at a time."""
 _MAX_NAMESPACES = 50
 _MIN_SCRAPES = 2
@@ -152,7 +153,7 @@ class _Counted:
         return cls(*(sum(column) for column in zip(*rows, strict=True))) if rows else cls(0.0, 0.0, 0.0, 0.0)
 
 
-def make_key_history(store: SeriesStore, *, most: int = _MAX_KEYS) -> KeyHistory | None:
+def make_key_history(store: SeriesStore, *, most: int = MAX_LISTED_KEYS) -> KeyHistory | None:
     """Return the load of the busiest keys; None with fewer than two scrapes or without any key."""
     if not store.get(names.KEY_BUSY):
         return None
@@ -167,6 +168,9 @@ class _History:
         self._store = store
         instances = Instances(store)
         self.scrapes = instances.scrape_times()
+        self._namespaces: dict[str, list[Curve]] = defaultdict(list)
+        for series in store.get(names.NAMESPACE_BUSY):
+            self._namespaces[_get_key(series).namespace].append(instances.curve(series))
         # The curves of each counter.
         self._keys: dict[Key, list[list[Curve]]] = defaultdict(lambda: [[] for _ in _COUNTERS])
         self._rests: dict[str, list[list[Curve]]] = defaultdict(lambda: [[] for _ in _COUNTERS])
@@ -191,6 +195,7 @@ class _History:
         all_busy = [curve for curves in (*self._keys.values(), *self._rests.values()) for curve in curves[0]]
         totals = intervals.count(all_busy)
         seconds = [None if interval is None else interval.seconds for interval in intervals.windows]
+        by_namespace = {name: increase(curves, window) or 0.0 for name, curves in self._namespaces.items()}
 
         def make_past(key: Key) -> KeyPast:
             spell, (busy, reconciles, *_) = spells.find(key), self._keys[key]
@@ -214,7 +219,7 @@ class _History:
             keys=tuple(map(make_past, listed)),
             keys_left_out=len(loaded) - len(listed),
             others=tuple(self._other(name, rest, whole) for name, rest in sorted(rests.items())),
-            namespaces=tuple(_namespaces(counted, whole)[:_MAX_NAMESPACES]),
+            namespaces=tuple(_namespaces(counted, by_namespace, whole)[:_MAX_NAMESPACES]),
             log_lag_seconds=self._last(names.LOG_LAG, ""),
             series_dropped=self._last(names.SERIES_DROPPED, ""),
         )
@@ -254,12 +259,15 @@ def _count(curves: list[list[Curve]], window: Window) -> _Counted:
     return _Counted(*(increase(counter, window) or 0.0 for counter in curves))
 
 
-def _namespaces(counted: Mapping[Key, _Counted], whole: float) -> list[NamespacePast]:
-    """Return the sums by namespace, the largest first."""
-    groups: dict[str, list[_Counted]] = {}
+def _namespaces(
+    counted: Mapping[Key, _Counted], busy_seconds: Mapping[str, float], whole: float
+) -> list[NamespacePast]:
+    """Return the sums by namespace, the largest first; its own counter and its top keys both bound its time."""
+    groups: dict[str, list[_Counted]] = {name: [] for name, seconds in busy_seconds.items() if seconds}
     for key, count in counted.items():
         if count.is_any:
             groups.setdefault(key.namespace, []).append(count)
     sums = {namespace: _Counted.sum(parts) for namespace, parts in groups.items()}
+    sums = {name: replace(own, busy=max(own.busy, busy_seconds.get(name, 0.0))) for name, own in sums.items()}
     ranked = sorted(sums, key=lambda name: (-sums[name].busy, -sums[name].reconciles, name))
     return [NamespacePast(namespace=name, keys=len(groups[name]), **sums[name].as_fields(whole)) for name in ranked]

@@ -4,18 +4,21 @@ The label ``quality`` of a sidecar's series can change without a reset, so serie
 """
 
 import math
+from bisect import bisect_right
 from collections.abc import Iterable, Sequence
+from itertools import pairwise
 
 import msgspec
 
 from advisor.model.inputs.source_data import Series, SeriesStore
-from advisor.model.results.load_history import ControllerPriorities, PriorityHistory, PriorityPast
+from advisor.model.report import Timeline
+from advisor.model.results.load_history import Buckets, ControllerPriorities, PriorityHistory, PriorityPast, QueueWork
 from advisor.model.signal import Quality, Window, divide
 from advisor.signals.metrics.controllers import ControllerSeries, controller_series
 from advisor.signals.samples import series_names as names
-from advisor.signals.samples.binned_series import BinnedSeries, Intervals, round_value
-from advisor.signals.samples.curves import Curve, Gauge, increase, sum_gauges
-from advisor.signals.samples.instances import Instances
+from advisor.signals.samples.binned_series import BinnedSeries, Intervals, Values, round_value
+from advisor.signals.samples.curves import Curve, Gauge, combine_gauges, increase, sum_gauges
+from advisor.signals.samples.instances import Histogram, Instances, find_quantile
 
 _MAX_PRIORITIES = 10
 """For each controller; KubeRay has two."""
@@ -75,6 +78,32 @@ def sum_starved_seconds(
     return seconds + last, last > 0.0
 
 
+def get_percentile(buckets: Buckets | None, part: float) -> float | None:
+    """Return the ``part`` quantile (0..1) in seconds, interpolated in its bucket; None without observations."""
+    if buckets is None:
+        return None
+    quantile = find_quantile(list(zip((*buckets.bounds_seconds, math.inf), buckets.counts, strict=True)), part)
+    return None if quantile is None else quantile.value
+
+
+def _count_buckets(histogram: Histogram, window: Window) -> Buckets | None:
+    """Return a histogram's counts; None without buckets, which a sidecar at its limit of series drops."""
+    cumulative = histogram.count_buckets(window)
+    if len(cumulative) <= 1 or cumulative[-1][0] != math.inf:
+        return None
+    return Buckets(tuple(bound for bound, _ in cumulative[:-1]), tuple(count for _, count in cumulative))
+
+
+def add_buckets(histograms: Iterable[Buckets | None]) -> Buckets | None:
+    """Add the histograms that have the bounds of the last one; another source or release may have had others."""
+    known = [histogram for histogram in histograms if histogram is not None]
+    if not known:
+        return None
+    bounds = known[-1].bounds_seconds
+    counts = (histogram.counts for histogram in known if histogram.bounds_seconds == bounds)
+    return Buckets(bounds, tuple(map(sum, zip(*counts, strict=True))))
+
+
 def read_operator_priorities(over: BinnedSeries) -> list[ControllerPriorities]:
     """Return the queues from the operator's own metrics, sorted by controller."""
     controllers, _ = controller_series(over.store, over.instances)
@@ -91,6 +120,13 @@ def _controller(over: BinnedSeries, series: ControllerSeries, largest: Controlle
         _past(over, priority, gauges[: at + 1], largest.depths.get(priority, gauges[at]), handed_out)
         for at, priority in enumerate(order)
     ]
+    work = QueueWork(
+        reconciles=increase(series.done, over.window),
+        errors=increase(series.errors, over.window),
+        active_mean=series.active.mean(over.window),
+        time_buckets=_count_buckets(series.time, over.window),
+        actives=over.levels(series.active),
+    )
     if len(priorities) == 1:
         # The figures of a queue are those of its only priority.
         oldest = tuple(round_value(None if at is None else series.oldest_wait(at)) for at in over.intervals.windows)
@@ -104,6 +140,7 @@ def _controller(over: BinnedSeries, series: ControllerSeries, largest: Controlle
             served_share=1.0 if served else None,
             waits=waits,
             oldest=oldest,
+            work=work,
         )
     return ControllerPriorities(
         controller=series.name,
@@ -112,6 +149,10 @@ def _controller(over: BinnedSeries, series: ControllerSeries, largest: Controlle
         served=served,
         waits=waits,
         priorities=tuple(priorities),
+        depth_peak=over.peak(largest.depth),
+        depths=over.largest(largest.depth),
+        limits=over.largest(series.workers),
+        work=work,
     )
 
 
@@ -154,25 +195,43 @@ def read_shadow_priorities(over: BinnedSeries) -> list[ControllerPriorities]:
         for series in over.store.get(metric):
             controller, priority = _get_controller_and_priority(series)
             priorities.setdefault(controller, set()).add(priority)
-    queues = []
-    for controller in sorted(priorities):
-        order = sort_priorities(priorities[controller])
-        shadows = [_Shadow(over, (controller, priority)) for priority in order]
-        served = [curve for shadow in shadows for curve in shadow.served]
-        waited = [curve for shadow in shadows for curve in shadow.waited]
-        whole = increase(served, over.window)
-        rows = enumerate(zip(order, shadows, strict=True))
-        queues.append(
-            ControllerPriorities(
-                controller=controller,
-                origin="sidecar",
-                wait_seconds_mean=over.mean(waited, served),
-                served=whole,
-                waits=over.means(waited, served),
-                priorities=tuple(row.past(priority, shadows[:at], whole) for at, (priority, row) in rows),
-            )
-        )
-    return queues
+    return [_read_shadow(over, name, sort_priorities(priorities[name])) for name in sorted(priorities)]
+
+
+def _read_shadow(over: BinnedSeries, controller: str, order: Sequence[str]) -> ControllerPriorities:
+    shadows = [_Shadow(over, (controller, priority)) for priority in order]
+    served = [curve for shadow in shadows for curve in shadow.served]
+    waited = [curve for shadow in shadows for curve in shadow.waited]
+    whole = increase(served, over.window)
+    pasts = tuple(shadow.past(order[at], shadows[:at], whole) for at, shadow in enumerate(shadows))
+    depth = combine_gauges([shadow.depth_peaks for shadow in shadows])
+    # These include the reconciles that the log does not show, whose priority is unknown.
+    results = [series for series in over.store.get(names.RECONCILES) if series.labels.get("controller") == controller]
+    return ControllerPriorities(
+        controller=controller,
+        origin="sidecar",
+        wait_seconds_mean=over.mean(waited, served),
+        served=whole,
+        waits=over.means(waited, served),
+        priorities=pasts,
+        depth_peak=over.peak(depth),
+        depths=over.largest(depth),
+        work=msgspec.structs.replace(
+            _count_work(over, results, combine_gauges([shadow.active for shadow in shadows])),
+            wait_buckets=add_buckets(past.work.wait_buckets for past in pasts),
+            time_buckets=add_buckets(past.work.time_buckets for past in pasts),
+        ),
+    )
+
+
+def _count_work(over: BinnedSeries, results: Sequence[Series], active: Gauge) -> QueueWork:
+    curves = [(series.labels.get("result"), over.instances.curve(series)) for series in _join_qualities(results)]
+    return QueueWork(
+        reconciles=increase((curve for _, curve in curves), over.window),
+        errors=increase((curve for result, curve in curves if result == "error"), over.window),
+        active_mean=active.mean(over.window),
+        actives=over.levels(active),
+    )
 
 
 class _Shadow:
@@ -191,6 +250,11 @@ class _Shadow:
         self.oldest, self.oldest_peaks = gauge(names.OLDEST_AGE, over.store), gauge(names.OLDEST_AGE, over.peaks)
         self.blocked, self.active = gauge(names.BLOCKED, over.store), gauge(names.ACTIVE, over.store)
         self.error = gauge(names.DEPTH_ERROR, over.store)
+        self.wait, self.time = (
+            Histogram(name, lambda metric: _join_qualities(of(metric, over.store)), over.instances)
+            for name in (names.WAIT, names.RECONCILE_TIME)
+        )
+        self.results = of(names.RECONCILES, over.store)
         self.waited = [over.instances.curve(series) for series in _join_qualities(of(names.WAIT_SUM, over.store))]
         self.served = [over.instances.curve(series) for series in _join_qualities(of(names.WAIT_COUNT, over.store))]
         candidates = of(names.DEPTH, over.store) or of(names.ACTIVE, over.store)
@@ -225,6 +289,21 @@ class _Shadow:
             depths=over.largest(self.depth_peaks),
             waits=over.means(self.waited, self.served),
             oldest=oldest,
+            work=self._make_work(),
+        )
+
+    def _make_work(self) -> QueueWork:
+        over = self._over
+        waits = _count_buckets(self.wait, over.window)
+        quantiles = () if waits is None else self.wait.list_quantiles(0.95, over.intervals.bounds)
+        return msgspec.structs.replace(
+            _count_work(over, self.results, self.active),
+            wait_buckets=waits,
+            time_buckets=_count_buckets(self.time, over.window),
+            p95_waits=tuple(
+                None if window is None or quantile is None else round_value(quantile.value)
+                for quantile, window in zip(quantiles, over.intervals.windows, strict=False)
+            ),
         )
 
     def _starves_now(self, served_above: Sequence[Curve]) -> bool:
@@ -275,3 +354,50 @@ def make_priority_history(store: SeriesStore, peaks: SeriesStore | None = None) 
         return None
     bounds = tuple(round(time, 3) for time in over.intervals.bounds)
     return PriorityHistory(window=over.window, scrapes=len(scrapes), bounds=bounds, controllers=tuple(queues))
+
+
+def read_timeline_queues(timeline: Timeline, window: Window) -> PriorityHistory | None:
+    """Return the queues in those intervals of a report's timeline that end in a window; None without any."""
+    first = max(0, bisect_right(timeline.bounds, window.start) - 1)
+    bounds = timeline.bounds[first : bisect_right(timeline.bounds, window.end)]
+    controllers = sorted({series.controller for series in timeline.series} - {""})
+    if len(bounds) < _MIN_SCRAPES or not controllers:
+        return None
+    # Each report has its own bounds, so those of neighbouring windows would overlap or leave gaps.
+    bounds = (max(bounds[0], window.start), *bounds[1:-1], min(timeline.bounds[-1], window.end))
+    lengths = [end - start for start, end in pairwise(bounds)]
+    queues = tuple(_read_timeline_queue(timeline, name, first, lengths) for name in controllers)
+    return PriorityHistory(window=Window(bounds[0], bounds[-1]), scrapes=len(bounds), bounds=bounds, controllers=queues)
+
+
+def _read_timeline_queue(
+    timeline: Timeline, controller: str, first: int, lengths: Sequence[float]
+) -> ControllerPriorities:
+    def read(quantity: str) -> Values:
+        series = timeline.find(quantity, controller)
+        return (None,) * len(lengths) if series is None else series.values[first : first + len(lengths)]
+
+    def weigh(values: Values, weights: Sequence[float]) -> float | None:
+        known = [value * weight for value, weight in zip(values, weights, strict=True) if value is not None]
+        return sum(known) if known else None
+
+    rates, waits, depths = read("reconciles_per_second"), read("queue_wait_seconds_mean"), read("depth_peak")
+    counts = [(rate or 0.0) * length for rate, length in zip(rates, lengths, strict=True)]
+    actives, reconciles = read("busy_workers_mean"), weigh(rates, lengths)
+    return ControllerPriorities(
+        controller=controller,
+        origin="operator",
+        wait_seconds_mean=divide(weigh(waits, counts), reconciles),
+        served=reconciles,
+        waits=waits,
+        priorities=(),
+        depth_peak=max((depth for depth in depths if depth is not None), default=None),
+        depths=depths,
+        limits=read("max_concurrent_reconciles"),
+        work=QueueWork(
+            reconciles=reconciles,
+            errors=weigh(read("errors_per_second"), lengths),
+            active_mean=divide(weigh(actives, lengths), sum(lengths)),
+            actives=actives,
+        ),
+    )

@@ -12,6 +12,7 @@ from advisor.signals.samples.curves import LONGEST_PAUSE, Curve, Gauge, get_usua
 from advisor.signals.samples.instances import Instances
 
 _MAX_INTERVALS = 240
+_NEARBY_PAUSES = 5
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,13 +40,22 @@ class Intervals:
         return [None if window is None else value for value, window in zip(counts, self.windows, strict=True)]
 
 
+def get_nearby_pause(times: Sequence[float], index: int) -> float:
+    """Return the usual pause before or after the one that begins at ``index``, whichever is longer; 0 if unknown.
+
+    The pause of a whole history says little, since old samples are thinned and a scrape interval can change.
+    """
+    sides = (times[max(0, index - _NEARBY_PAUSES) : index + 1], times[index + 1 : index + _NEARBY_PAUSES + 2])
+    return max((get_usual_pause(side) for side in sides if len(side) > _NEARBY_PAUSES), default=0.0)
+
+
 def _cut(times: Sequence[float]) -> tuple[list[float], set[float]]:
     """Return the bounds of the intervals, and the starts of gaps between scrapes."""
     step = math.ceil((len(times) - 1) / _MAX_INTERVALS)
     longest = max(LONGEST_PAUSE * get_usual_pause(times), (times[-1] - times[0]) / _MAX_INTERVALS)
     bounds, gaps, pauses = [times[0]], set(), 0
-    for earlier, later in pairwise(times):
-        if later - earlier > longest:
+    for index, (earlier, later) in enumerate(pairwise(times)):
+        if later - earlier > longest and later - earlier > LONGEST_PAUSE * get_nearby_pause(times, index):
             gaps.add(earlier)
             bounds += [later] if pauses == 0 else [earlier, later]
             pauses = 0
@@ -81,6 +91,10 @@ class BinnedSeries:
     def largest(self, gauge: Gauge) -> Values:
         """Return the largest value of each interval."""
         return tuple(round_value(None if window is None else gauge.peak(window)) for window in self.intervals.windows)
+
+    def levels(self, gauge: Gauge) -> Values:
+        """Return a gauge's mean in each interval."""
+        return tuple(round_value(None if window is None else gauge.mean(window)) for window in self.intervals.windows)
 
     def means(self, sums: Sequence[Curve], counts: Sequence[Curve]) -> Values:
         """Return the mean of each interval."""

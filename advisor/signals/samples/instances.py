@@ -191,15 +191,29 @@ class Histogram:
 
     def quantile(self, part: float, window: Window) -> Quantile | None:
         """Return the ``part`` quantile (0..1) of the window; None without observations."""
-        cumulative = [(bound, increase(curves, window) or 0.0) for bound, curves in self._buckets.items()]
-        if not cumulative or cumulative[-1][1] <= 0:
-            return None
-        wanted = part * cumulative[-1][1]
-        low, below = 0.0, 0.0
-        for bound, total in cumulative:
-            if total >= wanted and total > below:
-                if bound == float("inf"):
-                    return Quantile(low, low, None)
-                return Quantile(low + (bound - low) * (wanted - below) / (total - below), low, bound)
-            low, below = bound, total
+        return find_quantile(self.count_buckets(window), part)
+
+    def count_buckets(self, window: Window) -> list[tuple[float, float]]:
+        """Return each bound with the number of observations up to it."""
+        return [(bound, increase(curves, window) or 0.0) for bound, curves in self._buckets.items()]
+
+    def list_quantiles(self, part: float, times: Sequence[float]) -> list[Quantile | None]:
+        """Return the ``part`` quantile of each interval between consecutive times."""
+        columns = [[count or 0.0 for count in increases(curves, times)] for curves in self._buckets.values()]
+        rows = zip(*columns, strict=True)
+        return [find_quantile(list(zip(self._buckets, row, strict=True)), part) for row in rows]
+
+
+def find_quantile(cumulative: Sequence[tuple[float, float]], part: float) -> Quantile | None:
+    """Return the ``part`` quantile (0..1) of bounds with their cumulative counts; None without observations."""
+    if not cumulative or cumulative[-1][1] <= 0:
         return None
+    wanted = part * cumulative[-1][1]
+    low, below = 0.0, 0.0
+    for bound, total in cumulative:
+        if total >= wanted and total > below:
+            if bound == float("inf"):
+                return Quantile(low, low, None)
+            return Quantile(low + (bound - low) * (wanted - below) / (total - below), low, bound)
+        low, below = bound, total
+    return None

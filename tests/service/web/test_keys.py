@@ -144,8 +144,8 @@ class TestSidecar:
 
     def test_stored_sidecar_series_are_bounded(self) -> None:
         samples = parse_view(worst_case()).samples
-        assert 140 < len(samples) < 180
-        assert all(name.startswith("kuberay_advisor_") and not name.endswith("_bucket") for name, _, _ in samples)
+        assert 300 < len(samples) < 400
+        assert all(name.startswith("kuberay_advisor_") for name, _, _ in samples)
 
     def test_window_parameter_sets_the_time_range(self) -> None:
         world = make_world()
