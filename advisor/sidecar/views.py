@@ -88,7 +88,7 @@ class KeysView:
     totals: tuple[KeyTotal, ...]
     rest: tuple[KeyTotal, ...]
     error_seconds: dict[str, float]
-    namespace_seconds: tuple[tuple[str, float], ...] = ()  # the busy time of the top namespaces
+    namespace_seconds: tuple[tuple[str, float], ...] = ()  # the busy time of the top namespaces, the largest first
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -36,11 +36,13 @@ MAX_SERIES = 750
 OTHER = "other"
 """Value of the label `object_name` for all objects without series of their own."""
 _MAX_HOT_KEYS = 10
+_MIN_NAMESPACES = 3
 _MIN_KEYS = 5
 """Keys that are worth more than histogram buckets: the few objects that hold up the others."""
 _SPARED_BUCKETS = (
     ALL,
-    (sidecar.OPERATOR_DELAY, sidecar.QUEUE_DURATION_BY_PRIORITY),  # the only ones whose buckets are queried
+    (sidecar.OPERATOR_DELAY, sidecar.QUEUE_DURATION_BY_PRIORITY, sidecar.RECONCILE_TIME),  # all that are queried
+    (sidecar.OPERATOR_DELAY, sidecar.QUEUE_DURATION_BY_PRIORITY),
     (sidecar.OPERATOR_DELAY,),
 )
 """The families that keep their buckets, in each further attempt to keep the limit."""
@@ -107,11 +109,13 @@ def _fit_keys(families: Families, keys: KeysView | None, room: int) -> bool:
     """Keep only the series of the heaviest keys that fit; return whether those are enough."""
     if keys is None:
         return True
-    for family in _KEY_FAMILIES:
+    for family in (*_KEY_FAMILIES, sidecar.NAMESPACE_BUSY):
         families.drop(family)
     _add_rest(families, keys)
+    _add_namespaces(families, keys.namespace_seconds[:_MIN_NAMESPACES])
     fitting = max(0, (room - families.series) // len(_KEY_FAMILIES))
     _add_keys(families, _heaviest(keys)[:fitting])
+    _add_namespaces(families, keys.namespace_seconds[_MIN_NAMESPACES:][: max(0, room - families.series)])
     return fitting >= min(_MIN_KEYS, len(keys.totals))
 
 
@@ -211,7 +215,11 @@ def _add_load(families: Families, keys: KeysView) -> None:
     _add_rest(families, keys)
     for controller, seconds in keys.error_seconds.items():
         families.add(sidecar.KEY_BUSY_ERROR, (controller,), seconds)
-    for namespace, seconds in keys.namespace_seconds:
+    _add_namespaces(families, keys.namespace_seconds)
+
+
+def _add_namespaces(families: Families, busy_seconds: Sequence[tuple[str, float]]) -> None:
+    for namespace, seconds in busy_seconds:
         families.add(sidecar.NAMESPACE_BUSY, (namespace,), seconds)
 
 

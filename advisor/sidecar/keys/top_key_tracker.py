@@ -229,13 +229,12 @@ class TopKeyTracker:
             self._reviewed = now
             self._review()
         heaviest_first = sorted(self._places.items(), key=lambda item: (-item[1].busy_ns, item[0]))
+        namespaces = sorted(self._namespaces, key=lambda load: (-load.weight, load.key))
         return KeysView(
             totals=tuple(counts.total(*key) for key, counts in heaviest_first),
             rest=tuple(counts.total(controller, "") for controller, counts in sorted(self._rest.items())),
             error_seconds={name: bound / NANOSECONDS_PER_SECOND for name, bound in sorted(self._bounds().items())},
-            namespace_seconds=tuple(
-                sorted((load.key, load.weight / NANOSECONDS_PER_SECOND) for load in self._namespaces)
-            ),
+            namespace_seconds=tuple((load.key, load.weight / NANOSECONDS_PER_SECOND) for load in namespaces),
         )
 
     def _review(self) -> None:
