@@ -39,6 +39,7 @@ class Score:
     is_overloading: bool  # whether they overload the API server
     is_qps_needless: bool  # whether QPS rose, although the old one would have done
     oversized: tuple[str, ...]  # QPS and CPU limit, if raised to above three times what would have sufficed
+    is_mended: bool | None = None  # None unless the load missed the objective, and some settings meet it
 
     @property
     def is_close(self) -> bool:
@@ -69,6 +70,7 @@ class Score:
         """Name what is short of the bars."""
         misses = {
             "not close": not self.is_close,
+            "not mended": self.is_mended is False,
             "slower": _is_slower(self.after_seconds, self.before_seconds),
             "overloads the API server": self.is_overloading,
             "changed without trouble": self.is_needless,
@@ -113,6 +115,8 @@ def apply_patch(settings: OperatorSettings, advice: Advice) -> OperatorSettings:
 def score_settings(world: World, settings: OperatorSettings, *, checks_size: bool = True) -> Score:
     """Score settings; `checks_size` takes up to two more runs."""
     start, best_seconds = world.load.settings, find_best_seconds(world)
+    can_be_met = any(run.meets_objective for run in _list_good_runs(world))
+    needs_mending = can_be_met and not world.run(start).meets_objective
     return Score(
         start=start,
         settings=settings,
@@ -122,11 +126,17 @@ def score_settings(world: World, settings: OperatorSettings, *, checks_size: boo
         is_overloading=_is_overloading(world, world.run(settings)),
         is_qps_needless=_is_qps_needless(world, settings, best_seconds),
         oversized=tuple(_list_oversized(world, settings, best_seconds)) if checks_size else (),
+        is_mended=world.run(settings).meets_objective if needs_mending else None,
     )
 
 
 def find_best_seconds(world: World) -> float:
-    """Return the shortest wait of the baselines and the grid, among the settings that do not overload the API server.
+    """Return the shortest wait of the settings that do not overload the API server."""
+    return min(run.wait_seconds for run in _list_good_runs(world))
+
+
+def _list_good_runs(world: World) -> list[Run]:
+    """Return the runs of the baselines and the grid that do not overload the API server.
 
     Fewer workers or a lower QPS can only be faster where requests queue at the server or the limiter. So the search
     goes down the grid's workers while they do, until the wait has clearly risen again, and tries the lower QPS with the
@@ -150,7 +160,7 @@ def find_best_seconds(world: World) -> float:
         has_queued = True
     if has_queued:
         runs.append(world.run(make_grid_settings(world.load.settings, best_workers, low_qps)))
-    return min(run.wait_seconds for run in runs if not _is_overloading(world, run))
+    return [run for run in runs if not _is_overloading(world, run)]
 
 
 def make_grid_settings(start: OperatorSettings, workers: int, qps: float) -> OperatorSettings:

@@ -11,6 +11,7 @@ from benchmarks.regret.world import LEVELS
 
 _Column = Sequence[Outcome]
 _MIN_CLOSE_RATIOS: Final = dict(zip(LEVELS, (0.95, 0.90, 0.90), strict=True))
+_MIN_MENDED_RATIO: Final = 0.95
 _MAX_CPU_SHARE: Final = 0.5
 _MAX_NEEDLESS_QPS_RATIO: Final = 0.05
 _FORECASTS: Final = {"operator delay": "delay_seconds_mean", "queue wait": "queue_wait_seconds_mean"}
@@ -50,6 +51,8 @@ def _summarise_settings(outcomes: _Column) -> Iterator[tuple[str, str]]:
     troubled = [outcome for outcome in outcomes if not outcome.score.was_close]
     yield "within 25 % or 2 s of the best", _count(outcomes, lambda outcome: outcome.score.is_close)
     yield "the same, of loads that were not before", _count(troubled, lambda outcome: outcome.score.is_close)
+    late = [outcome for outcome in outcomes if outcome.score.is_mended is not None]
+    yield "mended, of late loads that settings can mend", _count(late, lambda outcome: bool(outcome.score.is_mended))
     yield "mean workers", f"{statistics.fmean(item.concurrency for item in settings):.1f}"
     yield "mean CPU limit, cores", f"{_get_mean_cores(outcomes):.2f}"
     yield "mean QPS", f"{statistics.fmean(item.qps for item in settings):.0f}"
@@ -62,9 +65,11 @@ def _judge_bars(level: str, outcomes: _Column, generous: _Column) -> Iterator[tu
     scores = [outcome.score for outcome in outcomes]
     close_count = sum(score.is_close for score in scores)
     needless_qps_count = sum(score.is_qps_needless for score in scores)
+    mended = [score.is_mended for score in scores if score.is_mended is not None]
     bars = {
         "close as often as the generous settings": close_count >= sum(item.score.is_close for item in generous),
         "close for 95 % (from metrics 90 %)": close_count / len(scores) >= _MIN_CLOSE_RATIOS[level],
+        "mends 95 % of those late loads": sum(mended) >= _MIN_MENDED_RATIO * len(mended),
         "at most half their CPU": _get_mean_cores(outcomes) <= _MAX_CPU_SHARE * _get_mean_cores(generous),
         "QPS rises needlessly in at most 5 %": needless_qps_count / len(scores) <= _MAX_NEEDLESS_QPS_RATIO,
         "no harm": not any(score.is_harmful for score in scores),

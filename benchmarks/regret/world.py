@@ -13,7 +13,7 @@ from typing import Final
 import msgspec
 
 from advisor.analysis.inputs.simulated_operator import DEFAULT_START, RecordingPlan, record_simulation
-from advisor.model.incident import Request, RequestKind
+from advisor.model.incident import Objective, Request, RequestKind
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, ReadNote, Selection, Series, SeriesStore, Setup
 from advisor.service.demo.ordinary_life import EXISTING, HOUR_SECONDS, LifeDraws, PodStatuses
 from advisor.signals.samples.series_names import SELECTION, SERIES, Scope
@@ -29,6 +29,7 @@ from advisor.sources.recordings.recording import RecordingSource
 from benchmarks.regret.loads import DrawnLoad
 
 LEVELS: Final = ("everything", "metrics alone", "every 30 s")
+_OBJECTIVE: Final = Objective()
 _QUIET_SECONDS: Final = 90.0
 """Observed before and after a load."""
 _WARM_UP_SECONDS: Final = 240.0
@@ -51,6 +52,7 @@ class Run(msgspec.Struct, frozen=True, kw_only=True):
     end_seconds: float  # when the load was over and served
     queue_wait_seconds: dict[str, float]  # by controller, from the load's begin on
     requests: tuple[tuple[float, float], ...]  # begin and operator delay of every request
+    meets_objective: bool = True  # by the share in time of the requests that `delay_seconds` counts
 
     @property
     def wait_seconds(self) -> float:
@@ -179,6 +181,7 @@ class World:
         queue_waits = {item.controller: _get_queue_wait(item.controller, before, result) for item in result.controllers}
         pod_writes = [item for item in result.requests if (item.verb, item.kind) == ("POST", "Pod")]
         pod_seconds = sum(item.api_seconds + item.limiter_seconds for item in pod_writes)
+        timely = [not _OBJECTIVE.is_late(request, result.run_seconds) for request in counted]
         return Run(
             delay_seconds=fmean([request.get_delay_seconds(result.run_seconds) for request in counted] or [0.0]),
             poll_wait_seconds=max((queue_waits[name] for name in self.load.polled), default=0.0),
@@ -187,6 +190,7 @@ class World:
             end_seconds=max([self._end_seconds, *(end + _TAIL_SECONDS for _, end in last_turns)]),
             queue_wait_seconds=queue_waits,
             requests=tuple(zip(map(_get_begin, result.user_requests), result.delay_seconds, strict=True)),
+            meets_objective=fmean(timely or [1.0]) >= _OBJECTIVE.ratio,
         )
 
     def _serve_load(self, simulation: Simulation) -> RunResult:
