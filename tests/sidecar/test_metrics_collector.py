@@ -170,6 +170,7 @@ def test_lightest_keys_are_dropped_first() -> None:
     assert len(found) <= len(whole) - 40
     missing = whole.keys() - found.keys()
     assert {key.partition("{")[0] for key in missing} == {
+        "kuberay_advisor_namespace_busy_seconds_total",
         "kuberay_advisor_key_busy_seconds_total",
         "kuberay_advisor_key_reconciles_total",
         "kuberay_advisor_key_errors_total",

@@ -41,8 +41,7 @@ _MIN_KEYS = 5
 """Keys that are worth more than histogram buckets: the few objects that hold up the others."""
 _SPARED_BUCKETS = (
     ALL,
-    (sidecar.OPERATOR_DELAY, sidecar.QUEUE_DURATION_BY_PRIORITY, sidecar.RECONCILE_TIME),  # all that are queried
-    (sidecar.OPERATOR_DELAY, sidecar.QUEUE_DURATION_BY_PRIORITY),
+    (sidecar.OPERATOR_DELAY, sidecar.QUEUE_DURATION_BY_PRIORITY),  # the only ones whose buckets are queried
     (sidecar.OPERATOR_DELAY,),
 )
 """The families that keep their buckets, in each further attempt to keep the limit."""
