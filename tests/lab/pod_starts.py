@@ -1,4 +1,4 @@
-"""Stages of kwok: a set time for each phase of a Pod's start, or an image that cannot be pulled.
+"""Stages of kwok: a set time for each phase of a Pod's start, and Pods that fail or terminate slowly.
 
 As with most kubelets, the sandbox is reported only after the image pull, whose start is in an Event.
 """
@@ -19,6 +19,23 @@ PULL_SECONDS: Final = 60
 READY_SECONDS: Final = 2
 """From the container's start until the Pod is ready."""
 BROKEN_IMAGE: Final = "rayproject/ray:2.5O.0"
+DRAINS: Final = "drains"
+"""The annotation of a Pod that takes `DRAIN_SECONDS` to terminate."""
+DRAIN_SECONDS: Final = 480
+FORBIDDEN_SYSCTL: Final = {"securityContext": {"sysctls": [{"name": "net.core.somaxconn", "value": "4096"}]}}
+UNHEALTHY_DEVICE: Final = {"tolerations": [{"key": "nvidia.com/gpu", "operator": "Exists"}]}
+"""Like `FORBIDDEN_SYSCTL`, fields of a Pod that `reject_pods` rejects."""
+_REJECTIONS: Final = (
+    (".spec.securityContext.sysctls", "SysctlForbidden", 'forbidden sysctl: "net.core.somaxconn" not allowlisted'),
+    (
+        ".spec.tolerations",
+        "UnexpectedAdmissionError",
+        (
+            "Allocate failed due to no healthy devices present; cannot allocate unhealthy devices nvidia.com/gpu, "
+            "which is unexpected"
+        ),
+    ),
+)
 
 _RUNNING: Final = """
 phase: Running
@@ -91,8 +108,34 @@ def fail_image_pulls(lab: Laboratory) -> None:
     is_kept = {"key": ".metadata.deletionTimestamp", "operator": "DoesNotExist"}
     # Of the stages that match, kwok takes one with a weight.
     stage["spec"].update(selector={"matchExpressions": [has_image, is_kept]}, weight=1)
-    path = lab.folder / "back-off-stage.yaml"
-    path.write_text(yaml.safe_dump(stage), encoding="utf-8")
+    _add_stages(lab, stage)
+
+
+def reject_pods(lab: Laboratory) -> None:
+    """From now on, fail Pods with sysctls or tolerations, with the status and Event that a kubelet gives them."""
+    stages = []
+    for field, reason, message in _REJECTIONS:
+        stage = _make_stage(reason.lower(), "", 1, "", event={"type": "Warning", "reason": reason, "message": message})
+        status = {"phase": "Failed", "reason": reason, "message": f"Pod was rejected: {message}"}
+        stage["spec"]["next"]["statusTemplate"] = yaml.safe_dump(status)
+        stage["spec"]["selector"]["matchExpressions"].append({"key": field, "operator": "Exists"})
+        stage["spec"]["weight"] = 1
+        stages.append(stage)
+    _add_stages(lab, *stages)
+
+
+def let_pods_drain(lab: Laboratory) -> None:
+    """From now on, let Pods with the annotation `DRAINS` terminate slowly."""
+    stage = _make_stage("drain", "", DRAIN_SECONDS, "")
+    keys = (".metadata.deletionTimestamp", f".metadata.annotations.{DRAINS}")
+    selector = {"matchExpressions": [{"key": key, "operator": "Exists"} for key in keys]}
+    stage["spec"].update(selector=selector, weight=1, next={"delete": True})
+    _add_stages(lab, stage)
+
+
+def _add_stages(lab: Laboratory, *stages: dict[str, Any]) -> None:
+    path = lab.folder / f"{stages[0]['metadata']['name']}-stage.yaml"
+    path.write_text(yaml.safe_dump_all(stages), encoding="utf-8")
     _restart_kwok(lab, [*lab.plane.processes.get("kwok").command, "--config", path])
 
 

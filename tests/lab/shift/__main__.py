@@ -9,7 +9,7 @@ from pathlib import Path
 import click
 import msgspec
 
-from tests.lab.binaries import KUBERAY_RELEASES, BuildError, KubeRayRelease
+from tests.lab.binaries import BuildError, KubeRayRelease
 from tests.lab.processes import LabError
 from tests.lab.scenario import ScenarioError
 from tests.lab.shift.baseline import BASELINES, run_baselines
@@ -17,6 +17,9 @@ from tests.lab.shift.channels import SOURCES, Said, read_said
 from tests.lab.shift.driver import read_shift, run_shift
 from tests.lab.shift.exports import write_recording
 from tests.lab.shift.faults import FAULTS, draw_plan
+from tests.lab.shift.infrastructure import RELEASES
+from tests.lab.shift.loops.cases import draw_loops
+from tests.lab.shift.loops.scores import format_loop_table, list_false_loops, score_loops
 from tests.lab.shift.monitoring import PROGRAMS
 from tests.lab.shift.paging import PageScore, format_page_details, format_page_table, replay_pages, score_pages
 from tests.lab.shift.recurring.rounds import SWEEP, UNCHANGED_ROUNDS, Story, draw_rounds
@@ -27,8 +30,6 @@ from tests.lab.shift.table import format_details, format_table
 from tests.lab.shift.timeline import format_timeline
 from tests.lab.shift.truth import find_truth
 
-_RELEASES = [release for release in KUBERAY_RELEASES if release >= "1.5"]
-"""Older ones have no flags for QPS and burst."""
 _FOLDER = click.Path(exists=True, file_okay=False, path_type=Path)
 _LIVE = click.option("--live", is_flag=True, help="What was said during the shift, instead of in its last replay.")
 
@@ -42,7 +43,7 @@ def main() -> None:
 @click.argument("folder", type=click.Path(path_type=Path, resolve_path=True))
 @click.option("--seed", type=int, required=True, help="Decides everything that happens.")
 @click.option("--minutes", type=click.FloatRange(1.0), default=60.0, show_default=True)
-@click.option("--release", type=click.Choice(_RELEASES), default=_RELEASES[-1], show_default=True)
+@click.option("--release", type=click.Choice(RELEASES), default=RELEASES[-1], show_default=True)
 @click.option("--healthy", is_flag=True, help="Inject no fault.")
 @click.option("--large", is_flag=True, help="Begin with 1,500 finished RayJobs and 1,500 Pods.")
 @click.option("--fault", "faults", type=click.Choice(list(FAULTS)), multiple=True, help="These, instead of drawn ones.")
@@ -53,6 +54,7 @@ def main() -> None:
     help="Rounds of the same sweep instead of faults; they decide the minutes.",
 )
 @click.option("--unchanged-rounds", type=click.IntRange(1), help="Rounds of --recurring before the settings change.")
+@click.option("--loops", "has_loops", is_flag=True, help="Loops instead of faults; they decide the minutes.")
 @click.option("--inputs-only", is_flag=True, help="Run no monitoring; the shift can still be replayed.")
 def run(
     folder: Path,
@@ -65,6 +67,7 @@ def run(
     faults: tuple[str, ...],
     story: Story | None,
     unchanged_rounds: int | None,
+    has_loops: bool,
     inputs_only: bool,
 ) -> None:
     """Run a shift in real time, into a new FOLDER."""
@@ -75,7 +78,9 @@ def run(
     if inputs_only and story == "standing":
         raise click.UsageError("--recurring standing applies what the service recommends; leave out --inputs-only")
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    if story is None:
+    if has_loops:
+        plan = draw_loops(seed, release)
+    elif story is None:
         plan = draw_plan(seed, 60.0 * minutes, release, has_incidents=not healthy, faults=faults, is_large=large)
     else:
         plan = draw_rounds(seed, story, release, unchanged_rounds)
@@ -153,10 +158,29 @@ def pages(folders: tuple[Path, ...]) -> None:
         incidents = find_truth(shift, folder / "inputs").incidents
         click.echo(f"{folder.name}: seed {shift.seed}, KubeRay {shift.settings[0][1].release}")
         for source, own in replay_pages(shift, folder / "inputs").items():
-            scores[source].append(score_pages(incidents, own))
+            scores[source].append(score_pages(shift, incidents, own))
             for line in format_page_details(shift, source, scores[source][-1]):
                 click.echo(f"  {line}")
     click.echo("\n".join(("", *format_page_table(scores))))
+
+
+@main.command()
+@click.argument("folders", type=_FOLDER, nargs=-1, required=True)
+@_LIVE
+def loops(folders: tuple[Path, ...], *, live: bool) -> None:
+    """Score how soon the loops of shifts were named, beside a baseline; a miss gives exit code 1."""
+    is_met = True
+    for folder in folders:
+        shift, said = read_shift(folder), _read_statements(folder, is_live=live)
+        if not (scores := list(score_loops(shift, folder / "inputs", said))):
+            raise click.ClickException(f"{folder} has no loops; run a shift with --loops")
+        false_loops = list_false_loops(shift, said)
+        click.echo(f"{folder.name}: seed {shift.seed}, KubeRay {shift.settings[0][1].release}")
+        click.echo("\n".join(format_loop_table(scores)))
+        click.echo(f"Loops that nobody provoked: {', '.join(false_loops or ['none'])}")
+        is_met &= not false_loops and all(score.is_met for score in scores)
+    if not is_met:
+        raise SystemExit(1)
 
 
 @main.command()

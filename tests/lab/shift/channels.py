@@ -14,6 +14,7 @@ SOURCES: Final = ("sidecar", "prometheus")
 STATE_SECONDS: Final = 15.0
 INSTALL_SECONDS: Final = 90.0
 """In a replay the service starts this long after the shift, when Prometheus has some samples."""
+LOOP_GAUGE: Final = "kuberay_advisor_loop_steps_per_second"
 _CHANGE_KEYS: Final = ("id", "time", "settings", "outcome", "explanation")
 _RECOMMENDATION_KEYS: Final = ("status", "needed", "why")
 
@@ -22,7 +23,7 @@ class Said(msgspec.Struct, frozen=True):
     """One statement of a source.
 
     The channel is ``state``, ``notice``, ``incidents``, ``changes``, ``recommendation``, ``reconciles`` (by
-    controller), ``footprint`` or ``page``.
+    controller), ``loops`` (the labels of their gauge), ``footprint`` or ``page``.
     """
 
     time: float

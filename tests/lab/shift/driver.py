@@ -13,7 +13,7 @@ import msgspec
 from tests.lab.binaries import toolbox
 from tests.lab.control_plane import ControlPlane
 from tests.lab.laboratory import Laboratory, laboratory
-from tests.lab.pod_starts import fail_image_pulls, vary_pod_starts
+from tests.lab.pod_starts import fail_image_pulls, let_pods_drain, reject_pods, vary_pod_starts
 from tests.lab.processes import LabError, wait_until
 from tests.lab.scenario import OperatorSettings
 from tests.lab.shift import inputs
@@ -52,9 +52,10 @@ def read_shift(folder: Path) -> Shift:
     return shift
 
 
-class _ServingControlPlane(ControlPlane):
-    # A RayService is ready once its Service has endpoints, which newer releases read from EndpointSlices.
-    controllers: Sequence[str] = (*ControlPlane.controllers, "endpointslice-controller")
+class PlatformControlPlane(ControlPlane):
+    """A control plane with quotas, and with the EndpointSlices from which newer releases see a RayService ready."""
+
+    controllers: Sequence[str] = (*ControlPlane.controllers, "endpointslice-controller", "resourcequota-controller")
 
 
 def run_shift(plan: Plan, seed: int, folder: Path, say: Callable[[str], None], *, is_monitored: bool) -> None:
@@ -64,7 +65,7 @@ def run_shift(plan: Plan, seed: int, folder: Path, say: Callable[[str], None], *
         LabError: a part of the lab does not start.
     """
     folder.mkdir(parents=True)
-    with laboratory(toolbox(), say, keep=folder / "lab", plane=_ServingControlPlane) as lab, ExitStack() as stack:
+    with laboratory(toolbox(), say, keep=folder / "lab", plane=PlatformControlPlane) as lab, ExitStack() as stack:
         platform = _populate(lab, plan.settings, plan.stock)
         infrastructure, operator = platform.infrastructure, platform.infrastructure.operator
         stack.callback(infrastructure.close)
@@ -102,6 +103,8 @@ def _populate(lab: Laboratory, settings: OperatorSettings, stock: Stock) -> Plat
     wait_until("the standing clusters", lab.cluster.all_ready, 400.0, pause=2.0)
     vary_pod_starts(lab, *_POD_START_SECONDS)
     fail_image_pulls(lab)
+    reject_pods(lab)
+    let_pods_drain(lab)
     return Platform(users, infrastructure)
 
 

@@ -11,8 +11,9 @@ from tests.lab.binaries import KubeRayRelease
 from tests.lab.scenario import OperatorSettings, Rule
 from tests.lab.shift.infrastructure import WRITES
 from tests.lab.shift.ordinary_life import SHARED_CLUSTER, SHARED_WORKERS, draw_ordinary_life
-from tests.lab.shift.plan import LARGE_STOCK, Happening, Plan, Stock
+from tests.lab.shift.plan import LARGE_STOCK, Action, Happening, Plan, Stock
 from tests.lab.shift.users import Job
+from tests.lab.workload import Workload
 
 _FIRST_FAULT_SECONDS: Final = 200.0
 _RECOVERY_SECONDS: Final = 270.0
@@ -22,6 +23,12 @@ _OVERLAP_SHARE: Final = 0.3
 _ROLLOUT_EVERY_SECONDS: Final = 1800.0
 _SCALE_DOWN_SECONDS: Final = 225.0
 """From the end of the largest scale-up to the last step of its scale-down."""
+_OUTAGE_SECONDS: Final = 330.0
+_FAILING_DELETIONS_SECONDS: Final = 480.0
+"""Longer than other outages, since a clean-up is late only after two minutes."""
+_WAKE_SECONDS: Final = 60.0
+"""After a long outage, objects are woken: their back-off of up to 1,000 s would reach into the next fault."""
+_SPOT_WAVE_SECONDS: Final = 90.0
 HOT_KEY: Final = "hot-key"
 
 
@@ -34,6 +41,7 @@ class Fault(NamedTuple):
     """How long after its end the operator may still wait for a retry, or be rolled out again."""
     undoing_seconds: float = 0.0
     """How long after its end the driver keeps one cluster busy, which the product may rightly warn of."""
+    longest_seconds: float = _LONGEST_FAULT_SECONDS
 
 
 def _draw_end(plan: Plan, since: float) -> float:
@@ -125,6 +133,48 @@ def _kill_operator(plan: Plan, since: float) -> float:
     return until
 
 
+def _reclaim_spot_nodes(plan: Plan, since: float) -> float:
+    """Twenty clusters lose all workers together, while a webhook makes each creation take a third of a second."""
+    until, keys = since + _SPOT_WAVE_SECONDS, [plan.draw_key("RayCluster", "spot") for _ in range(20)]
+    for number, key in enumerate(keys):
+        plan.act(since - 180.0 + 5.0 * number, key, Workload.create, plan.dice.randint(8, 12))
+        plan.act(until + 120.0 + 3.0 * number, key, Workload.delete)
+    rule = Rule(methods=("POST",), path="/pods$", delay_ms=300.0, jitter_ms=60.0)
+    plan.at(since, lambda platform: platform.infrastructure.add_rule(rule))
+    plan.at(since, lambda platform: platform.users.reclaim_workers([key.name for key in keys]))
+    plan.at(until, lambda platform: platform.infrastructure.remove_rule(rule))
+    return until
+
+
+def _end_outage(plan: Plan, until: float, repair: Action) -> float:
+    plan.at(until, repair)
+    plan.at(until + _WAKE_SECONDS, lambda platform: platform.users.wake_all())
+    return until
+
+
+def _lose_workers_and_webhook(plan: Plan, since: float) -> float:
+    plan.at(since, lambda platform: platform.infrastructure.add_dead_webhook())
+    plan.at(since + 3.0, lambda platform: platform.users.reclaim_workers())
+    return _end_outage(plan, since + _OUTAGE_SECONDS, lambda platform: platform.infrastructure.remove_dead_webhook())
+
+
+def _refuse_all_pods(plan: Plan, since: float) -> float:
+    plan.at(since, lambda platform: platform.infrastructure.add_refusing_policy())
+    return _end_outage(plan, since + _OUTAGE_SECONDS, lambda platform: platform.infrastructure.remove_refusing_policy())
+
+
+def _fail_deletions(plan: Plan, since: float) -> float:
+    until, rule = since + _FAILING_DELETIONS_SECONDS, Rule(methods=("DELETE",), delay_ms=30.0, status=500)
+    plan.at(since, lambda platform: platform.infrastructure.add_rule(rule))
+    return _end_outage(plan, until, lambda platform: platform.infrastructure.remove_rule(rule))
+
+
+def _evict_operator(plan: Plan, since: float) -> float:
+    plan.at(since, lambda platform: platform.infrastructure.evict_operator())
+    plan.roll_out(since + _OUTAGE_SECONDS, plan.settings)
+    return since + _OUTAGE_SECONDS
+
+
 def _write_often(plan: Plan, since: float) -> float:
     until, per_second = _draw_end(plan, since), 5
     for number in range(round((until - since) * per_second)):
@@ -144,6 +194,25 @@ FAULTS: Final = {
     "shedding-api-server": Fault(_shed_writes, ("api-server-slow",)),
     "failing-api-server": Fault(_fail_creations, ("error-retries", "api-server-slow"), _AFTERMATH_SECONDS),
     "operator-down": Fault(_kill_operator, ("operator-fails", "memory-limited")),
+    "spot-wave": Fault(
+        _reclaim_spot_nodes, ("workers-saturated", "api-server-slow"), longest_seconds=_SPOT_WAVE_SECONDS
+    ),
+    "lost-workers": Fault(
+        _lose_workers_and_webhook,
+        ("error-retries",),
+        _AFTERMATH_SECONDS,
+        longest_seconds=_OUTAGE_SECONDS + _WAKE_SECONDS,
+    ),
+    "refusing-policy": Fault(
+        _refuse_all_pods, ("error-retries",), _AFTERMATH_SECONDS, longest_seconds=_OUTAGE_SECONDS + _WAKE_SECONDS
+    ),
+    "failing-deletions": Fault(
+        _fail_deletions,
+        ("error-retries", "api-server-slow"),
+        _AFTERMATH_SECONDS,
+        longest_seconds=_FAILING_DELETIONS_SECONDS + _WAKE_SECONDS,
+    ),
+    "operator-without-pod": Fault(_evict_operator, ("operator-fails",), 60.0, longest_seconds=_OUTAGE_SECONDS),
     HOT_KEY: Fault(_write_often, ("hot-key",)),
 }
 _OVERLAPPING: Final = (HOT_KEY, HOT_KEY, "slow-api-server", "hanging-dashboards")
@@ -182,7 +251,7 @@ def draw_plan(
 def _draw_faults(plan: Plan, names: Sequence[str]) -> None:
     since = _FIRST_FAULT_SECONDS
     for name in itertools.cycle(names):
-        if since + _LONGEST_FAULT_SECONDS + _RECOVERY_SECONDS > plan.seconds:
+        if since + FAULTS[name].longest_seconds + _RECOVERY_SECONDS > plan.seconds:
             return
         over = _inject(plan, name, since)
         second = plan.dice.choice(_OVERLAPPING)

@@ -5,16 +5,21 @@ import socket
 from collections.abc import Callable
 from typing import Any, Final
 
+from tests.lab.binaries import KUBERAY_RELEASES
 from tests.lab.control_plane import OPERATOR_NAMESPACE
 from tests.lab.laboratory import Laboratory
 from tests.lab.scenario import Dashboard, Faults, OperatorSettings, Rule
 from tests.lab.shift.users import format_now
 
+RELEASES: Final = [release for release in KUBERAY_RELEASES if release >= "1.5"]
+"""Older ones have no flags for QPS and burst."""
 OPERATOR_LABEL: Final = ("app.kubernetes.io/name", "kuberay-operator")
 WRITES: Final = ("POST", "PUT", "PATCH", "DELETE")
 _CONTAINER: Final = "kuberay-operator"
 _PODS: Final = f"/api/v1/namespaces/{OPERATOR_NAMESPACE}/pods"
-_WEBHOOKS: Final = "/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations"
+_ADMISSION: Final = "/apis/admissionregistration.k8s.io/v1"
+_WEBHOOKS: Final = f"{_ADMISSION}/mutatingwebhookconfigurations"
+_NEW_PODS: Final = {"operations": ["CREATE"], "apiGroups": [""], "apiVersions": ["v1"], "resources": ["pods"]}
 _LEASES: Final = Rule(path="/leases", delay_ms=8.0)
 """No fault reaches leader election, which has a priority level of its own in the API server."""
 _USUAL_RULES: Final = (
@@ -92,6 +97,11 @@ class Infrastructure:
         self.operator.process.start()
         self._write_status({"running": {"startedAt": format_now()}})
 
+    def evict_operator(self) -> None:
+        """Stop the operator and remove its Pod, until `roll_out`."""
+        self.operator.process.stop()
+        self._lab.cluster.delete(self._pod, gracePeriodSeconds=0)
+
     def add_rule(self, rule: Rule) -> None:
         self._rules.append(rule)
         self._set_faults()
@@ -113,12 +123,26 @@ class Infrastructure:
             "sideEffects": "None",
             "clientConfig": {"url": f"https://127.0.0.1:{self._dead_socket.getsockname()[1]}/mutate"},
             "objectSelector": {"matchExpressions": [{"key": "ray.io/cluster", "operator": "Exists"}]},
-            "rules": [{"operations": ["CREATE"], "apiGroups": [""], "apiVersions": ["v1"], "resources": ["pods"]}],
+            "rules": [_NEW_PODS],
         }
         self._lab.cluster.post(_WEBHOOKS, {"metadata": {"name": "policy"}, "webhooks": [webhook]})
 
     def remove_dead_webhook(self) -> None:
         self._lab.cluster.delete(f"{_WEBHOOKS}/policy")
+
+    def add_refusing_policy(self) -> None:
+        """Require a label of every new Pod that no team sets."""
+        check = {"expression": "'cost-center' in object.metadata.labels", "message": "Pods need the label cost-center"}
+        specs = {
+            "validatingadmissionpolicies": {"matchConstraints": {"resourceRules": [_NEW_PODS]}, "validations": [check]},
+            "validatingadmissionpolicybindings": {"policyName": "labels", "validationActions": ["Deny"]},
+        }
+        for plural, spec in specs.items():
+            body = {"metadata": {"name": "labels"}, "spec": spec}
+            self._lab.cluster.post(f"{_ADMISSION}/{plural}", body, may_exist=True)
+
+    def remove_refusing_policy(self) -> None:
+        self._lab.cluster.delete(f"{_ADMISSION}/validatingadmissionpolicybindings/labels")
 
     def _set_faults(self) -> None:
         dashboard = Dashboard(

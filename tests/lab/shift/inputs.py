@@ -69,6 +69,7 @@ class _Event(msgspec.Struct):
 
 class _Metadata(msgspec.Struct, rename="camel"):
     resource_version: str
+    uid: str
 
 
 class _Versioned(msgspec.Struct):
@@ -161,6 +162,19 @@ def read_lines(path: Path) -> Iterator[bytes]:
 
 def read_watches(folder: Path) -> Iterator[Watched]:
     return map(msgspec.json.Decoder(Watched).decode, read_lines(folder / WATCHES))
+
+
+def read_watches_since(folder: Path, since: float) -> Iterator[Watched]:
+    """Yield what a watch that starts at that time would get: a list, and the later events."""
+    existing: dict[str, Watched] = {}
+    events = list(read_watches(folder))
+    for event in events:
+        if event.time <= since:
+            existing[msgspec.json.decode(event.object, type=_Versioned).metadata.uid] = event
+    yield from (
+        Watched(since, last.kind, EXISTING, last.object) for last in existing.values() if last.type != "DELETED"
+    )
+    yield from (event for event in events if event.time > since)
 
 
 def read_scrapes(folder: Path) -> Iterator[Scrape]:

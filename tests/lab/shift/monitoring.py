@@ -22,7 +22,7 @@ from tests.lab.operator import Operator
 from tests.lab.processes import Process
 from tests.lab.runner import PROGRAM
 from tests.lab.scenario import OperatorSettings
-from tests.lab.shift.channels import SOURCES, STATE_SECONDS, Said, read_channels
+from tests.lab.shift.channels import LOOP_GAUGE, SOURCES, STATE_SECONDS, Said, read_channels
 from tests.lab.shift.infrastructure import OPERATOR_LABEL, list_args
 from tests.lab.shift.inputs import JsonLines
 from tests.lab.sidecar_run import read_footprint, samples
@@ -181,15 +181,16 @@ class Monitoring:
                     with suppress(httpx.HTTPError):
                         for channel, body in read_channels(client, source):
                             self._note(source, channel, body)
-                self._note("sidecar", "reconciles", self._count_reconciles())
+                self._note_sidecar_metrics()
                 with suppress(OSError):  # the lab is ending
                     self._note("sidecar", "footprint", read_footprint(self._sidecar_pid))
 
-    def _count_reconciles(self) -> Counter[str]:
-        counts = Counter[str]()
-        for labels, value in samples(f"http://{self._sidecar}/metrics").get("kuberay_advisor_reconcile_total", ()):
+    def _note_sidecar_metrics(self) -> None:
+        metrics, counts = samples(f"http://{self._sidecar}/metrics"), Counter[str]()
+        for labels, value in metrics.get("kuberay_advisor_reconcile_total", ()):
             counts[labels["controller"]] += round(value)
-        return counts
+        self._note("sidecar", "reconciles", counts)
+        self._note("sidecar", "loops", [labels for labels, _ in metrics.get(LOOP_GAUGE, ())])
 
     def _note(self, source: str, channel: str, body: Any) -> None:
         self._said.append(Said(time.time(), source, channel, body))

@@ -5,12 +5,15 @@ from dataclasses import replace
 from typing import Final
 
 from tests.lab.cluster import NAMESPACES
-from tests.lab.shift.plan import Happening, Plan, Stock
+from tests.lab.shift.mistakes import draw_mistakes
+from tests.lab.shift.plan import Happening, Key, Plan, Stock
 from tests.lab.shift.users import Job, Users
+from tests.lab.workload import Workload
 
 SHARED_CLUSTER: Final = ("team-b", "shared")
 SHARED_WORKERS: Final = 60
 _DEVELOPMENT_CLUSTERS: Final = [(NAMESPACES[number % 3], f"dev-{number}") for number in range(12)]
+_AUTOSCALED: Final = Key("RayCluster", "team-c", "autoscaled")
 _DAY_SECONDS: Final = 86_400
 _AUTOSCALER_SECONDS: Final = 15.0
 """Until the cluster autoscaler has seen a new Pod; it scans every 10 s."""
@@ -28,6 +31,7 @@ def add_standing_objects(users: Users, stock: Stock) -> None:
     for team, name in _DEVELOPMENT_CLUSTERS:
         users.create("RayCluster", team, name, 2)
     users.create("RayCluster", *SHARED_CLUSTER, SHARED_WORKERS)
+    users.get_workload(*_AUTOSCALED).create(enableInTreeAutoscaling=True)
     for team in NAMESPACES:
         users.create("RayService", team, "model", 2)
     for number in range(stock.long_jobs):
@@ -35,11 +39,11 @@ def add_standing_objects(users: Users, stock: Stock) -> None:
 
 
 def draw_ordinary_life(plan: Plan) -> None:
-    """Add the usual requests, one user's mistake and one full pool."""
+    """Add the usual requests, teams' mistakes and one full pool."""
     for per_minute, draw in _RATES:
         for seconds in plan.draw_arrivals(per_minute):
             draw(plan, seconds)
-    _misspell_image(plan, plan.dice.uniform(0.1, 0.6) * plan.seconds)
+    draw_mistakes(plan)
     _fill_pool(plan, plan.dice.uniform(0.1, 0.6) * plan.seconds)
 
 
@@ -67,8 +71,46 @@ def _scale(plan: Plan, seconds: float) -> None:
     plan.at(seconds, lambda platform: platform.users.scale(team, name, workers))
 
 
+def _autoscale(plan: Plan, seconds: float) -> None:
+    plan.act(seconds, _AUTOSCALED, Workload.autoscale, plan.dice.randint(0, 8))
+
+
 def _preempt(plan: Plan, seconds: float) -> None:
-    plan.at(seconds, lambda platform: platform.users.preempt(*SHARED_CLUSTER))
+    plan.act(seconds, Key("RayCluster", *SHARED_CLUSTER), Workload.lose_pods, "worker", plan.dice.choice((1, 1, 4, 8)))
+
+
+def _lose_head(plan: Plan, seconds: float) -> None:
+    plan.act(seconds, Key("RayCluster", *plan.dice.choice(_DEVELOPMENT_CLUSTERS)), Workload.lose_pods, "head")
+
+
+def _evict_worker(plan: Plan, seconds: float) -> None:
+    plan.act(seconds, Key("RayCluster", *plan.dice.choice(_DEVELOPMENT_CLUSTERS)), Workload.evict_pod, "worker")
+
+
+def _admit_twice(plan: Plan, seconds: float) -> None:
+    """Admit a job, preempt it and admit it again, as Kueue does."""
+    job = replace(plan.draw_job("batch"), run_seconds=300)
+    key = Key("RayJob", job.team, job.name)
+    plan.act(seconds, key, Workload.create, job.workers, jobId=job.id, suspend=True)
+    for is_suspended in (False, True, False):
+        seconds += plan.dice.uniform(30.0, 120.0)
+        plan.act(seconds, key, Workload.edit, suspend=is_suspended)
+
+
+def _retry_job(plan: Plan, seconds: float) -> None:
+    job = replace(plan.draw_job("flaky"), run_seconds=30, does_fail=True)
+    key = Key("RayJob", job.team, job.name)
+    plan.act(seconds, key, Workload.create, job.workers, jobId=job.id, backoffLimit=plan.dice.randint(1, 3))
+
+
+def _miss_deadline(plan: Plan, seconds: float) -> None:
+    key = plan.draw_key("RayJob", "overrun")
+    plan.act(seconds, key, Workload.create, activeDeadlineSeconds=plan.dice.randint(120, 300))
+
+
+def _update_service(plan: Plan, seconds: float) -> None:
+    key = Key("RayService", plan.draw_team(), "model")
+    plan.act(seconds, key, Workload.edit_cluster, rayVersion=f"2.51.{seconds:.0f}")
 
 
 def _use_for_a_while(plan: Plan, seconds: float) -> None:
@@ -81,14 +123,6 @@ def _use_for_a_while(plan: Plan, seconds: float) -> None:
 def _sweep(plan: Plan, seconds: float) -> None:
     plan.sweep(seconds, plan.dice.randint(3, _SWEEP_JOBS_PER_WORKER * plan.settings.concurrency), 2)
     plan.happenings.append(Happening("small-sweep", seconds, seconds))
-
-
-def _misspell_image(plan: Plan, seconds: float) -> None:
-    job = replace(plan.draw_job("typo"), has_broken_image=True)
-    end = seconds + plan.dice.uniform(600.0, 1200.0)
-    plan.submit(seconds, job)
-    plan.at(end, lambda platform: platform.users.delete("RayJob", job.team, job.name))
-    plan.happenings.append(Happening("misspelt-image", seconds, end))
 
 
 def _fill_pool(plan: Plan, seconds: float) -> None:
@@ -107,7 +141,14 @@ _RATES: Final[tuple[tuple[float, Callable[[Plan, float], None]], ...]] = (
     (0.3, _cancel_job),
     (0.4, _wait_for_node),
     (1.5, _scale),
+    (0.7, _autoscale),
     (0.3, _preempt),
+    (0.1, _lose_head),
+    (0.1, _evict_worker),
+    (0.2, _admit_twice),
+    (0.1, _retry_job),
+    (0.1, _miss_deadline),
+    (0.1, _update_service),
     (0.2, _use_for_a_while),
     (0.08, _sweep),
 )

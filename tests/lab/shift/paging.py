@@ -1,6 +1,6 @@
 """Scores the pages of the essential alerts, without inhibitions, against the driver's record of a shift."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from statistics import median
@@ -12,6 +12,7 @@ from tests.lab.shift.alert_series import read_operator_series, replay_sidecar_se
 from tests.lab.shift.baseline import BASELINES
 from tests.lab.shift.driver import Shift
 from tests.lab.shift.monitoring import PROMETHEUS_SECONDS
+from tests.lab.shift.plan import Happening
 from tests.lab.shift.truth import TrueIncident
 from tests.prometheusserver.tools import system_tool
 from tests.rules.firings import list_episodes
@@ -42,16 +43,30 @@ class Paged:
 
     incident: TrueIncident
     pages: Sequence[Page]
+    evaluated_until: float
+
+    @property
+    def is_lasting(self) -> bool:
+        """Whether the incident outlasted the time allowed for a page."""
+        return self.incident.until - self.incident.noticeable_since >= _LIMIT_SECONDS
 
     @property
     def is_outage(self) -> bool:
-        """Whether no Pod could be created, or the incident outlasted the time allowed for a page."""
-        is_lasting = self.incident.until - self.incident.since >= _LIMIT_SECONDS
-        return is_lasting or not _STOPPING_FAULTS.isdisjoint(self.incident.faults)
+        """Whether it lasted, or no Pod could be created."""
+        return self.is_lasting or not _STOPPING_FAULTS.isdisjoint(self.incident.faults)
 
     @property
     def is_paged_once(self) -> bool:
-        return len(self.pages) == 1 and self.pages[0].since - self.incident.since <= _LIMIT_SECONDS
+        return len(self.pages) == 1 and self.pages[0].since - self.incident.noticeable_since <= _LIMIT_SECONDS
+
+    @property
+    def is_cleared_in_time(self) -> bool | None:
+        """Whether its page lasted while requests waited, and ended within five minutes; None if that is not known."""
+        if not self.pages:
+            return None
+        if (until := self.pages[-1].until) is None:
+            return False if self.evaluated_until > self.incident.until + _LIMIT_SECONDS else None
+        return -_LAG_SECONDS <= until - self.incident.until <= _LIMIT_SECONDS
 
 
 class PageScore(NamedTuple):
@@ -59,6 +74,8 @@ class PageScore(NamedTuple):
 
     incidents: list[Paged]
     false_pages: list[Page]
+    mistakes: list[tuple[Happening, bool]]
+    """Each mistake of a team, and whether a false page began during it."""
 
 
 def replay_pages(shift: Shift, inputs: Path) -> dict[str, list[Page]]:
@@ -72,6 +89,10 @@ def _make_baseline(limit_seconds: float) -> dict[str, Any]:
     return {"name": "baseline", "rules": [{"alert": "Baseline", "expr": expr}]}
 
 
+def _count_minutes(shift: Shift) -> int:
+    return int((shift.end - shift.start) // 60) - 1
+
+
 def evaluate_pages(shift: Shift, operator: Mapping[str, str], sidecar: Mapping[str, str]) -> dict[str, list[Page]]:
     groups = parse_groups(_RULES)
     cases = {
@@ -79,7 +100,7 @@ def evaluate_pages(shift: Shift, operator: Mapping[str, str], sidecar: Mapping[s
         "prometheus": (groups, operator),
         **{f"down, or {name}": ([_make_baseline(seconds)], operator) for name, seconds in BASELINES.items()},
     }
-    minutes = int((shift.end - shift.start) // 60) - 1
+    minutes = _count_minutes(shift)
     return {
         source: [
             Page(labels["alertname"], shift.start + 60 * since, None if until is None else shift.start + 60 * until)
@@ -89,10 +110,10 @@ def evaluate_pages(shift: Shift, operator: Mapping[str, str], sidecar: Mapping[s
     }
 
 
-def score_pages(incidents: Sequence[TrueIncident], pages: Sequence[Page]) -> PageScore:
+def score_pages(shift: Shift, incidents: Sequence[TrueIncident], pages: Sequence[Page]) -> PageScore:
     """Give each page to the incident that began last before it, unless that is over."""
     own: list[list[Page]] = [[] for _ in incidents]
-    false_pages = []
+    false_pages: list[Page] = []
     for page in sorted(pages, key=lambda page: page.since):
         during = [
             index
@@ -100,7 +121,13 @@ def score_pages(incidents: Sequence[TrueIncident], pages: Sequence[Page]) -> Pag
             if incident.since <= page.since <= incident.until + _LAG_SECONDS
         ]
         (own[during[-1]] if during else false_pages).append(page)
-    return PageScore([Paged(*pair) for pair in zip(incidents, own, strict=True)], false_pages)
+    end = shift.start + 60 * _count_minutes(shift)
+    mistakes = [
+        (happening, any(happening.since <= page.since <= happening.until + _LAG_SECONDS for page in false_pages))
+        for happening in shift.happenings
+        if happening.mistaken
+    ]
+    return PageScore([Paged(*pair, end) for pair in zip(incidents, own, strict=True)], false_pages, mistakes)
 
 
 def format_page_details(shift: Shift, source: str, score: PageScore) -> Iterator[str]:
@@ -136,15 +163,27 @@ def _summarise(scores: Sequence[PageScore]) -> dict[str, str]:
     outages = [paged for paged in incidents if paged.is_outage]
     noticed = [paged for paged in incidents if paged.pages]
     page_count = sum(len(paged.pages) for paged in noticed) + sum(len(score.false_pages) for score in scores)
-    detections = [paged.pages[0].since - paged.incident.since for paged in noticed]
+    detections = [paged.pages[0].since - paged.incident.noticeable_since for paged in noticed]
     clearings = [until - paged.incident.until for paged in noticed if (until := paged.pages[-1].until) is not None]
     return {
+        "teams' mistakes without a false page": _require_all(
+            not has_paged for score in scores for _, has_paged in score.mistakes
+        ),
+        "outages of five minutes with one page in that time": _require_all(
+            paged.is_paged_once for paged in outages if paged.is_lasting
+        ),
+        "pages that last, and clear within five minutes": _require_all(paged.is_cleared_in_time for paged in noticed),
         "precision: pages that are the first of an incident": f"{len(noticed)} of {page_count}",
         "recall: outages with one page in five minutes": _count_paged_once(outages),
         "recall: all incidents with one page in five minutes": _count_paged_once(incidents),
         "time to detect: median, longest": _format_seconds(detections),
         "time to clear: median, longest": _format_seconds(clearings),
     }
+
+
+def _require_all(results: Iterable[bool | None]) -> str:
+    known = [result for result in results if result is not None]
+    return f"{sum(known)} of {len(known)}{'' if all(known) else ' (missed)'}"
 
 
 def _count_paged_once(incidents: Sequence[Paged]) -> str:

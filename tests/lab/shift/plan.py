@@ -4,7 +4,7 @@ import itertools
 import random
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
-from typing import Final, NamedTuple
+from typing import Concatenate, Final, NamedTuple, ParamSpec
 
 import msgspec
 
@@ -12,6 +12,7 @@ from tests.lab.cluster import NAMESPACES
 from tests.lab.scenario import OperatorSettings
 from tests.lab.shift.infrastructure import Infrastructure
 from tests.lab.shift.users import Job, Users
+from tests.lab.workload import Workload
 
 _WORKERS: Final = {1: 69, 2: 3, 4: 13, 8: 12, 16: 2}
 """Per cent of jobs by their GPUs in the Philly trace (stanford-futuredata/gavel, scheduler/traces/msr)."""
@@ -20,6 +21,7 @@ _FAILED_SHARE: Final = 0.16
 _RUN_LOG_MEAN: Final = 5.3
 _MAX_RUN_SECONDS: Final = 1800
 ROLLOUT: Final = "rollout"
+_Arguments = ParamSpec("_Arguments")
 
 
 class Platform(NamedTuple):
@@ -48,6 +50,20 @@ class Happening(msgspec.Struct, frozen=True):
     until: float
     causes: tuple[str, ...] = ()
     """The finding codes that are right if it delays requests; none for ordinary life."""
+    mistaken: tuple[str, ...] = ()
+    """The objects, as ``namespace/name``, whose waits are their team's own doing."""
+
+
+class Key(NamedTuple):
+    """Names an object."""
+
+    kind: str
+    namespace: str
+    name: str
+
+    @property
+    def path(self) -> str:
+        return f"{self.namespace}/{self.name}"
 
 
 class Stock(NamedTuple):
@@ -76,6 +92,21 @@ class Plan:
 
     def at(self, seconds: float, action: Action) -> None:
         self.steps.append(Step(seconds, action))
+
+    def act(
+        self,
+        seconds: float,
+        key: Key,
+        action: Callable[Concatenate[Workload, _Arguments], None],
+        /,
+        *args: _Arguments.args,
+        **kwargs: _Arguments.kwargs,
+    ) -> None:
+        """Plan an action on one Ray object."""
+        self.at(seconds, lambda platform: action(platform.users.get_workload(*key), *args, **kwargs))
+
+    def draw_key(self, kind: str, prefix: str) -> Key:
+        return Key(kind, self.draw_team(), self.make_name(prefix))
 
     def draw_arrivals(self, per_minute: float) -> Iterator[float]:
         """Yield the times of a Poisson process."""

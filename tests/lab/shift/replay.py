@@ -26,7 +26,7 @@ from advisor.service.scheduling.targets import AnalysisResult, AnalysisTask
 from advisor.service.server import Advisor
 from advisor.service.state.notices import Notice
 from tests.lab.scenario import OperatorSettings
-from tests.lab.shift.channels import INSTALL_SECONDS, STATE_SECONDS, Said, read_channels
+from tests.lab.shift.channels import INSTALL_SECONDS, LOOP_GAUGE, STATE_SECONDS, Said, read_channels
 from tests.lab.shift.driver import Shift
 from tests.lab.shift.exports import format_prometheus_samples
 from tests.lab.shift.monitoring import format_operator
@@ -108,6 +108,8 @@ def _run_service(
                 said += [Said(now, source, channel, body) for channel, body in read_channels(client, source)]
                 if sidecar is not None:
                     said.append(Said(now, source, "reconciles", sidecar.count_reconciles()))
+                    loops = [sample.labels for sample in sidecar.list_samples() if sample.name == LOOP_GAUGE]
+                    said.append(Said(now, source, "loops", loops))
     return said
 
 

@@ -36,6 +36,7 @@ from tests.lab.shift.inputs import (
     read_log,
     read_scrapes,
     read_watches,
+    read_watches_since,
 )
 
 _HOST: Final = "127.0.0.1"
@@ -101,12 +102,14 @@ def parse_scrape(text: str, instance: str = _INSTANCE) -> Exposition:
 class ReplayedSidecar:
     """Reads the inputs up to the times that it is given, and serves on a free loopback port until `close`."""
 
-    def __init__(self, folder: Path) -> None:
-        self._now = since = next(read_watches(folder)).time
-        scrapes = (scrape for scrape in read_scrapes(folder) if scrape.target == "operator")
-        log = (line for line in read_log(folder) if line.time >= since)
+    def __init__(self, folder: Path, *, start: float | None = None, has_log: bool = True) -> None:
+        """With ``start``, it knows nothing from before that time, like one that has restarted."""
+        watches = read_watches(folder) if start is None else read_watches_since(folder, start)
+        self._now = since = start or next(read_watches(folder)).time
+        scrapes = (scrape for scrape in read_scrapes(folder) if scrape.target == "operator" and scrape.time >= since)
+        log = (line for line in (read_log(folder) if has_log else ()) if line.time >= since)
         self._inputs: Iterator[Watched | Scrape | LogLine]
-        self._inputs = iter(heapq.merge(read_watches(folder), scrapes, log, key=attrgetter("time")))
+        self._inputs = iter(heapq.merge(watches, scrapes, log, key=attrgetter("time")))
         self._next = next(self._inputs, None)
         self._lines: list[bytes] = []
         self._is_scrape_failing = False

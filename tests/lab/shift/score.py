@@ -9,6 +9,7 @@ from typing import Any, Final, Literal
 from tests.lab.shift.channels import Said
 from tests.lab.shift.driver import Shift
 from tests.lab.shift.faults import FAULTS
+from tests.lab.shift.loops.scores import list_false_loops
 from tests.lab.shift.truth import TrueIncident, Truth
 
 _SIDECAR_LIMIT_SECONDS: Final = 120.0
@@ -18,8 +19,6 @@ _WARM_UP_SECONDS: Final = 180.0
 _BEGIN_SECONDS: Final = 60.0
 _DELAY_SHARE: Final = 0.2
 _DELAY_SECONDS: Final = 1.0
-_AFTERMATH_SECONDS: Final = 600.0
-"""A notice up to this long after an incident is about it, and late; after that it is a false one."""
 _BEGIN_KINDS: Final = ("new", "worse", "past", "lost")
 _END_KINDS: Final = ("resolved", "past")
 Cause = Literal["right", "open", "false", "missed"]
@@ -78,6 +77,8 @@ class Score:
     """The largest relative error of a controller's count; None if the source does not count."""
     footprint: tuple[float, float] | None = None
     """The peak memory in MiB and the mean CPU in millicores of a live sidecar."""
+    false_loops: list[str] | None = None
+    """The objects that it showed in a loop, although the driver provoked none; None if it cannot see loops."""
 
 
 def score_source(shift: Shift, truth: Truth, source: str, statements: Iterable[Said]) -> Score:
@@ -85,7 +86,7 @@ def score_source(shift: Shift, truth: Truth, source: str, statements: Iterable[S
     limit = _SIDECAR_LIMIT_SECONDS if source == "sidecar" else _METRICS_LIMIT_SECONDS
     said = [one for one in statements if one.source == source]
     notices = [one for one in said if _is_platform_notice(one) and one.time >= shift.start + _WARM_UP_SECONDS]
-    by_incident = [(notice, _find_subject(notice, truth.incidents)) for notice in notices]
+    by_incident = [(notice, _find_subject(notice, truth.incidents, limit)) for notice in notices]
     listings = [one.body["incidents"] for one in said if one.channel == "incidents"]
     listed = listings[-1] if listings else []
     incidents = [
@@ -97,7 +98,15 @@ def score_source(shift: Shift, truth: Truth, source: str, statements: Iterable[S
     healthy, ok = _measure_healthy_time(shift, truth, limit, [one for one in said if one.channel == "state"])
     counts = [one for one in said if one.channel == "reconciles" and one.body]
     footprints = [one for one in said if one.channel == "footprint"]
-    return Score(healthy, ok, false, incidents, _compare_reconciles(truth, counts), _measure_footprint(footprints))
+    return Score(
+        healthy,
+        ok,
+        false,
+        incidents,
+        _compare_reconciles(truth, counts),
+        _measure_footprint(footprints),
+        list_false_loops(shift, said),
+    )
 
 
 def _is_platform_notice(said: Said) -> bool:
@@ -109,11 +118,16 @@ def _is_platform_notice(said: Said) -> bool:
     )
 
 
-def _find_subject(notice: Said, incidents: Sequence[TrueIncident]) -> TrueIncident | None:
-    """Return the incident that began last, unless it is long over; a fault may show before it delays a request."""
-    lead = _BEGIN_SECONDS if notice.body["kind"] in _BEGIN_KINDS else 0.0
-    begun = [incident for incident in incidents if incident.since - lead <= notice.time]
-    return begun[-1] if begun and notice.time <= begun[-1].until + _AFTERMATH_SECONDS else None
+def _find_subject(notice: Said, incidents: Sequence[TrueIncident], limit: float) -> TrueIncident | None:
+    """Return the incident that began last; a fault may show before it delays a request.
+
+    An alarm after the incident's end is about it only while its begin may still be noticed.
+    """
+    is_alarm = notice.body["kind"] in _BEGIN_KINDS
+    begun = [incident for incident in incidents if incident.since - is_alarm * _BEGIN_SECONDS <= notice.time]
+    if not begun or (is_alarm and notice.time > max(begun[-1].until, begun[-1].noticeable_since + limit)):
+        return None
+    return begun[-1]
 
 
 def _score_incident(
@@ -125,7 +139,7 @@ def _score_incident(
     return IncidentScore(
         incident,
         limit,
-        begin_notices=[one.time - incident.since for one in notices if one.body["kind"] in _BEGIN_KINDS],
+        begin_notices=[one.time - incident.noticeable_since for one in notices if one.body["kind"] in _BEGIN_KINDS],
         end_notices=[one.time - incident.until for one in notices if one.body["kind"] in _END_KINDS],
         listed=max((other for other in listed if overlap(other) > -_BEGIN_SECONDS), key=overlap, default=None),
     )

@@ -42,6 +42,11 @@ def _judge_false_notices(_source: str, scores: Sequence[Score]) -> Result:
     return Result(str(count), count == 0)
 
 
+def _judge_false_loops(_source: str, scores: Sequence[Score]) -> Result:
+    counts = [len(score.false_loops) for score in scores if score.false_loops is not None]
+    return Result(str(sum(counts)), not any(counts)) if counts else _NOTHING
+
+
 def _require_of_all(holds: Callable[[IncidentScore], bool]) -> Callable[[str, Sequence[Score]], Result]:
     def judge(_source: str, scores: Sequence[Score]) -> Result:
         results = [holds(incident) for score in scores for incident in score.incidents]
@@ -77,6 +82,7 @@ def _judge_footprint(_source: str, scores: Sequence[Score]) -> Result:
 BARS: Final = (
     Bar("platform OK in healthy time", "99 %", _judge_healthy_time),
     Bar("notices to the platform without an incident", "none", _judge_false_notices),
+    Bar("loops that nobody provoked", "none", _judge_false_loops),
     Bar("one notice of the begin", "in 2 min (4 from metrics)", _require_of_all(lambda one: one.is_begin_noticed)),
     Bar("one notice of the end", "in 2 min (4 from metrics)", _require_of_all(lambda one: one.is_end_noticed)),
     Bar("cause", "9 of 10 right; from metrics right or open", _judge_causes),
@@ -98,7 +104,7 @@ def format_table(scores: Mapping[str, Sequence[Score]]) -> Iterator[str]:
 
 
 def format_details(shift: Shift, source: str, score: Score) -> Iterator[str]:
-    """Yield a line for each true incident and each false notice."""
+    """Yield a line for each true incident and each false loop or notice."""
     for incident in score.incidents:
         truth, listed = incident.truth, incident.listed
         begins, ends = _format_offsets(incident.begin_notices), _format_offsets(incident.end_notices)
@@ -111,6 +117,8 @@ def format_details(shift: Shift, source: str, score: Score) -> Iterator[str]:
             )
         faults = " and ".join(truth.faults) or "no fault"
         yield f"{source}: minute {(truth.since - shift.start) / 60:.1f}, {faults}: begin {begins}; end {ends}; {said}"
+    for path in score.false_loops or ():
+        yield f"{source}: false loop: {path}"
     for notice in score.false_notices:
         minute = (notice.time - shift.start) / 60
         yield f"{source}: minute {minute:.1f}, false notice: {notice.body['kind']} {notice.body.get('summary', '')}"

@@ -1,6 +1,7 @@
 """A shift follows from its seed."""
 
 from tests.lab.shift.faults import FAULTS, draw_plan
+from tests.lab.shift.mistakes import MISTAKES
 from tests.lab.shift.plan import Plan
 
 
@@ -16,9 +17,9 @@ def test_seed_decides_the_plan() -> None:
     assert _describe(_draw(1)) == _describe(_draw(1)) != _describe(_draw(2))
 
 
-def test_healthy_shift_has_a_rollout_and_a_mistake_but_no_fault() -> None:
+def test_healthy_shift_has_a_rollout_and_all_mistakes_but_no_fault() -> None:
     happenings = _draw(1, has_incidents=False).happenings
-    assert {"rollout", "misspelt-image", "full-pool"} <= {happening.name for happening in happenings}
+    assert {"rollout", "full-pool", *MISTAKES} <= {happening.name for happening in happenings}
     assert not any(happening.causes for happening in happenings)
 
 

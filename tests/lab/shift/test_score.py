@@ -23,6 +23,7 @@ def _list_missed_bars(
     reconciles: int = 100,
     peak_mib: float = 100.0,
     cpu_seconds: float = 40.0,
+    loops: tuple[dict[str, str], ...] = (),
     **incident: Any,
 ) -> list[str]:
     """Score a source that is right, except for what the arguments change."""
@@ -34,6 +35,7 @@ def _list_missed_bars(
         Said(500.0, source, "notice", {"kind": "new", "owner": "workload"}),
         Said(3500.0, source, "incidents", {"incidents": [listed]}),
         Said(3500.0, source, "reconciles", {"rayjob": 1000, "raycluster": reconciles}),
+        Said(2000.0, source, "loops", loops),
         Said(2500.0, source, "footprint", {"peak_mib": 50.0, "cpu_seconds": 30.0}),
         Said(3500.0, source, "footprint", {"peak_mib": peak_mib, "cpu_seconds": 30.0 + cpu_seconds}),
     ]
@@ -60,6 +62,8 @@ def test_right_source_meets_all_bars(changes: dict[str, Any]) -> None:
     [
         ({"critical_until": 1400.0}, "platform OK in healthy time"),
         ({"notices": (*_NOTICES, (3000.0, "lost"))}, "notices to the platform without an incident"),
+        ({"notices": (*_NOTICES, (1300.0, "new"))}, "notices to the platform without an incident"),
+        ({"loops": ({"object_namespace": "team", "object_name": "a"},)}, "loops that nobody provoked"),
         ({"notices": ((1130.0, "new"), (1260.0, "resolved"))}, "one notice of the begin"),
         ({"notices": (*_NOTICES, (1100.0, "worse"))}, "one notice of the begin"),
         ({"notices": ((1060.0, "new"),)}, "one notice of the end"),

@@ -1,69 +1,16 @@
-"""The driver's record of requests and incidents."""
+"""The driver's record of incidents."""
 
-from typing import Any
-
-import msgspec
 import pytest
 
-from tests.lab.ray_objects import ray_object
-from tests.lab.shift.inputs import Watched
 from tests.lab.shift.plan import Happening
-from tests.lab.shift.truth import Request, Turn, find_incidents, list_requests
-
-_END = 1000.0
-
-
-def _watch(time: float, kind: str, event: str, obj: dict[str, Any]) -> Watched:
-    return Watched(time, kind, event, msgspec.Raw(msgspec.json.encode(obj)))
-
-
-def _ray(time: float, kind: str, event: str, workers: int = 1, status: Any = None, **metadata: Any) -> Watched:
-    obj = ray_object(kind, "team", "a", workers) | {"status": status or {}}
-    obj["metadata"] |= metadata
-    return _watch(time, kind, event, obj)
-
-
-def _pod(time: float, name: str, *, is_ready: bool = False) -> Watched:
-    metadata = {"namespace": "team", "name": name, "labels": {"ray.io/cluster": "a"}}
-    status = {"conditions": [{"type": "Ready", "status": str(is_ready)}]}
-    return _watch(time, "Pod", "MODIFIED", {"metadata": metadata, "status": status})
-
-
-def test_job_waits_for_its_pods_and_for_its_submission_but_not_for_the_kubelet() -> None:
-    events = [
-        _ray(0, "RayJob", "ADDED"),
-        _ray(1, "RayCluster", "ADDED", ownerReferences=[{"kind": "RayJob", "name": "a"}]),
-        _pod(2, "head"),
-        _pod(3, "worker"),
-        _pod(40, "head", is_ready=True),
-        _pod(60, "worker", is_ready=True),
-        _ray(61, "RayCluster", "MODIFIED", 1, {"state": "ready"}, ownerReferences=[{"kind": "RayJob", "name": "a"}]),
-        _ray(64, "RayJob", "MODIFIED", 1, {"jobDeploymentStatus": "Running"}),
-    ]
-    assert list_requests(events, _END) == [Request("RayJob", "RayJob team/a", 2, [Turn(0, 3), Turn(60, 64)])]
-
-
-@pytest.mark.parametrize(
-    ("last", "until"),
-    [(_pod(30, "third"), 30), (_ray(20, "RayCluster", "MODIFIED", 2), 20), (_pod(40, "second"), _END)],
-    ids=["served", "taken back", "never served"],
-)
-def test_scale_up_waits_until_the_wanted_workers_exist(last: Watched, until: float) -> None:
-    before = [_ray(0, "RayCluster", "EXISTING"), _pod(0, "head"), _pod(0, "first")]
-    events = [*before, _ray(10, "RayCluster", "MODIFIED", 3), _pod(11, "second"), last]
-    assert list_requests(events, _END) == [Request("scale-up", "RayCluster team/a", 2, [Turn(10, until)])]
-
-
-def test_deletion_waits_until_the_object_is_gone() -> None:
-    events = [_ray(0, "RayJob", "EXISTING"), _ray(5, "RayJob", "MODIFIED", deletionTimestamp="x")]
-    (request,) = list_requests([*events, _ray(25, "RayJob", "DELETED")], _END)
-    assert (request.kind, request.delay_seconds, request.is_late) == ("deletion", 20, True)
+from tests.lab.shift.truth import find_incidents
+from tests.lab.shift.waits import Request, Turn
 
 
 def _make_requests(*waits: tuple[float, float], pod_count: int = 2) -> list[Request]:
     """Return five quick requests a minute, and those that wait from a time on for some seconds."""
-    quick = [Request("RayJob", "", 2, [Turn(time, time + 1)]) for time in range(0, 3600, 12)]
-    return quick + [Request("RayJob", "", pod_count, [Turn(since, since + seconds)]) for since, seconds in waits]
+    quick = [Request("start", "", 2, [Turn(time, time + 1)]) for time in range(0, 3600, 12)]
+    return quick + [Request("start", "", pod_count, [Turn(since, since + seconds)]) for since, seconds in waits]
 
 
 def test_late_requests_close_to_each_other_are_one_incident_with_the_causes_of_its_faults() -> None:
@@ -75,7 +22,7 @@ def test_late_requests_close_to_each_other_are_one_incident_with_the_causes_of_i
 
 
 def test_wait_in_a_later_incident_does_not_count_for_an_earlier_one() -> None:
-    twice = [Request("RayJob", "", 2, [Turn(1000, 1020), Turn(2000, 2100)]) for _ in range(3)]
+    twice = [Request("start", "", 2, [Turn(1000, 1020), Turn(2000, 2100)]) for _ in range(3)]
     assert [incident.delay_seconds for incident in find_incidents(twice, [])] == [20, 120]
 
 
@@ -93,6 +40,17 @@ def test_three_late_requests_after_a_large_quick_sweep_are_no_incident() -> None
     late, sweep = [(1000.0, 15.0)] * 3, [(900.0, 2.0)] * 20
     assert len(find_incidents(_make_requests(*late), [])) == 1
     assert find_incidents(_make_requests(*sweep, *late), []) == []
+
+
+def test_quick_starts_do_not_hide_late_repairs() -> None:
+    repairs = [Request("repair", "", 2, [Turn(1000, 1015)]) for _ in range(3)]
+    assert len(find_incidents([*_make_requests(*[(900.0, 2.0)] * 100), *repairs], [])) == 1
+
+
+@pytest.mark.parametrize(("seconds", "noticeable"), [(100, []), (300, [1110])])
+def test_clean_ups_may_wait_for_two_minutes(seconds: float, noticeable: list[float]) -> None:
+    requests = [Request("clean-up", "", 0, [Turn(1000, 1000 + seconds)]) for _ in range(3)]
+    assert [incident.noticeable_since for incident in find_incidents(requests, [])] == noticeable
 
 
 @pytest.mark.parametrize(("seconds", "count"), [(17.0, 0), (60.0, 1)])

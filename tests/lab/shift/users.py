@@ -2,14 +2,16 @@
 
 import copy
 import time
+from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any, Final
 
-from tests.lab.cluster import Cluster
+from tests.lab.cluster import NAMESPACES, Cluster
 from tests.lab.control_plane import make_node
 from tests.lab.pod_starts import BROKEN_IMAGE
 from tests.lab.ray_objects import PLURALS, ray_object
+from tests.lab.workload import Workload
 
 _SCALE_UP_MESSAGE: Final = "pod triggered scale-up: [{gpu-pool 3->4 (max: 40)}]"
 _FULL_POOL_MESSAGE: Final = "pod didn't trigger scale-up: 1 max node group size reached"
@@ -28,6 +30,11 @@ class Job:
     pool: str = ""
     """The node pool that its workers need, if any."""
 
+    @property
+    def id(self) -> str:
+        """Its id in Ray, from which the fault proxy's dashboard reads when and how it ends."""
+        return f"{self.name}-{'FAILED' if self.does_fail else 'SUCCEEDED'}-after-{self.run_seconds}"
+
 
 def format_now() -> str:
     """Return the time as Kubernetes writes it."""
@@ -40,9 +47,7 @@ def _make_path(kind: str, team: str, name: str) -> str:
 
 def _make_job(job: Job) -> dict[str, Any]:
     body = ray_object("RayJob", job.team, job.name, job.workers)
-    # The fault proxy's dashboard reads from the id when and how the job ends.
-    end = "FAILED" if job.does_fail else "SUCCEEDED"
-    body["spec"] |= {"shutdownAfterJobFinishes": True, "jobId": f"{job.name}-{end}-after-{job.run_seconds}"}
+    body["spec"] |= {"shutdownAfterJobFinishes": True, "jobId": job.id}
     cluster = body["spec"]["rayClusterSpec"]
     head, workers = cluster["headGroupSpec"], cluster["workerGroupSpecs"][0]
     workers["template"] = copy.deepcopy(head["template"])
@@ -58,6 +63,9 @@ class Users:
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
+
+    def get_workload(self, kind: str, team: str, name: str) -> Workload:
+        return Workload(self._cluster, kind, team, name)
 
     def submit(self, *jobs: Job) -> None:
         for job in jobs:
@@ -85,12 +93,23 @@ class Users:
         change = {"metadata": {"annotations": {"seen": str(time.time())}}}
         self._cluster.patch(_make_path("RayCluster", team, name), change, manager="cost-labeller")
 
-    def preempt(self, team: str, name: str) -> None:
-        """Delete one worker Pod of a RayCluster, if it has any."""
-        pods = f"/api/v1/namespaces/{team}/pods"
-        selector = f"ray.io/cluster={name},ray.io/node-type=worker"
-        for pod in self._cluster.items(pods, labelSelector=selector, limit=1):
-            self._cluster.delete(f"{pods}/{pod['metadata']['name']}")
+    def wake_all(self) -> None:
+        """End the back-off of every unfinished object by an annotation, as an engineer does after an outage."""
+        change = {"metadata": {"annotations": {"woken": format_now()}}}
+        for kind, plural in PLURALS.items():
+            for item in self._cluster.items(f"/apis/ray.io/v1/{plural}"):
+                metadata = item["metadata"]
+                # A finished RayJob that still has its RayCluster is woken through that.
+                if "endTime" not in item.get("status", {}) or "deletionTimestamp" in metadata:
+                    self._cluster.patch(
+                        _make_path(kind, metadata["namespace"], metadata["name"]), change, may_fail=True
+                    )
+
+    def reclaim_workers(self, clusters: Sequence[str] = ()) -> None:
+        """Remove the worker Pods of these RayClusters, or of all, as the loss of a pool of nodes does."""
+        selector = "ray.io/node-type=worker" + (f",ray.io/cluster in ({','.join(clusters)})" if clusters else "")
+        for team in NAMESPACES:
+            self._cluster.delete(f"/api/v1/namespaces/{team}/pods", labelSelector=selector, gracePeriodSeconds=0)
 
     def announce(self, pool: str, *, has_room: bool) -> None:
         """Give the Pods that wait for a pool the Event of the cluster autoscaler."""

@@ -12,7 +12,7 @@ from tests.lab.scenario import OperatorSettings
 from tests.lab.shift.driver import Shift
 from tests.lab.shift.exports import thin_scrapes
 from tests.lab.shift.recurring.rounds import SWEEP
-from tests.lab.shift.truth import Request
+from tests.lab.shift.waits import Request
 
 Verdict = Literal["better", "worse", "no clear change"]
 _SAME_SHARE: Final = 0.2
@@ -46,7 +46,7 @@ class Interval(NamedTuple):
 
 def list_rounds(shift: Shift, requests: Sequence[Request]) -> list[Round]:
     rounds = []
-    jobs = [request for request in requests if request.kind == "RayJob" and f"/{SWEEP}-" in request.subject]
+    jobs = [request for request in requests if request.category == "start" and f"/{SWEEP}-" in request.subject]
     for time in (happening.since for happening in shift.happenings if happening.name == SWEEP):
         delays = [job.delay_seconds for job in jobs if time <= job.turns[0].since < time + _SUBMISSION_SECONDS]
         if delays:  # a shift may be ended early

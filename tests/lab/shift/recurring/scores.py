@@ -6,12 +6,11 @@ from typing import Final
 
 from tests.lab.shift.channels import SOURCES, Said
 from tests.lab.shift.driver import Shift
-from tests.lab.shift.inputs import read_watches
 from tests.lab.shift.recurring import recommendations, verdicts
 from tests.lab.shift.recurring.record import Interval, Round, list_rounds, read_intervals
 from tests.lab.shift.recurring.rounds import RECOMMENDED, get_values
 from tests.lab.shift.table import Result
-from tests.lab.shift.truth import list_requests
+from tests.lab.shift.truth import find_truth
 
 _BASELINE: Final = "baseline"
 _Results = Mapping[tuple[str, str], Result]
@@ -19,7 +18,7 @@ _Results = Mapping[tuple[str, str], Result]
 
 def format_scores(shift: Shift, inputs: Path, statements: Sequence[Said]) -> Iterator[str]:
     """Yield a table of the rounds with the verdicts on them, the recommendations, and a table of the bars."""
-    rounds = list_rounds(shift, list_requests(read_watches(inputs), shift.end))
+    rounds = list_rounds(shift, find_truth(shift, inputs).requests)
     intervals = list(read_intervals(inputs))
     sources = [source for source in SOURCES if any(said.source == source for said in statements)]
     scores = {source: verdicts.score_verdicts(rounds, source, statements) for source in sources}
