@@ -262,6 +262,23 @@ rounds: | .venv-test/.stamp ## run two shifts with a recurring sweep, and score 
 	  test -d $$folder || $(LAB).shift run $$folder --seed $$seed --release $(RELEASE) --recurring $$story || exit; \
 	  $(LAB).shift rounds --live $$folder || exit; done; done
 
+.PHONY: lab-loops
+lab-loops: | .venv-test/.stamp ## provoke KubeRay's loops beside ordinary life, and score how soon they are named (SEEDS, RELEASE; 9 minutes)
+	for seed in $(SEEDS); do folder=lab-recordings/loops-$(RELEASE)-$$seed; \
+	  test -d $$folder || $(LAB).shift run $$folder --seed $$seed --release $(RELEASE) --loops --inputs-only || exit; \
+	  $(LAB).shift replay --source sidecar --no-forecasts $$folder && $(LAB).shift loops $$folder || exit; done
+
+TURNS_RELEASES ?= 1.8.0 1.5.1
+HOLDS ?= stopped saturated outage
+TURNS = $(foreach release,$(TURNS_RELEASES),$(foreach hold,$(HOLDS),$(SEEDS:%=lab-recordings/turns-$(release)-$(hold)-%/run.json)))
+
+.PHONY: lab-turns
+lab-turns: $(TURNS) ## let the real operator decide what it owed, and score the watcher (SEEDS, HOLDS, TURNS_RELEASES; about half an hour)
+	$(LAB).turns score $(^D)
+
+lab-recordings/turns-%/run.json: | .venv-test/.stamp
+	$(LAB).turns run $(@D) $(join --release= --hold= --seed=,$(subst -, ,$*)) $(LAB_ARGS)
+
 lab-recordings/shift-%/truth.json: | .venv-test/.stamp
 	$(LAB).shift run $(@D) --seed $* --minutes $(MINUTES) --release $(RELEASE) $(SHIFT_ARGS)
 
