@@ -34,6 +34,8 @@ _NEXT_WORD: Final = re.compile(r"[ \t]++(?:(?:is|was|provided:|given:) )?")
 _NEXT_LINE: Final = re.compile(r"[\r\n]++(?P<indent>[ \t]*+)(?:- )?(?P<key>[\w.-]{1,99}+:(?!\S))?")
 _VARIABLE_FOLLOWS: Final = re.compile(rf"\s++{VARIABLE}:")
 _PAIR: Final = re.compile(rf"{QUOTE}, ?(?=b?{QUOTE})")
+_CALL: Final = re.compile(rf"[\w.]{{0,60}}+(?=\(b?{QUOTE})")
+"""A tuple of texts, or a call such as ``HTTPBasicAuth("user", "password")``."""
 _AUTHENTICATION_SCHEME: Final = re.compile(r"(?i:bearer|basic|token|apikey|negotiate|digest) ++")
 _CONNECTION_VALUE: Final = re.compile(r"""[^;=\r\n"'{]{1,64}+(?=;)""")
 _COMMAND_END: Final = re.compile(r"[&|;<>#)\]}]|\Z")
@@ -151,6 +153,8 @@ def _read_assigned(text: str, name: _Name, separator: str, start: int) -> Found 
         return collection if rest is None else Found([(start, rest.end)], rest.end)
     if name.before.endswith(";") and (value := _CONNECTION_VALUE.match(text, start)):
         return Found([value.span()], value.end())
+    if call := _CALL.match(text, start):
+        return read_collection(text, call.end())
     has_blanks = has_colon and (name.begins_line or name.text.lower().endswith("cookie"))
     return read_value(text, start, LINE_END if has_blanks else WORD_END)
 

@@ -27,7 +27,31 @@ _ASSIGNMENT: Final = re.compile(r" [A-Za-z_]\w{0,99}+=")
 _RUNTIME_ENV: Final = re.compile(r"unmarshal RuntimeEnvYAML: ((?:(?!: error ).){0,4096}+)", re.DOTALL)
 """KubeRay quotes the whole field if it does not parse (ray-project/kuberay, UnmarshalRuntimeEnvYAML)."""
 _VARIABLE_KEY: Final = re.compile(rf"(?<!\S)(?!JSON:){VARIABLE}: ++")
-_ARGUMENTS: Final = r"(?: [^\s;&|]{1,99}+){0,8}?"
+_ARGUMENTS: Final = r"(?: {1,80}+[^\s;&|]{1,99}+){0,8}?"
+_LIST_GAP: Final = re.compile(rf"{QUOTE},\s{{0,40}}+b?{QUOTE}|\s{{1,40}}+- ")
+"""What separates two arguments in a list of Python, JSON or YAML."""
+_QUOTED_END: Final = re.compile(rf"{QUOTE}(?=\s*+[,\])])|[\r\n]")
+_PASSWORD_OPTION: Final = re.compile(
+    r"""(?<![^\s"'])(?:(?:-[fkLsSv]{0,5}+[uU]|--(?:proxy-)?user)(?:=| {1,80}+)|-u)"""
+    rf"""(?:{QUOTE})?[\w.@-]{{1,64}}+:(?!//|\d++(?![^\s"'\\]))"""
+    rf"|\b(?:redis-cli{_ARGUMENTS} {{1,80}}+-a {{1,80}}+|mysql\w{{0,9}}+{_ARGUMENTS} {{1,80}}+-p"
+    rf"|mongo\w{{0,9}}+{_ARGUMENTS} {{1,80}}+-p {{1,80}}+|sshpass {{1,80}}+-p {{0,80}}+)"
+)
+"""Options whose name does not say that a password follows; Docker's user:group has numbers."""
+_USER_IN_PAIR: Final = (
+    rf"(?i:auth|authentication|credentials?|creds)(?:{QUOTE})?(?: ?[:=] ?)?[(\[]\s{{0,40}}+"
+    rf"b?{QUOTE}[^\"'\\\r\n]{{0,200}}+{QUOTE},\s{{0,40}}+(?=b?{QUOTE})"
+)
+_REJECTED_FIELD: Final = re.compile(
+    r"(?<![\w.-])([\w.-]{1,99}+)\s{1,40}+(?=([A-Z][^\r\n]{0,200}?\[type=\w{1,40}+, input_value=))"
+)
+_REJECTED_VALUE: Final = re.compile(r"\[type=\w{1,40}+, input_value=((?:(?!, input_type=)[^\r\n]){1,300}+)")
+_WEBHOOK_PATH: Final = (
+    r"(?:hooks\.slack\.com/\w{1,20}+/|/(?:services|workflows|triggers)/(?=[TE][A-Z0-9]{1,20}+/)|/api/webhooks/"
+    r"|/webhookb2/|/IncomingWebhook/|/hooks/catch/|/bot(?=\d{5,20}+:)"
+    r"|/(?:web)?hooks?/(?=[A-Za-z0-9]{20}|[0-9a-f-]{36}))([\w/@:-]*\w)"
+)
+"""Of Slack, Discord, Teams, Zapier, Telegram and Mattermost; urllib3 prints a path apart from its host."""
 
 
 def _find_in_urls(text: str) -> Iterator[Span]:
@@ -76,6 +100,24 @@ def _find_exported(text: str) -> Iterator[Span]:
             yield from spans
 
 
+def _find_in_options(text: str) -> Iterator[Span]:
+    """Yield the passwords in a command, which may be a list of arguments."""
+    command, position = _LIST_GAP.sub(lambda gap: " " * len(gap[0]), text), 0
+    while option := _PASSWORD_OPTION.search(command, position):
+        start, position = option.span()
+        is_quoted = "," in text[start:position]
+        spans, position = read_value(text, position, _QUOTED_END if is_quoted else WORD_END)
+        yield from spans
+
+
+def _find_in_validation_errors(text: str) -> Iterator[Span]:
+    """Yield what pydantic quotes below a secret's name, and mappings from which it has cut the names."""
+    secret_starts = {field.end(2) for field in _REJECTED_FIELD.finditer(text) if get_role(field[1])}
+    for value in _REJECTED_VALUE.finditer(text):
+        if value.start(1) in secret_starts or (value[1].startswith("{") and "..." in value[1]):
+            yield value.span(1)
+
+
 def _is_private(name: str) -> bool:
     return name.isupper() or is_secret_name(name)
 
@@ -122,11 +164,12 @@ _SHAPES: Final = (
     _match_prefix(r"\benv\[\d{1,4}+\]\.value: Invalid value: ", "].value: "),
     # Go's data source names have no scheme; an image has a digest in that place
     _match_group(r"""(?<![^\s"'=(])[\w.-]{1,64}+:([^\s"'@/]{1,200}+)@(?!sha\d)(?=\w)""", "@"),
+    _match_prefix(_USER_IN_PAIR, "auth", "cred"),
+    _Shape(("input_value=",), _find_in_validation_errors),
     # commands
     _Shape(("export ", " -x ", "-e ", "env "), _find_exported),
     _match_prefix(rf"\bENV {VARIABLE} ", "env "),
-    _match_prefix(r"\s(?:-u|--user)[ =][\w.@-]{1,64}+:(?!\d++\s)", "-u ", "--user"),  # not Docker's user:group
-    _match_prefix(rf"\b(?:redis-cli{_ARGUMENTS} -a |mysql{_ARGUMENTS} -p|sshpass -p ?)", " -a ", " -p"),
+    _Shape(("-u", "curl", "redis-cli", "mysql", "mongo", "sshpass"), _find_in_options),
     _match_prefix(r"\becho (?:-n )?(?=[^|\r\n]{1,300}+\| ?(?:[\w-]{1,40}+ ){1,3}login\b)", " login"),
     # JSON Web Tokens, and the tokens of Hugging Face, GitHub, AWS and Google
     _match_token(r"eyJ[\w-]{8,}+\.[\w.-]++", "eyj"),
@@ -135,7 +178,7 @@ _SHAPES: Final = (
     _match_token(r"A[KS]IA[A-Z0-9]{16}|AIza[\w-]{30,}+", "akia", "asia", "aiza"),
     # Those of OpenAI, GitLab and Slack. A name such as sk-learn-training-job has only short words in lower case.
     _match_token(r"(?:sk|glpat|xox[a-z])-(?=[\w-]{0,40}?(?:[A-Z]|[a-z0-9]{20}))[\w-]{16,}+", "sk-", "glpat-", "xox"),
-    _match_group(r"hooks\.slack\.com/\w{1,20}+/([\w/]++)", "hooks.slack"),
+    _match_group(_WEBHOOK_PATH, "hook", "/services/", "/workflows/", "/triggers/", "/bot"),
     _match_group(
         r"-----BEGIN [A-Z ]{0,30}PRIVATE KEY-----\s*+((?:[\w+/=]{16,}+\s*+|[\w+/=]++\s*+(?=-----END))++)", "-----begin"
     ),
