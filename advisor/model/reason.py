@@ -98,6 +98,7 @@ class SpecCheck(enum.StrEnum):
     NO_CPU = "NoCpuAmount"
     SERVE_PORT = "NoServePort"
     PROBED_PORT = "ProbedPortChanged"
+    NO_DELETION = "NoDeletionRuleMatches"
     REMARK = "Remark"
     SETTING = "Setting"  # of a Pod, shown where no cause is stated
 

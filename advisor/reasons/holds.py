@@ -11,7 +11,7 @@ from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import OPERATOR_KIND, ObjectId, ReasonKind, Statement, StatementSource
 from advisor.model.start import USUAL_NODE_SECONDS
 from advisor.reasons.component import Stage
-from advisor.reasons.components import kueue, node_autoscalers
+from advisor.reasons.components import kubelet, kueue, node_autoscalers
 from advisor.reasons.kinds import is_queueing
 from advisor.reasons.matching import Match, find_explanation, match_statement
 
@@ -170,7 +170,7 @@ def _list_ray_statements(change: ObjectChange) -> Iterator[_Pair]:
     if change.state in FINISHED_STATES and not is_deleting:
         pairs = _list_standing(change)
         logged = next((pair for pair in pairs if pair[0].source is StatementSource.CONTAINER_LOG), None)
-        ends = (pair for pair in pairs if pair[0].source is StatementSource.STATUS)
+        ends = (_add_consequence(change, *pair) for pair in pairs if pair[0].source is StatementSource.STATUS)
         yield from (pair if logged is None else _add_logged_error(pair, logged) for pair in ends)
         return
     is_upgrading = bool(change.details and change.details.is_upgrading)
@@ -186,6 +186,15 @@ def _list_ray_statements(change: ObjectChange) -> Iterator[_Pair]:
         state = Statement(source=StatementSource.STATUS, reason=change.state, since=since)
         if (own := match_statement(state)) is not None:
             yield state, own
+
+
+def _add_consequence(job: ObjectChange, failure: Statement, match: Match) -> _Pair:
+    """Return the failure of a RayJob with what follows from it by its spec."""
+    if (found := find_explanation(match.kind, job.statements)) is None:
+        return failure, match
+    consequence, fix = found
+    pattern = replace(match.pattern, fix=f"{match.pattern.fix} {fix}".lstrip())
+    return structs.replace(failure, message=f"{failure.message}\n{consequence.text}"), match._replace(pattern=pattern)
 
 
 def _add_logged_error(failure: _Pair, logged: _Pair) -> _Pair:
@@ -294,7 +303,9 @@ def _ends(success: Statement, event: Statement, match: Match, *, is_pod: bool) -
 
 def _has_pod_passed(pod: ObjectChange, event: Statement, match: Match) -> bool:
     at, start = event.at or 0.0, pod.pod_start
-    if pod.ready:
+    # The kubelet looks at readiness gates only while all containers are ready.
+    awaits_gate = any(statement.reason == "ReadinessGatesNotReady" for statement in pod.statements)
+    if pod.ready or (awaits_gate and match.component == kubelet.COMPONENT.name and match.stage is not Stage.REMOVAL):
         return True
     if match.stage is Stage.PROBE_KILL and event.is_normal:
         exits = [statement.at or 0.0 for statement in pod.statements if statement.exit_code is not None]

@@ -163,6 +163,12 @@ def find_quoted_message(text: str) -> Match | None:
     return match if match is not None and is_message and not match.is_routine else None
 
 
+def explain_quoted_harmless(text: str) -> str | None:
+    """Return why a message quoted in free text is harmless; None if it has no such message."""
+    hit = _search(_LOG_KEY, "", _shorten(text))
+    return hit.pattern.meaning if hit.pattern.kind is None and not hit.pattern.on and " " in hit.words else None
+
+
 def is_notable(event: Statement) -> bool:
     """Whether an Event is worth keeping: a Warning, or a Normal one that states a cause or ends one."""
     return not event.is_normal or event.reason in _list_successes() or match_statement(event) is not None

@@ -90,6 +90,10 @@ def _is_crash(reason: Reason, reasons: Sequence[Reason]) -> bool:
 def _is_explained(reason: Reason, reasons: Sequence[Reason]) -> bool:
     """Whether a reason only says that the cause is unknown, while another part states one."""
     causes = [other for other in reasons if other.is_ongoing and other.kind is not reason.kind and not other.is_vague]
+    if reason.kind is ReasonKind.OPERATOR_CRASHES and reason.fix == PAGES[reason.kind].fix:
+        causes += [
+            other for other in reasons if other.is_ongoing and other.kind is reason.kind and other.fix != reason.fix
+        ]
     if reason.kind is ReasonKind.OPERATOR_CRASHES or (reason.kind is ReasonKind.OTHER and reason.objects == (UNNAMED,)):
         return any(cause.is_operator for cause in causes)
     is_bare_state = reason.kind is ReasonKind.CLUSTER_NOT_READY or reason.message == "failed"

@@ -144,7 +144,12 @@ HEALTHY = {
     "watch ended": Cluster().log_error(90, "watch", "too old resource version").log_error(5, "watch", "too old"),
     "crash a day ago": broken(pod(container(running(86_000), ended(86_400), 9), ready=True, age=90_000)),
     "waiting reason is absent": broken(pod(container(waiting("")))),
-    **{name: failing(text) for name, text in {"conflict": CONFLICT_TEXT, **CONTROL_FLOW_TEXTS}.items()},
+    **{
+        name: failing(text)
+        for name, text in {"conflict": CONFLICT_TEXT, **CONTROL_FLOW_TEXTS}.items()
+        if name != "no-head-yet"
+    },
+    "no head for a moment": Cluster().reconcile(20, error=CONTROL_FLOW_TEXTS["no-head-yet"]),
 }
 
 

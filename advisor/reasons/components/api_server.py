@@ -9,6 +9,7 @@ from advisor.model.reason import ReasonKind as Kind
 from advisor.reasons.component import Component, KindPage, Pattern, Stage
 
 _FAILS: Final = FindingCode.ERROR_RETRIES
+CREATE_ACCOUNT: Final = "Create the service account that the message names, or correct the Pod template."
 _KINDS: Final = {
     Kind.QUOTA_EXCEEDED: KindPage(
         "a ResourceQuota refuses what the operator creates",
@@ -98,7 +99,7 @@ _PATTERNS: Final = {
         ),
     ),
     "kubernetes/kubernetes plugin/pkg/admission/serviceaccount": (
-        Pattern(Kind.CONTAINER_CONFIG, r"error looking up service account", usual_seconds=10.0),
+        Pattern(Kind.CONTAINER_CONFIG, r"error looking up service account", usual_seconds=10.0, fix=CREATE_ACCOUNT),
     ),
     "kubernetes/apiserver pkg/admission/plugin/namespace/lifecycle": (
         Pattern(

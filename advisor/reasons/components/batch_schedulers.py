@@ -11,6 +11,17 @@ _VOLCANO_GROUPS: Final = ("kubectl describe podgroups.scheduling.volcano.sh --na
 _PRIORITY: Final = "Give it a higher priority, or keep its queue within its guaranteed share."
 
 _PATTERNS: Final = {
+    "ray-project/kuberay ray-operator/controllers/ray/batchscheduler/volcano": (
+        _make_wait(
+            r"; its RayJob \S+ is (?:Complete|Failed)$",
+            on="status PodGroup",
+            is_quotable=False,
+            stage=Stage.CHANGE,
+            meaning="it is left over from a RayJob that has ended, and may keep its share of the queue",
+            fix="Delete the PodGroup.",
+            commands=_VOLCANO_GROUPS,
+        ),
+    ),
     "volcano-sh/volcano pkg/scheduler/plugins/{proportion,capacity,resourcequota,overcommit}": (
         _make_wait(
             r"queue resource quota insufficient",

@@ -34,7 +34,7 @@ _TOO_LATE: Final = (
 _make_api_failure: Final = partial(Pattern, Kind.API_UNREACHABLE, detail=2, usual_seconds=30.0)
 _REFUSED: Final = rf'.*(?:User "[^"]+" cannot |no matches for kind|{LEADER_LOST_TEXT})'
 """An operator also panics on purpose, when it cannot start or go on."""
-_LASTING: Final = ("mtls-not-ready", "head-pod-ended", "head-container-ended")
+_LASTING: Final = ("mtls-not-ready", "no-head-yet", "head-pod-ended", "head-container-ended")
 """Steps that are a fault if they last or repeat; `raycluster` has their patterns."""
 _CONTROL_FLOW: Final = "|".join(error.pattern for error in CONTROL_FLOW_ERRORS if error.name not in _LASTING)
 _SERVE_UPDATES: Final = frozenset({"UpdatedServeApplications", "SubmittedServeDeployment"})
@@ -306,6 +306,12 @@ _PATTERNS: Final = {
         Pattern(Kind.LEASE_LOST, LEADER_LOST_TEXT, usual_seconds=ONLY_IF_PASTED),
     ),
     "ray-project/kuberay ray-operator/main.go": (
+        _make_exit(
+            r"^exec /manager: exec format error",
+            meaning="its image does not fit the node's processor",
+            fix="Use an image for the node's architecture (amd64 or arm64), or select other nodes.",
+            commands=("kubectl get nodes --label-columns kubernetes.io/arch",),
+        ),
         _make_exit(
             r"^(?:problem running manager|Could not wait for Cache to sync).*waiting for cache to be synced",
             meaning="it exits, because its caches are not filled in time",

@@ -7,8 +7,10 @@ from typing import Final
 from advisor.model.reason import Owner
 from advisor.model.reason import ReasonKind as Kind
 from advisor.reasons.component import ONLY_IF_PASTED, WITH_ADDRESS, Component, KindPage, Pattern, Stage, Wording
+from advisor.reasons.components.api_server import CREATE_ACCOUNT
 from advisor.reasons.components.kubelet import LOG
 from advisor.reasons.components.operator import REPORTERS
+from advisor.reasons.components.scheduler import CREATE_CLAIM
 
 SPEC_FIELDS: Final = frozenset(
     """
@@ -172,9 +174,13 @@ _PATTERNS: Final = {
             fix="Delete the extra ones: KubeRay does not, and does not go on until then.",
             commands=("kubectl get pods,services --namespace {namespace} --selector ray.io/node-type=head",),
         ),
-        Pattern(Kind.CONTAINER_CONFIG, on="event AutoscalerServiceAccountNotFound", usual_seconds=10.0),
-        Pattern(Kind.CONTAINER_CONFIG, r'ServiceAccount (?:\S+ is|"[^"]+") not found'),
-        Pattern(Kind.VOLUME_FAILED, r"Storage\.ClaimName \S+ not found", detail=3, usual_seconds=10.0),
+        Pattern(
+            Kind.CONTAINER_CONFIG, on="event AutoscalerServiceAccountNotFound", usual_seconds=10.0, fix=CREATE_ACCOUNT
+        ),
+        Pattern(Kind.CONTAINER_CONFIG, r'ServiceAccount (?:\S+ is|"[^"]+") not found', fix=CREATE_ACCOUNT),
+        Pattern(
+            Kind.VOLUME_FAILED, r"Storage\.ClaimName \S+ not found", detail=3, usual_seconds=10.0, fix=CREATE_CLAIM
+        ),
         Pattern(Kind.FINALIZER_STAYS, r"^The Redis cleanup Job has failed", on="log ", detail=2),
         Pattern(
             Kind.FINALIZER_STAYS,
@@ -182,6 +188,15 @@ _PATTERNS: Final = {
             on="log ",
             usual_seconds=300.0,
             is_symptom=True,
+        ),
+        _make_wait(
+            r"[Ff]ound 0 head\. cluster name (?P<cluster>[^\s,]+)",
+            detail=2,
+            usual_seconds=120.0,
+            is_routine=True,
+            meaning="the RayCluster {cluster} has no head Pod",
+            fix="See whether that RayCluster is suspended, or its head Pod is refused: its Events say so.",
+            commands=("kubectl describe raycluster {cluster} --namespace {namespace}",),
         ),
         _make_wait(
             on=r"status (?:NotReady|Pending|ContainerCreating|PodInitializing|Init:\d\S*)",

@@ -11,6 +11,7 @@ from advisor.reasons.component import Component, KindPage, Pattern, Stage
 from advisor.reasons.components.kubelet import CONTAINER_EVENTS
 
 SCHEDULED: Final = CONTAINER_EVENTS | {"Scheduled", "PodBindSuccessful"}
+CREATE_CLAIM: Final = "Create the claim that the message names, or correct its name in the spec."
 _KINDS: Final = {
     Kind.UNSCHEDULABLE: KindPage(
         "no node fits a Pod",
@@ -64,6 +65,7 @@ _PATTERNS: Final = {
         Pattern(
             Kind.VOLUME_FAILED,
             r'persistentvolumeclaim "[^"]*" (?:not found|is being deleted)',
+            fix=CREATE_CLAIM,
             detail=3,
             usual_seconds=10.0,
             ended_by=SCHEDULED,
@@ -189,7 +191,13 @@ _PATTERNS: Final = {
             commands=("kubectl logs {job} --namespace {namespace} --tail 50",),
         ),
         Pattern(None, on=r"event FailedToUpdateEndpoint\w*", meaning="it does not keep a Pod from starting"),
-        Pattern(Kind.VOLUME_FAILED, r"AttachVolume\.\w+ failed|Multi-Attach error for", detail=2, usual_seconds=90.0),
+        Pattern(
+            Kind.VOLUME_FAILED,
+            r"AttachVolume\.\w+ failed|Multi-Attach error for",
+            detail=2,
+            usual_seconds=90.0,
+            fix="Check the volume's storage driver, and whether another node still has the volume.",
+        ),
         Pattern(
             Kind.VOLUME_FAILED,
             on="event (?:ProvisioningFailed|FailedAttachVolume)",
@@ -198,7 +206,14 @@ _PATTERNS: Final = {
             fix="Check the volume and its storage driver, as the message says.",
             owner=Owner.PLATFORM,
         ),
-        Pattern(Kind.VOLUME_FAILED, on="event FailedBinding", is_fallback=True, detail=2, usual_seconds=90.0),
+        Pattern(
+            Kind.VOLUME_FAILED,
+            on="event FailedBinding",
+            is_fallback=True,
+            detail=2,
+            usual_seconds=90.0,
+            fix="Give the claim a StorageClass with a provisioner, or create a volume that fits it.",
+        ),
     ),
 }
 COMPONENT: Final = Component("kube-scheduler", _PATTERNS, _KINDS)

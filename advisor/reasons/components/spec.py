@@ -24,6 +24,17 @@ COMPONENT: Final = Component(
             Pattern(None, on=f"spec {SpecCheck.REMARK}", meaning="it holds nothing up now"),
             Pattern(None, on=f"spec {SpecCheck.SETTING}", meaning="it is only shown beside a symptom"),
         ),
+        "ray-project/kuberay ray-operator/controllers/ray/rayjob_controller.go": (
+            Pattern(
+                None,
+                on=f"spec {SpecCheck.NO_DELETION}",
+                meaning="it holds no start up",
+                explains={
+                    Kind.OTHER: "KubeRay will not clean up after it: delete its RayCluster, and add a deletion rule "
+                    "on jobDeploymentStatus."
+                },
+            ),
+        ),
         "ray-project/kuberay ray-operator/controllers/ray/common/service.go": (
             _make_pattern(
                 SpecCheck.SERVE_PORT,

@@ -11,6 +11,7 @@ from msgspec import structs
 from advisor.knowledge.logs import ERROR_MESSAGE, RECONCILE_ID_FIELD
 from advisor.model.inputs.source_data import LogRecord, Subject
 from advisor.model.reason import ReasonKind, Statement, StatementSource
+from advisor.reasons.holds import RETRY_SECONDS
 from advisor.reasons.judge import Judge
 from advisor.reasons.matching import Match, explain_harmless, list_explained_kinds, match_statement
 from advisor.sources.kubernetes.objects.statuses import cut_message
@@ -33,6 +34,9 @@ _RECONCILE_START: Final = re.compile(r"reconciling (?:RayCluster|RayJob|RayServi
 _WAITING_STATES: Final = ("", "New", "Initializing")
 _FROM_PARSER: Final = frozenset({Subject.ERROR, Subject.FAILURE, Subject.LEADER_LOST})
 _SAME_RECONCILE_SECONDS: Final = 0.1
+_HARMLESS_SECONDS: Final = 300.0
+"""A retry settles a harmless error within seconds."""
+_MIN_LASTING_LINES: Final = 5
 _DELETED: Final = re.compile(r"(?:instance|resource) not found")
 _API_GROUP: Final = re.compile(r"\A[a-z0-9.-]{1,253}\Z")
 _STATING_FIELD: Final = re.compile(r"^(?!old).*(?:reason|message)$", re.IGNORECASE)
@@ -52,10 +56,23 @@ class _Stated(NamedTuple):
     match: Match
 
 
+class ErrorRun(NamedTuple):
+    """Errors of one object that are harmless one by one, without a success in between; Unix times."""
+
+    name: str
+    meaning: str
+    text: str
+    first: float
+    last: float
+    line_count: int
+    reconcile_ids: set[str]  # from that of the last error on
+
+
 class LogErrors:
     """Reads the lines that state a failure; ``harmless`` has the first text and the count for each explanation.
 
     ``explaining`` has the first statement that is the likely cause of each kind of reason, if there is such a reason.
+    ``lasting`` has the errors that have repeated for too long to be called harmless, by their explanation.
 
     Args:
         reference: Unix time near the log's, for lines without a year or a time.
@@ -67,6 +84,8 @@ class LogErrors:
         self.last_error = ""
         self.last_unknown = ""  # below error level, but with an error's field or words
         self.harmless: dict[str, tuple[str, int]] = {}
+        self.lasting: dict[str, ErrorRun] = {}
+        self._runs: dict[_Key, ErrorRun] = {}
         self.explaining: dict[ReasonKind, Statement] = {}
         self.groups: set[str] = set()  # the API groups of the controllers that name theirs
         self._states = LoggedStates()
@@ -107,6 +126,15 @@ class LogErrors:
         if record.name and record.subject not in _FROM_PARSER:
             self._take_time(record.time)
             self._tracker.add_record(record)
+            key = _Key(record.controller, record.namespace, record.name)
+            if key in self._runs and self._is_after_success(key, record):
+                del self._runs[key]
+
+    def _is_after_success(self, key: _Key, record: LogRecord) -> bool:
+        """Whether a reconcile has ended without an error since a key's last one; it need not log its end."""
+        run = self._runs[key]
+        run.reconcile_ids.add(record.reconcile_id)
+        return record.subject is Subject.END or len(run.reconcile_ids) > 2
 
     def _add_entry(self, fields: dict[str, Any]) -> None:
         message = _get_text(fields, "msg").strip()
@@ -132,18 +160,32 @@ class LogErrors:
         if match is None or match.is_known:
             self.explaining = dict.fromkeys(list_explained_kinds(statement), statement) | self.explaining
         if match is None:
-            self._count_harmless(explain_harmless(statement) or "", statement.message)
-            if _DELETED.search(text):
-                self._states.forget(record)
+            self._add_harmless(key, record, explain_harmless(statement) or "", has_failed=message == ERROR_MESSAGE)
         elif (level in ERROR_LEVELS and " " in text) or _is_failure(record.detail, match, level, has_error=bool(error)):
             self._add_error(record, match)
         elif not self._states.add(record, fields) and not match.is_known:
             unknown = statement.message if error else _find_alarming_text(statement.message, fields)
             self.last_unknown = unknown or self.last_unknown
 
+    def _add_harmless(self, key: _Key, record: LogRecord, meaning: str, *, has_failed: bool) -> None:
+        self._count_harmless(meaning, record.detail)
+        if has_failed and key.name:
+            self._extend_run(key, record, meaning)
+        if _DELETED.search(record.detail):
+            self._states.forget(record)
+
     def _count_harmless(self, meaning: str, text: str) -> None:
         first, count = self.harmless.get(meaning, (text, 0))
         self.harmless[meaning] = first, count + 1
+
+    def _extend_run(self, key: _Key, error: LogRecord, meaning: str) -> None:
+        run = ErrorRun(key.name, meaning, error.detail, error.time, error.time, 1, {error.reconcile_id})
+        before = self._runs.get(key)
+        if before is not None and before.meaning == meaning and error.time - before.last <= RETRY_SECONDS:
+            run = run._replace(first=before.first, line_count=before.line_count + 1)
+        self._runs[key] = run
+        if run.line_count >= _MIN_LASTING_LINES and run.last - run.first >= _HARMLESS_SECONDS:
+            self.lasting[meaning] = run
 
     def _add_error(self, record: LogRecord, match: Match) -> None:
         """Pass an error on, unless it only repeats or follows from one that its reconcile has logged."""

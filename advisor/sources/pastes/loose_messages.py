@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import OPERATOR_KIND, ObjectId, ReasonKind, Statement, StatementSource
-from advisor.reasons.matching import Match, find_quoted_message, match_statement
+from advisor.reasons.matching import Match, explain_quoted_harmless, find_quoted_message, match_statement
 from advisor.sources.kubernetes.objects.statuses import cut_message
 from advisor.sources.logs.ray.pasted_logs import MAX_LINES
 from advisor.sources.pastes import names
@@ -85,6 +85,17 @@ def add_loose_messages(changes: list[ObjectChange], lines: Sequence[tuple[str, O
             own = bare.pop(match.kind, []) if match else []
             if len(own) == 1 and loose.name in ("", (pod := changes[own[0]]).name):
                 changes[own[0]] = replace(pod, statements=(replace(pod.statements[0], message=quoted.message),))
+
+
+def explain_harmless_paste(lines: Sequence[tuple[str, ObjectId]]) -> dict[str, str]:
+    """Return a message for each explanation of why it is harmless; nothing if another line sounds like an error."""
+    harmless: dict[str, str] = {}
+    for text, _ in _list_texts(lines[-MAX_LINES:]):
+        if meaning := explain_quoted_harmless(text):
+            harmless.setdefault(meaning, text)
+        elif sounds_like_error(text) and not _INTRODUCTION.fullmatch(text):
+            return {}
+    return harmless
 
 
 def sounds_like_error(text: str) -> bool:

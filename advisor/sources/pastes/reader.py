@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from advisor.errors import InputFormatError
-from advisor.model.formatting import format_names, format_value
+from advisor.model.formatting import format_age, format_names, format_value
 from advisor.model.inputs.facts import Facts, ProcessFacts
 from advisor.model.inputs.ray_state import RayReason
 from advisor.model.inputs.source_data import ReadNote
@@ -28,7 +28,12 @@ from advisor.sources.logs.ray.pasted_logs import MAX_LINES
 from advisor.sources.pastes.kubectl.blocks import KubectlOutput
 from advisor.sources.pastes.log_errors import ROUTINE, LogErrors
 from advisor.sources.pastes.log_lines import is_other_program
-from advisor.sources.pastes.loose_messages import add_loose_messages, describe_unread, list_loose_messages
+from advisor.sources.pastes.loose_messages import (
+    add_loose_messages,
+    describe_unread,
+    explain_harmless_paste,
+    list_loose_messages,
+)
 from advisor.sources.pastes.objects import PastedState, make_snapshot
 from advisor.sources.pastes.ray_texts import RayText, add_ray_texts, count_unsearched_lines, list_ray_texts
 from advisor.sources.pastes.reason_times import add_logged_times, add_stated_times
@@ -134,7 +139,11 @@ class PasteReader:
         )
         cuts = list(_describe_cuts(splitter.lines_left_out, count_unsearched_lines(others, output.containers)))
         if not (is_known or any(list_loose_messages(others, 0.0))):
-            raise _make_refusal(path, others, cuts, has_text=any(map(bytes.strip, head)))
+            if cuts or not (quoted := explain_harmless_paste(others)):
+                raise _make_refusal(path, others, cuts, has_text=any(map(bytes.strip, head)))
+            self._harmless += [_Harmless(path.name, *message, 1, may_explain=True) for message in quoted.items()]
+            del output.other_lines[other_lines:]
+            return excerpt
         is_excerpt = errors.entries <= _MAX_EXCERPT_ENTRIES
         reasons = pasted.judge_log(tracker, errors.end, is_excerpt=is_excerpt)
         of_states = pasted.judge_log(errors.judge_states(), errors.end, is_excerpt=is_excerpt)
@@ -150,11 +159,12 @@ class PasteReader:
         harmless = (
             _Harmless(path.name, meaning, text, count, text in explaining)
             for meaning, (text, count) in errors.harmless.items()
+            if meaning not in errors.lasting
         )
         self._harmless += [lines for lines in harmless if not (is_held and lines.meaning == ROUTINE)]
         self._explaining += errors.explaining.values()
         self._logged_pod = splitter.logged_pod or self._logged_pod
-        self._has_errors |= bool(errors.last_error or errors.last_unknown)
+        self._has_errors |= bool(errors.last_error or errors.last_unknown or errors.lasting)
         self._names += [path.name] if has_objects else []
         self._unread_names += [path.name] if describe_unread(others)[0] else []
         self._notes += [ReadNote(where=path.name, message=message) for message in messages if message]
@@ -277,6 +287,10 @@ def _describe_harmless(harmless: Sequence[_Harmless], reasons: Sequence[Reason])
 
 
 def _describe_other_errors(errors: LogErrors, reasons: Sequence[Reason]) -> Iterator[str]:
+    for meaning, run in errors.lasting.items():
+        if not any(reason.loops for reason in reasons):
+            often = f"{run.line_count:,} times in {format_age(run.last - run.first)}"
+            yield f"usual only for a moment ({meaning}), but logged {often} for {run.name}: {_quote(run.text)}"
     if errors.last_error and not reasons:
         yield f"an error that did not last longer than in a healthy start: {_quote(errors.last_error)}"
     if errors.last_unknown and all(reason.is_vague and reason.message != errors.last_unknown for reason in reasons):

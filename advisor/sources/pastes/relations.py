@@ -9,7 +9,7 @@ import msgspec
 
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, ObjectId, Statement, StatementSource
-from advisor.reasons.holds import HEAD_CONDITION, REPLACED_PHASE
+from advisor.reasons.holds import FINISHED_STATES, HEAD_CONDITION, REPLACED_PHASE
 from advisor.reasons.matching import match_statement
 from advisor.sources.pastes import names
 from advisor.sources.pastes.kubectl.parts import PastedObject, make_change
@@ -41,6 +41,8 @@ class Relations:
         for subject, pasted in self._objects.items():
             if subject.kind == "Pod":
                 yield replace(pasted, change=self._link_pod(pasted.change))
+            elif subject.kind == "PodGroup":
+                yield self._mark_left_over(pasted)
             else:
                 yield pasted.with_fields(owner=pasted.change.owner or self._find_owner(subject))
         for subject in sorted(self._clusters - self._objects.keys()):
@@ -56,6 +58,16 @@ class Relations:
         # A submitter's name begins like that of its RayCluster.
         is_near = (names.get_parent(change.name) or change.name) in self._ray_prefixes
         return is_near or not self._ray_prefixes or _is_ray(pasted.subject) or change.kind == "PersistentVolumeClaim"
+
+    def _mark_left_over(self, group: PastedObject) -> PastedObject:
+        """Return a waiting PodGroup, which KubeRay calls ray-NAME-pg, with the end of its RayJob."""
+        name, statements = group.change.name.removeprefix("ray-").removesuffix("-pg"), group.change.statements
+        job = self._objects.get(ObjectId("RayJob", group.change.namespace, name))
+        if job is None or job.change.state not in FINISHED_STATES or not statements:
+            return group
+        message = f"{statements[-1].message}; its RayJob {name} is {job.change.state}"
+        ended = Statement(source=StatementSource.STATUS, reason="PodGroup", message=message)
+        return group.with_fields(statements=(ended,), owner=None)
 
     def _find_owner(self, subject: ObjectId) -> str | None:
         if subject.kind == WORKLOAD_KIND and (owner := names.get_workload_owner(subject.name)):

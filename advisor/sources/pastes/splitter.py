@@ -55,7 +55,7 @@ class Splitter:
         self._block: list[str] = []
         self._context: list[str] = []  # the block, with the entries that its lines may continue
         self._pieces: list[str] = []
-        self._is_after_entry = self._is_fenced = False
+        self._is_after_entry = self._is_fenced = self._is_commented = False
         self._text_bytes = 0
 
     def split(self, lines: Iterable[bytes]) -> Iterator[bytes]:
@@ -97,8 +97,10 @@ class Splitter:
             yield from self._add(part)
 
     def _add(self, line: str) -> Iterator[bytes]:
-        if line.lstrip().startswith("# ") and is_output_start(line.lstrip()[2:]):  # as Ray's manual prints output
-            line = line.lstrip()[2:]
+        mark, _, rest = line.lstrip().partition(" ")
+        is_next_row = self._is_commented and "  " in rest
+        self._is_commented = mark == "#" and (is_next_row or is_output_start(rest))  # as Ray's manual prints output
+        line = rest if self._is_commented else line
         if self._is_after_entry and is_stack_line(line) and not (self._pieces and is_unfinished(self._pieces[0])):
             return
         is_start = is_log_start(line) and not self._is_ray_log()

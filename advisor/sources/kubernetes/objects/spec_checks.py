@@ -9,6 +9,8 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final
 
+import msgspec
+
 from advisor.manifests.quantity import parse_kubernetes_quantity
 from advisor.model.inputs.ray_state import HEAD_GROUP, NodeGroup, Scaling
 from advisor.model.reason import SpecCheck, Statement, StatementSource
@@ -21,6 +23,18 @@ _SERVE_PORT: Final = re.compile(r"serve(?:-.*)?")
 _DETECTED: Final = frozenset({"CPU", "memory"})
 """Ray measures these if the spec does not state them."""
 _MAX_STATEMENTS: Final = 5
+
+
+class _DeletionCondition(msgspec.Struct, rename="camel"):
+    job_deployment_status: str | None = None
+
+
+class _DeletionRule(msgspec.Struct):
+    condition: _DeletionCondition | None = None
+
+
+class _DeletionStrategy(msgspec.Struct, rename="camel"):
+    deletion_rules: list[_DeletionRule] | None = None
 
 
 class RaySpec(ClusterSpec, rename="camel"):
@@ -36,6 +50,7 @@ class RaySpec(ClusterSpec, rename="camel"):
     entrypoint_resources: str | None = None
     shutdown_after_job_finishes: bool | None = None
     ttl_seconds_after_finished: int | None = None
+    deletion_strategy: _DeletionStrategy | None = None
     backoff_limit: int | None = None
     serve_service: dict[str, Any] | None = None
 
@@ -43,7 +58,9 @@ class RaySpec(ClusterSpec, rename="camel"):
 def check_spec(kind: str, name: str, spec: RaySpec, status: RayStatus | None) -> list[Statement]:
     """Return the contradictions of a spec; one that does not hold the object up now is a remark."""
     state = status.any_state if status else None
-    if state in ("Complete", "Failed") or (spec.suspend and state):
+    if status is not None and state == "Failed":
+        return _check_deletion_rules(spec, status)
+    if state == "Complete" or (spec.suspend and state):
         return []
     cluster = spec.ray_cluster_spec or spec.ray_cluster_config or spec
     faults = list(_check_cluster(cluster))
@@ -64,6 +81,17 @@ def check_spec(kind: str, name: str, spec: RaySpec, status: RayStatus | None) ->
         for check, message in faults[:_MAX_STATEMENTS]
         if not (is_working and check is SpecCheck.PROBED_PORT)
     ]
+
+
+def _check_deletion_rules(spec: RaySpec, status: RayStatus) -> list[Statement]:
+    """Return a statement if all rules of a failed RayJob wait for its job's end, which KubeRay no longer asks for."""
+    rules = spec.deletion_strategy.deletion_rules if spec.deletion_strategy else None
+    if not rules or status.job_status in ("SUCCEEDED", "FAILED"):
+        return []
+    if any(rule.condition and rule.condition.job_deployment_status for rule in rules):
+        return []
+    message = f"none of its deletionRules matches, since its jobStatus stays {status.job_status or 'empty'}"
+    return [Statement(source=StatementSource.SPEC, reason=SpecCheck.NO_DELETION, message=cut_message(message))]
 
 
 def _list_groups(cluster: ClusterSpec) -> Iterator[tuple[str, HeadGroupSpec, int]]:

@@ -39,7 +39,7 @@ _REPEATED: Final = {
         r"There are tasks with infeasible resource requests|Waiting for creating a placement group of specs.*"
     ),
     RayReason.AT_MAXIMUM: re.compile(r"Autoscaler attempted to create more than maxReplicas pods of type.*"),
-    RayReason.STUCK: re.compile(r"Instance \S+ is stuck in \w+ for \d+ seconds"),
+    RayReason.STUCK: re.compile(r"Instance \S+ is stuck in \w+ for [\d.]+ seconds"),
     RayReason.REMOVAL: re.compile(r"Waiting for operator to remove worker .*|There are workers to be deleted from.*"),
 }
 """Messages that Ray repeats for as long as they hold."""
