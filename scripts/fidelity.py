@@ -31,17 +31,24 @@ from advisor.sources.recordings.recording import RecordingSource
 
 _ROOT: Final = Path(__file__).resolve().parent.parent
 PAGE = _ROOT / "docs" / "validation" / "fidelity.md"
+TABLES_PAGE = _ROOT / "benchmarks" / "results" / "fidelity.md"
 RECORDINGS: Final = _ROOT / "tests" / "data" / "forecasts"
 _DRAWS = 16
 _WORST = 0.30
 _RUNS: Final = ("-run1", "-run2", "-run3")
 _REPEAT: Final = re.compile(r"-(run|repeat)\d$")
 
+_TABLES_HEAD = """# Forecasts compared with each recording
+
+`make fidelity` writes these tables. [Accuracy of forecasts](../../docs/validation/fidelity.md)
+has the method and the summary.
+"""
 _HEAD = """# Accuracy of forecasts
 
 This page compares forecasts with recordings of a real KubeRay operator and a real API server, which share two cores.
-The simulator is calibrated on the recordings named in each section. Of the others it gets only the settings and the
-load: the time and size of each new cluster. `kuberay-advisor backtest` makes the same tables from your recordings.
+The simulator is calibrated on one or two recordings. Of the others it gets only the settings and the load: the time
+and size of each new cluster. `kuberay-advisor backtest` makes [the same tables](../../benchmarks/results/fidelity.md)
+from your recordings.
 
 The goal is a median error of at most 10%, a worst error of at most 30% above the noise of equal runs, and 80% intervals
 that hold 75 to 90% of the measured figures. Figures below 0.2 s (5 ms for limiter waits) do not count, and this summary
@@ -306,8 +313,8 @@ class RecordingWithoutRequests(RecordingSource):
         )
 
 
-def make_page(folders: Sequence[Path]) -> str:
-    """Return the text of docs/validation/fidelity.md."""
+def make_pages(folders: Sequence[Path]) -> dict[Path, str]:
+    """Return the text of the summary in the manual, and of the tables behind it."""
     paths = {path.name: path for folder in (RECORDINGS, *folders) for path in sorted(folder.iterdir())}
 
     @cache
@@ -350,7 +357,7 @@ def make_page(folders: Sequence[Path]) -> str:
             ((name, str(len(ratios)), f"{median(ratios):.0%}", f"{max(ratios):.0%}") for name, ratios in noise.items()),
         ),
     )
-    return "\n".join([head, *sections])
+    return {PAGE: head, TABLES_PAGE: "\n".join([_TABLES_HEAD, *sections])}
 
 
 def forecast_from_defaults(
@@ -411,4 +418,5 @@ def summarise(rows: Sequence[BacktestRow], noise: Mapping[str, Sequence[float]])
 
 
 if __name__ == "__main__":
-    PAGE.write_text(make_page([Path(name) for name in sys.argv[1:]]), encoding="utf-8")
+    for path, text in make_pages([Path(name) for name in sys.argv[1:]]).items():
+        path.write_text(text, encoding="utf-8")

@@ -14,7 +14,6 @@ _INDEX = "README"
 _VALIDATION = "validation/"
 _NOT_INSTALLED = (
     "conformance",
-    "dashboards-data",
     "fidelity",
     "installation",
     "lab",
@@ -27,6 +26,8 @@ _OLD_NAMES = {
     "access": "analyze#authentication",
     "chart": "install#helm-chart",
     "compare": "forecast#compare-before-and-after",
+    "dashboards-data": "dashboards",
+    "validation/dashboards-data": "dashboards",
     "decision-table": "report#decision-table",
     "demo": "service#demo",
     "exit-codes": "analyze#exit-codes",

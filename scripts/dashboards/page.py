@@ -64,7 +64,8 @@ links to its finding, at the address in "Advisor at". Purple marks show when the
 
 **The dashboards have not been opened in Grafana.** Tests apply the rules of grafana/dashboard-linter, check the panels'
 options against Grafana 11.6's schemas and its known pitfalls, and run every
-query in a real Prometheus over recordings of real operators ([results](validation/dashboards-data.md)). The pictures
+query in a real Prometheus over recordings of real operators
+([results](../benchmarks/results/dashboards-data.md)). The pictures
 below are drawn from such recordings by this project's own code."""
 
 

@@ -34,7 +34,7 @@ def test_page_names_every_variable() -> None:
 
 
 def test_the_data_page_has_every_query() -> None:
-    text = (ROOT / "docs" / "validation" / "dashboards-data.md").read_text(encoding="utf-8")
+    text = (ROOT / "benchmarks" / "results" / "dashboards-data.md").read_text(encoding="utf-8")
     for query in queries():
         assert f"| {query.panel.dashboard} | {query.panel.title} ({chr(ord('A') + query.index)}) |" in text
 

@@ -1,6 +1,6 @@
 """Every panel query in a real Prometheus, over recordings of real operators.
 
-ADVISOR_DASHBOARDS=all uses every recording and writes docs/validation/dashboards-data.md.
+ADVISOR_DASHBOARDS=all uses every recording and writes benchmarks/results/dashboards-data.md.
 """
 
 import json
@@ -251,7 +251,7 @@ def _panel(query: str) -> str:
 )
 @pytest.mark.timeout(1800)
 def test_no_query_fails_on_any_recording(shared: Path, tmp_path: Path) -> None:
-    """This also writes docs/validation/dashboards-data.md."""
+    """This also writes benchmarks/results/dashboards-data.md."""
     tool = system_tool()
     found: dict[str, Answers] = {}
     with_log = set()
@@ -270,7 +270,7 @@ def test_no_query_fails_on_any_recording(shared: Path, tmp_path: Path) -> None:
         if answer.complaint
     }
     assert complaints == {}
-    (ROOT / "docs" / "validation" / "dashboards-data.md").write_text(_page(found, with_log), encoding="utf-8")
+    (ROOT / "benchmarks" / "results" / "dashboards-data.md").write_text(_page(found, with_log), encoding="utf-8")
 
 
 def _page(found: Mapping[str, Answers], with_log: set[str]) -> str:
@@ -295,7 +295,7 @@ def _page(found: Mapping[str, Answers], with_log: set[str]) -> str:
         rows.append(f"| {query.panel.dashboard} | {title} | {len(have)} | {where} |")
     head = (
         "# Panel data on recorded operators\n\n"
-        "Every query of every [dashboard](../dashboards.md) was run in Prometheus "
+        "Every query of every [dashboard](../../docs/dashboards.md) was run in Prometheus "
         f"{system_tool().version} on each of {len(found)} recordings of real operators,\n"
         f"with {INTERVAL} for `$__rate_interval`. The {len(with_log)} recordings "
         "with a log also have the metrics of a sidecar\nthat replayed them, and those of "
