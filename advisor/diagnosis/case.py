@@ -14,7 +14,7 @@ STUCK_SECONDS = 600.0
 """A reconcile this long may never end. Assumed: no client is set to wait ten minutes for an answer."""
 _ROLLOUT_SECONDS = 120.0
 """How long the initial list after a rollout may take before its waits count as harm. Assumed."""
-_MANY_RESTARTS = 3.0
+MANY_RESTARTS = 3.0
 """As in the alert KubeRayOperatorRestartsOften; a container that keeps exiting has as many within two minutes."""
 _FEW_OBJECTS = 10.0
 """Fewer objects than this are no load for any setting. Assumed."""
@@ -49,7 +49,7 @@ class Case:
     @property
     def keeps_restarting(self) -> bool:
         """Whether the operator restarted more often than rollouts and drains of its node explain."""
-        return self.whole.process.restarts.at_least(_MANY_RESTARTS)
+        return self.whole.process.restarts.at_least(MANY_RESTARTS)
 
     @property
     def is_excerpt(self) -> bool:

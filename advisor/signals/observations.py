@@ -1,21 +1,22 @@
 """Observations of one operator, from which the signals of any window are calculated."""
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from copy import copy
+from dataclasses import replace
 from itertools import pairwise
 
 import msgspec
 
-from advisor.delay.measure import Measure, measure_requests
+from advisor.delay.measure import CALM_SECONDS, Measure, measure_requests
 from advisor.knowledge.recognition import ProfileChoice, SeenOperator, recognise_profile
 from advisor.knowledge.versions import KubeRayVersion, infer_releases
 from advisor.model.incident import LoadDelay, Objective, Request
 from advisor.model.inputs.change import list_changed_values
 from advisor.model.inputs.settings import Setting, Settings
 from advisor.model.inputs.source_data import PROGRAM_SERIES, SeriesStore, Setup
-from advisor.model.report import Timeline, TimelineSeries
-from advisor.model.signal import Quality, Signal, Unit, Window, divide, unit_of
+from advisor.model.report import Timeline
+from advisor.model.signal import Quality, Signal, Unit, Window
 from advisor.model.signals import UNSTATED, Episode, EpisodeKind, KeyLoad
 from advisor.model.start import ClusterStart
 from advisor.signals.demand import DemandSeries, TraceBuilder
@@ -27,6 +28,7 @@ from advisor.signals.metrics.controllers import ControllerSeries, LogShare, cont
 from advisor.signals.metrics.pod_settings import PodSettings
 from advisor.signals.metrics.process import ProcessSeries
 from advisor.signals.metrics.time_budget import inferred_write_seconds, time_budget
+from advisor.signals.metrics.timeline import make_timeline
 from advisor.signals.objects.log_signals import (
     Key,
     KeyTotals,
@@ -38,14 +40,14 @@ from advisor.signals.objects.log_signals import (
 )
 from advisor.signals.objects.object_timeline import ObjectTimeline
 from advisor.signals.operator_signals import OperatorSignals
-from advisor.signals.outages import find_outages
+from advisor.signals.outages import find_outages, is_lifeless
 from advisor.signals.requests.bursts import Creations
-from advisor.signals.requests.estimate import OperatorSeries, estimate_delay
+from advisor.signals.requests.combining import add_estimate, cut_unwatched
+from advisor.signals.requests.estimate import OperatorSeries, estimate_delay, list_failing_waits
 from advisor.signals.requests.estimated_loads import estimate_loads, list_late_bursts
 from advisor.signals.requests.loads import list_request_loads
 from advisor.signals.requests.periods import skip_handover
-from advisor.signals.samples.binned_series import Intervals, round_value
-from advisor.signals.samples.curves import increase, merge_times
+from advisor.signals.samples.curves import Gauge, merge_times
 from advisor.signals.samples.instances import LEASE, Instances, is_foreign
 from advisor.signals.samples.series_names import CORE_SERIES, OBJECT_SERIES
 from advisor.signals.samples.signal_factory import SignalFactory
@@ -68,7 +70,7 @@ class Observations:
     """Samples, log and object changes of one operator; without a profile it is recognised."""
 
     stated: OperatorSignals | None = None  # figures that fill the gaps of the signals
-    requests: Sequence[Request] = ()  # those that the object changes show
+    _requests: Sequence[Request] = ()
     unfinished_requests: frozenset[Request] = frozenset()
 
     def __init__(
@@ -98,10 +100,18 @@ class Observations:
         self._demand = DemandSeries(store, timeline, self._instances, digest)
         self._api_server = ApiServerSeries(store)
         self.activity = ActivitySeries(store, self._instances, self.controllers, self._client)
-        self.scrapes = self._instances.scrape_times()
+        self._unwatched = [Window(start, end) for start, end in sorted(setup.unwatched) if start < end]
+        self._up = self._instances.gauge(store.get("up"))
+        self.scrapes = self._answered = self._instances.scrape_times()
         if not self.scrapes and (digest.records or timeline.changes or setup.deployment) and setup.start and setup.end:
             # Without metrics, log and objects are still analysed for the recorded time.
             self.scrapes = sorted({setup.start, setup.end})
+            if not self._unwatched:
+                self._up = Gauge((), ())  # the scrapes may be forbidden; the objects show whether the operator works
+        elif len(self.scrapes) < 2 and not all(self._up.values):
+            self.scrapes = sorted({self._up.times[0], self._up.times[-1]})
+        elif self.scrapes and self._up.get(self.scrapes[0] - CALM_SECONDS) == 0.0:
+            self.scrapes = merge_times((self._up.times[:1], self.scrapes))  # the data begins in an outage
         self._all_scrapes = self.scrapes
         self.usual_pause_seconds = self._instances.usual_pause()
         self.ended = setup.end
@@ -113,6 +123,16 @@ class Observations:
         self.all_rollouts = self.rollouts
         """The same, with those that `since_rollout` has cut off."""
 
+    @property
+    def requests(self) -> Sequence[Request]:
+        """The requests that the object changes show, without the times in which the watches were not fresh."""
+        return self._requests
+
+    @requests.setter
+    def requests(self, requests: Sequence[Request]) -> None:
+        end = max((*self._all_scrapes[-1:], self.ended or 0.0))
+        self._requests = cut_unwatched(requests, self._unwatched, end) if self._unwatched else requests
+
     def whole(self) -> Window | None:
         """Return the window from the first to the last scrape; None with fewer than two."""
         if len(self.scrapes) < 2:  # a window has two ends
@@ -120,7 +140,7 @@ class Observations:
         return Window(self.scrapes[0], self.scrapes[-1])
 
     def measure_delay(self, objective: Objective) -> Measure | None:
-        """Return the operator delay: of the requests if any were seen, else as the metrics show it.
+        """Return the operator delay: of the requests as far as they were seen, else as the metrics show it.
 
         It includes the time before a rollout, which may have ended an incident.
         """
@@ -128,9 +148,15 @@ class Observations:
         if self.whole() is None:
             return None
         now = max(scrapes[-1], self.ended or 0.0)
-        if (measured := measure_requests(self.requests, scrapes[0], now, objective)) is not None:
-            return measured
-        series = self._select_series()
+        series = replace(self._select_series(), scrapes=self._answered)
+        measured = measure_requests(self.requests, scrapes[0], now, objective)
+        if measured is None:
+            return self._estimate_delay(series, now, objective)
+        estimated = self._estimate_delay(series, now, objective) if self._unwatched else None
+        return add_estimate(measured, scrapes[0], list_failing_waits(series, objective), estimated, self._unwatched)
+
+    def _estimate_delay(self, series: OperatorSeries, now: float, objective: Objective) -> Measure | None:
+        scrapes = self._all_scrapes
         starts = [start for start in self.starts if scrapes[0] < start < now]
         first, *later = (Window(*bounds) for bounds in pairwise((scrapes[0], *starts, now)))
         periods = (first, *(skip_handover(series, lifetime) for lifetime in later))
@@ -158,8 +184,7 @@ class Observations:
         return tuple(sorted(loads, key=lambda load: load.until))
 
     def _select_series(self) -> OperatorSeries:
-        up = self._instances.gauge(self._store.get("up"))
-        counts = self._demand.object_counts
+        up, counts = self._up, self._demand.object_counts
         return OperatorSeries(self.controllers, self._client, up, counts, self._all_scrapes, self._profile.is_kuberay)
 
     def read_creations(self) -> Creations:
@@ -174,7 +199,7 @@ class Observations:
     def episodes(self, rules: CutRules, incidents: Sequence[Window] = ()) -> tuple[Episode, ...]:
         """Return the episodes of the whole observation; each incident gets one of its own."""
         episodes, first = list[Episode](), 0
-        for outage in find_outages(self.scrapes, self.usual_pause_seconds, self.starts, self._objects, incidents):
+        for outage in self._find_outages(incidents):
             last = bisect_left(self.scrapes, outage.end)
             episodes += cut_episodes(self.controllers, self.scrapes[first:last], self.starts, rules)
             episodes.append(Episode(EpisodeKind.QUIET, outage, "the operator was down", is_outage=True))
@@ -189,6 +214,16 @@ class Observations:
             )
             for episode in episodes
         )
+
+    def _find_outages(self, incidents: Sequence[Window]) -> Iterable[Window]:
+        whole = self.whole()
+        if whole is None or len(self._answered) > 1:
+            if not self._objects.changes:
+                # An estimated incident goes on through a gap, which only a failed scrape makes the operator's.
+                incidents = [incident for incident in incidents if not all(self._up.slice(incident)[1])]
+            return find_outages(self.scrapes, self.usual_pause_seconds, self.starts, self._objects, incidents)
+        was_scraped = self._setup.has_live_log or len(self._up.times) > 0
+        return [whole] if was_scraped and incidents and is_lifeless(whole, self._objects, self._digest) else []
 
     def _widen_to_scrapes(self, window: Window) -> Window:
         first = max(0, bisect_right(self.scrapes, window.start) - 1)
@@ -291,6 +326,9 @@ class Observations:
             absent_series=tuple(name for name in CORE_SERIES if name not in self._store.names()),
             api_server=self._api_server.signals(window),
             profile=self._profile,
+            restart_times=tuple(
+                time for time in self._instances.list_restarts(self.all_rollouts) if time <= window.end
+            ),
         )
         return measured if self.stated is None else fill_gaps(measured, self.stated, "", [])
 
@@ -372,49 +410,3 @@ def _observe_operator(store: SeriesStore, controllers: Sequence[str]) -> SeenOpe
         labels=labels,
         typical_series=next((series.labels.get("series") for series in store.get(PROGRAM_SERIES)), None),
     )
-
-
-def make_timeline(
-    controllers: Sequence[ControllerSeries],
-    client: ClientSeries,
-    scrapes: Sequence[float],
-    *,
-    limiter_off: bool,
-) -> Timeline:
-    """Return figures over time: means of counters, and the largest samples of gauges, so that no peak is lost."""
-    # The sample times of the controllers are without those of standby replicas.
-    times = merge_times(gauge.times for controller in controllers for gauge in (controller.depth, controller.workers))
-    times = times[bisect_left(times, scrapes[0]) :]
-    intervals = Intervals.cut(times if len(times) > 1 else scrapes)
-    series: list[TimelineSeries] = []
-    for controller in controllers:
-        rows = [{} if interval is None else _interval_figures(controller, interval) for interval in intervals.windows]
-        series += _columns(controller.name, next(filter(None, rows), ()), rows)
-    rows = [
-        {} if window is None else client.mean_seconds(window, limiter_off=limiter_off) for window in intervals.windows
-    ]
-    series += _columns("", sorted(set().union(*rows)), rows)
-    return Timeline(bounds=tuple(round(time, 3) for time in intervals.bounds), series=tuple(series))
-
-
-def _interval_figures(series: ControllerSeries, interval: Window) -> dict[str, float | None]:
-    """Return the figures of one controller in one interval."""
-    return {
-        "depth_peak": series.depth.peak(interval),
-        "busy_workers_mean": divide(series.busy_seconds(interval), interval.seconds),
-        "max_concurrent_reconciles": series.workers.last(interval),
-        "queue_wait_seconds_mean": divide(increase(series.wait, interval), increase(series.gets, interval)),
-        "oldest_wait_seconds_peak": series.oldest_wait(interval),
-        "reconciles_per_second": divide(increase(series.done, interval), interval.seconds),
-        "errors_per_second": divide(increase(series.errors, interval), interval.seconds),
-    }
-
-
-def _columns(
-    controller: str, quantities: Iterable[str], rows: Sequence[dict[str, float | None]]
-) -> Iterator[TimelineSeries]:
-    """Yield a series for each quantity that is known in any interval."""
-    for quantity in quantities:
-        values = tuple(round_value(row.get(quantity)) for row in rows)
-        if any(value is not None for value in values):
-            yield TimelineSeries(controller=controller, quantity=quantity, unit=unit_of(quantity).value, values=values)

@@ -9,6 +9,7 @@ from itertools import pairwise
 from typing import Final
 
 from advisor.model.signal import Window
+from advisor.signals.objects.log_signals import LogDigest
 from advisor.signals.objects.object_timeline import ObjectTimeline
 from advisor.signals.samples.curves import LONGEST_PAUSE
 
@@ -42,3 +43,8 @@ def find_outages(
         )
         if end <= scrapes[-1] and is_awaited and has_resumed and not objects.list_created_pods(inner):
             yield gap
+
+
+def is_lifeless(window: Window, objects: ObjectTimeline, log: LogDigest) -> bool:
+    """Whether the operator has neither created a Pod nor logged a reconcile in a window."""
+    return not objects.list_created_pods(window) and not log.totals(window)

@@ -1,7 +1,9 @@
 """The operator does not run, or cannot work."""
 
+from itertools import pairwise
+
 from advisor.diagnosis.candidates import LIKELY, REMOTE, Candidate
-from advisor.diagnosis.case import Case
+from advisor.diagnosis.case import MANY_RESTARTS, Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.model.finding import Finding, FindingCode
 from advisor.model.formatting import format_age
@@ -17,8 +19,9 @@ _PAGE = Page(
     ),
     condition=(
         "The status of the operator's Pod or its log states a reason that lasts to the end of the data. A kill for "
-        "memory is `memory-limited`. Restarts without a stated reason make it a possible cause. It was down if it was "
-        "not scraped for over 30 s in which RayClusters got no Pod, and then restarted or created Pods."
+        "memory is `memory-limited`. Without a stated reason, three restarts within an hour show it, until the process "
+        "has run twice as long as between them; a new Pod or changed settings are a rollout. It was down if it was not "
+        "scraped for most of an incident, or for over 30 s in which RayClusters got no Pod and after which it resumed."
     ),
     refuted_by="A container that has run for two minutes since its last exit, without the error in its log.",
     what_to_do="Follow the reason in the report: it quotes the message and names the next step.",
@@ -31,24 +34,55 @@ _PAGE = Page(
 
 _BELOW_MEMORY = 0.45
 """A weight just below that of `memory-limited`. Assumed: under load, memory is the commoner reason for restarts."""
+_HOUR_SECONDS = 3600.0
 READ_PREVIOUS_LOG = "read why its last container ended: kubectl logs --previous POD, and give that log to analyze"
 
 
 def _examine(case: Case) -> Finding | None:
-    if not case.episode.is_outage:
+    return _describe_outage(case) if case.episode.is_outage else _find_restarts(case)
+
+
+def _find_restarts(case: Case) -> Finding | None:
+    """Find restarts that go on at the end of the episode, and that neither memory nor the lease explains."""
+    end = case.signals.window.end
+    times = [time for time in case.signals.restart_times if time > end - _HOUR_SECONDS]
+    if (
+        len(times) < MANY_RESTARTS
+        or case.whole.process.oom_kills.at_least(1.0)
+        or case.whole.log.lease_losses.at_least(2.0)
+    ):
         return None
+    if end - times[-1] > 2.0 * max(after - before for before, after in pairwise(times)):
+        return None
+    return finding(
+        case,
+        _PAGE,
+        title="The operator keeps restarting",
+        summary=(
+            f"It restarted {len(times)} times in {format_age(end - times[0])}, and no change of settings was seen. "
+            "Each time, requests wait until it leads again."
+        ),
+        shown=(evidence("time since its last start", case.signals.process.uptime_seconds),),
+        next_steps=(READ_PREVIOUS_LOG,),
+        since=times[0],
+    )
+
+
+def _describe_outage(case: Case) -> Finding:
     demand, seconds = case.signals.demand, case.signals.window.seconds
+    sees_pods = demand.pods_created.known
+    no_pods = " and created none of the missing Pods" if sees_pods else ""
     return finding(
         case,
         _PAGE,
         title="The operator was down",
         severity=rate_blocked(demand.unready_clusters_peak.or_else(0.0), seconds),
-        summary=f"For {format_age(seconds)} it answered no scrape and created none of the missing Pods.",
+        summary=f"For {format_age(seconds)} it answered no scrape{no_pods}.",
         shown=(
             evidence("RayClusters that waited, peak", demand.unready_clusters_peak),
             evidence("restarts", case.signals.process.restarts),
         ),
-        checks=(check("Did only the scrapes fail?", "no Pod was created either"),),
+        checks=(check("Did only the scrapes fail?", "no Pod was created either"),) if sees_pods else (),
         next_steps=(
             "find out why it was stopped: read the Events of its Deployment, and kubectl logs --previous of its Pod",
         ),

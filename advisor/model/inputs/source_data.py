@@ -238,6 +238,7 @@ class Setup(msgspec.Struct, frozen=True, kw_only=True):
     container_index: int | None = None
     command_length: int | None = None  # words of ``args`` that are the container's ``command``
     has_sidecar: bool | None = None  # True if the advisor's sidecar was seen in its Pod
+    unwatched: tuple[tuple[float, float], ...] = ()  # start and end of the times in which a sidecar saw no requests
 
     @property
     def is_stated(self) -> bool:

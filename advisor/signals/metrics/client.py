@@ -75,15 +75,16 @@ class ClientSeries:
                 total += counted if accept(labels.get("code", ""), labels.get("method", "")) else 0.0
         return total if seen else None
 
-    def list_requests(self, verb: str, times: Sequence[float]) -> list[float]:
-        """Return the requests of one verb in each interval between consecutive times."""
-        curves = [curve for labels, curve in self._requests if labels.get("method") == verb]
-        return [count or 0.0 for count in increases(curves, times)]
+    def list_requests(
+        self, verb: str, times: Sequence[float], accept: Callable[[str], bool] = lambda _: True
+    ) -> list[float]:
+        """Return the requests of one verb with an accepted code in each interval between consecutive times."""
+        own = ((labels.get("code", ""), curve) for labels, curve in self._requests if labels.get("method") == verb)
+        return [count or 0.0 for count in increases([curve for code, curve in own if accept(code)], times)]
 
     def list_creations(self, times: Sequence[float], accept: Callable[[str], bool]) -> list[float]:
         """Return the POST requests with an accepted code in each interval between consecutive times."""
-        posts = ((labels.get("code", ""), curve) for labels, curve in self._requests if labels.get("method") == "POST")
-        return [count or 0.0 for count in increases([curve for code, curve in posts if accept(code)], times)]
+        return self.list_requests("POST", times, accept)
 
     def signals(self, window: Window, *, limiter_off: bool) -> ClientSignals:
         """Return all client signals of one window."""

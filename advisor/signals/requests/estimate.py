@@ -1,31 +1,29 @@
 """What a request would wait for the operator, from its metrics alone.
 
 No series counts requests, and means over all reconciles are mostly quick polls. So this assumes a request every few
-seconds, and asks what holds it up: the queues that it passes, creations that fail, or an operator that is down.
+seconds, and asks what holds it up: the queues that it passes, writes that fail, or an operator that is down.
 """
 
-import math
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from functools import cached_property
 from itertools import pairwise
 from typing import Final, NamedTuple
 
 from advisor.delay.measure import CALM_SECONDS, MIN_OBSERVED_SECONDS, LateWait, Measure
-from advisor.knowledge.defaults import FIRST_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS
-from advisor.model.incident import Delay, DelayOrigin, Objective
+from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
+from advisor.model.incident import Category, Delay, DelayOrigin, Objective
 from advisor.model.signal import Window
 from advisor.signals.metrics.client import ClientSeries
 from advisor.signals.metrics.controllers import ControllerSeries
-from advisor.signals.samples.curves import Gauge, get_usual_pause
+from advisor.signals.requests.stops import Stop, find_downtimes, find_failing_writes
+from advisor.signals.samples.curves import LONGEST_PAUSE, Gauge, get_usual_pause, merge_times, select_scrapes
 
 _REQUEST_PAUSE_SECONDS: Final = 5.0
 """Time between two assumed requests. An ordinary hour in the lab's shifts has a turn of the operator every 8 s."""
 _GAP_PAUSES: Final = 5.0
 """With long steps between samples, a gap is at least this many of them: a few may be missing by chance."""
 _CALM_SCRAPES: Final = 2
-_FAILING_SHARE: Final = 0.2
-"""Share of failed creations that counts, as in the alerts. With a dead webhook for Pods in the lab, it often stayed
-below a half: RayClusters, Services and Events are still created, and back-off makes the failures rare."""
 
 
 class _Load(NamedTuple):
@@ -46,7 +44,7 @@ _CLUSTER_PASSES: Final = 2
 _OWNERS: Final = ("rayjob", "rayservice")
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class OperatorSeries:
     """The series that the estimate needs; ``up`` counts the replicas that answered a scrape."""
 
@@ -57,38 +55,67 @@ class OperatorSeries:
     scrapes: Sequence[float]
     is_kuberay: bool
 
+    @cached_property
+    def observed(self) -> list[Window]:
+        """The times between the gaps that could hide an incident's end; a scrape that fails is no gap."""
+        times = merge_times((self.scrapes, self.up.times))
+        return _divide_at_gaps(times, max(CALM_SECONDS, LONGEST_PAUSE * self._pause_seconds))
+
+    @property
+    def calm_seconds(self) -> float:
+        """The time without a late request that ends an incident."""
+        return max(CALM_SECONDS, _CALM_SCRAPES * self._pause_seconds)
+
+    @cached_property
+    def _pause_seconds(self) -> float:
+        return get_usual_pause(self.scrapes) or get_usual_pause(self.up.times)
+
+    def divide_scrapes(self) -> list[Sequence[float]]:
+        """Return the scrapes of each observed time that has at least one interval."""
+        return [times for window in self.observed if len(times := select_scrapes(self.scrapes, window)) > 1]
+
 
 def estimate_delay(series: OperatorSeries, objective: Objective, bursts: Sequence[LateWait]) -> Measure | None:
-    """Estimate the operator delay; None without the series of a work queue.
+    """Estimate the operator delay; None if there are no series of a work queue, and the operator was never down.
 
     A backlog can come and go between two scrapes. So the waits of late ``bursts``, which follow from counters, are
     added where the scrapes show no incident.
     """
-    scrapes = series.scrapes
-    if len(scrapes) < 2 or not any(len(controller.depth.times) for controller in series.controllers):
+    late = _list_stopped_waits(find_downtimes(series.up, series.scrapes), series, objective)
+    parts = series.divide_scrapes()
+    if not late and not (parts and any(len(controller.depth.times) for controller in series.controllers)):
         return None
-    now = max(scrapes[-1], *series.up.times[-1:], 0.0)
-    calm_seconds = max(CALM_SECONDS, _CALM_SCRAPES * get_usual_pause(scrapes))
-    stops = (*_find_failing_creations(series, objective, calm_seconds), *_find_downtimes(series.up, scrapes[0]))
-    late = [*_list_queue_waits(series, objective)]
-    late += [wait for stop in stops for wait in _list_blocked_waits(stop, now, objective)]
-    # A scrape that fails shows that the operator is down, so it is no gap.
-    observed = list_observed(sorted({*scrapes, *(time for time in series.up.times if time > scrapes[0])}))
-    measure = _make_measure(late, observed, objective, calm_seconds)
-    if not bursts:
-        return measure
-    seen = measure.find_incidents()
-    unseen = [
-        burst
-        for burst in bursts
-        if not any(incident.since <= burst.until and burst.since <= incident.last_late for incident in seen)
+    late += [wait for times in parts for wait in _list_queue_waits(replace(series, scrapes=times), objective)]
+    late += list_failing_waits(series, objective)
+    measure = _make_measure(late, series.observed, objective, series.calm_seconds)
+    # Counters do not show when in a gap their objects waited.
+    bursts = [burst for burst in bursts if any(burst.since in part and burst.until in part for part in series.observed)]
+    unseen = select_unseen(bursts, measure)
+    return _make_measure(late + unseen, series.observed, objective, series.calm_seconds) if unseen else measure
+
+
+def list_failing_waits(series: OperatorSeries, objective: Objective) -> list[LateWait]:
+    """Return the waits of the assumed requests while writes keep failing."""
+    stops = find_failing_writes(series.client, series.divide_scrapes(), series.calm_seconds)
+    return _list_stopped_waits(stops, series, objective)
+
+
+def select_unseen(waits: Sequence[LateWait], measure: Measure) -> list[LateWait]:
+    """Return the waits that overlap no incident of a measure."""
+    seen = measure.find_incidents() if waits else ()
+    return [
+        wait
+        for wait in waits
+        if not any(incident.since <= wait.until and wait.since <= incident.last_late for incident in seen)
     ]
-    return _make_measure(late + unseen, observed, objective, calm_seconds)
 
 
 def list_observed(times: Sequence[float]) -> list[Window]:
     """Return the times that samples cover. They are divided by gaps that could hide a whole load."""
-    gap_seconds = max(MIN_OBSERVED_SECONDS, _GAP_PAUSES * get_usual_pause(times))
+    return _divide_at_gaps(times, max(MIN_OBSERVED_SECONDS, _GAP_PAUSES * get_usual_pause(times)))
+
+
+def _divide_at_gaps(times: Sequence[float], gap_seconds: float) -> list[Window]:
     gaps = [(before, after) for before, after in pairwise(times) if after - before > gap_seconds]
     starts, ends = [*times[:1], *(after for _, after in gaps)], [*(before for before, _ in gaps), *times[-1:]]
     return [Window(start, end) for start, end in zip(starts, ends, strict=True)]
@@ -97,13 +124,13 @@ def list_observed(times: Sequence[float]) -> list[Window]:
 def _make_measure(
     late: Sequence[LateWait], observed: Sequence[Window], objective: Objective, calm_seconds: float
 ) -> Measure:
-    begin, now, seconds = observed[0].start, observed[-1].end, sum(part.seconds for part in observed)
-    met_ratio = max(0.0, 1.0 - sum_late_seconds(late, Window(-math.inf, now)) / seconds)
+    now, seconds = observed[-1].end, sum(part.seconds for part in observed)
+    met_ratio = max(0.0, 1.0 - sum(sum_late_seconds(late, part) for part in observed) / seconds)
     return Measure(
         Delay(objective=objective, origin=DelayOrigin.METRICS, met_ratio=met_ratio),
         now,
         late,
-        lambda start, end: (end - max(start, begin)) / _REQUEST_PAUSE_SECONDS,
+        lambda start, end: sum(part.overlap(start, end) for part in observed) / _REQUEST_PAUSE_SECONDS,
         has_enough_data=seconds >= MIN_OBSERVED_SECONDS,
         calm_seconds=calm_seconds,
         observed=observed,
@@ -154,7 +181,11 @@ def list_delay_ranges(
 ) -> list[tuple[float, float]]:
     """Return the range of a request's delay for each interval between some consecutive scrapes."""
     part = replace(series, scrapes=times)
-    stops = list(_find_failing_creations(part, objective, CALM_SECONDS))
+    stops = [
+        stop.window
+        for stop in find_failing_writes(series.client, [times], CALM_SECONDS)
+        if stop.category is Category.START
+    ]
     ranges = []
     for end, load in zip(times[1:], _list_loads(part, objective), strict=True):
         low, high = _get_bounds(load, is_kuberay=series.is_kuberay)
@@ -211,58 +242,30 @@ def _list_creation_seconds(series: OperatorSeries, objective: Objective) -> list
     return seconds
 
 
-def _find_failing_creations(series: OperatorSeries, objective: Objective, calm_seconds: float) -> Iterator[Window]:
-    """Yield the times in which many creations failed at the API server, or did not reach it.
-
-    A refusal with 4xx is left out: it is as likely one team's quota as a fault of the platform. Back-off spreads the
-    retries ever wider, so a pause ends such a time only if a creation has succeeded.
-    """
-    times = series.scrapes
-    failed = series.client.list_creations(times, lambda code: code.startswith("5") or not code.isdigit())
-    if not any(failed):
-        return
-    succeeded = series.client.list_creations(times, lambda code: code.startswith("2"))
-    needed_failures = math.log2(objective.delay_seconds / FIRST_BACKOFF_SECONDS)  # for one key to be late
-    first, last, count, has_succeeded = 0.0, 0.0, 0.0, False
-    for time, failures, successes in zip(times[1:], failed, succeeded, strict=True):
-        is_failing = failures > 0.0 and failures >= _FAILING_SHARE * (failures + successes)
-        has_succeeded = not is_failing and (has_succeeded or successes > 0.0)
-        is_over = time - last >= (calm_seconds if has_succeeded else MAX_BACKOFF_SECONDS)
-        if count and is_over:
-            yield from [Window(first, last)] if count >= needed_failures else []
-            count = 0.0
-        if is_failing:
-            first, last, count = first if count else time, time, count + failures
-    if count >= needed_failures:
-        yield Window(first, last if has_succeeded else times[-1])
+def _list_stopped_waits(stops: Iterable[Stop], series: OperatorSeries, objective: Objective) -> list[LateWait]:
+    """Return the waits that some stops cause in the observed times."""
+    waits: list[LateWait] = []
+    for window, category in stops:
+        for part in series.observed:
+            if part.overlap(window.start, window.end) > 0.0:
+                seen = Window(max(part.start, window.start), min(part.end, window.end))
+                waits += _list_blocked_waits(seen, series.observed[-1].end, objective.get_allowed_seconds(0, category))
+    return waits
 
 
-def _find_downtimes(up: Gauge, start: float) -> Iterator[Window]:
-    """Yield the times from the first to the last of consecutive scrapes that no replica answered."""
-    first = last = None
-    for time, answering in zip(*up.slice(Window(start, math.inf)), strict=True):
-        if not answering:
-            first, last = first or time, time
-        elif first is not None and last is not None:
-            yield Window(first, last)
-            first = None
-    if first is not None and last is not None:
-        yield Window(first, last)
-
-
-def _list_blocked_waits(stop: Window, now: float, objective: Objective) -> Iterator[LateWait]:
-    """Yield the waits of the requests that arrive while nothing is created; each lasts until that ends.
+def _list_blocked_waits(stop: Window, now: float, allowed_seconds: float) -> Iterator[LateWait]:
+    """Yield the waits of the requests that arrive while none is served; each lasts until that ends.
 
     After failures, back-off can make it up to twice as long.
     """
     step_seconds = max(_REQUEST_PAUSE_SECONDS, min(CALM_SECONDS, stop.seconds / 100.0))
     since = stop.start
-    while (seconds := stop.end - since) > objective.delay_seconds:
+    while (seconds := stop.end - since) > allowed_seconds:
         yield LateWait(
             since=since,
             until=stop.end,
             seconds=seconds,
-            allowed_seconds=objective.delay_seconds,
+            allowed_seconds=allowed_seconds,
             is_waiting=stop.end == now,
             weight=step_seconds / _REQUEST_PAUSE_SECONDS,
             bounds=(seconds, seconds + min(seconds, MAX_BACKOFF_SECONDS)),

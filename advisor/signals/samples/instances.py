@@ -111,10 +111,15 @@ class Instances:
 
     def restarts(self, window: Window, rollouts: Container[float] = ()) -> int:
         """Return the number of process restarts in the window, without those that start at a rollout's time."""
-        return sum(
-            time in window and start not in rollouts
+        return sum(time in window for time in self.list_restarts(rollouts))
+
+    def list_restarts(self, rollouts: Container[float]) -> list[float]:
+        """Return the first scrape after each restart in order; a process in a new Pod is no restart."""
+        return sorted(
+            time
             for instance in self._by_name.values()
             for time, start in zip(instance.restarts, instance.starts[1:], strict=False)
+            if start not in rollouts
         )
 
     def leader(self, window: Window) -> float | None:

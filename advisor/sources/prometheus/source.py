@@ -20,6 +20,7 @@ from advisor.signals.metrics.controllers import ControllerSeries, controller_ser
 from advisor.signals.metrics.process import OPERATOR_CONTAINERS
 from advisor.signals.samples.curves import get_usual_pause
 from advisor.signals.samples.instances import Instances
+from advisor.sources.prometheus.absences import read_absences
 from advisor.sources.prometheus.client import PrometheusClient, Result
 from advisor.sources.prometheus.copies import Copies, check_leaders, choose_copies
 from advisor.sources.prometheus.http.query_result import make_series_key, merge_native_histograms
@@ -35,6 +36,7 @@ from advisor.sources.prometheus.query_plan import (
     Plan,
     make_copies_pass,
     make_plan,
+    make_query,
     probe_query,
     select_spans,
 )
@@ -157,9 +159,11 @@ class PrometheusSource:
 
         Raises:
             InputError: a request failed.
-            NothingToAnalyseError: the operator has no samples at the end of the range.
+            NothingToAnalyseError: the operator has no samples in the range, and was not down either.
         """
         probed = self._find_samples()
+        if not probed:
+            return self._store(self._read_outage())
         interval = get_usual_pause(max((series.times for series in probed), key=len)) or USUAL_INTERVAL
         self._note_age(max(series.times[-1] for series in probed), interval)
         if self._operator.copy_labels:
@@ -168,6 +172,7 @@ class PrometheusSource:
         plan = make_plan(self._operator, selection, self._span, interval, self._labels)
         samples = self._read(plan.first, self._span)
         self._note_retention(samples, interval)
+        absences = self._read_absences(samples, plan.coarse_step or plan.interval) if "up" in selection.names else []
         # The index of a store may not cover the whole range, so its Pods are known only now.
         pods = {series.labels["pod"] for series in samples if series.name == CLOCK and "pod" in series.labels}
         self._operator = replace(self._operator, pods=tuple(sorted(pods.union(self._operator.pods))))
@@ -181,7 +186,7 @@ class PrometheusSource:
         samples = align_to_scrapes(samples, _objects(selection), plan.coarse_step or plan.interval)
         self._version = _version(samples)
         self.notes.extend(ReadNote(where=self._client.name, message=text) for text in self._client.warnings)
-        return self._store(samples)
+        return self._store((*samples, *absences))
 
     def log(self) -> Iterable[LogRecord]:
         """Return nothing: a store has no log."""
@@ -203,12 +208,31 @@ class PrometheusSource:
             (_with_classic_labels(series) for series in samples if series.name != POD_INFO), origin=self._where
         )
 
-    def _find_samples(self) -> tuple[Series, ...]:
-        """Return scrape times near the end of the range.
+    def _read_outage(self) -> list[Series]:
+        """Return the failed scrapes of an operator that answered none, or raise a NothingToAnalyseError."""
+        self._client.source_resolution = ""
+        samples = self._read((Pass(make_query(["up"], self._operator.matchers(), "failed scrapes"), None),), self._span)
+        interval = max((get_usual_pause(series.times) for series in samples), default=0.0) or USUAL_INTERVAL
+        samples += self._read_absences(samples, interval)
+        if all(all(series.values) for series in samples):
+            raise NothingToAnalyseError(
+                "no samples of this operator in this time",
+                where=self._where,
+                hint="name another time with --last and --until",
+            )
+        return samples
 
-        Raises:
-            NothingToAnalyseError: the range has no samples.
-        """
+    def _read_absences(self, samples: Sequence[Series], step_seconds: float) -> list[Series]:
+        if self._labels:
+            return []  # down-sampled data has no scrape times
+        try:
+            return read_absences(self._client, self._operator, self._span, samples, step_seconds)
+        except StoreError as error:
+            self._add_note(f"not known whether the operator was down where it has no samples: {error}")
+            return []
+
+    def _find_samples(self) -> tuple[Series, ...]:
+        """Return scrape times near the end of the range; none if the range has no samples."""
         start, end = self._span.start, self._span.end
         for begin, resolution in dict.fromkeys(
             ((max(start, end - PROBE_SECONDS), ""), (start, ""), (start, "5m"), (start, "1h"))
@@ -218,11 +242,7 @@ class PrometheusSource:
                 if resolution:
                     self._labels = frozenset(label for series in probed for label in series.labels)
                 return probed
-        raise NothingToAnalyseError(
-            "no samples of this operator in this time",
-            where=self._where,
-            hint="name another time with --last and --until",
-        )
+        return ()
 
     def _probe(self, start: float, end: float, resolution: str) -> tuple[Series, ...]:
         """Read scrape times.

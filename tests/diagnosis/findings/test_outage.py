@@ -67,3 +67,15 @@ def test_gap_in_which_pods_were_created_is_no_outage(tmp_path: Path) -> None:
     report = analyse(UnscrapedSource(record(tmp_path, 0.0)), Options())
     assert any("no samples" in note.message for note in report.source.notes)
     assert FindingCode.OPERATOR_FAILS not in list_codes(report)
+
+
+@pytest.mark.parametrize(("count", "seconds", "goes_on"), [(5, 1260.0, True), (2, 600.0, False), (5, 2400.0, False)])
+def test_repeated_restarts_are_a_warning_while_they_go_on(
+    count: int, seconds: float, goes_on: bool, tmp_path: Path
+) -> None:
+    restarts = tuple(Restart(230.0 * number, 5.0) for number in range(1, count + 1))
+    workload = Workload(existing=(Existing("team/old", 2),), restarts=restarts, duration_seconds=seconds)
+    file = WorkloadFile(workload, WorldParameters(), OperatorSettings(), 1)
+    record_simulation(file, tmp_path, RecordingPlan(interval_seconds=15.0))
+    first = analyse(RecordingSource(tmp_path), Options()).findings[0]
+    assert (first.title == "The operator keeps restarting" and first.until is None) == goes_on

@@ -1,0 +1,79 @@
+"""Times in which the metrics show that requests cannot be served: writes keep failing, or the operator is down."""
+
+from collections.abc import Iterator, Sequence
+from itertools import groupby
+from typing import Final, NamedTuple
+
+from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
+from advisor.model.incident import Category
+from advisor.model.signal import Window
+from advisor.signals.metrics.client import ClientSeries
+from advisor.signals.samples.curves import Gauge
+
+WRITE_METHODS: Final = ("POST", "PUT", "PATCH", "DELETE")
+"""Each is judged alone: a webhook may stop one of them, whose failures the others' successes would hide."""
+FAILING_SHARE: Final = 0.2
+"""Share of failed writes that counts. With a dead webhook for Pods in the lab, it often stayed below a half:
+RayClusters, Services and Events are still created, and back-off makes the failures rare."""
+MIN_FAILURES: Final = 20
+"""More than one key can have in 15 minutes, since its back-off doubles from 5 ms; one late request is no incident."""
+
+
+class Stop(NamedTuple):
+    """A time in which the requests of a category could not be served."""
+
+    window: Window
+    category: Category = Category.START
+
+
+def find_failing_writes(client: ClientSeries, parts: Sequence[Sequence[float]], calm_seconds: float) -> Iterator[Stop]:
+    """Yield the times in which many writes of one method failed at the API server, or did not reach it.
+
+    ``parts`` has the scrapes between gaps. A refusal with 4xx is left out: it is as likely one team's quota as a fault
+    of the platform.
+    """
+    for method in WRITE_METHODS:
+        failed = [count for times in parts for count in client.list_requests(method, times, _is_failure)]
+        if not any(failed):
+            continue
+        succeeded = [count for times in parts for count in client.list_requests(method, times, _is_success)]
+        ends = [time for times in parts for time in times[1:]]
+        for window in _join_failures(ends, failed, succeeded, calm_seconds):
+            yield Stop(window, Category.CLEANUP if method == "DELETE" else Category.START)
+
+
+def _is_failure(code: str) -> bool:
+    return code.startswith("5") or not code.isdigit()
+
+
+def _is_success(code: str) -> bool:
+    return code.startswith("2")
+
+
+def _join_failures(
+    times: Sequence[float], failed: Sequence[float], succeeded: Sequence[float], calm_seconds: float
+) -> Iterator[Window]:
+    """Join failing intervals. Back-off spreads the retries ever wider, so a pause is an end only after a success."""
+    first, last, count, has_succeeded = 0.0, 0.0, 0.0, False
+    for time, failures, successes in zip(times, failed, succeeded, strict=True):
+        is_failing = failures > 0.0 and failures >= FAILING_SHARE * (failures + successes)
+        has_succeeded = not is_failing and (has_succeeded or successes > 0.0)
+        if count and time - last >= calm_seconds + (0.0 if has_succeeded else MAX_BACKOFF_SECONDS):
+            yield from [Window(first, last)] if count >= MIN_FAILURES else []
+            count = 0.0
+        if is_failing:
+            first, last, count = first if count else time, time, count + failures
+    if count >= MIN_FAILURES:
+        yield Window(first, last if has_succeeded else times[-1])
+
+
+def find_downtimes(up: Gauge, scrapes: Sequence[float]) -> Iterator[Stop]:
+    """Yield the times from the first to the last of consecutive scrapes that no replica answered."""
+    if all(up.values):
+        return
+    # Some sources record only the scrapes that failed.
+    answered = dict.fromkeys(scrapes, True) | dict(zip(up.times, map(bool, up.values), strict=True))
+    for is_up, group in groupby(sorted(answered), key=answered.__getitem__):
+        if not is_up:
+            times = list(group)
+            yield Stop(Window(times[0], times[-1]))

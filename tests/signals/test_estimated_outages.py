@@ -1,0 +1,81 @@
+"""Outages and gaps in the metrics, and what watched requests may overrule."""
+
+from itertools import accumulate
+
+import pytest
+
+from advisor.model.incident import Objective
+from advisor.model.inputs.source_data import Setup
+from tests.signals.builders import observations, requests, series
+from tests.signals.test_operator_delay import TIMES, during, job, ordinary, queue
+
+END = TIMES[-1]
+IDLE = queue("raycluster")
+BACKLOG = queue("raycluster", depth=during(5, 35, 60))
+SERVED = ordinary(end=int(END))
+
+
+def writes(method, code, counts):
+    return requests(code, method, dict(zip(TIMES, accumulate(counts), strict=True)))
+
+
+def drop(found, first, last):
+    kept = [(place, time) for place, time in enumerate(TIMES) if not first <= place <= last]
+    return [series(one.name, one.labels, {time: one.values[place] for place, time in kept}) for one in found]
+
+
+def failed_scrapes(first, last):
+    return series("up", {}, dict.fromkeys(TIMES[first : last + 1], 0))
+
+
+def measure(*found, seen=(), unwatched=()):
+    observed = observations(found, setup=Setup(end=END, unwatched=unwatched))
+    observed.requests = seen
+    return observed.measure_delay(Objective())
+
+
+def list_spans(measured):
+    return [(incident.since, incident.until) for incident in measured.find_incidents()]
+
+
+@pytest.mark.parametrize("seen", [(), SERVED], ids=["metrics alone", "no late request"])
+@pytest.mark.parametrize("method", ["POST", "PUT", "PATCH", "DELETE"])
+def test_writes_of_one_method_that_keep_failing_are_an_incident(method, seen):
+    others = writes("PUT" if method == "POST" else "POST", "200", [500] * len(TIMES))
+    own = (writes(method, "500", during(10, 20, 15)), writes(method, "200", during(10, 20, 0, usual=5)))
+    assert list_spans(measure(*IDLE, others, *own, seen=seen)) == [(300, 600)]
+
+
+@pytest.mark.parametrize("count", [1, 17])
+def test_failures_of_one_key_are_no_incident(count):
+    assert list_spans(measure(*IDLE, writes("POST", "500", during(10, 10, count)))) == []
+
+
+def test_requests_in_time_overrule_an_estimated_backlog_unless_the_watches_are_stale():
+    assert list_spans(measure(*BACKLOG, seen=SERVED)) == []
+    assert len(list_spans(measure(*BACKLOG, seen=SERVED[:5], unwatched=((100, END),)))) == 1
+
+
+@pytest.mark.parametrize(("seconds", "until"), [(None, END), (180, 790)])
+def test_waits_without_fresh_watches_are_not_charged(seconds, until):
+    seen = [*SERVED[:40], *(job(600 + number, seconds) for number in range(5))]
+    assert len(list_spans(measure(*IDLE, seen=seen))) == 1
+    assert list_spans(measure(*IDLE, seen=seen, unwatched=((602, until),))) == []
+
+
+def test_stopped_api_server_shows_as_an_operator_that_is_down():
+    found = (*drop(IDLE, 20, 39), failed_scrapes(20, 39))
+    assert list_spans(measure(*found, seen=SERVED[:30], unwatched=((590, END),))) == [(600, None)]
+
+
+def test_gap_counts_neither_for_nor_against_the_objective():
+    whole, cut = measure(*BACKLOG), measure(*drop(BACKLOG, 15, 25))
+    assert [(part.start, part.end) for part in cut.observed] == [(0, 420), (780, END)]
+    assert cut.delay.met_ratio * (END - 360) == pytest.approx(whole.delay.met_ratio * END)
+    assert measure(*drop(IDLE, 15, 25)).delay.met_ratio == 1.0
+
+
+@pytest.mark.parametrize(("last", "until"), [(20, 600), (39, None)])
+def test_outage_at_the_begin_of_the_data_counts(last, until):
+    found = drop(IDLE, 0, last) if until else ()
+    assert list_spans(measure(*found, failed_scrapes(0, last))) == [(0, until)]
