@@ -15,6 +15,7 @@ from dataclasses import dataclass, replace
 from advisor.model.inputs.source_data import Selection
 from advisor.sidecar.embedded.operator_pods import OperatorPods, Replica
 from advisor.sidecar.settings import PacingRules
+from advisor.sidecar.shadow.reconcile_tracker import is_standby
 from advisor.signals.samples.instances import LEASE
 from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser, UnusableExpositionError
 from advisor.sources.metrics.scraping import Clock
@@ -78,6 +79,8 @@ _START = "process_start_time_seconds"
 _CPU = "process_cpu_seconds_total"
 _WORKERS = "controller_runtime_max_concurrent_reconciles"
 _START_TOLERANCE_SECONDS = 1.0
+_HANDOVER_SECONDS = 30.0
+"""A restarted leader waits up to 17 s for its old lease (controller-runtime, pkg/manager/internal.go)."""
 _MAX_PORT = 65_535
 _FIRST_LIST_SECONDS, _LIST_CHECK_SECONDS = 5.0, 0.1
 """How long the first scrape waits for the list of Pods, and how often it checks."""
@@ -156,6 +159,7 @@ class Scraper:
 
     Args:
         selection: samples to read. Series that exist for each object are read as often as the CPU share allows.
+        on_failure: called with the Unix time of each failed scrape, once one has shown that the address is right.
         pods: the operator's Pods, whose CPU limit replaces that of the rules.
         scrapes_pods: whether to scrape those Pods, with the endpoint's scheme and path, once any is found.
     """
@@ -170,6 +174,7 @@ class Scraper:
         rules: PacingRules | None = None,
         on_scrape: OnScrape = lambda _time, _exposition: None,
         on_restart: OnRestart = lambda _time: None,
+        on_failure: Callable[[float], None] = lambda _time: None,
         clock: Clock | None = None,
         pods: OperatorPods | None = None,
         scrapes_pods: bool = False,
@@ -184,6 +189,7 @@ class Scraper:
         self._pacing = ScrapePacing(rules or PacingRules())
         self._on_scrape = on_scrape
         self._on_restart = on_restart
+        self._on_failure = on_failure
         self._clock = clock or Clock()
         self._restarts = RestartWatch()
         self._due = self._wide_due = float("-inf")
@@ -193,6 +199,8 @@ class Scraper:
         self.error = ""
         self.led_at: float | None = None
         """Unix time of the last scrape at which the operator led."""
+        self.standby_since: float | None = None
+        """Unix time from which on the scraped replica counts as a standby, beside a leader that is not scraped."""
 
     @property
     def interval_seconds(self) -> float:
@@ -232,8 +240,11 @@ class Scraper:
             _LOG.warning("scraping %s: %s", self.url, result.error or "succeeds again")
         self.seconds += result.seconds
         self.error = result.error
+        self._note_standby(result)
         if result.exposition is None:
             self.failed += 1
+            if self.ok:
+                self._on_failure(result.time)
             return
         if is_wide:
             self._wide_due = began + result.cpu_seconds / _WIDE_CORES
@@ -242,6 +253,14 @@ class Scraper:
         if result.is_leader:
             self.led_at = result.time
         self._notify(result.time, result.exposition)
+
+    def _note_standby(self, result: _ScrapeResult) -> None:
+        # If none of all the Pods leads, the operator is down, and requests do wait for it.
+        sees_all = self._scrapes_pods and self._pods.has_seen_pod
+        if sees_all or result.exposition is None or not is_standby(result.exposition.samples):
+            self.standby_since = None
+        elif self.standby_since is None:
+            self.standby_since = result.time + (_HANDOVER_SECONDS if self.ok or self.failed else 0.0)
 
     def _scrape_pods(self, selection: Selection) -> _ScrapeResult:
         """Scrape one Pod after the other until one leads, and follow that; without a leader, any other."""

@@ -1,5 +1,7 @@
 """Creates and connects the sidecar's components."""
 
+import math
+import time
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterable
 from dataclasses import replace
@@ -68,11 +70,13 @@ class Sidecar:
             rules=settings.pacing(),
             on_scrape=self._data.add_scrape,
             on_restart=self._data.observer.add_restart,
+            on_failure=self._data.blind_times.add_failed_scrape,
             pods=self._data.pods,
             scrapes_pods=settings.scrape_pods,
         )
         life.on_share.append(self._data.resize)
         life.on_tick.append(self._data.observer.advance)
+        life.on_tick.append(self._note_blindness)
         life.on_jump.append(lambda _jump: self._data.reset_clock(life.clock.wall()))
         server = Server(settings.host, settings.port, self._make_served_data())
         parts = (self._log, self._object_watcher, self._reason_watcher, self._scraper, server)
@@ -90,6 +94,11 @@ class Sidecar:
             led_at=lambda: self._scraper.led_at,
             list_requests=lambda since: self._data.requests.list_recent(self._life.clock.wall(), since),
         )
+
+    def _note_blindness(self, now: float) -> None:
+        if self._object_watcher is not None:
+            times = (self._object_watcher.stale_since, self._scraper.standby_since)
+            self._data.blind_times.update(now, min(filter(None, times), default=None))
 
     def _get_outage_time(self) -> float | None:
         return self._life.clock.wall() if self._scraper.error else None
@@ -155,7 +164,15 @@ def _make_object_watcher(settings: Settings, data: CollectedData) -> ObjectWatch
     if not settings.watch:
         return None
     embedded = EmbeddedSettings(workers=settings.reconcile_concurrency, namespaces=settings.namespaces)
-    return ObjectWatcher(partial(make_client, settings), embedded, data.add_change, data.key_state)
+    return ObjectWatcher(
+        partial(make_client, settings), embedded, data.add_change, data.key_state, partial(_list_waits, data)
+    )
+
+
+def _list_waits(data: CollectedData) -> list[tuple[float, str]]:
+    recent = data.requests.list_recent(time.time(), math.inf)
+    requests = () if recent is None else recent.requests
+    return [(since, request.subject) for request in requests if (since := request.waiting_since or request.held_since)]
 
 
 def _make_reason_watcher(settings: Settings, data: CollectedData, log: OperatorLog | None) -> ReasonWatcher | None:

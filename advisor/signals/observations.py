@@ -49,7 +49,7 @@ from advisor.signals.requests.loads import list_request_loads
 from advisor.signals.requests.periods import skip_handover
 from advisor.signals.samples.curves import Gauge, merge_times
 from advisor.signals.samples.instances import LEASE, Instances, is_foreign
-from advisor.signals.samples.series_names import CORE_SERIES, OBJECT_SERIES
+from advisor.signals.samples.series_names import CORE_SERIES, OBJECT_SERIES, VANISHED_LABEL
 from advisor.signals.samples.signal_factory import SignalFactory
 from advisor.signals.settings import (
     apply_pod_values,
@@ -161,7 +161,14 @@ class Observations:
         first, *later = (Window(*bounds) for bounds in pairwise((scrapes[0], *starts, now)))
         periods = (first, *(skip_handover(series, lifetime) for lifetime in later))
         bursts = [burst for period in periods for burst in list_late_bursts(series, period, objective)]
-        return estimate_delay(series, objective, bursts)
+        estimated = estimate_delay(series, objective, bursts)
+        return None if estimated is None else replace(estimated, vanished_at=self._find_last_trace(estimated.now))
+
+    def _find_last_trace(self, now: float) -> float | None:
+        """Return the last scrape of an operator that is no scrape target now; None if it is one."""
+        tried = (up.times[-1] for up in self._store.get("up") if VANISHED_LABEL not in up.labels)
+        last = max((*tried, *self._answered[-1:]), default=self._all_scrapes[0])
+        return last if last < now else None
 
     def list_load_delays(self, objective: Objective, episode: Window) -> tuple[LoadDelay, ...]:
         """Return the delay of the loads since the last rollout and of those before it, in order of time.
@@ -326,9 +333,7 @@ class Observations:
             absent_series=tuple(name for name in CORE_SERIES if name not in self._store.names()),
             api_server=self._api_server.signals(window),
             profile=self._profile,
-            restart_times=tuple(
-                time for time in self._instances.list_restarts(self.all_rollouts) if time <= window.end
-            ),
+            restart_times=tuple(time for time in self._instances.list_restarts(self.all_rollouts) if time in window),
         )
         return measured if self.stated is None else fill_gaps(measured, self.stated, "", [])
 

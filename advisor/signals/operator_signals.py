@@ -26,7 +26,7 @@ class OperatorSignals(Figures, frozen=True, kw_only=True, omit_defaults=True):
     absent_series: tuple[str, ...]  # missing series that this operator should expose
     api_server: ApiServerSignals | None = None  # None if the input has no series of the API server
     profile: Profile = KUBERAY
-    restart_times: tuple[float, ...] = ()  # up to the window's end, without rollouts
+    restart_times: tuple[float, ...] = ()  # without rollouts
 
     def controller(self, name: str) -> ControllerSignals | None:
         """Return the controller with this label, or None."""

@@ -222,6 +222,7 @@ class TestRecording:
         assert log.headers["Content-Type"] == "application/x-ndjson"
         assert [msgspec.json.decode(line, type=ObjectChange) for line in objects.text.splitlines()] == [CHANGE]
         assert json.loads(setup.text) == {
+            "unwatched": [],
             "version": "1.7.0",
             "args": ["--qps=5"],
             "start": 1.0,

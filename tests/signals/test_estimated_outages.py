@@ -79,3 +79,17 @@ def test_gap_counts_neither_for_nor_against_the_objective():
 def test_outage_at_the_begin_of_the_data_counts(last, until):
     found = drop(IDLE, 0, last) if until else ()
     assert list_spans(measure(*found, failed_scrapes(0, last))) == [(0, until)]
+
+
+def test_gap_in_a_backlog_does_not_end_its_incident():
+    assert list_spans(measure(*drop(BACKLOG, 15, 20))) == list_spans(measure(*BACKLOG))
+
+
+@pytest.mark.parametrize(("seen", "until"), [((), None), (SERVED, 750)])
+def test_backoff_after_failures_is_assumed_only_without_watched_requests(seen, until):
+    assert list_spans(measure(*IDLE, writes("POST", "500", during(20, 25, 15)), seen=seen)) == [(600, until)]
+
+
+@pytest.mark.parametrize(("labels", "vanished_at"), [({}, None), ({"vanished": "true"}, 570)])
+def test_vanished_operator_has_the_time_of_its_last_trace(labels, vanished_at):
+    assert measure(*drop(IDLE, 20, 39), series("up", labels, dict.fromkeys(TIMES[20:], 0))).vanished_at == vanished_at

@@ -43,16 +43,17 @@ def _examine(case: Case) -> Finding | None:
 
 
 def _find_restarts(case: Case) -> Finding | None:
-    """Find restarts that go on at the end of the episode, and that neither memory nor the lease explains."""
-    end = case.signals.window.end
-    times = [time for time in case.signals.restart_times if time > end - _HOUR_SECONDS]
+    """Find restarts that go on at the end of the data, and that neither memory nor the lease explains."""
+    end = case.whole.window.end
+    times = [time for time in case.whole.restart_times if time > end - _HOUR_SECONDS]
     if (
         len(times) < MANY_RESTARTS
         or case.whole.process.oom_kills.at_least(1.0)
         or case.whole.log.lease_losses.at_least(2.0)
     ):
         return None
-    if end - times[-1] > 2.0 * max(after - before for before, after in pairwise(times)):
+    has_settled = end - times[-1] > 2.0 * max(after - before for before, after in pairwise(times))
+    if has_settled or case.signals.window.end <= times[0]:
         return None
     return finding(
         case,
@@ -62,7 +63,7 @@ def _find_restarts(case: Case) -> Finding | None:
             f"It restarted {len(times)} times in {format_age(end - times[0])}, and no change of settings was seen. "
             "Each time, requests wait until it leads again."
         ),
-        shown=(evidence("time since its last start", case.signals.process.uptime_seconds),),
+        shown=(evidence("time since its last start", case.whole.process.uptime_seconds),),
         next_steps=(READ_PREVIOUS_LOG,),
         since=times[0],
     )

@@ -261,6 +261,7 @@ def _list_other_periods(report: Report) -> Iterator[EpisodeReport]:
         finding = period.findings[0]
         is_headline = period.is_verdict and headline.has_own_figures(report)
         is_headline |= any(period.episode.window.overlap(own.since, own.last_late) for own in report.incidents)
+        is_headline |= finding.since is not None and finding.summary == report.findings[0].summary
         is_over = period.episode.window.end < report.source.window.end
         if is_cause(finding) and is_over and not is_headline and finding.code not in stuck:
             yield period

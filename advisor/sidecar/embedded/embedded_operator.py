@@ -8,6 +8,7 @@ from functools import partial
 from types import MappingProxyType
 
 from advisor.model.start import PodStart
+from advisor.sidecar.embedded.freshness import CHECK_SECONDS, ListWaits, WatchChecker
 from advisor.sidecar.embedded.informer_group import InformerGroup, list_scopes
 from advisor.sidecar.keys.key_state import KeyState, ObjectCache
 from advisor.sidecar.runtime.driver import Driver
@@ -106,6 +107,12 @@ class EmbeddedOperator:
         """Whether the first list of every kind has been processed."""
         return all(informer.has_synced for informer in self.informers.values())
 
+    @property
+    def stale_since(self) -> float | None:
+        """The Unix time from which on a listed kind may lack changes; None if all their watches are fresh."""
+        listed = (member for group in self.informers.values() for member in group.members.values() if member.has_synced)
+        return min(filter(None, (member.reflector.stale_since for member in listed)), default=None)
+
     def listen(self, listener: Listener) -> None:
         """Add a listener for all changes; call it before the start."""
         for informer in self.informers.values():
@@ -182,7 +189,12 @@ class ObjectWatcher:
     name = "watch"
 
     def __init__(
-        self, connect: Callable[[], KubeClient], settings: EmbeddedSettings, on_change: Listener, state: KeyState
+        self,
+        connect: Callable[[], KubeClient],
+        settings: EmbeddedSettings,
+        on_change: Listener,
+        state: KeyState,
+        list_waits: ListWaits = tuple,
     ) -> None:
         self._connect = connect
         self._settings = settings
@@ -190,6 +202,7 @@ class ObjectWatcher:
         self._client: KubeClient | None = None
         self._operator: EmbeddedOperator | None = None
         self._state = state
+        self._list_waits = list_waits
 
     def run(self, stop: threading.Event) -> None:
         """Watch until ``stop`` is set."""
@@ -198,8 +211,17 @@ class ObjectWatcher:
         self._state.enqueue = operator.enqueue
         operator.listen(self._on_change)
         operator.start()
-        stop.wait()
-        operator.stop()
+        checker = WatchChecker(client, operator.informers, stop.wait)
+        try:
+            while not stop.wait(CHECK_SECONDS):
+                checker.check(time.time(), self._list_waits())
+        finally:
+            operator.stop()
+
+    @property
+    def stale_since(self) -> float | None:
+        """The Unix time from which on changes may be missing; None while the watches are fresh."""
+        return None if self._operator is None else self._operator.stale_since
 
     def get_start(self, pod: ObservedObject) -> PodStart | None:
         """Return the times of a Pod's start, by its status and its Events."""

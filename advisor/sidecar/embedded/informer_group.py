@@ -39,12 +39,12 @@ class InformerGroup:
 
     def get(self, key: str) -> ObservedObject | None:
         """Return the object of a ``namespace/name``, or None."""
-        member = self._find_member(key)
+        member = self.find_member(key)
         return None if member is None else member.get(key)
 
     def of_cluster(self, key: str) -> tuple[ObservedObject, ...]:
         """Return the cached objects with the label of a RayCluster."""
-        member = self._find_member(key)
+        member = self.find_member(key)
         return () if member is None else member.of_cluster(key)
 
     def objects(self, namespace: str | None = None) -> tuple[ObservedObject, ...]:
@@ -73,5 +73,6 @@ class InformerGroup:
         ends_at = time.monotonic() + timeout_seconds
         return all(member.join(ends_at - time.monotonic()) for member in self.members.values())
 
-    def _find_member(self, key: str) -> SharedInformer | None:
+    def find_member(self, key: str) -> SharedInformer | None:
+        """Return the informer that watches a ``namespace/name``, or None."""
         return self.members.get("") or self.members.get(key.partition("/")[0])

@@ -9,6 +9,7 @@ from advisor.model.incident import Objective
 from advisor.model.inputs.source_data import LogRecord, Series, Setup
 from advisor.model.reason import OPERATOR_KIND, Statement
 from advisor.sidecar.embedded.operator_pods import OperatorPods
+from advisor.sidecar.export.blind_times import BlindTimes
 from advisor.sidecar.export.metrics_collector import SidecarView, list_pod_samples
 from advisor.sidecar.export.object_ring import RECORDED_KINDS, ObjectRing
 from advisor.sidecar.export.server import HeldData
@@ -37,6 +38,7 @@ class CollectedData:
         events: receives the Warning Events.
         ray_logs: reads the logs of Ray's containers, if it is run.
         requests: measures the operator delay.
+        blind_times: when it cannot, because a watch is stale or another replica leads.
         pods: the operator's Pods, if they are watched.
     """
 
@@ -52,7 +54,8 @@ class CollectedData:
         self._operator_pod: ObservedObject | None = None
         self.pods = OperatorPods()
         self._blocked = BlockedObjects()
-        self.requests = RequestMeter(objective or Objective(), synced_kinds)
+        self.blind_times = blind = BlindTimes()
+        self.requests = RequestMeter(objective or Objective(), lambda: () if blind.is_blind else synced_kinds())
         # An Event and a change of one object come in two threads, and the later version has to be counted last.
         self._change_lock = threading.Lock()
         self.events = WarningEvents(self._add_event)
@@ -160,13 +163,17 @@ class CollectedData:
     def _list_series(self, outage_time: float | None) -> list[Series]:
         if outage_time is not None:
             self._ring.expire(outage_time)
-        return self._ring.series()
+        end = outage_time or (self._ring.span() or (0.0, 0.0))[1]
+        return [*self._ring.series(), *self.blind_times.list_series(end - self._bounds.seconds, end)]
 
     def _make_setup(self, outage_time: float | None) -> Setup:
         start, end = self._ring.span() or (None, None)
         if outage_time is not None:
             start, end = max(self._since, outage_time - self._bounds.seconds), outage_time
-        setup = msgspec.structs.replace(self.pods.get_setup(), start=start, end=end, has_live_log=True)
+        unwatched = self.blind_times.list_unwatched(end or 0.0)
+        setup = msgspec.structs.replace(
+            self.pods.get_setup(), start=start, end=end, has_live_log=True, unwatched=unwatched
+        )
         pod = self._operator_pod
         if pod is None:
             return setup

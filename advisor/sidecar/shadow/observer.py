@@ -21,7 +21,7 @@ from advisor.sidecar.keys.top_key_tracker import TopKeyTracker
 from advisor.sidecar.log.log_reader import LogBatch, QueueContent
 from advisor.sidecar.runtime.metrics import HistogramSnapshot
 from advisor.sidecar.shadow.event_correlator import EventCorrelator
-from advisor.sidecar.shadow.reconcile_tracker import Gauges, ReconcileEnded, UnattributedTime, parse_gauges
+from advisor.sidecar.shadow.reconcile_tracker import Gauges, ReconcileEnded, UnattributedTime, is_standby, parse_gauges
 from advisor.sidecar.shadow.shadow_controller import NO_PRIORITIES
 from advisor.sidecar.views import HotKey, KeysView, PriorityView, Reconcile, ShadowView
 from advisor.simulator.queueing.handlers import is_unchanged
@@ -108,7 +108,7 @@ class ObserverSettings:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ObservedOperator:
-    """A consistent view of the operator; `keys` is None without a log."""
+    """A consistent view of the operator; `keys` is None without a leader's log."""
 
     shadows: tuple[ShadowView, ...]
     keys: KeysView | None
@@ -160,6 +160,7 @@ class Observer:
         self._ticked = float("-inf")
         self._log_time: float | None = None
         self._is_behind = False
+        self._is_standby = False
         self._lock = threading.Lock()
 
     def add_log_batch(self, batch: LogBatch) -> None:
@@ -180,9 +181,11 @@ class Observer:
 
     def add_scrape(self, time: float, exposition: Exposition) -> None:
         """Add a scrape of the operator."""
-        gauges = parse_gauges(exposition.samples)
+        gauges, has_no_queues = parse_gauges(exposition.samples), is_standby(exposition.samples)
         with self._lock:
-            self._reorder_buffer.put(time, gauges)
+            # A standby reconciles nothing, so its shadow queues would only fill.
+            self._is_standby = has_no_queues
+            self._reorder_buffer.put(time, _Restarted(time) if has_no_queues else gauges)
 
     def add_restart(self, time: float) -> None:
         """Add a restart of the operator."""
@@ -209,7 +212,7 @@ class Observer:
         """Return the current view."""
         with self._lock:
             self._advance(now)
-            has_log = self._settings.has_log
+            has_log = self._settings.has_log and not self._is_standby
             return ObservedOperator(
                 shadows=tuple(self._shadow(name, now) for name in sorted(self._correlator.controllers))
                 if has_log

@@ -13,6 +13,7 @@ from types import MappingProxyType
 
 from advisor.knowledge.defaults import RAYJOB_POLL_SECONDS, RAYSERVICE_POLL_SECONDS
 from advisor.model.inputs.source_data import LogRecord, Subject
+from advisor.signals.samples.instances import LEASE
 from advisor.sources.logs.operator_log import BACKOFF
 from advisor.sources.metrics.exposition_parser import Sample
 
@@ -40,6 +41,12 @@ _DEPTH = "workqueue_depth"
 _RECONCILES = "controller_runtime_reconcile_total"
 GAUGE_NAMES = frozenset({*_FIELDS, _DEPTH, _RECONCILES})
 """Names of the metrics in `Gauges`."""
+
+
+def is_standby(samples: Iterable[Sample]) -> bool:
+    """Whether a scrape is of a replica that takes part in leader election, and does not lead."""
+    leases = [sample.value for sample in samples if sample.name == LEASE]
+    return bool(leases) and not any(leases)
 
 
 def parse_gauges(samples: Iterable[Sample]) -> Mapping[str, Gauges]:

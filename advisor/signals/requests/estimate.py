@@ -86,7 +86,7 @@ def estimate_delay(series: OperatorSeries, objective: Objective, bursts: Sequenc
     if not late and not (parts and any(len(controller.depth.times) for controller in series.controllers)):
         return None
     late += [wait for times in parts for wait in _list_queue_waits(replace(series, scrapes=times), objective)]
-    late += list_failing_waits(series, objective)
+    late += list_failing_waits(series, objective, assumes_backoff=True)
     measure = _make_measure(late, series.observed, objective, series.calm_seconds)
     # Counters do not show when in a gap their objects waited.
     bursts = [burst for burst in bursts if any(burst.since in part and burst.until in part for part in series.observed)]
@@ -94,9 +94,13 @@ def estimate_delay(series: OperatorSeries, objective: Objective, bursts: Sequenc
     return _make_measure(late + unseen, series.observed, objective, series.calm_seconds) if unseen else measure
 
 
-def list_failing_waits(series: OperatorSeries, objective: Objective) -> list[LateWait]:
-    """Return the waits of the assumed requests while writes keep failing."""
-    stops = find_failing_writes(series.client, series.divide_scrapes(), series.calm_seconds)
+def list_failing_waits(
+    series: OperatorSeries, objective: Objective, *, assumes_backoff: bool = False
+) -> list[LateWait]:
+    """Return the waits of the assumed requests while writes keep failing; see `find_failing_writes`."""
+    stops = find_failing_writes(
+        series.client, series.divide_scrapes(), series.calm_seconds, assumes_backoff=assumes_backoff
+    )
     return _list_stopped_waits(stops, series, objective)
 
 

@@ -1,5 +1,6 @@
 """Times in which the metrics show that requests cannot be served: writes keep failing, or the operator is down."""
 
+from bisect import bisect_right
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import Final, NamedTuple
@@ -12,6 +13,8 @@ from advisor.signals.samples.curves import Gauge
 
 WRITE_METHODS: Final = ("POST", "PUT", "PATCH", "DELETE")
 """Each is judged alone: a webhook may stop one of them, whose failures the others' successes would hide."""
+EVENT_METHOD: Final = "PATCH"
+"""KubeRay mostly patches Events, which it gives up after some tries. So no success need follow their failures."""
 FAILING_SHARE: Final = 0.2
 """Share of failed writes that counts. With a dead webhook for Pods in the lab, it often stayed below a half:
 RayClusters, Services and Events are still created, and back-off makes the failures rare."""
@@ -26,11 +29,13 @@ class Stop(NamedTuple):
     category: Category = Category.START
 
 
-def find_failing_writes(client: ClientSeries, parts: Sequence[Sequence[float]], calm_seconds: float) -> Iterator[Stop]:
+def find_failing_writes(
+    client: ClientSeries, parts: Sequence[Sequence[float]], calm_seconds: float, *, assumes_backoff: bool = True
+) -> Iterator[Stop]:
     """Yield the times in which many writes of one method failed at the API server, or did not reach it.
 
     ``parts`` has the scrapes between gaps. A refusal with 4xx is left out: it is as likely one team's quota as a fault
-    of the platform.
+    of the platform. With ``assumes_backoff``, failures last to the end of the data unless a write has succeeded since.
     """
     for method in WRITE_METHODS:
         failed = [count for times in parts for count in client.list_requests(method, times, _is_failure)]
@@ -39,7 +44,12 @@ def find_failing_writes(client: ClientSeries, parts: Sequence[Sequence[float]], 
         succeeded = [count for times in parts for count in client.list_requests(method, times, _is_success)]
         ends = [time for times in parts for time in times[1:]]
         for window in _join_failures(ends, failed, succeeded, calm_seconds):
-            yield Stop(window, Category.CLEANUP if method == "DELETE" else Category.START)
+            is_open = (
+                not any(succeeded[bisect_right(ends, window.end) :])
+                and ends[-1] - window.end < calm_seconds + MAX_BACKOFF_SECONDS
+            )
+            end = ends[-1] if is_open and assumes_backoff and method != EVENT_METHOD else window.end
+            yield Stop(Window(window.start, end), Category.CLEANUP if method == "DELETE" else Category.START)
 
 
 def _is_failure(code: str) -> bool:
@@ -64,7 +74,7 @@ def _join_failures(
         if is_failing:
             first, last, count = first if count else time, time, count + failures
     if count >= MIN_FAILURES:
-        yield Window(first, last if has_succeeded else times[-1])
+        yield Window(first, last)
 
 
 def find_downtimes(up: Gauge, scrapes: Sequence[float]) -> Iterator[Stop]:

@@ -51,6 +51,9 @@ OPERATOR_NAMESPACE_LABEL: Final = "operator_namespace"
 OPERATOR_POD_LABEL: Final = "operator_pod"
 """A sidecar's series about the operator's Pods; ``namespace`` and ``pod`` are those of the sidecar itself."""
 
+VANISHED_LABEL: Final = "vanished"
+"""Marks the zeros of ``up`` that a source adds while the operator is no scrape target."""
+
 FAMILIES: Final = (
     SeriesFamily("controller_runtime_reconcile_total", Scope.CONTROLLER),
     SeriesFamily("controller_runtime_reconcile_errors_total", Scope.CONTROLLER),

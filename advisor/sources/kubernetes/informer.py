@@ -84,6 +84,24 @@ class Reflector:
         # The last version reported, "" before a list.
         self.version = ""
         self.error: KubeError | None = None  # why the last attempt failed, until a watch is open again
+        self.heard_at = clock()  # when a watch last opened, or delivered an event or a bookmark
+        self.stale_since: float | None = None  # from when on changes may be missing; None while the watch is fresh
+        self._has_missed = False
+        self._needs_list = False
+        self._stream: AnswerStream | None = None
+
+    def reopen(self, *, has_missed: bool) -> None:
+        """End a suspect watch, from any thread; it is stale until the next one is open.
+
+        After a missed change the next one also has to deliver something. If it does not, the objects are listed again.
+        """
+        stream, self._stream = self._stream, None
+        if self.stale_since is None:
+            self.stale_since = self.heard_at if has_missed else self._clock()
+        self._needs_list = self._has_missed
+        self._has_missed |= has_missed
+        if stream is not None:
+            stream.close()
 
     def run(self) -> None:
         """List and watch until `wait` returns True."""
@@ -93,14 +111,16 @@ class Reflector:
     def _step(self) -> float:
         """List or watch once; return the seconds to wait before the next attempt."""
         try:
-            if not self.version:
+            if not self.version or self._needs_list:
                 self.list_objects()
+                self._needs_list = False
             return self._watch()
         except KubeError as error:
             if self._wait(0.0):
                 # The stream was closed on purpose.
                 return 0.0
             self.error = error
+            self.stale_since = self.stale_since or self._clock()
             self._receiver.failed(str(error))
             return self._backoff.next_seconds(error.retry_after_seconds)
 
@@ -123,7 +143,9 @@ class Reflector:
         began = time.monotonic()
         try:
             stream = self._client.watch(self._selection, self.version, seconds)
-            self.error = None
+            self.error, self.heard_at, self._stream = None, self._clock(), stream
+            if not self._has_missed:
+                self.stale_since = None
             try:
                 has_reported = self._follow(stream)
             except SilenceError:
@@ -135,11 +157,12 @@ class Reflector:
         except KubeError as error:
             if error.status in _RELIST_STATUSES:
                 self.version = ""
+                self.stale_since, self._has_missed = self.stale_since or self._clock(), False
             if error.status == HTTPStatus.GONE:
                 # The version of an idle watch expires routinely.
                 return self._backoff.next_seconds()
             raise
-        if not has_reported and time.monotonic() - began < _SHORT_WATCH_SECONDS:
+        if not has_reported and self._stream is stream and time.monotonic() - began < _SHORT_WATCH_SECONDS:
             raise KubeError(f"the watch of {self._selection.kind.plural} ended immediately")
         return 0.0
 
@@ -149,6 +172,7 @@ class Reflector:
         for event in map(self._decoder.event, (line for lines in split_lines(stream) for line in lines)):
             if event is None:
                 continue
+            self.heard_at, self.stale_since, self._has_missed = self._clock(), None, False
             if isinstance(event, Bookmark):
                 self.version = event.version
             else:
@@ -184,7 +208,7 @@ class SharedInformer:
         monotonic_ns: Callable[[], int] = time.monotonic_ns,
     ) -> None:
         self.selection = selection
-        self._reflector = Reflector(client, selection, self, wait)
+        self.reflector = Reflector(client, selection, self, wait)
         self._monotonic_ns = monotonic_ns
         self._cache: InformerCache[ObservedObject] = InformerCache(
             namespaces=namespaces, resync_period_ns=resync_period_ns, index=get_cluster_key
@@ -195,7 +219,7 @@ class SharedInformer:
         self._lock = threading.Lock()
         self._subscribers: list[_Subscriber] = []
         self._failure = ""
-        self._thread = threading.Thread(target=self._reflector.run, name=f"watch-{selection.kind.name}", daemon=True)
+        self._thread = threading.Thread(target=self.reflector.run, name=f"watch-{selection.kind.name}", daemon=True)
 
     @property
     def has_synced(self) -> bool:

@@ -8,11 +8,13 @@ from collections.abc import Sequence
 from itertools import pairwise
 from typing import Final
 
+from advisor.delay.measure import MAX_BLIND_SECONDS
 from advisor.model.inputs.source_data import Series
 from advisor.model.signal import Window
 from advisor.signals.samples.curves import LONGEST_PAUSE, merge_times
+from advisor.signals.samples.series_names import VANISHED_LABEL
 from advisor.sources.prometheus.client import PrometheusClient, Query
-from advisor.sources.prometheus.operators import MAX_ABSENCE_SECONDS, Operator
+from advisor.sources.prometheus.operators import Operator
 from advisor.sources.prometheus.promql import selector
 
 _UP: Final = "up"
@@ -44,10 +46,14 @@ def read_absences(
             continue  # it was not installed yet
         # Around a gap in the store, other targets are scraped up to an interval later or earlier than this one.
         start = max(hole.start, last_seen + step_seconds)
-        end = min(hole.end if hole.end == span.end else hole.end - step_seconds, last_seen + MAX_ABSENCE_SECONDS)
+        end = min(hole.end if hole.end == span.end else hole.end - step_seconds, last_seen + MAX_BLIND_SECONDS)
         if start < end:
             absent.update(_list_other_scrapes(client, operator, Window(start, end), step_seconds))
-    return [Series(_UP, {}, array("d", sorted(absent)), array("d", [0.0] * len(absent)))] if absent else []
+    return (
+        [Series(_UP, {VANISHED_LABEL: "true"}, array("d", sorted(absent)), array("d", [0.0] * len(absent)))]
+        if absent
+        else []
+    )
 
 
 def _is_interval(seconds: float, around: Sequence[float]) -> bool:
@@ -57,7 +63,7 @@ def _is_interval(seconds: float, around: Sequence[float]) -> bool:
 
 def _find_last_scrape(client: PrometheusClient, operator: Operator, before: float) -> float | None:
     query = Query(selector([_UP], operator.matchers()), "the last scrape before the range")
-    found = client.samples(query, before - MAX_ABSENCE_SECONDS, before).series
+    found = client.samples(query, before - MAX_BLIND_SECONDS, before).series
     return max((series.times[-1] for series in found), default=None)
 
 

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
+from advisor.delay.measure import MAX_BLIND_SECONDS
 from advisor.errors import NothingToAnalyseError, UnknownNameError
 from advisor.knowledge.defaults import LEASE_NAME
 from advisor.knowledge.profile import Profile, Recognition
@@ -40,8 +41,6 @@ pkg/querier/tenantfederation/merge_queryable.go).
 LEASE: Final = "leader_election_master_status"
 KUBERAY_LEASE: Final = LEASE_NAME
 """Lease in that series that identifies KubeRay, as a standby replica exposes no controllers."""
-MAX_ABSENCE_SECONDS: Final = 6 * 3600.0
-"""An operator that has been no scrape target for this long was removed, and is no longer down; as in the alerts."""
 _MAX_NAMED: Final = 10
 _INDEX_SECONDS: Final = 12 * 3600.0
 """Azure's index covers the last 12 hours of a range at most (MicrosoftDocs/azure-docs, articles/azure-monitor/
@@ -266,7 +265,7 @@ def find_operator(client: PrometheusClient, where: OperatorFilter, span: Window)
     operators = find_operators(client, where, span)
     if not select_operators(operators, narrowed=where.narrows, profile=where.profile):
         # One that was down throughout has no series in the range.
-        operators = find_operators(client, where, Window(span.start - MAX_ABSENCE_SECONDS, span.end))
+        operators = find_operators(client, where, Window(span.start - MAX_BLIND_SECONDS, span.end))
     if not operators:
         check_filter(client, where, span)
     return choose_operator(operators, narrowed=where.narrows, where=client.name, profile=where.profile)

@@ -85,6 +85,7 @@ class ApiServer:
         forwarded: responses of Pods through a port-forward, by ``namespace/name``.
         previous_logs: like ``logs``, for the container before the last restart.
         hangs: blocks a request for as long as it returns True.
+        stalled: plurals whose watches stay open, but deliver nothing.
         unserved: path prefixes that return 404, as without a CRD.
         clock_offset_seconds: how far the server's clock is ahead.
         has_log_ages: whether ``sinceSeconds`` is applied; most tests have logs of a fixed date.
@@ -97,6 +98,7 @@ class ApiServer:
         self.forwarded: dict[str, Callable[[], bytes]] = {}
         self.previous_logs: dict[str, list[tuple[str, str]]] = {}
         self.hangs: Callable[[ReceivedRequest], bool] = lambda _: False
+        self.stalled: set[str] = set()
         self.unserved: tuple[str, ...] = ()
         self.clock_offset_seconds = 0.0
         self.has_log_ages = False
@@ -223,6 +225,8 @@ class ApiServer:
                 if self._bookmark > version and not pending:
                     metadata = {"resourceVersion": str(self._bookmark)}
                     pending = [Event(self._bookmark, plural, "BOOKMARK", {"metadata": metadata})]
+                if plural in self.stalled:
+                    pending = []
                 if not pending and not is_over:
                     self.changed.wait(0.05)
                     continue
@@ -279,7 +283,10 @@ def _key(body: dict[str, Any]) -> str:
 
 
 def _matches(body: dict[str, Any], request: ReceivedRequest, namespace: str) -> bool:
-    fields = body | {"involvedObject.name": body.get("involvedObject", {}).get("name")}
+    fields = body | {
+        "involvedObject.name": body.get("involvedObject", {}).get("name"),
+        "metadata.name": body["metadata"]["name"],
+    }
     return (
         namespace in ("", body["metadata"]["namespace"])
         and _has_all(body["metadata"].get("labels") or {}, request.query.get("labelSelector", ""))
