@@ -43,11 +43,14 @@ def _reject_workers(plan: Plan, since: float) -> Key:
 
 
 def _cut_replica_short(plan: Plan, since: float) -> Key:
-    """The head leaves room for all hosts of a replica but one (kuberay#4540)."""
-    key, hosts = Key("RayCluster", "team-e", plan.make_name("slice")), plan.dice.randint(3, 4)
+    """A quota has room for only some hosts of a replica (kuberay#4540).
+
+    Several are missing, since the quota controller's count lags and soon lets one Pod too many through.
+    """
+    key = Key("RayCluster", "team-e", plan.make_name("slice"))
     plan.act(0.0, key, Workload.create_namespace)
-    plan.act(0.0, key, Workload.add_quota, "pods", hosts)
-    plan.act(since, key, Workload.create, 1, group={"numOfHosts": hosts})
+    plan.act(0.0, key, Workload.add_quota, "pods", plan.dice.randint(3, 4))
+    plan.act(since, key, Workload.create, 1, group={"numOfHosts": 16})
     return key
 
 
@@ -57,11 +60,14 @@ def _hold_clusters(service: Workload) -> None:
 
 
 def _hold_old_cluster(plan: Plan, since: float) -> Key:
-    """After an update, a foreign finalizer keeps the RayCluster that the RayService deletes (kuberay#1129)."""
+    """After an update, a foreign finalizer keeps the RayCluster that the RayService deletes (kuberay#1129).
+
+    The loop begins when the new head is ready: at the given time, or up to a minute later.
+    """
     key = plan.draw_key("RayService", "search")
     plan.act(since - 2 * _POD_START_SECONDS, key, Workload.create, rayClusterDeletionDelaySeconds=5)
-    plan.act(since - _POD_START_SECONDS, key, _hold_clusters)
-    plan.act(since - _POD_START_SECONDS, key, Workload.edit_cluster, rayVersion="2.51.0")
+    plan.act(since - 15.0, key, _hold_clusters)
+    plan.act(since - 15.0, key, Workload.edit_cluster, rayVersion="2.51.0")
     return key
 
 
@@ -99,7 +105,7 @@ def draw_loops(seed: int, release: KubeRayRelease) -> Plan:
     """Draw the shift; the operator has enough workers for the loops to delay nobody."""
     # Multi-host replicas are behind a feature gate in 1.5.
     args = ("--use-kubernetes-proxy=true", "--feature-gates=RayMultiHostIndexing=true")
-    settings = OperatorSettings(release=release, concurrency=8, cpu_limit_cores=1.0, args=args)
+    settings = OperatorSettings(release=release, concurrency=4, cpu_limit_cores=1.0, args=args)
     plan = Plan(random.Random(seed), _BEGIN_SECONDS[1] + _LOOP_SECONDS, settings, Stock(finished_jobs=20))
     draw_ordinary_life(plan)
     for name, loop in LOOPS.items():
