@@ -16,8 +16,8 @@ SAME: Final = "same identity after a restart"
 CHECKS: Final = (SEEN, CHARGED, STILL_CHARGED, CLEARED, SAME)
 _MARGIN_SECONDS: Final = 3.0
 """A case that changes this close to a checkpoint is not judged there: the watchers are asked one after the other."""
-_NO_WAIT: Final = "new-suspended-job"
-"""The operator writes the status of this job, but nobody waits for that."""
+_NO_WAITS: Final = ("new-suspended-job", "new-suspended-cluster")
+"""The operator writes a status or creates a Service for these, but nobody waits for that."""
 _Requests = Sequence[Mapping[str, Any]]
 
 
@@ -56,7 +56,7 @@ def judge_run(run: Run, changes: Iterable[Change], answers: Iterable[Answer]) ->
 def _list_checks(round_: Round, case: str, changes: Sequence[Change]) -> Iterator[tuple[str, float, str]]:
     """Yield the checks that the operator's changes call for, each with its checkpoint and the fact behind it."""
     later = [change for change in changes if round_.held - _MARGIN_SECONDS < change.time <= round_.caught_up]
-    if later and later[0].time > round_.held and case != _NO_WAIT:
+    if later and later[0].time > round_.held and case not in _NO_WAITS:
         fact = f"{later[0].time - round_.held:.0f} s later: {', '.join(change.text for change in later[:3])}"
         yield SEEN, round_.held, fact
         yield CHARGED, round_.held, fact
