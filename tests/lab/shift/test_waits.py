@@ -74,6 +74,10 @@ def test_failing_operator_keeps_a_request_waiting() -> None:
     assert _list_waits(_scale(10, 3), _reconcile(50, "Reconciler error")) == [("start", 10, _END)]
 
 
+def test_success_right_before_a_failure_ends_no_wait() -> None:
+    assert _list_waits(_scale(10, 3), _reconcile(10), _reconcile(11, "Reconciler error")) == [("start", 10, _END)]
+
+
 def test_two_scale_ups_wait_once() -> None:
     pods = _pod(30, "ADDED", "second"), _pod(31, "ADDED", "third")
     assert _list_waits(_scale(10, 2), _scale(20, 3), *pods, _reconcile(31)) == [("start", 10, 31)]
@@ -91,6 +95,12 @@ def test_lost_worker_waits_for_its_replacement(loss: Watched) -> None:
 def test_worker_that_the_operator_deletes_is_not_lost() -> None:
     deletion = _reconcile(30, "Deleting pod", name="first"), _pod(30, "DELETED", "first")
     assert _list_waits(_scale(10, 0), *deletion) == [("clean-up", 10, 30)]
+
+
+def test_failing_scale_down_does_not_prolong_a_repair() -> None:
+    repair = _pod(20, "DELETED", "head"), _pod(21, "ADDED", "new-head")
+    deletion = _reconcile(300, "Deleting pod", name="first"), _pod(300, "DELETED", "first")
+    assert _list_waits(_scale(10, 0), *repair, *deletion)[1:] == [("repair", 20, 21), ("clean-up", 21, 300)]
 
 
 def test_effect_that_is_recorded_before_its_cause_is_put_in_order() -> None:

@@ -58,18 +58,23 @@ class _OperatorLog:
     def __init__(self, lines: Iterable[LogLine]) -> None:
         self.deleted_pods: set[str] = set()
         self._keys: dict[str, Key] = {}
-        self._ends: dict[str, float] = {}
+        self._ends: dict[str, tuple[float, bool]] = {}
         for line in lines:
             with suppress(msgspec.DecodeError):  # a killed operator leaves half a line
                 self._add(line.time, msgspec.json.decode(line.text))
         self._successes: dict[Key, list[float]] = defaultdict(list)
         for reconcile, key in self._keys.items():
-            bisect.insort(self._successes[key], self._ends[reconcile])
+            (time, has_failed), times = self._ends[reconcile], self._successes[key]
+            if has_failed:
+                # Those just before it only prepared the step that fails, or had not seen the change yet.
+                del times[bisect.bisect(times, time - 2.0 * _WATCH_LAG_SECONDS) :]
+            else:
+                times.append(time)
 
     def _add(self, time: float, fields: dict[str, Any]) -> None:
         if (reconcile := fields.get("reconcileID")) is None:
             return
-        self._ends[reconcile] = math.inf if fields["msg"] == "Reconciler error" else time
+        self._ends[reconcile] = time, fields["msg"] == "Reconciler error"
         kind = fields["logger"].rpartition(".")[2]
         # Some lines repeat that field with a bare name.
         if isinstance(about := fields.get(kind), dict):
@@ -173,6 +178,12 @@ class _Waits:
             self.add_cause(root, wait.changed_at, "start", cluster)
         self.add_effect(root, time, cluster, pod_count)
 
+    def add_scale_down(self, root: Key, time: float, cluster: Key) -> None:
+        """A deletion that remained after the last creation is a clean-up of its own."""
+        if (wait := self._latest.get(root)) is not None and wait.request.category != "clean-up":
+            self.add_cause(root, wait.changed_at, "clean-up", cluster)
+        self.add_effect(root, time, cluster, 1)
+
     def add_last_turn(self, root: Key, since: float, until: float) -> None:
         if (wait := self._latest.get(root)) is not None:
             wait.request.turns.append(Turn(max(since, wait.request.turns[-1].until), until))
@@ -258,8 +269,8 @@ class _EventReader:
             self._waits.add_creation(root, time, cluster, 1)
         elif name in pods and (event == "DELETED" or new.metadata.deletion_timestamp or new.status.phase == "Failed"):
             pods.remove(name)
-            if name in self._deleted_pods:
-                self._waits.add_effect(root, time, cluster, 1)
+            if name in self._deleted_pods and new.status.phase != "Failed":
+                self._waits.add_scale_down(root, time, cluster)
             else:
                 self._waits.add_cause(root, time, "repair", cluster)
         elif new.is_ready and not old.is_ready:
