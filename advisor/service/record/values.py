@@ -38,6 +38,7 @@ class RecordedIncident(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=
     explanation: Explanation = Explanation()
     teams: dict[str, int] = {}  # late requests by namespace, the largest number first
     announced_as: FindingCode | None = None  # the code of its first notice, which the last one repeats
+    awaits_summary: bool = False  # it was over when it was first seen, and has had no notice yet
     is_fixed: bool = False  # it is over and explained, so nothing changes it any more
 
     @property

@@ -1,140 +1,17 @@
-"""SQLite file of the history: opening, migrations, connections."""
+"""SQLite file of the history: its tables, migrations, and opening."""
 
+import errno
 import os
 import sqlite3
-import threading
-import weakref
-from collections.abc import Iterator, Sequence
-from contextlib import closing, contextmanager, suppress
+from collections.abc import Sequence
+from contextlib import closing
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final
 
-from advisor.service.store.errors import StoreOpenError, StoreReadError, StoreWriteError
-
-_MAX_IDLE = 8
-_WAIT_SECONDS = 5.0
-_VACUUM_PAGES = 2000
-_FULL = (sqlite3.SQLITE_FULL, sqlite3.SQLITE_IOERR)
-
-
-def connect(uri: str) -> sqlite3.Connection:
-    """Open a connection in autocommit mode; threads may share it, one at a time."""
-    return sqlite3.connect(uri, uri=True, timeout=_WAIT_SECONDS, isolation_level=None, check_same_thread=False)
-
-
-class Connections:
-    """One writing and several reading connections, for many threads.
-
-    A database in memory has no `uri`: ``writer`` reads as well. A read-only file has no `writer`.
-    """
-
-    def __init__(self, uri: str | None, writer: sqlite3.Connection | None, *, where: str) -> None:
-        self._uri = uri
-        self._where = where
-        self.writer = writer
-        self._lock = threading.RLock()
-        self._pool = threading.Lock()
-        """Separate from the writer's lock, so that no reader waits for a writer."""
-        self._idle: list[sqlite3.Connection] = []
-        self._closed = False
-        self.revision = 0
-        """Number of durable transactions; shows readers whether anything but samples was added."""
-        if uri is None and writer is not None:
-            # A database in memory has nothing to write out, so its owner need not close it.
-            weakref.finalize(self, writer.close)
-
-    @contextmanager
-    def read(self) -> Iterator[sqlite3.Connection]:
-        """Lend a connection that reads one consistent state of the database."""
-        try:
-            if self._uri is None and self.writer is not None:
-                with self._lock:
-                    yield self.writer
-                return
-            connection = self._take()
-            try:
-                connection.execute("BEGIN")
-                yield connection
-            finally:
-                _roll_back(connection)
-                self._give_back(connection)
-        except sqlite3.Error as error:
-            raise StoreReadError(f"the history cannot be read: {error}", where=self._where) from error
-
-    @contextmanager
-    def write(self, *, durable: bool = True) -> Iterator[sqlite3.Connection]:
-        """Run the block as a transaction; only a durable one survives a loss of power."""
-        writer = self.writer
-        if writer is None:
-            raise StoreWriteError("the history cannot be written", where=self._where)
-        with self._lock:
-            try:
-                writer.execute(f"PRAGMA synchronous = {'FULL' if durable else 'NORMAL'}")
-                writer.execute("BEGIN IMMEDIATE")
-                yield writer
-                writer.execute("COMMIT")
-                self.revision += durable
-            except sqlite3.Error as error:
-                _roll_back(writer)
-                raise self._make_write_error(error) from error
-            except BaseException:
-                _roll_back(writer)
-                raise
-
-    def vacuum(self) -> None:
-        """Return up to `_VACUUM_PAGES` free pages to the file system."""
-        if self.writer is None:
-            return
-        with self._lock:
-            try:
-                # As a script: execute() would take one step, which is one page.
-                self.writer.executescript(f"PRAGMA incremental_vacuum({_VACUUM_PAGES})")
-            except sqlite3.Error as error:
-                raise self._make_write_error(error) from error
-
-    def close(self) -> None:
-        """Close all connections; reading ones close when they finish."""
-        with self._pool:
-            self._closed = True
-            for connection in self._idle:
-                connection.close()
-            self._idle.clear()
-        with self._lock:
-            if self.writer is not None:
-                self.writer.close()
-
-    def _take(self) -> sqlite3.Connection:
-        with self._pool:
-            if self._idle:
-                return self._idle.pop()
-            closed = self._closed
-        if closed or self._uri is None:
-            raise StoreReadError("the history is closed", where=self._where)
-        connection = connect(self._uri)
-        connection.execute("PRAGMA query_only = ON")
-        return connection
-
-    def _give_back(self, connection: sqlite3.Connection) -> None:
-        with self._pool:
-            if not self._closed and len(self._idle) < _MAX_IDLE:
-                self._idle.append(connection)
-                return
-        connection.close()
-
-    def _make_write_error(self, error: sqlite3.Error) -> StoreWriteError:
-        code = getattr(error, "sqlite_errorcode", 0) & 0xFF
-        hint = "make room on its disk; earlier data is intact" if code in _FULL else ""
-        return StoreWriteError(f"the history cannot be written: {error}", where=self._where, hint=hint)
-
-
-def _roll_back(connection: sqlite3.Connection) -> None:
-    """Roll back, unless SQLite has already ended the transaction."""
-    with suppress(sqlite3.Error):
-        if connection.in_transaction:
-            connection.execute("ROLLBACK")
-
+from advisor.service.store.connections import Connections, connect, is_disk_full
+from advisor.service.store.errors import StoreOpenError, StoreWriteError
 
 APPLICATION_ID: Final = 0x4B524144
 """Marks an SQLite file as a history: "KRAD"."""
@@ -179,6 +56,28 @@ MIGRATIONS: Final[tuple[tuple[str, ...], ...]] = (_FIRST, _BASES, _TOLD)
 _ADDITIONS: Final = ("CREATE TABLE IF NOT EXISTS standing (operator TEXT PRIMARY KEY, data BLOB NOT NULL)",)
 """Tables that earlier releases can ignore, and so need no new version. They name their operator, since such a release
 may give its id to another."""
+_RECORD: Final = {
+    "incidents": """id INTEGER PRIMARY KEY AUTOINCREMENT, operator TEXT NOT NULL, since REAL NOT NULL, until REAL,
+        data BLOB NOT NULL, UNIQUE (operator, since)""",
+    "incident_details": "id INTEGER PRIMARY KEY, data BLOB NOT NULL",
+    "delays": """operator TEXT NOT NULL, step INTEGER NOT NULL, start INTEGER NOT NULL, data BLOB NOT NULL,
+        UNIQUE (step, operator, start)""",
+    "observed": "operator TEXT NOT NULL, since REAL NOT NULL, until REAL NOT NULL, UNIQUE (operator, until)",
+    "requests": "operator TEXT NOT NULL, number INTEGER NOT NULL, data BLOB NOT NULL, UNIQUE (operator, number)",
+    "followers": "operator TEXT PRIMARY KEY, provisional BLOB NOT NULL, data BLOB NOT NULL",
+    "outbox": """id INTEGER PRIMARY KEY AUTOINCREMENT, receiver TEXT NOT NULL, time REAL NOT NULL, kind TEXT NOT NULL,
+        incident_id INTEGER, state TEXT NOT NULL DEFAULT 'pending', may_have_arrived INTEGER NOT NULL DEFAULT 0,
+        data BLOB NOT NULL""",
+    "recorded_reports": "id INTEGER PRIMARY KEY CHECK (id = 1), last_id INTEGER NOT NULL",
+}
+"""More such tables, with their columns: the record and the outbox."""
+_RECORD_ADDITIONS: Final = (
+    *(f"CREATE TABLE IF NOT EXISTS {table} ({columns})" for table, columns in _RECORD.items()),
+    "CREATE INDEX IF NOT EXISTS incidents_by_end ON incidents (until)",
+    "CREATE INDEX IF NOT EXISTS incidents_by_begin ON incidents (since, operator, until)",
+    "CREATE INDEX IF NOT EXISTS outbox_by_state ON outbox (state, receiver)",
+    "CREATE INDEX IF NOT EXISTS outbox_by_incident ON outbox (incident_id)",
+)
 
 
 def check_version(connection: sqlite3.Connection, *, where: str, known: int = len(MIGRATIONS)) -> int:
@@ -229,48 +128,81 @@ class OpenedDatabase:
 
     connections: Connections
     problem: str | None
+    is_stored: bool = True  # False if new data cannot go to the file
 
 
 class _DamagedError(Exception):
     """The file is damaged or is not a database."""
 
 
-def open_database(path: Path | None, *, now: float) -> OpenedDatabase:
+def open_database(path: Path | None, *, now: float, unwritten_bytes: int = 0) -> OpenedDatabase:
     """Open or create a database; without a path it is in memory.
 
     A damaged file is renamed, never deleted, and a new one created. A file without write permission opens read-only.
+    With ``unwritten_bytes``, as in `Connections`, it also opens on a full disk.
     """
     if path is None:
-        connection = connect("file::memory:")
-        _prepare(connection, where="")
-        return OpenedDatabase(Connections(None, connection, where=""), None)
+        return OpenedDatabase(_open_in_memory(), None)
     where = str(path)
     try:
         if path.is_file() and not _may_write(path):
             return _read_only(path)
         path.parent.mkdir(parents=True, exist_ok=True)
         try:
-            return OpenedDatabase(_open(path), None)
+            return OpenedDatabase(_open(path, unwritten_bytes), None)
         except _DamagedError as damage:
             aside = _set_aside(path, now)
             problem = f"{where} was damaged ({damage}); it is kept as {aside.name}, and a new history was created"
-            return OpenedDatabase(_open(path), problem)
-    except (sqlite3.Error, OSError, _DamagedError) as error:
+            return OpenedDatabase(_open(path, unwritten_bytes), problem)
+    except (sqlite3.Error, StoreWriteError, OSError, _DamagedError) as error:
+        if unwritten_bytes and (is_disk_full(error) or getattr(error, "errno", 0) in (errno.ENOSPC, errno.EDQUOT)):
+            problem = f"Nothing is stored: {where} cannot be opened ({error}); make room, and restart the service"
+            return OpenedDatabase(_open_in_memory(), problem, is_stored=False)
         raise StoreOpenError(
             f"the history cannot be opened: {error}", where=where, hint="choose another file"
         ) from error
 
 
-def _open(path: Path) -> Connections:
-    uri = path.absolute().as_uri()
+def copy_record(read_only: Connections) -> Connections:
+    """Return a copy in memory of a read-only file's record, so that state and notices stay right."""
+    copy = _open_in_memory()
+    with read_only.read() as source, copy.write() as target:
+        for table in _RECORD.keys() & {name for (name,) in source.execute("SELECT name FROM sqlite_master")}:
+            rows = source.execute(f"SELECT * FROM {table}")  # noqa: S608 - our own names
+            places = ", ".join("?" * len(rows.description))
+            target.executemany(f"INSERT INTO {table} VALUES ({places})", rows)  # noqa: S608 - our own names
+    return copy
+
+
+def _open_in_memory() -> Connections:
+    connection = connect("file::memory:")
+    _prepare(connection, where="")
+    return _add_tables(Connections(None, connection, where=""))
+
+
+def _open(path: Path, unwritten_bytes: int, *, is_exclusive: bool = False) -> Connections:
+    uri, where = path.absolute().as_uri(), str(path)
     connection = connect(f"{uri}?mode=rwc")
     try:
+        if is_exclusive:
+            connection.execute("PRAGMA locking_mode = EXCLUSIVE")
         _check_integrity(connection)
-        _prepare(connection, where=str(path))
-    except BaseException:
+        _prepare(connection, where=where)
+        readers_uri = None if is_exclusive else f"{uri}?mode=rw"
+        return _add_tables(Connections(readers_uri, connection, where=where, unwritten_bytes=unwritten_bytes))
+    except BaseException as error:
         connection.close()
-        raise
-    return Connections(f"{uri}?mode=rw", connection, where=str(path))
+        if is_exclusive or not (unwritten_bytes and is_disk_full(error)):
+            raise
+    # Several connections need an index file beside the log; one alone does not (sqlite.org/wal.html#noshm).
+    return _open(path, unwritten_bytes, is_exclusive=True)
+
+
+def _add_tables(connections: Connections) -> Connections:
+    with connections.write(durable=False) as connection:
+        for statement in (*_ADDITIONS, *_RECORD_ADDITIONS):
+            connection.execute(statement)
+    return connections
 
 
 def _read_only(path: Path) -> OpenedDatabase:
@@ -287,7 +219,7 @@ def _read_only(path: Path) -> OpenedDatabase:
             hint="allow writing to the file and its folder",
         )
     problem = f"{path} is read-only: stored data is shown, nothing is added"
-    return OpenedDatabase(Connections(uri, None, where=str(path)), problem)
+    return OpenedDatabase(Connections(uri, None, where=str(path)), problem, is_stored=False)
 
 
 def _check_integrity(connection: sqlite3.Connection) -> None:
@@ -308,8 +240,6 @@ def _prepare(connection: sqlite3.Connection, *, where: str) -> None:
     connection.execute("PRAGMA journal_mode = WAL")
     connection.execute(f"PRAGMA journal_size_limit = {_WAL_BYTES}")
     migrate(connection, where=where)
-    for statement in _ADDITIONS:
-        connection.execute(statement)
 
 
 def _may_write(path: Path) -> bool:

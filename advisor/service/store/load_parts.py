@@ -5,7 +5,7 @@ from contextlib import suppress
 from typing import Final
 
 from advisor.service.store import compression
-from advisor.service.store.database import Connections
+from advisor.service.store.connections import Connections
 
 _TABLE_EXISTS: Final = "SELECT 1 FROM sqlite_master WHERE name = 'load_parts'"
 

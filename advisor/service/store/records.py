@@ -5,6 +5,7 @@ from typing import NamedTuple
 
 from advisor.model.finding import Severity
 from advisor.model.results.fleet import FleetFailure, FleetPeriod, FleetVerdict
+from advisor.service.record.values import RecordedIncident
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,11 +53,12 @@ class FailureRow:
 
 @dataclass(frozen=True, slots=True)
 class OperatorStatus:
-    """The newest report of an operator, and any newer failure."""
+    """The newest report of an operator, any newer failure, and the incident that lasts."""
 
     operator: str
     report: ReportRow | None
     failure: FailureRow | None
+    incident: RecordedIncident | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,7 +11,6 @@ import msgspec
 
 from advisor.model.advice import Direction
 from advisor.model.finding import Severity
-from advisor.model.incident import Incident
 from advisor.model.reason import State
 from advisor.model.results.fleet import FleetFailure, FleetPeriod, FleetVerdict
 from advisor.service.store import compression
@@ -44,11 +43,6 @@ class _Recent(msgspec.Struct):
     data_until: float | None = None
 
 
-class _Incidents(msgspec.Struct):
-    incidents: tuple[Incident, ...] = ()
-
-
-_INCIDENTS: Final = msgspec.json.Decoder(_Incidents)
 _RECENT: Final = msgspec.json.Decoder(_Recent)
 
 
@@ -208,23 +202,6 @@ def recent_verdicts(
             RecentVerdict(time, parts.finding, wait, severity, parts.periods, parts.data_until, report_id)
         )
     return recent
-
-
-def incidents(connection: sqlite3.Connection, operator: str) -> list[Incident]:
-    """Return an operator's incidents, newest first; each as the report that saw its end has it, or else the last."""
-    rows = connection.execute(
-        "SELECT verdict FROM reports WHERE operator_id = (SELECT id FROM operators WHERE name = ?) "
-        "AND instr(CAST(verdict AS TEXT), '\"incidents\":[{') ORDER BY id",
-        (operator,),
-    )
-    by_begin: dict[float, Incident] = {}
-    for (verdict,) in rows:
-        with suppress(StoreReadError):
-            for incident in _decode(_INCIDENTS, verdict).incidents:
-                known = by_begin.get(incident.since)
-                if known is None or known.until is None or incident.last_late > known.last_late:
-                    by_begin[incident.since] = incident
-    return [by_begin[since] for since in sorted(by_begin, reverse=True)]
 
 
 def add_changes(

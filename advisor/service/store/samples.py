@@ -15,7 +15,7 @@ from advisor.knowledge import find_metric
 from advisor.model.inputs.source_data import Series
 from advisor.model.signal import Window
 from advisor.service.store.compression import Block, decode, encode
-from advisor.service.store.database import Connections
+from advisor.service.store.connections import Connections
 from advisor.service.store.errors import StoreReadError, UnreadableRows
 from advisor.service.store.retention import TIERS
 from advisor.signals.samples.series_names import KEY_NAMES

@@ -8,6 +8,8 @@ import sqlite3
 import threading
 import zlib
 from collections.abc import Container, Iterable, Mapping, Sequence
+from contextlib import AbstractContextManager
+from dataclasses import replace
 from pathlib import Path
 from typing import Self
 
@@ -17,11 +19,16 @@ from advisor.model.incident import Incident
 from advisor.model.inputs.source_data import Series
 from advisor.model.results.fleet import FleetFailure, FleetVerdict
 from advisor.model.signal import Window
+from advisor.service.record.earlier_releases import import_incidents, mark_recorded
+from advisor.service.record.tables import Record
+from advisor.service.record.values import RecordedIncident
 from advisor.service.store import compression
 from advisor.service.store import reports as tables
-from advisor.service.store.database import Connections, open_database
+from advisor.service.store.connections import Connections
+from advisor.service.store.database import copy_record, open_database
 from advisor.service.store.errors import StoreReadError, UnreadableRows
 from advisor.service.store.load_parts import LoadParts
+from advisor.service.store.outbox import Outbox
 from advisor.service.store.records import ChangeRow, OperatorStatus, RecentVerdict, ReportRow, WhatIfSnapshotRow
 from advisor.service.store.reports import RowFilter
 from advisor.service.store.retention import Retention, get_trusted_time
@@ -46,14 +53,52 @@ class Store:
         self.unreadable = UnreadableRows()
         self._samples = Samples(connections, self.unreadable)
         self.load_parts = LoadParts(connections)
+        self._is_stored = True
+        self._writable = connections if connections.writer is not None else copy_record(connections)
+        self.record = Record(self._writable, self.unreadable)
+        self.outbox = Outbox(self._writable)
+        import_incidents(connections, self._writable, self.record)
         self._pruning = threading.Lock()
         self._statuses: tuple[int, tuple[OperatorStatus, ...]] = (-1, ())
 
     @classmethod
-    def open(cls, path: Path | None, *, now: float, retention: Retention | None = None) -> "Store":
-        """Open or create a history, in memory without a path, or raise a StoreOpenError."""
-        opened = open_database(path, now=now)
-        return cls(opened.connections, path, opened.problem, retention)
+    def open(
+        cls, path: Path | None, *, now: float, retention: Retention | None = None, unwritten_bytes: int = 0
+    ) -> "Store":
+        """Open or create a history, in memory without a path, or raise a StoreOpenError.
+
+        With ``unwritten_bytes``, that much of what a full disk refuses stays in memory until `flush` can store it.
+        """
+        opened = open_database(path, now=now, unwritten_bytes=unwritten_bytes)
+        store = cls(opened.connections, path, opened.problem, retention)
+        store._is_stored = opened.is_stored
+        return store
+
+    @property
+    def disk_error(self) -> str:
+        """Why new data waits in memory; "" if none does."""
+        return self._connections.disk_error
+
+    @property
+    def is_writable(self) -> bool:
+        """Whether new data goes where it should."""
+        return self._is_stored and not self.disk_error
+
+    @property
+    def losses(self) -> int:
+        """How often the data that waited in memory was given up."""
+        return self._connections.losses
+
+    def flush(self) -> None:
+        """Try to store the data that waits in memory; call it every minute or so."""
+        losses = self.losses
+        self._connections.flush()
+        if self.losses > losses:
+            self._samples = Samples(self._connections, self.unreadable)  # it caches ids
+
+    def transaction(self) -> AbstractContextManager[object]:
+        """Return a context in which this thread's additions are stored all together or not at all."""
+        return self._writable.write()
 
     def __enter__(self) -> Self:
         return self
@@ -68,7 +113,9 @@ class Store:
     def add_report(self, operator: str, time: float, verdict: FleetVerdict, document: bytes) -> int:
         """Add a report with its document; return its id."""
         with self._connections.write() as connection:
-            return tables.add_report(connection, _operator_id(connection, operator), time, verdict, document)
+            report_id = tables.add_report(connection, _operator_id(connection, operator), time, verdict, document)
+            mark_recorded(connection, report_id)
+            return report_id
 
     def document(self, report_id: int) -> bytes | None:
         """Return the document of a report, None where there is none."""
@@ -121,7 +168,8 @@ class Store:
         if revision is not None and cached[0] == revision:
             return list(cached[1])
         with self._connections.read() as connection:
-            statuses = tuple(tables.statuses(connection, self.unreadable))
+            stored = tables.statuses(connection, self.unreadable)
+        statuses = _add_incidents(stored, self.record.get_ongoing())
         if revision is not None:
             self._statuses = (revision, statuses)
         return list(statuses)
@@ -129,7 +177,8 @@ class Store:
     def status(self, operator: str) -> OperatorStatus | None:
         """Return the status of one operator, None for an unknown one."""
         with self._connections.read() as connection:
-            return next(iter(tables.statuses(connection, self.unreadable, operator)), None)
+            stored = tables.statuses(connection, self.unreadable, operator)
+        return next(iter(_add_incidents(stored, self.record.get_ongoing(operator))), None)
 
     @property
     def revision(self) -> int | None:
@@ -142,9 +191,8 @@ class Store:
             return tables.recent_verdicts(connection, operators, limit)
 
     def list_incidents(self, operator: str) -> list[Incident]:
-        """Return the incidents in an operator's reports, newest first."""
-        with self._connections.read() as connection:
-            return tables.incidents(connection, operator)
+        """Return an operator's incidents, newest first."""
+        return [recorded.incident for recorded in self.record.list_incidents(operator, limit=-1)]
 
     def get_sent_notices(self) -> Mapping[str, bytes]:
         """Return the data of :meth:`set_sent_notices` by operator."""
@@ -296,6 +344,8 @@ class Store:
                 operators = [row for (row,) in connection.execute("SELECT id FROM operators")]
             for operator_id in operators:
                 self._samples.prune(operator_id, time, self.retention.samples_seconds)
+            self.record.prune(time, self.retention.reports_seconds)
+            self.outbox.prune(time - self.retention.reports_seconds)
             with self._connections.write() as connection:
                 tables.prune(connection, time, self.retention)
                 self._samples.drop_unused_columns(connection)
@@ -314,6 +364,16 @@ class Store:
         with self._connections.read() as connection:
             row = connection.execute("SELECT id FROM operators WHERE name = ?", (operator,)).fetchone()
         return None if row is None else int(row[0])
+
+
+def _add_incidents(
+    statuses: Iterable[OperatorStatus], ongoing: Mapping[str, RecordedIncident]
+) -> tuple[OperatorStatus, ...]:
+    """Return statuses by name with their incidents; an operator may have one before its first analysis."""
+    by_name = {status.operator: status for status in statuses}
+    for name, recorded in ongoing.items():
+        by_name[name] = replace(by_name.get(name) or OperatorStatus(name, None, None), incident=recorded)
+    return tuple(by_name[name] for name in sorted(by_name))
 
 
 def _operator_id(connection: sqlite3.Connection, name: str) -> int:

@@ -1,0 +1,1 @@
+"""Notices: what needs one, the outbox, and delivery to webhooks."""

@@ -1,0 +1,197 @@
+"""The operator delay by interval: counts that can be added up, at several resolutions."""
+
+import math
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Final, NamedTuple, TypeVar
+
+import msgspec
+
+from advisor.delay.measure import LateWait
+from advisor.model.incident import Category, CategoryShare, Delay, DelayOrigin, Objective, Request
+from advisor.model.signal import Window
+from advisor.service.record.values import DelayChart, DelayHistory
+from advisor.signals.requests.estimate import sum_late_seconds
+
+STEPS_SECONDS: Final = (15, 120, 600, 3600)
+"""Each delay is counted at all of these resolutions, so that no reader has to add up many rows."""
+MAX_INTERVALS: Final = 480
+"""Intervals that a chart may have, and that are kept of each resolution but the coarsest."""
+_BUCKETS_PER_DOUBLING: Final = 8
+"""Percentiles are then within 4.5 % of the true value."""
+_SHORTEST_SECONDS: Final = 0.001
+
+_Key = TypeVar("_Key")
+
+
+class DelayRange(NamedTuple):
+    """What a request would have waited between two scrapes, by the metrics."""
+
+    window: Window
+    low_seconds: float
+    high_seconds: float
+
+
+class Interval(msgspec.Struct, omit_defaults=True):
+    """The delay in one interval. A request counts once, where its longest wait ended."""
+
+    requests: dict[Category, int] = {}
+    late: dict[Category, int] = {}
+    delays: dict[int, int] = {}  # of those requests, by bucket
+    waiting: dict[int, int] = {}  # the delays so far of the requests that waited at its end, by bucket
+    longest_seconds: float = 0.0
+    estimated_seconds: float = 0.0  # the time that only metrics show
+    late_seconds: float = 0.0  # the part of it in which a request would have been late
+    low_seconds: float = 0.0
+    high_seconds: float = 0.0
+
+    def add(self, other: "Interval") -> None:
+        """Add another part of the same interval, or another interval."""
+        _add_counts(self.requests, other.requests)
+        _add_counts(self.late, other.late)
+        _add_counts(self.delays, other.delays)
+        _add_counts(self.waiting, other.waiting)
+        self.estimated_seconds += other.estimated_seconds
+        self.late_seconds += other.late_seconds
+        self.longest_seconds = max(self.longest_seconds, other.longest_seconds)
+        self.low_seconds = max(self.low_seconds, other.low_seconds)
+        self.high_seconds = max(self.high_seconds, other.high_seconds)
+
+    def make_delay(self, objective: Objective) -> Delay | None:
+        """Return its share in time: that of the requests, or without any that of the metrics."""
+        count, late_count = sum(self.requests.values()), sum(self.late.values())
+        if count:
+            shares = (
+                CategoryShare(category=category, request_count=total, late_count=self.late.get(category, 0))
+                for category in Category
+                if (total := self.requests.get(category))
+            )
+            return Delay(
+                objective=objective,
+                origin=DelayOrigin.REQUESTS,
+                met_ratio=(count - late_count) / count,
+                request_count=count,
+                late_count=late_count,
+                median_seconds=_find_percentile(self.delays, 0.5, self.longest_seconds),
+                categories=tuple(shares),
+            )
+        if not self.estimated_seconds:
+            return None
+        met_ratio = max(0.0, 1.0 - self.late_seconds / self.estimated_seconds)
+        return Delay(objective=objective, origin=DelayOrigin.METRICS, met_ratio=met_ratio)
+
+
+class IntervalRow(NamedTuple):
+    """An interval with its length, and its start as a Unix time."""
+
+    step_seconds: int
+    start: int
+    interval: Interval
+
+
+class IntervalCounter:
+    """Counts requests and estimates into the intervals of all resolutions."""
+
+    def __init__(self) -> None:
+        self._intervals = defaultdict[tuple[int, int], Interval](Interval)
+
+    def list_rows(self) -> list[IntervalRow]:
+        """Return what was counted."""
+        return [IntervalRow(*key, interval) for key, interval in self._intervals.items()]
+
+    def add_request(self, request: Request, now: float, objective: Objective) -> None:
+        """Count a request, if it has waited for the operator."""
+        if not (turns := request.list_turns(now)):
+            return
+        _, end = max(turns, key=lambda turn: turn[1] - turn[0])
+        seconds, one = request.get_delay_seconds(now), {request.category: 1}
+        late = one if objective.is_late(request, now) else {}
+        counted = Interval(one, late, {_get_bucket(seconds): 1}, longest_seconds=round(seconds, 3))
+        for step in STEPS_SECONDS:
+            self._intervals[step, (math.ceil(end / step) - 1) * step].add(counted)
+
+    def add_waiting(self, request: Request, window: Window) -> None:
+        """Count a request at each end of an interval, within a window, at which it waited."""
+        earlier_seconds = 0.0
+        for start, end in request.list_turns(window.end):
+            for step in STEPS_SECONDS:
+                first = math.ceil(max(start, window.start, end - MAX_INTERVALS * step) / step) * step
+                for bound in range(first, math.ceil(min(end, window.end)), step):
+                    seconds, interval = earlier_seconds + bound - start, self._intervals[step, bound - step]
+                    _add_counts(interval.waiting, {_get_bucket(seconds): 1})
+                    interval.longest_seconds = max(interval.longest_seconds, round(seconds, 3))
+            earlier_seconds += end - start
+
+    def add_estimates(self, window: Window, late: Sequence[LateWait], ranges: Iterable[DelayRange]) -> None:
+        """Count a time that metrics have observed."""
+        for interval, part in self._cut(window):
+            waits = [wait for wait in late if wait.since < part.end and wait.until > part.start]
+            # An operator that is down has no scrapes, and so no ranges.
+            seconds = round(max((min(wait.until, part.end) - wait.since for wait in waits), default=0.0), 3)
+            interval.add(Interval(estimated_seconds=part.seconds, late_seconds=sum_late_seconds(waits, part)))
+            interval.add(Interval(low_seconds=seconds, high_seconds=seconds))
+        for scraped, low_seconds, high_seconds in ranges:
+            for interval, _ in self._cut(Window(max(scraped.start, window.start), min(scraped.end, window.end))):
+                interval.add(Interval(low_seconds=round(low_seconds, 3), high_seconds=round(high_seconds, 3)))
+
+    def _cut(self, window: Window) -> Iterator[tuple[Interval, Window]]:
+        for step in STEPS_SECONDS if window.seconds > 0.0 else ():
+            for start in list_starts(window, step):
+                yield self._intervals[step, start], Window(max(start, window.start), min(start + step, window.end))
+
+
+def list_starts(window: Window, step_seconds: int) -> range:
+    """Return the starts of the intervals that a window touches."""
+    return range(math.floor(window.start / step_seconds) * step_seconds, math.ceil(window.end), step_seconds)
+
+
+def choose_step_seconds(seconds: float) -> int:
+    """Return the finest resolution that shows, and is kept for, a time of this length."""
+    return next((step for step in STEPS_SECONDS if seconds <= MAX_INTERVALS * step), STEPS_SECONDS[-1])
+
+
+def sum_intervals(intervals: Iterable[Interval]) -> Interval:
+    """Return several intervals as one."""
+    total = Interval()
+    for interval in intervals:
+        total.add(interval)
+    return total
+
+
+def make_chart(starts: range, by_start: Mapping[int, Interval], gaps: Iterable[Window]) -> DelayChart:
+    """Return the chart of some intervals."""
+    intervals = [by_start.get(start) or Interval() for start in starts]
+    shown = [(Counter(part.delays) + Counter(part.waiting), part.longest_seconds) for part in intervals]
+    return DelayChart(
+        bounds=tuple(float(starts.start + index * starts.step) for index in range(len(starts) + 1)),
+        median_seconds=tuple(_find_percentile(counts, 0.5, longest) for counts, longest in shown),
+        p95_seconds=tuple(_find_percentile(counts, 0.95, longest) for counts, longest in shown),
+        longest_seconds=tuple(longest if counts else None for counts, longest in shown),
+        low_seconds=tuple(part.low_seconds if part.estimated_seconds else None for part in intervals),
+        high_seconds=tuple(part.high_seconds if part.estimated_seconds else None for part in intervals),
+        gaps=tuple(gaps),
+    )
+
+
+def make_history(chart: DelayChart, intervals: Iterable[Interval], objective: Objective) -> DelayHistory:
+    """Return a chart with the figures of all its intervals."""
+    total = sum_intervals(intervals)
+    return DelayHistory(chart, total.make_delay(objective), _find_percentile(total.delays, 0.95, total.longest_seconds))
+
+
+def _add_counts(counts: dict[_Key, int], more: Mapping[_Key, int]) -> None:
+    for key, count in more.items():
+        counts[key] = counts.get(key, 0) + count
+
+
+def _get_bucket(seconds: float) -> int:
+    return round(_BUCKETS_PER_DOUBLING * math.log2(max(seconds, _SHORTEST_SECONDS)))
+
+
+def _find_percentile(counts: Mapping[int, int], share: float, longest_seconds: float) -> float | None:
+    left = share * sum(counts.values())
+    for bucket in sorted(counts):
+        left -= counts[bucket]
+        if left < 0.0:
+            return min(longest_seconds, round(math.exp2(bucket / _BUCKETS_PER_DOUBLING), 3))
+    return None
