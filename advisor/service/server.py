@@ -19,8 +19,12 @@ from advisor.analysis.comparing.setting_changes import ChangeRules
 from advisor.analysis.whatif.job_queue import JobQueueRules
 from advisor.analysis.whatif.runner import RunLimits, WhatIfRunner
 from advisor.errors import OutputError
+from advisor.model.report import Report
+from advisor.model.results.fleet import FleetFailure
 from advisor.service.configuration.settings import Config
-from advisor.service.scheduling.incident_checks import IncidentChecks
+from advisor.service.notifying.delivery import Sender
+from advisor.service.notifying.webhook import WebhookSettings, make_webhooks
+from advisor.service.scheduling.recorder import Recorder
 from advisor.service.scheduling.scheduler import Scheduler
 from advisor.service.scheduling.sidecar_checks import SidecarChecks
 from advisor.service.scheduling.standing_store import StandingStore
@@ -29,12 +33,12 @@ from advisor.service.state.history import SampleHistory, StoreSink, load_sent_no
 from advisor.service.state.lost_operators import LostOperators
 from advisor.service.state.notices import Notice, Notifier
 from advisor.service.state.service_state import HealthIssue, Service
+from advisor.service.store.connections import MAX_UNWRITTEN_BYTES
 from advisor.service.store.errors import StoreReadError, StoreWriteError
 from advisor.service.store.store import Store
 from advisor.service.web import api, mcp_endpoint, metrics, pages
 from advisor.service.web.page_layout import HEALTH_ISSUES, make_error_response
 from advisor.service.web.security import AccessPolicy, protect, serve_below_prefix
-from advisor.service.webhook import Webhook, WebhookSettings, make_webhooks
 from advisor.sources.metrics.scraping import Clock
 
 _LOG: Final = logging.getLogger("advisor.web.assembly")
@@ -45,6 +49,7 @@ _MAX_CONNECTIONS: Final = 500
 """A slow client occupies a connection but no thread."""
 _PRUNE_SECONDS: Final = 300.0
 _CHECK_TICK_SECONDS: Final = 1.0
+_CATCH_UP_TICK_SECONDS: Final = 5.0
 _CONTACT_SECONDS: Final = 30.0
 """Longest time between two searches for lost operators."""
 _STALE_INTERVALS: Final = 3.0
@@ -65,17 +70,20 @@ class Advisor:
     def __init__(self, config: Config, clock: Clock | None = None) -> None:
         self._clock = clock or Clock()
         self._stop = threading.Event()
-        self.store = Store.open(config.store.path, now=self._clock.wall(), retention=config.store)
+        self.store = Store.open(
+            config.store.path, now=self._clock.wall(), retention=config.store, unwritten_bytes=MAX_UNWRITTEN_BYTES
+        )
         self._notifier = Notifier(config.notify, load_sent_notices(self.store))
         self.sink = StoreSink(self.store, self._notifier, self._notify)
-        self._scheduler = Scheduler(config.schedule, self.sink, random.random, self._clock)
-        self._checks = IncidentChecks(self.sink, self._scheduler.cancel, self._scheduler.hurry)
+        self._scheduler = Scheduler(config.schedule, self, random.random, self._clock)
+        self._recorder = Recorder(self.store, self.sink, self._scheduler.hurry)
+        self._scheduler.has_incident = lambda name: self._recorder.get_reading(name).has_incident
         self._sidecar_checks = SidecarChecks()
         self._history = SampleHistory(self.store)
         self._whatifs = _whatifs(config)
         self.standings = StandingStore(self.store)
         self._kinds: dict[str, str] = {}
-        self._webhooks: dict[WebhookSettings, Webhook] = {}
+        self._senders: dict[str, Sender] = {}
         self._scraping = threading.Event()
         self._access = _make_access(config, config.listen.host)
         self._watched = WatchPlan((), ())
@@ -92,6 +100,8 @@ class Advisor:
             scrapes=lambda: tuple(scrape.state for scrape in self._watched.scrapes),
             sidecar_checks=self._sidecar_checks.get,
             options=lambda: self._options,
+            reading=self._recorder.get_reading,
+            deliveries=lambda: [sender.figures for sender in self._senders.values()],
         )
         self.objects = service.objects
         self._loads = service.loads
@@ -126,7 +136,12 @@ class Advisor:
         self._scheduler.start()
         if self._whatifs is not None:
             self._whatifs.start()
-        loops = {"pruning": self._prune, "contact": self._follow_contact, "checks": self._check}
+        loops = {
+            "pruning": self._prune,
+            "contact": self._follow_contact,
+            "checks": self._check,
+            "catching up": self._catch_up,
+        }
         for name, body in loops.items():
             threading.Thread(target=body, name=name, daemon=True).start()
 
@@ -178,9 +193,19 @@ class Advisor:
         if self._whatifs is not None:
             self._whatifs.stop(_STOP_SECONDS)
         self._scheduler.stop(_STOP_SECONDS)
-        for webhook in self._webhooks.values():
-            webhook.stop(_STOP_SECONDS)
+        for sender in self._senders.values():
+            sender.stop(_STOP_SECONDS)
         self.store.close()
+
+    def report(self, operator: str, time: float, report: Report) -> None:
+        """Store the report of a scheduled analysis."""
+        for target in self._list_operators():
+            if target.name == operator:
+                self._recorder.add_report(target, time, report, self._stop)
+
+    def failure(self, operator: str, time: float, failure: FleetFailure) -> None:
+        """Store the failure of a scheduled analysis."""
+        self.sink.failure(operator, time, failure)
 
     def list_issues(self) -> tuple[HealthIssue, ...]:
         """Return the current problems other than failed analyses."""
@@ -189,6 +214,9 @@ class Advisor:
     def _list_store_issues(self) -> Iterator[HealthIssue]:
         if self.store.problem:
             yield HealthIssue("", self.store.problem, is_grave=True)
+        if error := self.store.disk_error:
+            text = f"Nothing is stored ({error}). New data is only in memory: make room on the history's disk"
+            yield HealthIssue("", text, is_grave=True)
         not_kept = {**self._history.not_kept, **self.sink.not_kept}
         if not_kept:
             error = list(not_kept.values())[-1]
@@ -207,27 +235,24 @@ class Advisor:
         for state in self._scheduler.states():
             if state.hangs:
                 yield HealthIssue(state.name, "The analysis exceeded its time limit and is still running")
-        for webhook in self._webhooks.values():
-            figures = webhook.figures
+        for sender in self._senders.values():
+            figures = sender.figures
             if figures.last_error or figures.lost:
                 note = f"{figures.last_error or 'works again'}; {figures.waiting} waiting, {figures.lost} lost"
-                yield HealthIssue("", f"Notices to {webhook.name}: {note}")
+                yield HealthIssue("", f"Notices to {figures.receiver}: {note}")
 
     def _replace_webhooks(self, wanted: Sequence[WebhookSettings]) -> None:
-        """Replace changed webhooks, and pass their waiting notices on."""
-        before, after = dict(self._webhooks), {}
-        for wanted_settings in wanted:
-            known = before.pop(wanted_settings, None)
-            after[wanted_settings] = known or Webhook(wanted_settings, random.random)
+        """Start, change and stop senders; the outbox keeps the waiting notices of each kind of webhook."""
+        before, after = dict(self._senders), {}
+        for settings in wanted:
+            known = before.pop(settings.name, None)
+            sender = after[settings.name] = known or Sender(settings, self.store, self._clock.wall, random.random)
+            sender.settings = settings
             if known is None:
-                after[wanted_settings].start()
-        self._webhooks = after
-        for settings, webhook in before.items():
-            webhook.stop(_STOP_SECONDS)
-            unsent = webhook.rest()
-            for successor in after.values():
-                if successor.name == settings.name:
-                    successor.send(unsent)
+                sender.start()
+        self._senders = after
+        for sender in before.values():
+            sender.stop(_STOP_SECONDS)
 
     def _explain_not_stored(self, operator: str) -> str:
         """Return why no samples are stored; "" if those of any replica are."""
@@ -235,8 +260,8 @@ class Advisor:
         return problems[0] if problems and all(problems) else ""
 
     def _notify(self, notices: Sequence[Notice]) -> None:
-        for webhook in self._webhooks.values():
-            webhook.send(notices)
+        for sender in self._senders.values():
+            sender.send(notices)
 
     def _close_server(self) -> None:
         # Request threads first: one that still responds when the sockets close would wait forever.
@@ -251,16 +276,30 @@ class Advisor:
             if not self._stop.is_set():
                 raise
 
+    def _list_operators(self) -> list[OperatorTarget]:
+        return [target for target in self._scheduler.list_targets() if isinstance(target, OperatorTarget)]
+
     def _check(self) -> None:
         while not self._stop.wait(_CHECK_TICK_SECONDS):
-            targets = (target for target in self._scheduler.list_targets() if isinstance(target, OperatorTarget))
-            self._checks.start_due(targets, self._schedule.at_a_time, self._stop)
+            self._recorder.start_due(self._list_operators(), self._schedule.at_a_time, self._stop)
+
+    def _catch_up(self) -> None:
+        while not self._stop.wait(_CATCH_UP_TICK_SECONDS):
+            try:
+                self._recorder.catch_up(self._list_operators(), self._stop)
+            except Exception:  # noqa: BLE001 - one operator's error must not affect the others
+                if not self._stop.is_set():
+                    _LOG.exception("catching up")
 
     def _follow_contact(self) -> None:
-        """Send notices about operators that have been unknown for longer than one analysis interval."""
+        """Follow the operators that are removed, or unknown for an analysis interval; try a full disk again."""
         while not self._stop.wait(min(_CONTACT_SECONDS, self._schedule.interval_seconds)):
             patience_seconds = self._schedule.interval_seconds * (1.0 + self._schedule.jitter_ratio)
+            self.store.flush()
+            watched = {target.name for target in self._list_operators()}
+            searches = {target.name for target in self._watched.targets} - watched
             try:
+                self._recorder.close_abandoned(watched, searches, self._clock.wall())
                 for operator, outdated in self._lost.check(patience_seconds).items():
                     self.sink.contact(operator, self._clock.wall(), outdated)
             except StoreReadError as error:

@@ -43,7 +43,7 @@ from advisor.signals.operator_signals import OperatorSignals
 from advisor.signals.outages import find_outages, is_lifeless
 from advisor.signals.requests.bursts import Creations
 from advisor.signals.requests.combining import add_estimate, cut_unwatched
-from advisor.signals.requests.estimate import OperatorSeries, estimate_delay, list_failing_waits
+from advisor.signals.requests.estimate import OperatorSeries, estimate_delay, list_delay_ranges, list_failing_waits
 from advisor.signals.requests.estimated_loads import estimate_loads, list_late_bursts
 from advisor.signals.requests.loads import list_request_loads
 from advisor.signals.requests.periods import skip_handover
@@ -193,6 +193,12 @@ class Observations:
     def _select_series(self) -> OperatorSeries:
         up, counts = self._up, self._demand.object_counts
         return OperatorSeries(self.controllers, self._client, up, counts, self._all_scrapes, self._profile.is_kuberay)
+
+    def list_delay_ranges(self, objective: Objective) -> list[tuple[Window, tuple[float, float]]]:
+        """Return each interval between two scrapes with the range of a request's delay, by the metrics."""
+        times = self._instances.scrape_times()
+        ranges = list_delay_ranges(self._select_series(), times, objective) if len(times) > 1 else []
+        return [(Window(*bounds), ends) for bounds, ends in zip(pairwise(times), ranges, strict=True)]
 
     def read_creations(self) -> Creations:
         """Return what the operator has created over time."""

@@ -22,6 +22,7 @@ from advisor.service.demo.demo_operator import (
     replay_history,
 )
 from advisor.service.demo.story import CLOSING_CHAPTER, Story
+from advisor.service.scheduling.recorder import Recorder
 from advisor.service.scheduling.standing_store import StandingStore
 from advisor.service.scheduling.targets import AnalysisContext, OperatorTarget
 from advisor.service.server import Advisor
@@ -103,6 +104,7 @@ class PastService:
         self._store = store
         self._history = SampleHistory(store)
         self._sink = sink
+        self._recorder = Recorder(store, sink)
         self._intervals = intervals
         self._last_seconds = _config(0, intervals).schedule.last_seconds
         self._is_due = is_due
@@ -144,7 +146,7 @@ class PastService:
         except AdvisorError as error:
             self._sink.failure(operator.name, time, describe_failure(error))
             return
-        self._sink.report(operator.name, time, report)
+        self._recorder.add_report(target, time, report, threading.Event())
         self._seen(operator.name, time, report)
 
 

@@ -8,7 +8,7 @@ from typing import Final
 from advisor.analysis.whatif import wording as whatif_wording
 from advisor.model.advice import Patch
 from advisor.model.finding import Finding, FindingCode, Severity
-from advisor.model.formatting import describe_quantity, format_value
+from advisor.model.formatting import describe_quantity, format_instant, format_value
 from advisor.model.reason import Reason
 from advisor.model.report import Report
 from advisor.model.results.comparison import PredictionResult
@@ -50,6 +50,9 @@ def describe_operators(states: Sequence[OperatorState], total: int) -> Iterator[
             parts.append(f"reason: {quote(state.problem)}")
         elif state.problem:
             parts = [f"UNKNOWN, OUT OF DATE: {quote(state.problem)}", f"last known: {parts[0]}"]
+        is_shown = not state.problem and state.verdict is not None and state.verdict.severity_now is Severity.CRITICAL
+        if state.incident is not None and not is_shown:
+            parts[0] = f"critical, an incident since {format_instant(state.incident.since)}; last report: {parts[0]}"
         yield [f"{quote(state.name)}: {'; '.join(parts)}"]
 
 
@@ -72,6 +75,8 @@ def _describe_verdict(verdict: FleetVerdict) -> Iterator[str]:
 
 def _rank_state(state: OperatorState) -> tuple[int, float, str]:
     """Rank by severity; an unknown state counts as a warning."""
+    if state.incident is not None:
+        return Severity.CRITICAL.rank, -state.verdict.lost_seconds if state.verdict else 0.0, state.name
     if state.verdict is None or state.problem:
         return Severity.WARNING.rank, 0.0, state.name
     return state.verdict.severity_now.rank, -state.verdict.lost_seconds, state.name

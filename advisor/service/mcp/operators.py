@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, ClassVar, Final, Protocol
 
 from advisor.errors import AdvisorError
 from advisor.model.chain import ChainReport
+from advisor.model.incident import Incident
 from advisor.model.report import Report
 from advisor.model.results.comparison import Comparison
 from advisor.model.results.fleet import FleetVerdict
@@ -34,6 +35,7 @@ class OperatorState:
     name: str
     verdict: FleetVerdict | None
     problem: str = ""
+    incident: Incident | None = None  # that lasts by the service's record, which may know more than the verdict
 
 
 @dataclass(frozen=True, slots=True)

@@ -63,4 +63,4 @@ def _add(record: Record, operator: str, incident: Incident) -> None:
         elif known.incident.until is None:
             closed = replace(known.incident, until=known.incident.last_late, waiting_count=0)
             record.put_incident(replace(known, incident=closed, is_end_observed=False))
-    record.put_incident(replace(recorded, is_fixed=incident.until is not None and incident.cause is not None))
+    record.put_incident(recorded.fix_if_explained())

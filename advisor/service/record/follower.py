@@ -14,6 +14,7 @@ from typing import Final, NamedTuple
 import msgspec
 from msgspec.structs import replace
 
+from advisor.analysis.inputs.recent_delay import DelayRange
 from advisor.delay.measure import (
     CALM_SECONDS,
     MAX_BLIND_SECONDS,
@@ -25,7 +26,7 @@ from advisor.delay.measure import (
 from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
 from advisor.model.incident import Delay, DelayOrigin, Incident, Objective, Request
 from advisor.model.signal import Window
-from advisor.service.record.intervals import DelayRange, IntervalCounter, IntervalRow
+from advisor.service.record.intervals import IntervalCounter, IntervalRow
 from advisor.service.record.known_requests import KnownRequest, KnownRequests
 from advisor.service.record.windows import clip_windows, join_windows
 from advisor.sources.recordings.sidecar import RecentRequests

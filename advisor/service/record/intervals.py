@@ -7,6 +7,7 @@ from typing import Final, NamedTuple, TypeVar
 
 import msgspec
 
+from advisor.analysis.inputs.recent_delay import DelayRange
 from advisor.delay.measure import LateWait
 from advisor.model.incident import Category, CategoryShare, Delay, DelayOrigin, Objective, Request
 from advisor.model.signal import Window
@@ -22,14 +23,6 @@ _BUCKETS_PER_DOUBLING: Final = 8
 _SHORTEST_SECONDS: Final = 0.001
 
 _Key = TypeVar("_Key")
-
-
-class DelayRange(NamedTuple):
-    """What a request would have waited between two scrapes, by the metrics."""
-
-    window: Window
-    low_seconds: float
-    high_seconds: float
 
 
 class Interval(msgspec.Struct, omit_defaults=True):

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from advisor.model.advice import DAY_SECONDS, KEPT_SECONDS, Day
 from advisor.model.formatting import format_instant
-from advisor.model.incident import Incident, Objective
+from advisor.model.incident import Delay, Incident, Objective
 from advisor.model.report import Timeline
 from advisor.model.signal import Window
 from advisor.service.record.follower import Entry, Follower, MeasuredIncident, Progress
@@ -24,6 +24,7 @@ from advisor.service.record.intervals import (
     list_starts,
     make_chart,
     make_history,
+    sum_intervals,
 )
 from advisor.service.record.known_requests import KnownRequest
 from advisor.service.record.values import DelayChart, DelayHistory, IncidentDetails, RecordedIncident
@@ -79,6 +80,11 @@ class Record:
         ongoing = self._select("FROM incidents WHERE until IS NULL AND (?1 IS NULL OR operator = ?1)", operator)
         return {recorded.operator: recorded for recorded in ongoing}
 
+    def list_missed(self, operator: str) -> list[RecordedIncident]:
+        """Return the incidents that await their summary."""
+        clause = "FROM incidents WHERE operator = ? AND instr(CAST(data AS TEXT), '\"awaits_summary\":true')"
+        return self._select(clause, operator)
+
     def get_details(self, incident_id: int) -> IncidentDetails:
         """Return the requests and charts of an incident."""
         recorded = self.get_incident(incident_id)
@@ -105,6 +111,11 @@ class Record:
         if observed and gaps and gaps[-1].end == newest and gaps[-1].seconds < _CHART_MARGIN_SECONDS:
             gaps.pop()  # the time since the last reading
         return make_history(make_chart(starts, by_start, gaps), by_start.values(), objective)
+
+    def read_share(self, operator: str, window: Window, objective: Objective) -> Delay | None:
+        """Return the ``delay`` of `read_delay` alone, for a window that ends now."""
+        starts = list_starts(window, choose_step_seconds(window.seconds))
+        return sum_intervals(self._read_intervals(operator, starts).values()).make_delay(objective)
 
     def list_days(self, operator: str, now: float) -> tuple[Day, ...]:
         """Return the share in time of each of the last days in UTC."""

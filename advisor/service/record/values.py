@@ -48,6 +48,10 @@ class RecordedIncident(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=
             return Ending.ONGOING
         return Ending.OVER if self.is_end_observed else Ending.NOT_OBSERVED
 
+    def fix_if_explained(self) -> "RecordedIncident":
+        """Return it as fixed if it is over and has a cause."""
+        return msgspec.structs.replace(self, is_fixed=None not in (self.incident.until, self.incident.cause))
+
 
 class DelayChart(msgspec.Struct, frozen=True, kw_only=True):
     """The operator delay in equal intervals; interval i lies between bounds i and i + 1.

@@ -4,7 +4,7 @@ import logging
 import threading
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Final, Protocol
+from typing import Final, Protocol
 
 from advisor.analysis.engines.base import TaskTimeoutError
 from advisor.analysis.fleet import describe_failure
@@ -15,9 +15,6 @@ from advisor.service.configuration.settings import ScheduleSettings
 from advisor.service.scheduling.schedule import Schedule
 from advisor.service.state.service_state import RunState
 from advisor.sources.metrics.scraping import Clock
-
-if TYPE_CHECKING:
-    from advisor.service.state.history import StoreSink
 
 _LOG: Final = logging.getLogger("advisor.web.scheduler")
 _STOP_SECONDS: Final = 2.0
@@ -50,6 +47,16 @@ class Target(Protocol):
         ...
 
 
+class Sink(Protocol):
+    """Receives the result of each analysis, with the Unix time of its begin."""
+
+    def report(self, operator: str, time: float, report: Report) -> object:
+        """Take a report."""
+
+    def failure(self, operator: str, time: float, failure: FleetFailure) -> None:
+        """Take a failure."""
+
+
 @dataclass(slots=True)
 class _Tally:
     """Results of one target since the service started."""
@@ -77,7 +84,7 @@ class Scheduler:
     """
 
     def __init__(
-        self, rules: ScheduleSettings, sink: "StoreSink", random: Callable[[], float], clock: Clock | None = None
+        self, rules: ScheduleSettings, sink: Sink, random: Callable[[], float], clock: Clock | None = None
     ) -> None:
         self._sink = sink
         self._clock = clock or Clock()
@@ -92,6 +99,8 @@ class Scheduler:
         self._threads: set[threading.Thread] = set()
         self._loop: threading.Thread | None = None
         self.sink_errors = 0
+        self.has_incident: Callable[[str], bool] = lambda _name: False
+        """A search does not find an operator that has long been down, so one with an incident stays."""
 
     def start(self) -> None:
         """Start the scheduler's thread."""
@@ -133,12 +142,6 @@ class Scheduler:
         """Return the configured and the found targets."""
         with self._lock:
             return tuple(self._known.values())
-
-    def cancel(self, name: str) -> None:
-        """Stop a target's running analysis, and drop its result."""
-        with self._lock:
-            if name in self._jobs:
-                self._jobs[name].stop.set()
 
     def hurry(self, name: str) -> None:
         """Start a target's next analysis as soon as possible."""
@@ -269,7 +272,8 @@ class Scheduler:
         owned = {target.name: target for target in targets if self._owners.get(target.name, owner) == owner}
         owned = {name: target for name, target in owned.items() if name in self._owners or name not in self._known}
         for name in [name for name, finder in self._owners.items() if finder == owner and name not in owned]:
-            self._remove(name)
+            if not self.has_incident(name):
+                self._remove(name)
         for name, target in owned.items():
             self._owners[name] = owner
             self._add(target)
@@ -283,7 +287,7 @@ class Scheduler:
         tally.last_failure = failure
         return True
 
-    def _notify_sink(self, notify: Callable[[], None]) -> None:
+    def _notify_sink(self, notify: Callable[[], object]) -> None:
         try:
             notify()
         except Exception:  # noqa: BLE001 - any error of the sink

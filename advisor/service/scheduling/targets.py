@@ -8,20 +8,23 @@ import logging
 import threading
 from collections.abc import Callable, Sequence
 from concurrent.futures import wait
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple, Protocol
+
+import msgspec
 
 from advisor.analysis import LoadedInput, Options, load_source
 from advisor.analysis.comparing.rollback import Installation
 from advisor.analysis.inputs.fleet_sources import find_entries
 from advisor.analysis.inputs.loading import Source
-from advisor.analysis.inputs.recent_delay import RECENT_SECONDS, measure_sidecar, measure_source, measure_store
+from advisor.analysis.inputs.prometheus_source import get_time_range, open_prometheus
+from advisor.analysis.inputs.recent_delay import Estimate, estimate_source
 from advisor.analysis.inputs.rollouts import NO_HISTORY, SettingsHistory, start_at_last_rollout
 from advisor.analysis.inputs.source_opening import open_source
 from advisor.analysis.pipeline import make_own_report
 from advisor.analysis.standing.recommending import Standing, recommend, without_simulation
 from advisor.analysis.whatif.scenario import encode_snapshot, take_snapshot
-from advisor.delay.measure import Measure
 from advisor.errors import AdvisorError, InputNotFoundError, NothingToAnalyseError
 from advisor.model.report import Report
 from advisor.model.signal import Window
@@ -40,8 +43,15 @@ from advisor.signals.observations import Observations
 from advisor.signals.samples.series_names import SIDECAR_SELECTION
 from advisor.sources.fleet_file import make_scrape_access, scrape_plan
 from advisor.sources.metrics.scraping import Clock
-from advisor.sources.recordings.sidecar import find_leader, get_metrics_url, parse_sidecar_url
-from advisor.sources.specs import ScrapeSpec, SidecarSpec
+from advisor.sources.recordings.sidecar import (
+    RecentRequests,
+    SidecarSource,
+    find_leader,
+    get_metrics_url,
+    parse_sidecar_url,
+    read_requests,
+)
+from advisor.sources.specs import PrometheusSpec, ScrapeSpec, SidecarSpec
 from advisor.sources.text.log_time import parse_duration
 
 _LOG: Final = logging.getLogger("advisor.web.targets")
@@ -50,6 +60,7 @@ _GRACE_SECONDS: Final = 5.0
 """Allowance for the start and end of a worker process."""
 _RETRY_SECONDS: Final = 30.0
 """Pause after a failed analysis that puts no load on a Prometheus or an API server."""
+_QUICK_SECONDS: Final = 30.0
 _MAX_SIDECAR_SAMPLES: Final = 750
 """Samples stored per scrape; the default series limit of a sidecar."""
 
@@ -195,21 +206,58 @@ class OperatorTarget:
         scraped = self.spec.scrape or self.spec.sidecar
         return self.context.check_seconds if scraped is None else parse_duration(scraped.interval)
 
-    def measure_delay(self) -> Measure | None:
-        """Return the operator delay of the last minutes, which costs far less than an analysis."""
-        spec, now, objective = self.spec, self.context.clock.wall(), self.context.options.objective
-        overrides = spec.to_source().overrides
+    @property
+    def data_until(self) -> float:
+        """Return the present Unix time, or the end of the time range that the configuration fixes."""
+        now = self.context.clock.wall()
+        return now if self.spec.prometheus is None else min(now, get_time_range(self.spec.prometheus, now).end)
+
+    def read_requests(self, since: float) -> RecentRequests | None:
+        """Return a sidecar's requests since a Unix time; None if the source has none. Raises an InputError."""
+        spec = self.spec.sidecar
+        return None if spec is None else read_requests(parse_sidecar_url(spec.url), make_scrape_access(spec), since)
+
+    def estimate(self, window: Window) -> Estimate | None:
+        """Return the operator delay that the metrics of a time show; None without any. Raises an AdvisorError."""
+        try:
+            with self._open_metrics(window) as source:
+                return estimate_source(source, self.spec.to_source().overrides, self.context.options.objective)
+        except NothingToAnalyseError:
+            return None
+
+    def _open_metrics(self, window: Window) -> AbstractContextManager[Source]:
+        if (sidecar := self.spec.sidecar) is not None:
+            return SidecarSource(parse_sidecar_url(sidecar.url), make_scrape_access(sidecar), is_metrics_only=True)
         if self.history is not None:
-            source = self.history.source(self.name, Window(now - RECENT_SECONDS, now))
-            return measure_source(source, overrides, objective)
-        if spec.sidecar is not None:
-            return measure_sidecar(spec.sidecar, now, objective)
-        assert spec.prometheus is not None
-        return measure_store(spec.prometheus, now, overrides, objective)
+            return nullcontext(self.history.source(self.name, window))
+        profile = self.spec.to_source().overrides.profile
+        return open_prometheus(_select_time(self.spec.prometheus, window), window.end, profile)
+
+    def analyse_past(self, window: Window, stop: threading.Event) -> Report:
+        """Return the report of an earlier time in a Prometheus, without a forecast."""
+        task = replace(self._make_past_task(window), is_quick=True)
+        return self.context.run(task, self.context.timeout_seconds, stop).report
+
+    def add_past_loads(self, window: Window, stop: threading.Event) -> bool:
+        """Let the loads of an earlier time in a Prometheus count for the recommendation; False if it has none."""
+        context, spec = self.context, self.spec.prometheus
+        if context.standings is None or spec is None or window.start >= self.data_until - parse_duration(spec.last):
+            return False  # the regular analysis has that time
+        task = replace(self._make_past_task(window), standing=Standing())
+        past = context.run(task, context.timeout_seconds, stop).standing
+        if past is None or not past.loads:
+            return False
+        context.standings.add_past(self.name, past)
+        return True
+
+    def _make_past_task(self, window: Window) -> AnalysisTask:
+        spec = msgspec.structs.replace(self.spec, prometheus=_select_time(self.spec.prometheus, window))
+        return AnalysisTask(spec, window.end, self.context.options, with_snapshot=False)
 
     def without_forecast(self) -> "OperatorTarget":
-        """Return the same target for an analysis that runs no simulation."""
-        return replace(self, context=replace(self.context, is_quick=True, snapshots=None))
+        """Return the same target for an analysis that runs no simulation, and for which a notice can wait."""
+        seconds = min(self.context.timeout_seconds, _QUICK_SECONDS)
+        return replace(self, context=replace(self.context, is_quick=True, snapshots=None, timeout_seconds=seconds))
 
     def analyse(self, stop: threading.Event) -> Report:
         """Analyse the operator, and store its hardest loads and a snapshot for what-if runs."""
@@ -238,6 +286,11 @@ class OperatorTarget:
         if context.objects is not None:
             context.objects.keep(self.name, result.objects)
         return result.report
+
+
+def _select_time(spec: PrometheusSpec | None, window: Window) -> PrometheusSpec:
+    assert spec is not None
+    return msgspec.structs.replace(spec, last=f"{window.seconds:.0f}s", until=window.end)
 
 
 @dataclass(frozen=True, slots=True)

@@ -59,7 +59,7 @@ def explain_outdated(service: Service, statuses: Iterable[OperatorStatus]) -> Ma
         if status.operator in outages:
             outage = outages[status.operator]
             reasons[status.operator] = Outdated(f"no data since, {outage.error}", f"from {outage.url}: {outage.hint}")
-        elif age_seconds > limit_seconds:
+        elif age_seconds > limit_seconds or service.reading(status.operator).is_blind:
             why = "the last analysis failed" if status.failure is not None else "the source has no newer data"
             if watched and status.operator not in watched:
                 why = "it is not watched any more, or under another name"
@@ -68,12 +68,16 @@ def explain_outdated(service: Service, statuses: Iterable[OperatorStatus]) -> Ma
 
 
 def get_health(status: OperatorStatus, *, is_outdated: bool) -> Health:
-    """Return an operator's present state; findings that are over do not count."""
+    """Return an operator's present state: critical until an incident's end is known, else by the findings."""
+    if status.incident is not None:
+        return Health.CRITICAL
     row = None if is_outdated else status.report
     return Health.from_severity(None if row is None or row.verdict.is_unknown else row.verdict.severity_now)
 
 
 def get_platform_health(status: OperatorStatus, *, is_outdated: bool) -> Health:
     """Return the present state without the problems that the workloads' teams own."""
+    if status.incident is not None:
+        return Health.CRITICAL
     row = None if is_outdated else status.report
     return Health.from_severity(None if row is None or row.verdict.is_unknown else row.verdict.platform_severity_now)

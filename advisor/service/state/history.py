@@ -4,7 +4,7 @@ import logging
 import threading
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
-from typing import Final
+from typing import Any, Final
 
 import msgspec
 from msgspec.structs import replace
@@ -12,10 +12,8 @@ from msgspec.structs import replace
 from advisor.analysis.comparing.setting_changes import ChangeRules
 from advisor.analysis.fleet import summarise_report
 from advisor.analysis.inputs.rollouts import NO_HISTORY, SettingsHistory
-from advisor.analysis.standing.incident_history import continue_incidents
 from advisor.analysis.standing.publishing import publish
 from advisor.model.advice import Recommendation
-from advisor.model.incident import Incident
 from advisor.model.inputs.source_data import (
     PROGRAM_SERIES,
     LogRecord,
@@ -30,6 +28,10 @@ from advisor.model.results.fleet import FleetFailure, FleetVerdict
 from advisor.model.signal import Window
 from advisor.report.rendering.json_report import render_json
 from advisor.report.rendering.markup import printable
+from advisor.service.notifying.incident_notices import describe_turn, summarise_missed
+from advisor.service.record.explaining import explain_incidents
+from advisor.service.record.follower import Entry
+from advisor.service.record.tables import SavedIncident
 from advisor.service.state.change_log import Change, ChangeLog, find_last_with_settings, shows_settings
 from advisor.service.state.freshness import Health, Outdated
 from advisor.service.state.notice_wording import describe_verdict
@@ -112,7 +114,10 @@ class SampleHistory:
 
 
 class StoreSink:
-    """Stores reports and failures, tracks changes, and sends notices; logs storage errors."""
+    """Stores entries of the record, reports and failures, tracks changes, and decides notices; logs storage errors.
+
+    ``send`` is called in the transaction that stores what the notices are about.
+    """
 
     def __init__(self, store: Store, notifier: Notifier, send: Callable[[Sequence[Notice]], None]) -> None:
         self._store = store
@@ -127,8 +132,54 @@ class StoreSink:
         self.not_kept: dict[str, str] = {}
         """Last storage error by operator, until a result is stored again."""
 
-    def report(self, operator: str, time: float, report: Report) -> None:
-        """Store a report and send its notices."""
+    def report(self, operator: str, time: float, report: Report, entry: Entry | None = None) -> bool:
+        """Store a report, the entry that was read with it, and their notices; return whether the entry is stored."""
+        return self._commit(operator, lambda: self._add_report(operator, time, report, entry))
+
+    def add_entry(self, entry: Entry, time: float, past: Report | None = None) -> bool:
+        """Store an entry and its notices, and return whether that worked; a ``past`` report only gives causes."""
+
+        def add() -> list[Notice]:
+            saved = self._store.record.save(entry)
+            if past is not None:
+                explain_incidents(self._store.record, entry.operator, past)
+            return self._announce(saved, time, None)
+
+        return self._commit(entry.operator, add, is_durable=bool(entry.incidents))
+
+    def summarise_missed(self, operator: str, time: float) -> None:
+        """Send one notice about the incidents that were over when they were first seen."""
+
+        def summarise() -> Sequence[Notice]:
+            record = self._store.record
+            missed = record.list_missed(operator)
+            for recorded in missed:
+                record.put_incident(replace(recorded, awaits_summary=False))
+            return self._notifier.follow_incident(summarise_missed(missed, time)) if missed else ()
+
+        self._commit(operator, summarise)
+
+    def _announce(self, saved: Iterable[SavedIncident], time: float, report: Report | None) -> list[Notice]:
+        """Return the notices of the incidents that have begun or ended."""
+        record, notices = self._store.record, list[Notice]()
+        for unexplained, is_new in saved:
+            recorded = (record.get_incident(unexplained.id) or unexplained).fix_if_explained()
+            incident = recorded.incident
+            if is_new and incident.until is not None:
+                # What happened before the history began was not missed.
+                was_watched = bool(self._store.reports(recorded.operator, until=incident.until, limit=1))
+                record.put_incident(replace(recorded, awaits_summary=was_watched))
+            elif is_new or incident.until is not None:
+                notice = describe_turn(recorded, time, report)
+                _LOG.info("%s: incident %d: %s", recorded.operator, recorded.id, printable(notice.summary))
+                record.put_incident(replace(recorded, announced_as=notice.code))
+                notices += self._notifier.follow_incident(notice)
+        return notices
+
+    def _add_report(self, operator: str, time: float, report: Report, entry: Entry | None) -> list[Notice]:
+        record, mixes_settings = self._store.record, self.changes.mixes_settings(operator, report)
+        saved = [] if entry is None else record.save(entry)
+        report = explain_incidents(record, operator, report, mixes_settings=mixes_settings)
         previous = self._get_published(operator)
         report, decided = self._keep(operator, time, report, previous)
         notifier = self._notifier
@@ -139,9 +190,13 @@ class StoreSink:
             self._published[operator] = replace(report.recommendation, loads=(), days=())
             if report.recommendation.revision > (0 if previous is None else previous.revision):
                 verdicts += notifier.recommend(operator, time, report)
-        # The operator delay is measured apart from the figures, so its incidents count also if those are mixed.
-        decide = notifier.follow_incidents if self.changes.mixes_settings(operator, report) else notifier.report
-        self._notify(operator, lambda: (*decide(operator, time, report), *verdicts))
+        notices = self._announce(saved, time, report)
+        if not self.changes.mixes_settings(operator, report):
+            # What only the analysis takes for an ongoing incident is announced as a finding.
+            over = (incident for incident in report.incidents if incident.until is not None)
+            ongoing = (recorded.incident for recorded in record.get_ongoing(operator).values())
+            notices += notifier.report(operator, time, replace(report, incidents=(*over, *ongoing)))
+        return notices + verdicts
 
     def _get_published(self, operator: str) -> Recommendation | None:
         """Return the last recommendation; from memory if possible, so that a full disk repeats no notice."""
@@ -152,11 +207,6 @@ class StoreSink:
         except StoreReadError as error:
             _LOG.warning("%s: its last recommendation cannot be read: %s", operator, error)
             return None
-
-    def list_incidents(self, operator: str) -> tuple[Incident, ...]:
-        """Return the incidents of an operator's last report, or raise a StoreReadError."""
-        last = self._store.latest(operator)
-        return () if last is None else last.verdict.incidents
 
     def has_failed(self, operator: str) -> bool:
         """Whether an operator's last analysis failed; raises a StoreReadError."""
@@ -171,16 +221,27 @@ class StoreSink:
         elif outdated is None and operator in self._lost:
             _LOG.info("%s: its data arrive again", operator)
             self._lost.discard(operator)
-        self._notify(operator, lambda: self._notifier.follow_contact(operator, time, outdated))
+        if (outdated is not None) != self._notifier.is_lost(operator):
+            self._commit(operator, lambda: self._notifier.follow_contact(operator, time, outdated))
 
-    def _notify(self, operator: str, decide: Callable[[], Sequence[Notice]]) -> None:
+    def _commit(self, operator: str, add: Callable[[], Sequence[Notice]], *, is_durable: bool = True) -> bool:
+        """Store something together with its notices, or neither; return which."""
         with self._lock:
-            notices = decide()
-            sent = self._notifier.known.get(operator)
-            if notices:
-                self._send(notices)
-            # Stored after sending: a crash in between repeats a notice instead of losing it.
-            self._store_notices(operator, None if sent is None else msgspec.json.encode(sent))
+            memories: tuple[dict[str, Any], ...] = (self._notifier.known, self._notices, self._published)
+            before = [{operator: memory[operator]} if operator in memory else {} for memory in memories]
+            try:
+                with self._store.transaction(is_durable=is_durable):
+                    if notices := add():
+                        self._send(notices)
+                    sent = self._notifier.known.get(operator)
+                    self._store_notices(operator, None if sent is None else msgspec.json.encode(sent))
+            except (StoreReadError, StoreWriteError) as error:
+                self._record_error(operator, error)
+                for memory, earlier in zip(memories, before, strict=True):
+                    memory.pop(operator, None)
+                    memory.update(earlier)
+                return False
+            return True
 
     def _keep(
         self, operator: str, time: float, report: Report, previous: Recommendation | None
@@ -189,8 +250,6 @@ class StoreSink:
         last, decided, proposed = None, [], report
         with self._tracking(operator):
             last, known = self._store.latest(operator), find_last_with_settings(self._store, operator)
-            incidents = () if last is None else last.verdict.incidents
-            report = continue_incidents(report, incidents, mixes_settings=self.changes.mixes_settings(operator, report))
             if known is not None and (shows_settings(summarise_report(report)) or not shows_settings(known.verdict)):
                 decided += self.changes.record(operator, time, report, known)
                 report = self.changes.revise(operator, time, report, known)

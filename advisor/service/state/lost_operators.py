@@ -28,6 +28,8 @@ class LostOperators:
                 failure = status.failure.failure
                 reason = f"{failure.error} ({failure.where})" if failure.where else failure.error
                 unknown[status.operator] = Outdated(reason, failure.hint)
+            if status.incident is not None and not service.reading(status.operator).is_blind:
+                unknown.pop(status.operator, None)
         self._since = {name: min(now, self._since.get(name, now)) for name in unknown}
         return {
             status.operator: unknown.get(status.operator)

@@ -2,16 +2,13 @@
 
 from typing import NamedTuple
 
-from advisor.analysis.owners import Problem, get_platform_problem
+from advisor.analysis.owners import Problem
 from advisor.diagnosis.engine import rule_for
 from advisor.model.advice import Recommendation, Status
-from advisor.model.incident import Incident
-from advisor.model.reason import Owner
 from advisor.model.report import Report
 from advisor.report.reason_wording import name_objects
 from advisor.report.summary import make_summary
-from advisor.report.summary.headline import capitalise, describe_cause, get_leading_incident, get_leading_reason
-from advisor.report.summary.incident_wording import describe_cost, describe_incident, name_late_requests
+from advisor.report.summary.headline import capitalise, describe_cause
 from advisor.report.summary.load_wording import describe_status
 from advisor.report.summary.next_step import describe_going_back, is_going_back, list_steps
 from advisor.service.state.change_log import Change
@@ -40,24 +37,12 @@ def describe_problem(report: Report, problem: Problem) -> NoticeText:
     if not is_leading(report, problem):
         text = finding.summary if reason is not None else f"{capitalise(describe_cause(finding))}."
         affected = "" if reason is None else name_objects(reason)
-        return NoticeText(_join(text, message), affected, _join(*list_steps(finding.next_steps)[:2]))
+        return NoticeText(join_lines(text, message), affected, join_lines(*list_steps(finding.next_steps)[:2]))
     summary = make_summary(report)
     patch = format_patches(report.advice.patches if report.change else ())
     return NoticeText(
-        _join(summary.headline, message), summary.affected, _join(summary.next_step, summary.command), patch
+        join_lines(summary.headline, message), summary.affected, join_lines(summary.next_step, summary.command), patch
     )
-
-
-def describe_turn(report: Report, incident: Incident) -> NoticeText:
-    """Describe the begin of an incident as its report does, or its end with what it cost."""
-    if incident.until is None:
-        reasons = tuple(filter(None, [get_leading_reason(report)]))
-        return describe_problem(report, Problem(report.findings[0], Owner.PLATFORM, reasons))
-    summary = f"{describe_incident(incident, report.data_until)} {describe_cost(incident)}"
-    if get_platform_problem(report) is not None and report.ongoing_incident is None:
-        return NoticeText(_join(summary, describe_end(report).summary), name_late_requests(incident))
-    next_step = make_summary(report).next_step if get_leading_incident(report) is incident else ""
-    return NoticeText(summary, name_late_requests(incident), next_step)
 
 
 def describe_verdict(report: Report, change: Change) -> NoticeText:
@@ -93,5 +78,6 @@ def count_affected(report: Report, problem: Problem) -> int:
     return round(report.find_largest("backlog_peak") or 0.0)
 
 
-def _join(*lines: str) -> str:
+def join_lines(*lines: str) -> str:
+    """Join the lines that are not empty."""
     return "\n".join(filter(None, lines))

@@ -1,11 +1,12 @@
-"""Decides what needs a notice: incidents, findings outside of them, and operators without data.
+"""Decides which findings, changes and operators without data need a notice.
 
-Each incident gets one notice at its begin and one at its end, and the platform gets no other meanwhile. A finding
-outside of an incident that keeps returning gets at most one new notice per cool-down unless it is worse than before,
-and a resolved notice only after a new one.
+The record decides about incidents, and while one lasts the platform gets no notice of a finding. A finding that keeps
+returning gets at most one new notice per cool-down unless it is worse than before or a new outage, and a resolved
+notice only after a new one.
 """
 
 import enum
+import hashlib
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Final
@@ -18,10 +19,13 @@ from advisor.analysis.owners import Problem, count_by_namespace, is_part_of_inci
 from advisor.diagnosis.engine import rule_for
 from advisor.model.advice import Status
 from advisor.model.finding import Finding, FindingCode, Severity
+from advisor.model.formatting import format_instant
 from advisor.model.incident import Incident
 from advisor.model.reason import Owner
 from advisor.model.report import Report
 from advisor.model.results.comparison import Outcome
+from advisor.reasons.component import Stage
+from advisor.reasons.kinds import PAGES
 from advisor.service.state.change_log import Change
 from advisor.service.state.freshness import Outdated
 from advisor.service.state.notice_wording import (
@@ -30,18 +34,15 @@ from advisor.service.state.notice_wording import (
     describe_end,
     describe_problem,
     describe_recommendation,
-    describe_turn,
     describe_verdict,
     is_leading,
 )
 
 _LOST: Final = FindingCode.INSUFFICIENT_DATA
 """The code of notices about a lost operator; the finding with this code never gets a notice."""
-_INCIDENT: Final = "incident"
-"""The key of what was last sent about an incident."""
-_OPEN_TITLE: Final = "Requests wait for the operator"
 _LOST_TITLE: Final = "The operator's state is unknown"
 _RECOMMENDATION_TITLE: Final = "The recommended settings have changed"
+_ID_LENGTH: Final = 24
 _WORSE_FACTOR: Final = 2
 _MIN_MORE_OBJECTS: Final = 10
 """A finding is worse if it holds up twice as many objects as in its last notice, and at least this many more."""
@@ -53,14 +54,14 @@ class NoticeKind(enum.StrEnum):
     NEW = "new"
     WORSE = "worse"
     RESOLVED = "resolved"
-    PAST = "past"  # it began and ended between two analyses
+    PAST = "past"  # it was over before it could be announced
     LOST = "lost"
     CHANGE = "change"  # the verdict on a change of settings
     RECOMMENDATION = "recommendation"  # it asks for other settings than before
 
 
 class Notice(msgspec.Struct, frozen=True, kw_only=True):
-    """One notice; `time` is the Unix time of its report, and `link` the URL of the operator's page."""
+    """One notice; `time` is the Unix time of its report, and `link` the URL of the page about it."""
 
     operator: str
     kind: NoticeKind
@@ -79,6 +80,8 @@ class Notice(msgspec.Struct, frozen=True, kw_only=True):
     namespaces: tuple[str, ...] = ()  # of the blocked objects
     incident: Incident | None = None  # that it is about
     recommended: dict[str, float] = {}  # the values of all settings, only of a recommendation
+    id: str = ""  # the same in each delivery, so that a receiver can drop a repeat
+    incident_id: int | None = None
 
 
 class SentNotice(msgspec.Struct, frozen=True, kw_only=True):
@@ -95,7 +98,7 @@ class SentNotice(msgspec.Struct, frozen=True, kw_only=True):
     object_count: int | None = None
     ended_at: float | None = None
     namespaces: tuple[str, ...] | None = None  # of the blocked objects; None in versions without owners
-    incident: Incident | None = None  # as it was last seen, but with the cause that was announced
+    incident: Incident | None = None  # only earlier releases stored it
 
 
 @dataclass(frozen=True, slots=True)
@@ -120,8 +123,7 @@ def decide_notices(
 ) -> tuple[dict[str, SentNotice], tuple[Notice, ...]]:
     """Return the state of notices after a report, and what to send. Too little data resolves nothing."""
     problems = _by_key(report)
-    known, notices = _decide_incidents(known, operator, time, report, rules)
-    after = {key: known.pop(key) for key in (_INCIDENT,) if key in known}
+    after, notices = dict[str, SentNotice](), list[Notice]()
     known = {_get_present_key(key, sent, problems): sent for key, sent in known.items()}
     present = (finding for finding in report.findings if finding.until is None)
     lacks_data = any(finding.refuses or finding.code is FindingCode.INSUFFICIENT_DATA for finding in present)
@@ -137,6 +139,7 @@ def decide_notices(
         if problem is not None and problem.reasons and problem.finding.severity not in rules.severities:
             problem = None  # on a shared cluster some object is always blocked, which must not keep a notice open
         if problem is not None and problem.finding.until is None:
+            sent = None if _is_new_outage(sent, problem) else sent
             sent, kind = _follow_ongoing(sent, problem.finding, count_affected(report, problem), time, rules)
         elif code is not _LOST and not lacks_data:
             sent, kind = _follow_ended(sent, None if problem is None else problem.finding, time, rules)
@@ -152,45 +155,13 @@ def decide_notices(
     return after, tuple(notices)
 
 
-def _decide_incidents(
-    known: Mapping[str, SentNotice], operator: str, time: float, report: Report, rules: NotifyRules
-) -> tuple[dict[str, SentNotice], list[Notice]]:
-    """Return the state of notices after a report's incidents, and what to send about these."""
-    after, notices = dict(known), list[Notice]()
-    if Severity.CRITICAL not in rules.severities or Owner.PLATFORM not in rules.owners:
-        return after, notices
-    for incident in report.incidents:
-        sent, kind = _follow_incident(after, incident, time)
-        if sent is None or sent.incident is None:
-            continue
-        after[_INCIDENT], code = sent, sent.incident.cause or _LOST
-        if kind is NoticeKind.RESOLVED and incident.cause is not None:
-            # Its reason may outlast it by some minutes, and then needs no notice of its own.
-            after[incident.cause] = replace(sent, incident=None, namespaces=())
-        if kind is not None:
-            notice = _make_notice(operator, kind, code, sent, describe_turn(report, incident), time, report.verdict)
-            notices.append(replace(notice, incident=incident))
-    return after, notices
-
-
-def _follow_incident(known: dict[str, SentNotice], incident: Incident, time: float) -> _Step:
-    """Follow one incident. It takes over the open notices of its findings, which are removed from ``known``."""
-    sent, is_ongoing = known.get(_INCIDENT), incident.until is None
-    if sent is not None and sent.incident is not None and incident.since <= sent.incident.last_late:
-        if incident.last_late < sent.incident.since:
-            return None, None  # an earlier one
-        sent = replace(sent, incident=replace(incident, cause=sent.incident.cause), is_open=is_ongoing)
-        if known[_INCIDENT].is_open == is_ongoing:
-            return sent, None
-        return (sent, NoticeKind.NEW) if is_ongoing else (replace(sent, ended_at=time), NoticeKind.RESOLVED)
-    codes = filter(None, (incident.cause, *incident.findings))
-    taken_over = [known.pop(code) for code in codes if code in known and known[code].is_open]
-    title = _OPEN_TITLE if incident.cause is None else rule_for(incident.cause).title
-    sent = SentNotice(sent_at=time, is_open=is_ongoing, severity=Severity.CRITICAL, title=title, incident=incident)
-    if is_ongoing:
-        is_announced = any(other.severity is Severity.CRITICAL for other in taken_over)
-        return sent, None if is_announced else NoticeKind.NEW
-    return replace(sent, ended_at=time), NoticeKind.RESOLVED if taken_over else NoticeKind.PAST
+def _is_new_outage(sent: SentNotice | None, problem: Problem) -> bool:
+    """Whether the operator or its writes have stopped again since the end of that was announced."""
+    if sent is None or sent.is_open or sent.ended_at is None or problem.owner is not Owner.PLATFORM:
+        return False
+    outages = (reason for reason in problem.reasons if reason.is_operator or PAGES[reason.kind].stage is Stage.REQUEST)
+    # The end of an incident has no object count, and its reason may outlast it.
+    return any(sent.object_count is not None or reason.first_seen > format_instant(sent.ended_at) for reason in outages)
 
 
 def _make_key(code: FindingCode, owner: Owner) -> str:
@@ -205,7 +176,7 @@ def _split_key(key: str) -> tuple[FindingCode, Owner]:
 
 def is_notice_key(key: str) -> bool:
     """Whether a stored key names a finding and an owner of this version."""
-    return key == _INCIDENT or any(key == _make_key(code, owner) for code in FindingCode for owner in Owner)
+    return any(key == _make_key(code, owner) for code in FindingCode for owner in Owner)
 
 
 def _get_present_key(key: str, sent: SentNotice, problems: Mapping[str, Problem]) -> str:
@@ -302,13 +273,30 @@ class Notifier:
         """Return the notices to send after a report."""
         after, notices = decide_notices(self.known.get(operator, {}), operator, time, report, self.rules)
         self._remember(operator, after)
-        return tuple(map(self._add_link, notices))
+        return tuple(map(self._address, notices))
 
-    def follow_incidents(self, operator: str, time: float, report: Report) -> tuple[Notice, ...]:
-        """Return the notices of a report's incidents alone."""
-        after, notices = _decide_incidents(self.known.get(operator, {}), operator, time, report, self.rules)
-        self._remember(operator, after)
-        return tuple(map(self._add_link, notices))
+    def follow_incident(self, notice: Notice) -> tuple[Notice, ...]:
+        """Return the notice of an incident, if it is wanted. It takes over the open notices of its findings."""
+        incident, known = notice.incident, dict(self.known.get(notice.operator, {}))
+        if (
+            incident is None
+            or Severity.CRITICAL not in self.rules.severities
+            or Owner.PLATFORM not in self.rules.owners
+        ):
+            return ()
+        codes = () if notice.kind is NoticeKind.PAST else filter(None, (incident.cause, *incident.findings))
+        taken_over = [known.pop(code) for code in codes if code in known and known[code].is_open]
+        if notice.kind is NoticeKind.RESOLVED and incident.cause is not None:
+            # Its reason may outlast it by some minutes, and then needs no notice of its own.
+            sent = SentNotice(sent_at=notice.time, is_open=False, severity=notice.severity, title=notice.title)
+            known[incident.cause] = replace(sent, ended_at=notice.time, namespaces=())
+        self._remember(notice.operator, known)
+        is_announced = notice.kind is NoticeKind.NEW and any(sent.severity is Severity.CRITICAL for sent in taken_over)
+        return () if is_announced else (self._address(notice),)
+
+    def is_lost(self, operator: str) -> bool:
+        """Whether an operator was announced as lost."""
+        return _LOST in self.known.get(operator, ())
 
     def announce(self, operator: str, time: float, report: Report, change: Change) -> tuple[Notice, ...]:
         """Return the notice of a change's verdict, which `report` decided; it does not depend on a severity."""
@@ -320,7 +308,7 @@ class Notifier:
         sent = SentNotice(sent_at=time, is_open=False, severity=severity, title=f"Changed: {change.description}")
         text = describe_verdict(report, change)
         notice = _make_notice(operator, NoticeKind.CHANGE, first.code, sent, text, time, report.verdict)
-        return (self._add_link(replace(notice, outcome=change.outcome), "changes"),)
+        return (self._address(replace(notice, outcome=change.outcome), "changes"),)
 
     def recommend(self, operator: str, time: float, report: Report) -> tuple[Notice, ...]:
         """Return the notice of a recommendation that has changed, unless it now asks for nothing."""
@@ -333,7 +321,7 @@ class Notifier:
         text = describe_recommendation(recommendation)
         notice = _make_notice(operator, NoticeKind.RECOMMENDATION, code, sent, text, time, report.verdict)
         values = {name: knob.value for name, knob in recommendation.advice.knobs() if knob.value is not None}
-        return (self._add_link(replace(notice, recommended=values)),)
+        return (self._address(replace(notice, recommended=values)),)
 
     def follow_contact(self, operator: str, time: float, outdated: Outdated | None) -> tuple[Notice, ...]:
         """Return the notices about a lost operator; `outdated` is None if it has current data."""
@@ -344,14 +332,14 @@ class Notifier:
             text = NoticeText("Its data arrive again.")
         else:
             kind, text = None, NoticeText(f"{_LOST_TITLE}: {outdated.reason}", next_step=outdated.hint)
-            is_known = sent is not None and (sent.is_open or self.rules.is_cooling(sent.sent_at, time))
+            is_known = sent is not None and sent.is_open
             if self.rules.severities and Owner.PLATFORM in self.rules.owners and not is_known:
                 sent = SentNotice(sent_at=time, is_open=True, severity=Severity.CRITICAL, title=_LOST_TITLE)
                 kind = NoticeKind.LOST
-        self._remember(operator, known if sent is None else {**known, _LOST: sent})
+        self._remember(operator, known if sent is None or not sent.is_open else {**known, _LOST: sent})
         if sent is None or kind is None:
             return ()
-        return (self._add_link(_make_notice(operator, kind, _LOST, sent, text, time, text.summary)),)
+        return (self._address(_make_notice(operator, kind, _LOST, sent, text, time, text.summary)),)
 
     def forget(self, operators: Iterable[str]) -> None:
         """Forget the sent notices of removed operators."""
@@ -364,6 +352,11 @@ class Notifier:
         else:
             self.known.pop(operator, None)
 
-    def _add_link(self, notice: Notice, page: str = "operators") -> Notice:
-        root = self.service_url.rstrip("/")
-        return replace(notice, link=f"{root}/{page}/{quote(notice.operator)}") if root else notice
+    def _address(self, notice: Notice, page: str = "operators") -> Notice:
+        """Add link and id. An incident's id follows from its begin, so a service without its history finds the same."""
+        root, path = self.service_url.rstrip("/"), f"{page}/{quote(notice.operator)}"
+        event = f"{notice.kind} {notice.code} {notice.owner} {notice.title} {notice.time}"
+        if notice.incident is not None:
+            path, event = f"incidents/{notice.incident_id}", f"{notice.incident.since} {notice.incident.until is None}"
+        digest = hashlib.sha256(f"{event} {notice.operator}".encode()).hexdigest()[:_ID_LENGTH]
+        return replace(notice, id=digest, link=f"{root}/{path}" if root else "")

@@ -10,6 +10,7 @@ from advisor.analysis.comparing.setting_changes import ChangeRules
 from advisor.analysis.options import Options
 from advisor.analysis.whatif.runner import WhatIfRunner
 from advisor.model.advice import Recommendation
+from advisor.model.incident import Delay
 from advisor.model.report import Report
 from advisor.model.results.checks import Check
 from advisor.model.results.fleet import FleetFailure
@@ -76,6 +77,34 @@ class ScrapeState:
         return self.failures >= _DOWN_FAILURES or (self.failures > 0 and self.last_success is None)
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Reading:
+    """The last reading of an operator's delay; ``delay`` is that of the time range of an analysis."""
+
+    is_blind: bool = False  # the record has had nothing new for longer than a calm time
+    has_incident: bool = False
+    delay: Delay | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DeliveryFigures:
+    """The notices for one receiver since the service started; `last_error` is "" after a success."""
+
+    receiver: str
+    sent: int = 0
+    refused: int = 0
+    expired: int = 0
+    errors: int = 0  # failed requests
+    waiting: int = 0
+    oldest_seconds: float = 0.0
+    last_error: str = ""
+
+    @property
+    def lost(self) -> int:
+        """The notices that were given up."""
+        return self.refused + self.expired
+
+
 def find_outages(states: Iterable[ScrapeState]) -> dict[str, ScrapeState]:
     """Return the operators whose addresses are all down, each with the address that answered last."""
     by_operator: dict[str, list[ScrapeState]] = {}
@@ -111,6 +140,8 @@ class Service:
     pastes: PasteRunner = field(default_factory=PasteRunner)
     options: Callable[[], Options] = Options
     """The configured options of analyses."""
+    reading: Callable[[str], Reading] = lambda _: Reading()
+    deliveries: Callable[[], Sequence[DeliveryFigures]] = tuple
     loads: LoadHistory = field(init=False, repr=False, compare=False)
     """Histories of keys and priorities."""
 

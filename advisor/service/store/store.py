@@ -96,9 +96,9 @@ class Store:
         if self.losses > losses:
             self._samples = Samples(self._connections, self.unreadable)  # it caches ids
 
-    def transaction(self) -> AbstractContextManager[object]:
+    def transaction(self, *, is_durable: bool = True) -> AbstractContextManager[object]:
         """Return a context in which this thread's additions are stored all together or not at all."""
-        return self._writable.write()
+        return self._writable.write(durable=is_durable)
 
     def __enter__(self) -> Self:
         return self

@@ -20,6 +20,7 @@ from advisor.service.state.change_log import list_changes
 from advisor.service.state.service_state import Service
 from advisor.service.web.json_values import (
     make_change_values,
+    make_incident_values,
     make_key_values,
     make_priority_values,
     make_report_values,
@@ -100,9 +101,9 @@ def _reports(service: Service, name: str) -> Response:
 def _incidents(service: Service, name: str) -> Response:
     get_status_or_404(service, name)
     limit, offset = _get_limit(), _get_number("offset") or 0
-    incidents, end = service.store.list_incidents(name), offset + limit
-    next_url = url_for("api.incidents", name=name, limit=limit, offset=end) if end < len(incidents) else None
-    return _encode({"incidents": incidents[offset:end], "next": next_url})
+    rows = service.store.record.list_incidents(name, limit=limit + 1, offset=offset)
+    next_url = url_for("api.incidents", name=name, limit=limit, offset=offset + limit) if len(rows) > limit else None
+    return _encode({"incidents": [make_incident_values(row) for row in rows[:limit]], "next": next_url})
 
 
 def _recommend(service: Service, name: str) -> Response:

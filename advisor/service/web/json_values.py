@@ -7,6 +7,7 @@ import msgspec
 from flask import url_for
 
 from advisor.model.inputs.change import RELEASE
+from advisor.service.record.values import RecordedIncident
 from advisor.service.state.change_log import Change
 from advisor.service.state.change_wording import explain_verdict
 from advisor.service.state.freshness import Outdated, explain_outdated, get_health, get_platform_health
@@ -35,6 +36,7 @@ def _make_status_values(status: OperatorStatus, outdated: Outdated | None) -> Ma
         "name": status.operator,
         "state": get_health(status, is_outdated=outdated is not None).value,
         "platform_state": get_platform_health(status, is_outdated=outdated is not None).value,
+        "incident": None if status.incident is None else make_incident_values(status.incident),
         "blocked": []
         if outdated is not None or status.report is None
         else msgspec.to_builtins(status.report.verdict.blocked),
@@ -42,6 +44,11 @@ def _make_status_values(status: OperatorStatus, outdated: Outdated | None) -> Ma
         "report": None if status.report is None else make_report_values(status.report, is_present=True),
         "failure": None if failure is None else {"time": failure.time, **msgspec.to_builtins(failure.failure)},
     }
+
+
+def make_incident_values(recorded: RecordedIncident) -> Mapping[str, Any]:
+    """Return an incident with its id, and whether and how it has ended."""
+    return {"id": recorded.id, "ending": recorded.ending.value, **msgspec.to_builtins(recorded.incident)}
 
 
 def make_report_values(row: ReportRow, *, is_present: bool = False) -> Mapping[str, Any]:

@@ -72,7 +72,10 @@ class StoredOperators:
         outdated = explain_outdated(self._service, statuses)
         return [
             OperatorState(
-                status.operator, status.report.verdict if status.report else None, _describe_problem(status, outdated)
+                status.operator,
+                status.report.verdict if status.report else None,
+                _describe_problem(status, outdated),
+                status.incident.incident if status.incident else None,
             )
             for status in statuses
         ]

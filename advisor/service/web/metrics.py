@@ -3,6 +3,7 @@
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import partial
 from typing import Final
 
 import msgspec
@@ -18,8 +19,9 @@ from advisor.model.results.comparison import PredictionCheck, PredictionResult
 from advisor.model.results.fleet import FleetForecast, FleetVerdict
 from advisor.service.state.change_log import read_changed
 from advisor.service.state.freshness import Health, explain_outdated, get_health, get_platform_health
-from advisor.service.state.service_state import Service
+from advisor.service.state.service_state import DeliveryFigures, Service
 from advisor.service.store.records import ChangeRow, OperatorStatus
+from advisor.service.store.store import Store
 from advisor.sources.text.json_text import decode_json
 
 _PLAIN: Final = "text/plain; charset=utf-8"
@@ -76,6 +78,9 @@ def _families(service: Service) -> Iterator[Metric]:
             took.add_metric(labels, target.last_duration_seconds)
     yield from (took, failing, errors)
     yield from _collect_scrapes(service)
+    yield from _collect_incidents(service, service.store.statuses())
+    yield from _collect_deliveries(service.deliveries())
+    yield from _collect_storage(service.store)
 
 
 def _collect_states(statuses: Sequence[OperatorStatus], *, is_outdated: bool) -> Iterator[Metric]:
@@ -97,16 +102,40 @@ def _count_blocked(verdicts: list[tuple[str, FleetVerdict]]) -> Metric:
     return family
 
 
-def _collect_incidents(verdicts: list[tuple[str, FleetVerdict]]) -> Iterator[Metric]:
+def _collect_incidents(service: Service, statuses: Sequence[OperatorStatus]) -> Iterator[Metric]:
     met = _gauge("kuberay_advisor_objective_met_ratio", "Share of the requests that were in time.", "origin")
     since = _gauge("kuberay_advisor_incident_start_timestamp_seconds", "Begin of the ongoing incident.", "cause")
-    for operator, verdict in verdicts:
-        if verdict.delay is not None:
-            met.add_metric((operator, verdict.delay.origin.value), verdict.delay.met_ratio)
-        for incident in verdict.incidents:
-            if incident.until is None:
-                since.add_metric((operator, incident.cause or "open"), incident.since)
+    for status in statuses:
+        reading = service.reading(status.operator)
+        if reading.delay is not None and not reading.is_blind:
+            met.add_metric((status.operator, reading.delay.origin.value), reading.delay.met_ratio)
+        if status.incident is not None:
+            incident = status.incident.incident
+            since.add_metric((status.operator, incident.cause or "open"), incident.since)
     yield from (met, since)
+
+
+def _collect_deliveries(deliveries: Iterable[DeliveryFigures]) -> Iterator[Metric]:
+    gauge = partial(GaugeMetricFamily, labels=("receiver",))
+    counter = partial(CounterMetricFamily, labels=("receiver",))
+    pending = gauge("kuberay_advisor_notices_pending", "Notices that wait for their delivery.")
+    oldest = gauge("kuberay_advisor_oldest_pending_notice_seconds", "Age of the oldest notice that waits; else 0.")
+    delivered = counter("kuberay_advisor_notices_delivered", "Notices that the receiver has accepted.")
+    errors = counter("kuberay_advisor_notice_delivery_errors", "Failed requests to the receiver.")
+    dropped = counter("kuberay_advisor_notices_dropped", "Notices that were given up.", labels=("receiver", "reason"))
+    for figures in deliveries:
+        pending.add_metric((figures.receiver,), figures.waiting)
+        oldest.add_metric((figures.receiver,), figures.oldest_seconds)
+        delivered.add_metric((figures.receiver,), figures.sent)
+        errors.add_metric((figures.receiver,), figures.errors)
+        dropped.add_metric((figures.receiver, "refused"), figures.refused)
+        dropped.add_metric((figures.receiver, "expired"), figures.expired)
+    yield from (pending, oldest, delivered, errors, dropped)
+
+
+def _collect_storage(store: Store) -> Iterator[Metric]:
+    yield GaugeMetricFamily("kuberay_advisor_history_writable", "0 while nothing is stored.", int(store.is_writable))
+    yield GaugeMetricFamily("kuberay_advisor_history_size_bytes", "Size of the history.", store.size_bytes())
 
 
 def _collect_changes(rows: Sequence[ChangeRow]) -> Metric:
@@ -142,7 +171,6 @@ def _collect_statuses(statuses: Sequence[OperatorStatus], *, is_outdated: bool =
     yield from _advice(verdicts)
     yield from _findings([] if is_outdated else verdicts)
     yield _count_blocked([] if is_outdated else verdicts)
-    yield from _collect_incidents([] if is_outdated else verdicts)
     yield _forecasts(verdicts)
     until = _gauge("kuberay_advisor_data_until_timestamp_seconds", "Time of the newest data in the last report.")
     success = _gauge("kuberay_advisor_analysis_last_success_timestamp_seconds", "Time of the last successful analysis.")
@@ -252,7 +280,7 @@ class _EncodedFamilies:
         outdated = explain_outdated(service, statuses)
         for status in statuses:
             known, is_outdated = self._by_operator.get(status.operator), status.operator in outdated
-            key = (status.report and status.report.id, is_outdated)
+            key = (status.report and (status.report.id, status.report.time), is_outdated, status.incident is None)
             if known is None or known[0] != key:
                 families = _FAMILY.finditer(encode(_Families(_collect_statuses((status,), is_outdated=is_outdated))))
                 known = key, {family["name"]: family["lines"] for family in families}

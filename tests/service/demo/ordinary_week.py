@@ -26,7 +26,7 @@ from advisor.model.reason import Owner
 from advisor.service.configuration.settings import load_config
 from advisor.service.demo.demo_operator import DemoOperator, WatchIntervals
 from advisor.service.demo.ordinary_life import EXISTING, OrdinaryLife, Rates
-from advisor.service.scheduling.incident_checks import IncidentChecks
+from advisor.service.scheduling.recorder import Recorder
 from advisor.service.scheduling.standing_store import StandingStore
 from advisor.service.scheduling.targets import AnalysisContext, OperatorTarget, analyse_task
 from advisor.service.state.freshness import Health, get_platform_health
@@ -126,7 +126,7 @@ class _Watch:
         self._analysis_seconds = config.schedule.interval_seconds
         self._history = SampleHistory(store)
         self._sink = StoreSink(store, Notifier(config.notify), self._receive)
-        self._checks = IncidentChecks(self._sink, cancel=lambda _name: None, hurry=lambda _name: None)
+        self._recorder = Recorder(store, self._sink)
         self._last_reports: dict[str, float] = {}
         context = AnalysisContext(
             Options(policy=Policy(most_simulated_pods=0)),  # forecasts change neither state nor notices
@@ -160,14 +160,14 @@ class _Watch:
             if seconds % self._analysis_seconds == 0:
                 self._analyse(target, now)
             elif seconds % _CHECK_SECONDS == 0:
-                self._checks.check(target, self._stop)
+                self._recorder.read(target, self._stop)
         self._note_states(seconds)
         if seconds % _HOUR_SECONDS == 0:
             self._store.prune(now)
 
     def _analyse(self, target: OperatorTarget, now: float) -> None:
         try:
-            self._sink.report(target.name, now, target.analyse(self._stop))
+            self._recorder.add_report(target, now, target.analyse(self._stop), self._stop)
         except AdvisorError as error:
             self._sink.failure(target.name, now, describe_failure(error))
 

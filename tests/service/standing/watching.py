@@ -16,7 +16,7 @@ from advisor.service.configuration.operators import OperatorSpec
 from advisor.service.configuration.settings import load_config
 from advisor.service.demo.demo_operator import DemoOperator, WatchIntervals
 from advisor.service.demo.ordinary_life import EXISTING, OrdinaryLife, Rates
-from advisor.service.scheduling.incident_checks import IncidentChecks
+from advisor.service.scheduling.recorder import Recorder
 from advisor.service.scheduling.standing_store import StandingStore
 from advisor.service.scheduling.targets import AnalysisContext, OperatorTarget, RunAnalysis, analyse_task
 from advisor.service.state.history import SampleHistory, StoreSink, load_sent_notices
@@ -71,7 +71,7 @@ class Watcher:
         """Forget all that is not in the store."""
         notifier = Notifier(self._config.notify, load_sent_notices(self.store))
         self.sink, self._standings = StoreSink(self.store, notifier, self.notices.extend), StandingStore(self.store)
-        self._checks = IncidentChecks(self.sink, cancel=lambda _name: None, hurry=self.hurry)
+        self.recorder = Recorder(self.store, self.sink, self.hurry)
 
     def hurry(self, _name: str = NAME) -> None:
         """Analyse at the next step."""
@@ -96,10 +96,10 @@ class Watcher:
             self._due = now + schedule.interval_seconds
         if now - self._checked >= target.check_seconds:
             self._checked = now
-            self._checks.check(target, self._stop)
+            self.recorder.read(target, self._stop)
         if now >= self._due:
             self._due = now + schedule.interval_seconds
-            self.sink.report(spec.name, now, target.analyse(self._stop))
+            self.recorder.add_report(target, now, target.analyse(self._stop), self._stop)
 
     def list_reports(self, name: str = NAME) -> list[Report]:
         """Return the stored reports, the oldest first."""

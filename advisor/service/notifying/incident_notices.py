@@ -1,0 +1,79 @@
+"""The notices of recorded incidents: one for the begin, one for the end, and one summary of those that were missed."""
+
+from collections.abc import Sequence
+from typing import Final
+
+from msgspec.structs import replace
+
+from advisor.analysis.owners import get_platform_problem
+from advisor.diagnosis.engine import rule_for
+from advisor.model.finding import FindingCode, Severity
+from advisor.model.formatting import format_age, format_clock, format_instant
+from advisor.model.report import Report
+from advisor.report.summary import make_summary
+from advisor.report.summary.headline import get_leading_incident
+from advisor.report.summary.incident_wording import (
+    describe_cause,
+    describe_cost,
+    describe_incident,
+    name_late_requests,
+)
+from advisor.service.record.values import RecordedIncident
+from advisor.service.state.change_wording import format_patches
+from advisor.service.state.notice_wording import describe_end, join_lines
+from advisor.service.state.notices import Notice, NoticeKind
+
+_OPEN_TITLE: Final = "Requests wait for the operator"
+
+
+def describe_turn(recorded: RecordedIncident, time: float, report: Report | None = None) -> Notice:
+    """Return the notice of an incident's begin or end; a report of that time can add to it."""
+    incident, explanation = recorded.incident, recorded.explanation
+    code, headline = recorded.announced_as or incident.cause or FindingCode.INSUFFICIENT_DATA, _describe(recorded, time)
+    notice = Notice(
+        operator=recorded.operator,
+        kind=NoticeKind.NEW if incident.until is None else NoticeKind.RESOLVED,
+        code=code,
+        severity=Severity.CRITICAL,
+        title=_OPEN_TITLE if code is FindingCode.INSUFFICIENT_DATA else rule_for(code).title,
+        summary=join_lines(headline, explanation.quote),
+        verdict=headline if report is None else report.verdict,
+        time=time,
+        affected=name_late_requests(incident),
+        next_step=join_lines(explanation.next_step, explanation.command),
+        incident=incident,
+        incident_id=recorded.id,
+    )
+    summary = make_summary(report) if report is not None and get_leading_incident(report) == incident else None
+    if incident.until is not None:
+        text = f"{headline} {describe_cost(incident)}"
+        if report is not None and report.ongoing_incident is None and get_platform_problem(report) is not None:
+            return replace(notice, summary=join_lines(text, describe_end(report).summary), next_step="")
+        return replace(notice, summary=text, next_step="" if summary is None else summary.next_step)
+    if report is None or summary is None:
+        return notice
+    patch = format_patches(report.advice.patches if report.change else ())
+    text = join_lines(summary.headline, explanation.quote)
+    return replace(notice, summary=text, affected=summary.affected, patch=patch)
+
+
+def summarise_missed(missed: Sequence[RecordedIncident], time: float) -> Notice:
+    """Return one notice for incidents that were over when they were first seen; it is about the longest."""
+    longest = max(missed, key=_get_seconds)
+    notice = replace(describe_turn(longest, time), kind=NoticeKind.PAST)
+    if len(missed) == 1:
+        return notice
+    title, total = f"{len(missed)} incidents were found afterwards", format_age(sum(map(_get_seconds, missed)))
+    return replace(notice, title=title, summary=f"{title}, {total} in all. The longest: {notice.summary}")
+
+
+def _get_seconds(recorded: RecordedIncident) -> float:
+    return recorded.incident.last_late - recorded.incident.since
+
+
+def _describe(recorded: RecordedIncident, time: float) -> str:
+    incident = recorded.incident
+    if recorded.is_end_observed:
+        return describe_incident(incident, time)
+    clock, length = format_clock(format_instant(incident.since), time), format_age(_get_seconds(recorded))
+    return f"At {clock}, for at least {length} (end not observed), requests were late: {describe_cause(incident)}."

@@ -1,0 +1,209 @@
+"""Reads each operator's delay into the record, and analyses at once when an incident begins or ends."""
+
+import logging
+import math
+import threading
+from collections import deque
+from collections.abc import Callable, Collection, Iterable
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Final
+
+from advisor.analysis.inputs.recent_delay import Estimate
+from advisor.delay.measure import CALM_SECONDS
+from advisor.errors import AdvisorError
+from advisor.model.incident import Objective
+from advisor.model.report import Report
+from advisor.model.signal import Window
+from advisor.service.background import run_in_background
+from advisor.service.record.follower import CONTEXT_SECONDS, Entry, Follower
+from advisor.service.scheduling.catching_up import PART_SECONDS, fill_gaps
+from advisor.service.scheduling.targets import OperatorTarget
+from advisor.service.state.history import StoreSink
+from advisor.service.state.service_state import Reading
+from advisor.service.store.store import Store
+
+_LOG: Final = logging.getLogger(__name__)
+_RETRY_SECONDS: Final = 300.0
+"""Pause after a source has failed in catching up."""
+
+
+@dataclass(slots=True)
+class _Watch:
+    """What the recorder knows of one operator beside its record; times are Unix seconds."""
+
+    lock: threading.Lock = field(default_factory=threading.Lock)
+    follower: Follower | None = None  # None if it has to be loaded
+    losses: int = 0  # those of the store when it was loaded
+    began: float = -math.inf  # the last reading, by the monotonic clock
+    reports: deque[tuple[float, Report]] = field(default_factory=lambda: deque(maxlen=1))  # for the next reading
+    analysed_at: float = -math.inf  # for a begin or an end
+    estimated_at: float = -math.inf
+    heard_at: float = 0.0  # when the source last had anything new
+    patience_seconds: float = CALM_SECONDS
+    was_silent: bool = False
+    catch_up_at: float | None = 0.0  # None while no gap is known
+    reading: Reading | None = None
+
+
+class Recorder:
+    """Keeps the record of all operators; ``hurry`` starts an operator's next regular analysis."""
+
+    def __init__(self, store: Store, sink: StoreSink, hurry: Callable[[str], None] = lambda _operator: None) -> None:
+        self._store = store
+        self._sink = sink
+        self._hurry = hurry
+        self._watches: dict[str, _Watch] = {}
+        self._slots_by_limit: dict[int, threading.Semaphore] = {}  # a new configuration may bring another limit
+
+    def get_reading(self, operator: str) -> Reading:
+        """Return the outcome of an operator's last reading."""
+        watch = self._watches.get(operator)
+        return Reading() if watch is None or watch.reading is None else watch.reading
+
+    def start_due(self, targets: Iterable[OperatorTarget], at_a_time: int, stop: threading.Event) -> None:
+        """Start the readings that are due, the longest overdue first; wait while ``at_a_time`` are running."""
+        slots = self._slots_by_limit.setdefault(at_a_time, threading.Semaphore(at_a_time))
+        for target in sorted(targets, key=lambda target: self._get_watch(target.name).began):
+            watch, clock = self._get_watch(target.name), target.context.clock
+            is_due = watch.reports or clock.monotonic() - watch.began >= target.check_seconds
+            if is_due and not watch.lock.locked() and not stop.is_set():
+                slots.acquire()
+                watch.began = clock.monotonic()
+                run_in_background(partial(self._run, target, slots, stop), f"check {target.name}")
+
+    def add_report(self, target: OperatorTarget, time: float, report: Report, stop: threading.Event) -> None:
+        """Store a report together with the next reading, so that it knows no incident before the record does."""
+        self._get_watch(target.name).reports.append((time, report))
+        self.read(target, stop)
+
+    def read(self, target: OperatorTarget, stop: threading.Event) -> None:
+        """Read one operator now, unless that is being done. Its analysis reports a source that cannot be read."""
+        watch = self._get_watch(target.name)
+        if watch.lock.acquire(blocking=False):
+            try:
+                self._read(target, watch, stop)
+            finally:
+                watch.lock.release()
+
+    def catch_up(self, targets: Iterable[OperatorTarget], stop: threading.Event) -> None:
+        """Fill the gaps of the operators whose present state is known, one after the other."""
+        for target in targets:
+            watch, now = self._get_watch(target.name), target.context.clock.wall()
+            is_due = watch.reading is not None and watch.catch_up_at is not None and watch.catch_up_at <= now
+            if not is_due or stop.is_set() or self._store.status(target.name) is None:
+                continue
+            watch.catch_up_at = None
+            try:
+                if fill_gaps(target, self._store, self._sink, stop):
+                    self._hurry(target.name)
+                if not stop.is_set():
+                    self._sink.summarise_missed(target.name, target.context.clock.wall())
+            except AdvisorError as error:
+                _LOG.debug("%s: not caught up: %s", target.name, error)
+                watch.catch_up_at = now + _RETRY_SECONDS
+
+    def close_abandoned(self, watched: Collection[str], searches: Collection[str], now: float) -> None:
+        """Close the incidents of operators that are not watched; one that a search may find again gets its time."""
+        for name in {*self._watches, *self._store.record.get_ongoing()}.difference(watched):
+            if self._get_watch(name).lock.locked():
+                continue
+            del self._watches[name]
+            follower = self._store.record.load_follower(name, Objective())
+            may_return = any(name.startswith(f"{search}/") for search in searches) and not follower.has_lost_trace(now)
+            if follower.ongoing is not None and not may_return:
+                self._sink.add_entry(follower.give_up(), now)
+
+    def _get_watch(self, operator: str) -> _Watch:
+        return self._watches.get(operator) or self._watches.setdefault(operator, _Watch())
+
+    def _run(self, target: OperatorTarget, slots: threading.Semaphore, stop: threading.Event) -> None:
+        try:
+            self.read(target, stop)
+        except Exception:  # noqa: BLE001 - one operator's error must not affect the others
+            if not stop.is_set():
+                _LOG.exception("check of %s", target.name)
+        finally:
+            slots.release()
+
+    def _read(self, target: OperatorTarget, watch: _Watch, stop: threading.Event) -> None:
+        now, objective, record = target.context.clock.wall(), target.context.options.objective, self._store.record
+        # Until its entry is stored, the follower is ahead of the record.
+        follower, watch.follower = watch.follower, None
+        if follower is None or watch.losses != self._store.losses:
+            follower, watch.losses = record.load_follower(target.name, objective), self._store.losses
+        follower.objective, known, observed_until = objective, follower.ongoing, follower.observed_until
+        analysed = watch.reports.pop() if watch.reports else None
+        if analysed is not None and analysed[0] < watch.analysed_at <= now:
+            analysed = None
+            self._hurry(target.name)
+        entry = self._ask(target, watch, follower)
+        is_heard = entry is not None
+        if entry is None and follower.has_lost_trace(now):
+            entry = follower.give_up()
+        begins = [(found.incident.since, found.incident.until) for found in entry.incidents] if entry else []
+        has_turned = is_heard and begins != ([] if known is None else [(known.since, None)])
+        if has_turned and (analysed is None or bool(analysed[1].ongoing_incident) != bool(follower.ongoing)):
+            analysed = self._analyse(target, watch, stop) or analysed
+        if self._store_reading(target.name, now, entry, analysed):
+            watch.follower = follower
+            watch.heard_at = now if is_heard else watch.heard_at
+        if has_turned and watch.catch_up_at is None:
+            self._sink.summarise_missed(target.name, now)
+        # A load is sized when it is over. And the pauses between failed analyses have grown.
+        is_back = is_heard and watch.was_silent and self._sink.has_failed(target.name)
+        if is_back or (has_turned and follower.ongoing is None and watch.analysed_at >= now):
+            self._hurry(target.name)
+        heard_at, watch.was_silent = watch.heard_at or observed_until, not is_heard
+        delay = record.read_share(target.name, Window(now - target.context.last_seconds, now), objective)
+        is_blind = 0.0 < heard_at < now - watch.patience_seconds
+        watch.reading = Reading(is_blind=is_blind, has_incident=follower.ongoing is not None, delay=delay)
+
+    def _store_reading(self, name: str, now: float, entry: Entry | None, analysed: tuple[float, Report] | None) -> bool:
+        if analysed is not None:
+            return self._sink.report(name, *analysed, entry)
+        return entry is None or self._sink.add_entry(entry, now)
+
+    def _ask(self, target: OperatorTarget, watch: _Watch, follower: Follower) -> Entry | None:
+        """Return what is new at an operator's source: requests if it has them, or else the estimate from metrics."""
+        now = target.context.clock.wall()
+        try:
+            if (recent := target.read_requests(follower.answered_at)) is not None:
+                return follower.add_requests(recent)
+            # A sidecar sends all its samples at once, which is too much for each scrape.
+            if target.spec.sidecar is not None and 0.0 <= now - watch.estimated_at < target.context.check_seconds:
+                return None
+            watch.estimated_at = now
+            return self._estimate(target, watch, follower)
+        except AdvisorError as error:
+            _LOG.debug("%s: not checked: %s", target.name, error)
+            return None
+
+    def _estimate(self, target: OperatorTarget, watch: _Watch, follower: Follower) -> Entry | None:
+        """Go on where the record ends. After a pause without an incident, the present comes first."""
+        now, observed_until = target.data_until, follower.observed_until
+        start, recent = follower.needs_metrics_from, Window(now - CONTEXT_SECONDS, now)
+        if follower.ongoing is not None or observed_until >= recent.start:
+            estimate = target.estimate(Window(min(start, recent.start), min(now, observed_until + PART_SECONDS)))
+            if estimate is not None and (estimate.measure.now > observed_until or observed_until >= recent.start):
+                return self._follow(estimate, watch, follower)
+        estimate = target.estimate(recent)
+        if estimate is not None and estimate.measure.find_incidents():  # it may have begun long before
+            estimate = target.estimate(Window(max(start, now - PART_SECONDS), now))
+        entry = None if estimate is None else self._follow(estimate, watch, follower)
+        if entry is not None:
+            watch.catch_up_at = 0.0
+        return entry
+
+    def _follow(self, estimate: Estimate, watch: _Watch, follower: Follower) -> Entry | None:
+        watch.patience_seconds = estimate.measure.calm_seconds
+        return follower.add_estimate(*estimate)
+
+    def _analyse(self, target: OperatorTarget, watch: _Watch, stop: threading.Event) -> tuple[float, Report] | None:
+        """Look for the cause. A notice without one is better than none, so nothing that fails here stops it."""
+        watch.analysed_at = target.context.clock.wall()
+        try:
+            return watch.analysed_at, target.without_forecast().analyse(stop)
+        except Exception as error:  # noqa: BLE001 - the regular analysis reports it
+            _LOG.debug("%s: its incident was not analysed: %s", target.name, error)
+            return None
