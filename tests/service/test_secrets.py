@@ -27,10 +27,11 @@ from advisor.report.documents.report import make_report_document
 from advisor.report.renderers import render_document
 from advisor.report.rendering.json_report import format_json, render_json
 from advisor.service.mcp.tools import call_tool
+from advisor.service.notifying.slack import make_slack_body
+from advisor.service.notifying.webhook import make_json_body
 from advisor.service.state.notices import NotifyRules, decide_notices
 from advisor.service.state.service_state import Service
 from advisor.service.web.mcp_endpoint import StoredOperators
-from advisor.service.webhook import make_json_body, make_slack_body
 from advisor.sources.forms import FileSpec
 from advisor.sources.prometheus.client import PrometheusClient
 from advisor.sources.recordings.recorder import Recorder, RecordingDetails

@@ -112,9 +112,9 @@ class Sender:
             (self._wake if pause_seconds is None else self._stop).wait(pause_seconds)
 
     def _count_pause_seconds(self, asked_seconds: float) -> float:
+        self._failures += 1
         longest_seconds = self.settings.longest_pause_seconds
         seconds = double_pause(self.settings.first_pause_seconds, longest_seconds, self._failures)
-        self._failures += 1
         return max(seconds * (0.5 + self._random()), min(longest_seconds, asked_seconds))
 
     def _read_pending(self) -> list[tuple[OutboxRow, Notice]]:

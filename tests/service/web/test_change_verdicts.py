@@ -20,12 +20,12 @@ from advisor.model.inputs.placement import Placement
 from advisor.model.report import Report
 from advisor.model.results.comparison import Outcome
 from advisor.report.summary import make_summary
+from advisor.service.notifying.slack import make_slack_body
 from advisor.service.state.change_log import find_last_with_settings
 from advisor.service.state.change_wording import explain_verdict
 from advisor.service.state.history import SampleHistory, StoreSink
 from advisor.service.state.notices import Notice, NoticeKind, Notifier, NotifyRules
 from advisor.service.state.service_state import decode_report
-from advisor.service.webhook import make_slack_body
 from advisor.simulator.parameters import QueueKind
 from tests.analysis.report_examples import example, make_load, make_loaded_example, shift_report
 from tests.messages import Mentions

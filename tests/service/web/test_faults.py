@@ -218,9 +218,9 @@ def test_reload_applies_login_and_webhook_settings_immediately(tmp_path: Path) -
             assert get(advisor, "/findings")[0] == 401
             assert get(advisor, "/findings", "s3cret")[0] == 200
             until(lambda: hook.received)
-            same = advisor._webhooks
+            same = advisor._senders
             advisor.apply(make_config(tmp_path, notify__webhook_url_file=str(there), store__keep_reports="1h"))
-            assert advisor._webhooks == same
+            assert advisor._senders == same
             assert advisor.store.retention.reports_seconds == 3600.0
             assert get(advisor, "/findings")[0] == 200
 

@@ -18,9 +18,9 @@ from advisor.model.reason import Owner, Reason
 from advisor.model.report import Report
 from advisor.reasons.ranking import rank_reason, rate_blocked
 from advisor.report.summary import make_summary
+from advisor.service.notifying.slack import make_slack_body
 from advisor.service.state.history import StoreSink, load_sent_notices
 from advisor.service.state.notices import Notice, NoticeKind, Notifier, NotifyRules
-from advisor.service.webhook import make_slack_body
 from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.report_examples import example
 from tests.messages import Mentions

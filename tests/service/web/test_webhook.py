@@ -14,15 +14,16 @@ import pytest
 
 from advisor.model.finding import FindingCode, Severity
 from advisor.service.configuration.settings import load_config
-from advisor.service.state.notices import Notice, NoticeKind
-from advisor.service.webhook import (
+from advisor.service.notifying.delivery import Sender
+from advisor.service.notifying.slack import make_slack_body
+from advisor.service.notifying.webhook import (
     SCHEMA,
-    Webhook,
     WebhookSettings,
     make_json_body,
-    make_slack_body,
     make_webhooks,
 )
+from advisor.service.state.notices import Notice, NoticeKind
+from advisor.service.store.store import Store
 from tests.messages import Mentions
 from tests.ports import free_port
 from tests.sources.servers import serve_in_thread
@@ -107,10 +108,10 @@ def serve_webhook(behave: Behaviour) -> Iterator[Hook]:
 
 
 @contextmanager
-def run_sender(url_file: Path, **settings: Any) -> Iterator[Webhook]:
+def run_sender(url_file: Path, **settings: Any) -> Iterator[Sender]:
     """Run a sender with short retry pauses."""
     quick = {"first_pause_seconds": 0.01, "longest_pause_seconds": 0.1, "name": "webhook", "url_file": url_file}
-    webhook = Webhook(WebhookSettings(**{**quick, **settings}), lambda: 0.5)
+    webhook = Sender(WebhookSettings(**{**quick, **settings}), Store.open(None, now=0.0), time.time, lambda: 0.5)
     webhook.start()
     try:
         yield webhook
@@ -145,6 +146,15 @@ def send_until_dropped(url_file: Path, lost: int = 1, **settings: Any) -> str:
         return webhook.figures.last_error
 
 
+def send_until_failed(url_file: Path, attempts: int, **settings: Any) -> str:
+    """Send a notice until some requests have failed, after which it still waits; return the last error."""
+    with run_sender(url_file, **settings) as webhook:
+        webhook.send([notice()])
+        until(lambda: webhook.figures.errors >= attempts)
+        assert (webhook.figures.lost, webhook.figures.waiting) == (0, 1)
+        return webhook.figures.last_error
+
+
 def test_notices_are_posted_as_json(url_file: Path) -> None:
     with serve_webhook(statuses(204)) as hook, run_sender(url_file) as webhook:
         url_file.write_text(f"{hook.url}\n")
@@ -157,7 +167,6 @@ def test_notices_are_posted_as_json(url_file: Path) -> None:
         assert body["notices"][0]["code"] == "workers-saturated"
         figures = webhook.figures
     assert (figures.lost, figures.last_error) == (0, "")
-    assert webhook.name == "webhook"
 
 
 class TestProxy:
@@ -176,7 +185,7 @@ class TestProxy:
         url_file.write_text(f"http://no..host/{SECRET}")
         with serve_webhook(statuses(200)) as proxy:
             monkeypatch.setenv("HTTP_PROXY", f"127.0.0.1:{proxy.server_address[1]}")
-            assert "notify.use_proxy" in send_until_dropped(url_file, attempts=1)
+            assert "notify.use_proxy" in send_until_failed(url_file, attempts=1)
         assert proxy.received == []
 
     @pytest.mark.parametrize("scheme", ["http", "ftp"])
@@ -185,7 +194,7 @@ class TestProxy:
     ) -> None:
         url_file.write_text(f"https://{SECRET}.example/{SECRET}")
         monkeypatch.setenv("HTTPS_PROXY", f"{scheme}://user:{SECRET}@127.0.0.1:{free_port()}")
-        error = send_until_dropped(url_file, attempts=1, use_proxy=True)
+        error = send_until_failed(url_file, attempts=1, use_proxy=True)
         assert "HTTPS_PROXY" in error
         assert SECRET.lower() not in error.lower()
 
@@ -205,7 +214,7 @@ def test_slack_message_escapes_names(url_file: Path) -> None:
     assert len(second.removeprefix("Affected: ")) == 600
     assert rest == [
         "Owner: the platform",
-        "RESOLVED us: All workers are busy. Now OK.",
+        'RESOLVED us: Now OK. This ends "All workers are busy".',
         "Owner: the platform",
         "Do: Look.",
         "Do: kubectl get pods",
@@ -265,25 +274,25 @@ def test_redirects_are_not_followed(url_file: Path) -> None:
 def test_silent_or_dripping_server_times_out(behave: Behaviour, url_file: Path) -> None:
     with serve_webhook(behave) as hook:
         url_file.write_text(hook.url)
-        assert send_until_dropped(url_file, timeout_seconds=0.2, attempts=2) == "no answer within 0.2 s"
-        until(lambda: len(hook.received) == 2)
+        assert send_until_failed(url_file, timeout_seconds=0.2, attempts=2) == "no answer within 0.2 s"
+        until(lambda: len(hook.received) >= 2)
 
 
 def test_non_http_answer_is_reported(url_file: Path) -> None:
     with serve_webhook(send_invalid_http) as hook:
         url_file.write_text(hook.url)
-        assert send_until_dropped(url_file, attempts=1) == Mentions("no HTTP answer ... BadStatusLine")
+        assert send_until_failed(url_file, attempts=1) == Mentions("no HTTP answer ... BadStatusLine")
 
 
 def test_refused_connection_is_reported(url_file: Path) -> None:
     url_file.write_text(f"http://127.0.0.1:{free_port()}/{SECRET}")
-    assert send_until_dropped(url_file, attempts=2) == "no connection: Connection refused"
+    assert send_until_failed(url_file, attempts=2) == "no connection: Connection refused"
 
 
 def test_https_to_plain_http_server_is_reported(url_file: Path) -> None:
     with serve_webhook(statuses(200)) as hook:
         url_file.write_text(hook.url.replace("http://", "https://"))
-        assert send_until_dropped(url_file, attempts=1).startswith("no connection: ")
+        assert send_until_failed(url_file, attempts=1).startswith("no connection: ")
 
 
 @pytest.mark.parametrize(
@@ -292,7 +301,7 @@ def test_https_to_plain_http_server_is_reported(url_file: Path) -> None:
 )
 def test_invalid_url_file_is_named_without_its_content(text: str, url_file: Path) -> None:
     url_file.write_text(text)
-    error = send_until_dropped(url_file, attempts=1)
+    error = send_until_failed(url_file, attempts=1)
     assert error == Mentions(f"{url_file} ... http or https")
     assert SECRET not in error
 
@@ -301,7 +310,7 @@ def test_url_file_is_reread_on_each_attempt(url_file: Path) -> None:
     """A mounted secret may arrive late or change."""
     with (
         serve_webhook(statuses(200)) as hook,
-        run_sender(url_file, attempts=1000, longest_pause_seconds=0.02) as webhook,
+        run_sender(url_file, longest_pause_seconds=0.02) as webhook,
     ):
         webhook.send([notice()])
         until(lambda: "No such file" in webhook.figures.last_error)
@@ -313,8 +322,8 @@ def test_logs_and_errors_hide_the_url(url_file: Path, caplog: pytest.LogCaptureF
     caplog.set_level(0)
     with serve_webhook(statuses(500)) as hook:
         url_file.write_text(hook.url)
-        assert send_until_dropped(url_file, attempts=3) == "status 500"
-    assert Mentions("webhook ... status 500 ... 1 notices") in caplog.messages
+        assert send_until_failed(url_file, attempts=3) == "status 500"
+    assert Mentions("webhook ... status 500") in caplog.messages
     assert SECRET not in caplog.text
 
 
@@ -326,23 +335,17 @@ def test_a_malformed_answer_puts_no_url_in_the_log(url_file: Path, caplog: pytes
 
     with serve_webhook(malform) as hook:
         url_file.write_text(hook.url)
-        assert send_until_dropped(url_file, attempts=1) == "status 500"
+        assert send_until_failed(url_file, attempts=1) == "status 500"
     assert SECRET not in caplog.text
 
 
-def test_send_does_not_block_and_drops_notices_when_full(url_file: Path) -> None:
-    with serve_webhook(hang) as hook:
+def test_send_does_not_block_and_loses_nothing(url_file: Path) -> None:
+    with serve_webhook(hang) as hook, run_sender(url_file, timeout_seconds=0.5) as webhook:
         url_file.write_text(hook.url)
-        webhook = Webhook(
-            WebhookSettings(name="webhook", url_file=url_file, timeout_seconds=0.5, attempts=100), lambda: 0.5
-        )
-        webhook.start()
         webhook.send([notice()])
         until(lambda: hook.received)
-        for _ in range(300):
-            webhook.send([notice()])
-        assert (webhook.figures.waiting, webhook.figures.lost) == (200, 100)
-        assert webhook.stop(HANG_SECONDS)
+        webhook.send([notice()] * 300)
+        assert (webhook.figures.waiting, webhook.figures.lost) == (301, 0)
 
 
 def test_internal_error_is_reported_as_failure(url_file: Path) -> None:
@@ -363,4 +366,6 @@ def test_webhooks_are_made_from_configured_url_files() -> None:
 
 
 def test_stop_before_start_succeeds(url_file: Path) -> None:
-    assert Webhook(WebhookSettings(name="webhook", url_file=url_file), lambda: 0.5).stop()
+    assert Sender(
+        WebhookSettings(name="webhook", url_file=url_file), Store.open(None, now=0.0), time.time, lambda: 0.5
+    ).stop()
