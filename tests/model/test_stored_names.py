@@ -20,6 +20,9 @@ from advisor.model.results.fleet import Fleet, FleetFailure, FleetVerdict
 from advisor.model.results.load_history import KeyHistory, PriorityHistory
 from advisor.model.results.whatif import WhatIf
 from advisor.service.configuration.operators import _Defaults
+from advisor.service.record.follower import Progress
+from advisor.service.record.known_requests import KnownRequest
+from advisor.service.record.values import IncidentDetails, RecordedIncident
 from advisor.service.state.notices import Notice, SentNotice
 from advisor.service.web.api import _Settings
 from advisor.sources.files.workload_spec import OperatorSpec
@@ -34,6 +37,10 @@ PLACES: Final[Mapping[str, Any]] = {
     "history: changes.measured, compare --output json": ChangeMeasurement,
     "history: told.data": dict[FindingCode, SentNotice],
     "history: bases.data": WhatIfSnapshot,
+    "history: incidents.data": RecordedIncident,
+    "history: incident_details.data": IncidentDetails,
+    "history: followers.data, delays.data": Progress,
+    "history: requests.data": KnownRequest,
     "recording: log.jsonl": LogRecord,
     "recording: objects.jsonl": ObjectChange,
     "recording: setup.json": Setup,
@@ -57,7 +64,6 @@ WRITTEN_ONLY: Final = frozenset(
         "/api/v1/operators/NAME/keys",
         "/api/v1/operators/NAME/priorities",
         "/api/v1/what-ifs/RUN: asked",
-        "webhook",
     }
 )
 """Nothing of this project reads these again, so new keys need no default."""

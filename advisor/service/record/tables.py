@@ -209,11 +209,9 @@ class Record:
         observed = self.list_observed(recorded.operator, window)
         window = Window(window.start, max((last_late, *(part.end for part in observed))))
         # After a gap of hours, the finest intervals of its time may be gone.
-        for step in (step for step in STEPS_SECONDS if step >= choose_step_seconds(window.seconds)):
-            starts = list_starts(window, step)
-            if by_start := self._read_intervals(recorded.operator, starts):
-                break
-        return make_chart(starts, by_start, list_gaps(observed, window))
+        choices = [list_starts(window, step) for step in STEPS_SECONDS if step >= choose_step_seconds(window.seconds)]
+        starts = next((starts for starts in choices if self._read_intervals(recorded.operator, starts)), choices[0])
+        return make_chart(starts, self._read_intervals(recorded.operator, starts), list_gaps(observed, window))
 
     def _read_details(self, recorded: RecordedIncident) -> IncidentDetails:
         with self._connections.read() as connection:

@@ -148,7 +148,7 @@ class Recorder:
         if self._store_reading(target.name, now, entry, analysed):
             watch.follower = follower
             watch.heard_at = now if is_heard else watch.heard_at
-        if has_turned and watch.catch_up_at is None:
+        if has_turned and (watch.catch_up_at is None or target.spec.prometheus is None):
             self._sink.summarise_missed(target.name, now)
         # A load is sized when it is over. And the pauses between failed analyses have grown.
         is_back = is_heard and watch.was_silent and self._sink.has_failed(target.name)

@@ -19,7 +19,7 @@ from advisor.analysis.comparing.rollback import Installation
 from advisor.analysis.inputs.fleet_sources import find_entries
 from advisor.analysis.inputs.loading import Source
 from advisor.analysis.inputs.prometheus_source import get_time_range, open_prometheus
-from advisor.analysis.inputs.recent_delay import Estimate, estimate_source
+from advisor.analysis.inputs.recent_delay import Estimate, SidecarMetrics, estimate_source
 from advisor.analysis.inputs.rollouts import NO_HISTORY, SettingsHistory, start_at_last_rollout
 from advisor.analysis.inputs.source_opening import open_source
 from advisor.analysis.pipeline import make_own_report
@@ -45,7 +45,6 @@ from advisor.sources.fleet_file import make_scrape_access, scrape_plan
 from advisor.sources.metrics.scraping import Clock
 from advisor.sources.recordings.sidecar import (
     RecentRequests,
-    SidecarSource,
     find_leader,
     get_metrics_url,
     parse_sidecar_url,
@@ -227,7 +226,7 @@ class OperatorTarget:
 
     def _open_metrics(self, window: Window) -> AbstractContextManager[Source]:
         if (sidecar := self.spec.sidecar) is not None:
-            return SidecarSource(parse_sidecar_url(sidecar.url), make_scrape_access(sidecar), is_metrics_only=True)
+            return SidecarMetrics(parse_sidecar_url(sidecar.url), make_scrape_access(sidecar))
         if self.history is not None:
             return nullcontext(self.history.source(self.name, window))
         profile = self.spec.to_source().overrides.profile
@@ -247,7 +246,8 @@ class OperatorTarget:
         past = context.run(task, context.timeout_seconds, stop).standing
         if past is None or not past.loads:
             return False
-        context.standings.add_past(self.name, past)
+        if not context.standings.get(self.name).loads:
+            context.standings.keep(self.name, past)
         return True
 
     def _make_past_task(self, window: Window) -> AnalysisTask:

@@ -165,8 +165,7 @@ class SidecarSource:
 
     kind = "sidecar"
 
-    def __init__(self, sidecar: Endpoint, access: ScrapeAccess, *, is_metrics_only: bool = False) -> None:
-        self._files = {} if is_metrics_only else _OPTIONAL_FILES
+    def __init__(self, sidecar: Endpoint, access: ScrapeAccess) -> None:
         self._sidecar = self._leader = sidecar
         self._access = access
         self._cleaning = ExitStack()
@@ -198,7 +197,7 @@ class SidecarSource:
             self._fetch(METRICS, OPENMETRICS)
         except ScrapeFailedError as error:
             raise _make_read_error(self._get_endpoint(METRICS), error) from error
-        for name, kind in self._files.items():
+        for name, kind in _OPTIONAL_FILES.items():
             try:
                 self._fetch(name, kind)
             except ScrapeFailedError as error:

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 
 import pytest
 
+from advisor.model.signal import Window
 from advisor.service.configuration.settings import load_config
 from advisor.service.scheduling.targets import AnalysisContext, make_watch_plan
 from advisor.sources.metrics.scraping import Clock
@@ -54,4 +55,5 @@ def test_neighbours_change_neither_report_nor_delay(watch):
     report = numbers(among.analyse(threading.Event()))
     assert report["findings"][0] == "healthy"
     assert report == numbers(alone.analyse(threading.Event()))
-    assert among.measure_delay().delay == alone.measure_delay().delay
+    recent = Window(alone.data_until - 1200.0, alone.data_until)
+    assert among.estimate(recent).measure.delay == alone.estimate(recent).measure.delay

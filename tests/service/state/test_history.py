@@ -57,7 +57,7 @@ class TestSink:
     def test_critical_finding_is_notified_once(self) -> None:
         run = Run()
         for minute in range(3):
-            run.sink.report("one", NOW + 60.0 * minute, report("one"))
+            run.sink.report("one", NOW + 60.0 * minute, saturated())
         assert [(notice.operator, notice.code.value) for notice in run.sent] == [("one", "workers-saturated")]
 
     def test_full_store_is_counted_and_notices_are_still_sent(
@@ -72,7 +72,7 @@ class TestSink:
         monkeypatch.setattr(run.store, "add_failure", refuse)
         with caplog.at_level(logging.WARNING):
             for _ in range(5):
-                run.sink.report("one", NOW, report("one"))
+                run.sink.report("one", NOW, saturated())
                 run.sink.failure("one", NOW, failure())
         assert run.sink.write_failures == 10
         assert len(caplog.records) == 4

@@ -195,10 +195,11 @@ def test_cooldown_does_not_hide_a_return_that_is_worse():
 
 def test_past_notice_is_sent_once_and_delays_no_new_one():
     notifier, end = Notifier(NotifyRules(cooldown_seconds=60.0)), example().source.window.end
-    assert list_kinds_and_codes(notifier.report("eu", end, example())) == [("past", "workers-saturated")]
-    assert notifier.report("eu", end + 600.0, example()) == ()
+    past = msgspec.structs.replace(example(), incidents=())
+    assert list_kinds_and_codes(notifier.report("eu", end, past)) == [("past", "workers-saturated")]
+    assert notifier.report("eu", end + 600.0, past) == ()
     notifier = Notifier(NotifyRules())
-    notifier.report("eu", end, example())
+    notifier.report("eu", end, past)
     assert list_kinds_and_codes(notifier.report("eu", end + 1.0, saturated())) == [("new", "workers-saturated")]
 
 
@@ -210,7 +211,7 @@ def test_lost_operator_is_notified_once_and_resolved_only_by_contact():
     assert "refused" in lost.summary
     assert notifier.follow_contact("e u", 2.0, outdated) == notifier.report("e u", 3.0, healthy()) == ()
     assert [notice.kind for notice in notifier.follow_contact("e u", 4.0, None)] == ["resolved"]
-    assert notifier.follow_contact("e u", 5.0, outdated) == ()
+    assert [notice.kind for notice in notifier.follow_contact("e u", 5.0, outdated)] == ["lost"]
 
 
 def test_state_of_an_earlier_release_is_resolved():

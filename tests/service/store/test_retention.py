@@ -100,7 +100,7 @@ def test_file_shrinks_after_pruning(tmp_path: Path) -> None:
     with Store.open(tmp_path / "h.db", now=START) as store:
         store.prune(START)
         for number in range(50):
-            store.add_report("a", START + number, verdict(), os.urandom(20_000))
+            store.add_report("a", START + number, verdict(), os.urandom(40_000))
     before = (tmp_path / "h.db").stat().st_size
     with Store.open(tmp_path / "h.db", now=START) as store:
         pass_days(store, 1, 31)

@@ -81,7 +81,7 @@ def test_burst_is_notified_when_it_begins_and_ends(past_burst):
     assert "requests have waited" in new.summary
     assert "--reconcile-concurrency" in new.next_step
     assert "next such load" in resolved.next_step
-    assert new.link == resolved.link == "https://advisor.example/operators/prod/eu"
+    assert new.link == resolved.link == "https://advisor.example/incidents/1"
 
 
 def test_timeline_has_the_burst_between_times_that_were_ok(past_burst):
@@ -101,13 +101,13 @@ def test_incident_that_a_rollout_ends_keeps_its_cause_and_its_whole_length():
 
 
 def test_burst_between_two_analyses_is_notified_once_as_past():
-    _, notices = watch(CALM, BURST, replace(CALM, seconds=400.0), analysis_seconds=150.0)
+    _, notices = watch(replace(CALM, seconds=330.0), BURST, replace(CALM, seconds=400.0), analysis_seconds=210.0)
     assert [notice.kind for notice in notices] == [NoticeKind.PAST]
 
 
 @pytest.mark.parametrize("settings", [OperatorSettings(concurrency=2), OperatorSettings(qps=50.0, burst=100)])
 def test_rollout_is_no_warning_and_ends_the_advice_of_earlier_loads(settings):
-    world, _ = watch(CALM, BURST, CALM, replace(CALM, settings=settings), CALM, analysis_seconds=10.0)
+    world, _ = watch(CALM, BURST, CALM, CALM, replace(CALM, settings=settings), CALM, analysis_seconds=10.0)
     (changed_at,) = {change.time for change in world.store.changes("prod/eu")}
     assert changed_at <= NOW - 95.0
     assert {row.verdict.severity_now for row in world.store.reports("prod/eu", since=NOW - 125.0)} == {Severity.INFO}
