@@ -3,7 +3,6 @@
 The SVG has CSS classes instead of colours, so the page's style sheet can adapt it to dark mode and print.
 """
 
-import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
@@ -13,97 +12,13 @@ import msgspec
 
 from advisor.model.formatting import format_value
 from advisor.model.report import EpisodeReport
-from advisor.model.signal import Unit
+from advisor.report.chart_axes import LogScale, Scale, log_ticks, time_ticks, value_ticks
 from advisor.report.rendering.markup import Markup, blocks, element, number, printable
 from advisor.report.report_wording import BudgetShare, format_utc
 
-_MINUTE, _HOUR, _DAY = 60.0, 3600.0, 86400.0
-_TIME_STEPS = (
-    *(1.0, 2.0, 5.0, 10.0, 15.0, 30.0),
-    *(minutes * _MINUTE for minutes in (1.0, 2.0, 5.0, 10.0, 15.0, 30.0)),
-    *(hours * _HOUR for hours in (1.0, 2.0, 3.0, 6.0, 12.0)),
-)
-_NUMBER_STEPS = (1.0, 2.0, 5.0, 10.0)
-_MAX_VALUE_STEPS = 4
-_MAX_TIME_STEPS = 5
-"""Maximum number of steps on an axis."""
-_ROUNDING = 1e-6
-"""Rounding error of a Unix time, in seconds."""
-_TINY = 1e-9
-"""Values below this count as zero: a nanosecond, or a rounding error."""
-
-
-@dataclass(frozen=True, slots=True)
-class Scale:
-    """A linear scale from values to coordinates."""
-
-    low: float
-    high: float
-    start: float
-    end: float
-
-    def __call__(self, value: float) -> float:
-        """Return the coordinate of a value."""
-        return self.start + (value - self.low) / (self.high - self.low) * (self.end - self.start)
-
-
-def value_ticks(highest: float, unit: str) -> list[tuple[float, str]]:
-    """Return round tick values with labels, from zero to at least ``highest``; to one if that is zero."""
-    if unit == Unit.RATIO:
-        return _ratio_ticks(highest)
-    seconds = unit == Unit.SECONDS
-    reach = highest if highest > _TINY else 1.0
-    # Counts have whole steps; a rate of one error in ten seconds must not look like none.
-    factor = 1e3 if unit == Unit.PER_SECOND else 1.0
-    step = _value_step(reach * factor, seconds=seconds) / factor
-    last = math.ceil(reach / step - _TINY)
-    size, name = _label_unit(step, last * step) if seconds else (1.0, "")
-    return [(index * step, f"{index * step / size:,g}{name if index else ''}") for index in range(last + 1)]
-
-
-def _ratio_ticks(highest: float) -> list[tuple[float, str]]:
-    """Return ticks in whole percents, from zero to a round value; to 100 % if ``highest`` is zero."""
-    percents = 100.0 * highest if highest > _TINY else 100.0
-    step = _value_step(percents, seconds=False)
-    last = math.ceil(percents / step - _TINY)
-    return [(index * step / 100.0, f"{index * step:g}%" if index else "0") for index in range(last + 1)]
-
-
-def _value_step(highest: float, *, seconds: bool) -> float:
-    """Return the smallest round step that gives few enough ticks."""
-    least = highest / _MAX_VALUE_STEPS
-    if seconds and least > _TIME_STEPS[3]:
-        return next((step for step in _TIME_STEPS if step >= least), _days(least))
-    power = 10.0 ** math.floor(math.log10(least))
-    step = power * next(step for step in _NUMBER_STEPS if step * power >= least * (1.0 - _TINY))
-    return step if seconds else max(1.0, step)
-
-
-def _days(least: float) -> float:
-    return math.ceil(least / _DAY) * _DAY
-
-
-def _label_unit(step: float, last: float) -> tuple[float, str]:
-    """Return size and name of the unit for all labels of an axis of seconds."""
-    if step >= _MINUTE:
-        return (_HOUR, " h") if step >= _HOUR else (_MINUTE, " min")
-    if last >= 1.0:
-        return 1.0, " s"
-    return (1e-3, " ms") if last >= 1e-3 else (1e-6, " us")
-
-
-def time_ticks(start: float, end: float) -> list[tuple[float, str]]:
-    """Return round UTC times from ``start`` to ``end``, with labels as precise as their step."""
-    least = (end - start) / _MAX_TIME_STEPS
-    step = next((step for step in _TIME_STEPS if step >= least), _days(least))
-    form = "%H:%M:%S" if step < _MINUTE else "%H:%M" if step < _DAY else "%d %b"
-    # The tolerance is absolute: with a step of months, even a small fraction of it would show past the end.
-    first, last = math.ceil((start - _ROUNDING) / step), math.floor((end + _ROUNDING) / step)
-    return [(index * step, format_utc(index * step, form)) for index in range(first, last + 1)]
-
-
-_WIDTH, _HEIGHT = 460.0, 196.0
-_LEFT, _RIGHT, _TOP, _BOTTOM = 56.0, 450.0, 22.0, 172.0
+_LEFT, _TOP, _RIGHT_MARGIN, _BOTTOM_MARGIN = 56.0, 22.0, 10.0, 24.0
+_MIN_MARK_WIDTH = 2.0
+"""An incident of seconds stays visible among days."""
 _HEADROOM = 8.0
 """Space above the highest value, so that a curve at its limit is visible."""
 _LETTER_WIDTH = 7.0
@@ -122,15 +37,30 @@ class Line:
     filled: bool = False
 
 
+class Mark(NamedTuple):
+    """A marked time behind the curves, in Unix seconds; ``style`` is a class of the style sheet."""
+
+    start: float
+    end: float
+    style: str
+    label: str
+    href: str = ""
+    needs_room: bool = False  # it has its label only if it is as wide
+
+
 @dataclass(frozen=True, slots=True)
 class Chart:
-    """Curves over the same intervals, with the episodes behind them."""
+    """Curves over the same intervals, with episodes and marks behind them; the first marks get their labels first."""
 
     title: str
     unit: str
     bounds: Sequence[float]
     lines: Sequence[Line]
-    episodes: Sequence[EpisodeReport]
+    episodes: Sequence[EpisodeReport] = ()
+    marks: Sequence[Mark] = ()
+    is_logarithmic: bool = False  # only for seconds
+    width: float = 460.0
+    height: float = 196.0
 
 
 def draw_figure(chart: Chart, name: str, *, fewest_named: int = 2) -> Markup:
@@ -144,23 +74,23 @@ def draw_chart(chart: Chart, name: str) -> Markup:
     """Draw a chart; ``name`` is an id that is unique on the page."""
     begin, end = chart.bounds[0], chart.bounds[-1]
     known = [value for line in chart.lines for value in line.values if value is not None]
-    ticks = value_ticks(max(known, default=0.0), chart.unit)
-    across = Scale(begin, end, _LEFT, _RIGHT)
-    up = Scale(0.0, ticks[-1][0], _BOTTOM, _TOP + _HEADROOM)
+    ticks = log_ticks(known) if chart.is_logarithmic else value_ticks(max(known, default=0.0), chart.unit)
+    across, bottom = Scale(begin, end, _LEFT, chart.width - _RIGHT_MARGIN), chart.height - _BOTTOM_MARGIN
+    up = (LogScale if chart.is_logarithmic else Scale)(ticks[0][0], ticks[-1][0], bottom, _TOP + _HEADROOM)
     return element(
         "svg",
         blocks(
             [
                 element("title", chart.title, id=f"{name}-title"),
                 element("desc", _describe(chart), id=f"{name}-desc"),
-                *_bands(chart.episodes, across),
-                *_value_axis(ticks, up),
-                *_time_axis(begin, end, across),
+                *_bands(_list_marks(chart), across, bottom),
+                *_value_axis(ticks, up, across.end),
+                *_time_axis(across, bottom),
                 *(path for line in chart.lines for path in _curve(line, chart.bounds, across, up)),
             ]
         ),
         class_="chart",
-        viewBox=f"0 0 {_WIDTH:g} {_HEIGHT:g}",
+        viewBox=f"0 0 {chart.width:g} {chart.height:g}",
         role="img",
         aria_labelledby=f"{name}-title {name}-desc",
         data_chart=_make_chart_data(chart, ticks),
@@ -182,22 +112,15 @@ def _make_chart_data(chart: Chart, ticks: Sequence[tuple[float, str]]) -> str:
         }
         for line in chart.lines
     ]
-    episodes = [
-        {
-            "from": episode.episode.window.start,
-            "to": episode.episode.window.end,
-            "kind": episode.episode.kind.value,
-            "verdict": episode.is_verdict,
-        }
-        for episode in _sort_episodes(chart.episodes)
-    ]
     data = {
         "title": printable(chart.title),
         "unit": chart.unit,
         "times": [chart.bounds[0], *steps],
         "ticks": ticks,
         "lines": lines,
-        "episodes": episodes,
+        "marks": [mark._replace(label=printable(mark.label))._asdict() for mark in _list_marks(chart)],
+        "is_logarithmic": chart.is_logarithmic,
+        "height": chart.height,
     }
     return msgspec.json.encode(data).decode()
 
@@ -216,54 +139,58 @@ def _describe(chart: Chart) -> str:
     return " ".join(parts)
 
 
-def _bands(episodes: Sequence[EpisodeReport], across: Scale) -> Iterator[Markup]:
-    """Draw the episodes as stripes, with a label where there is room."""
+def _list_marks(chart: Chart) -> list[Mark]:
+    """Return the chart's marks and those of its episodes, of which the verdict's comes first."""
+    marks = list(chart.marks)
+    for episode in sorted(chart.episodes, key=lambda episode: not episode.is_verdict):
+        window, kind = episode.episode.window, episode.episode.kind.value
+        style, label = (f"{kind} verdict", "finding") if episode.is_verdict else (kind, kind)
+        marks.append(Mark(window.start, window.end, style, label, needs_room=not episode.is_verdict))
+    return marks
+
+
+def _bands(marks: Sequence[Mark], across: Scale, bottom: float) -> Iterator[Markup]:
+    """Draw the marks as stripes, with a label where there is room."""
     taken: list[tuple[float, float]] = []
     labels = []
-    for episode in _sort_episodes(episodes):
-        window = episode.episode.window
-        left, right = (min(max(across(time), _LEFT), _RIGHT) for time in (window.start, window.end))
-        style = f"band {episode.episode.kind.value}{' verdict' if episode.is_verdict else ''}"
-        yield element("rect", class_=style, x=left, y=_TOP, width=right - left, height=_BOTTOM - _TOP)
-        if episode.is_verdict:
-            yield element("rect", class_="verdict-mark", x=left, y=_TOP - 3.0, width=right - left, height=3.0)
-        text = "finding" if episode.is_verdict else episode.episode.kind.value
-        need = len(text) * _LETTER_WIDTH + _LABEL_ROOM
-        middle = min(max((left + right) / 2.0, _LEFT + need / 2.0), _RIGHT - need / 2.0)
+    for mark in marks:
+        left, right = (min(max(across(time), _LEFT), across.end) for time in (mark.start, mark.end))
+        width = max(right - left, 0.0 if mark.needs_room else _MIN_MARK_WIDTH)
+        yield element("rect", class_=f"band {mark.style}", x=left, y=_TOP, width=width, height=bottom - _TOP)
+        last_style = mark.style.rpartition(" ")[2]
+        if last_style == "verdict":
+            yield element("rect", class_="verdict-mark", x=left, y=_TOP - 3.0, width=width, height=3.0)
+        need = len(mark.label) * _LETTER_WIDTH + _LABEL_ROOM
+        middle = min(max((left + right) / 2.0, _LEFT + need / 2.0), across.end - need / 2.0)
         span = (middle - need / 2.0, middle + need / 2.0)
-        fits = episode.is_verdict or right - left >= need
+        fits = not mark.needs_room or width >= need
         if fits and all(span[1] <= start or end <= span[0] for start, end in taken):
             taken.append(span)
-            style = "band-label verdict-label" if episode.is_verdict else "band-label"
-            labels.append(element("text", text, class_=style, x=middle, y=_TOP - 8.0))
+            style = "band-label" if mark.needs_room else f"band-label {last_style}-label"
+            labels.append(element("text", mark.label, class_=style, x=middle, y=_TOP - 8.0))
     yield from labels
 
 
-def _sort_episodes(episodes: Sequence[EpisodeReport]) -> list[EpisodeReport]:
-    """Sort the episodes for drawing; the verdict's gets its label first."""
-    return sorted(episodes, key=lambda episode: not episode.is_verdict)
-
-
-def _value_axis(ticks: Sequence[tuple[float, str]], up: Scale) -> Iterator[Markup]:
+def _value_axis(ticks: Sequence[tuple[float, str]], up: Scale, right: float) -> Iterator[Markup]:
     for value, label in ticks:
-        style = "grid" if value else "axis"
-        yield element("line", class_=style, x1=_LEFT, x2=_RIGHT, y1=up(value), y2=up(value))
+        style = "axis" if value == up.low else "grid"
+        yield element("line", class_=style, x1=_LEFT, x2=right, y1=up(value), y2=up(value))
         yield element("text", label, class_="tick value", x=_LEFT - 6.0, y=up(value) + 4.0)
 
 
-def _time_axis(begin: float, end: float, across: Scale) -> Iterator[Markup]:
-    for time, label in time_ticks(begin, end):
+def _time_axis(across: Scale, bottom: float) -> Iterator[Markup]:
+    for time, label in time_ticks(across.low, across.high):
         at = across(time)
-        yield element("line", class_="axis", x1=at, x2=at, y1=_BOTTOM, y2=_BOTTOM + 4.0)
-        middle = min(at, _WIDTH - _HALF_TIME_LABEL)
-        yield element("text", label, class_="tick time", x=middle, y=_BOTTOM + 18.0)
+        yield element("line", class_="axis", x1=at, x2=at, y1=bottom, y2=bottom + 4.0)
+        middle = min(at, across.end + _RIGHT_MARGIN - _HALF_TIME_LABEL)
+        yield element("text", label, class_="tick time", x=middle, y=bottom + 18.0)
 
 
 def _curve(line: Line, bounds: Sequence[float], across: Scale, up: Scale) -> Iterator[Markup]:
     """Draw a curve as steps: each value holds for its interval, unknown ones are gaps."""
     parts = list(_stairs(line.values, bounds, across, up))
     if line.filled:
-        floor = number(_BOTTOM)
+        floor = number(up.start)
         area = "".join(f"M{points[0][0]} {floor}{_format_path(points, 'V')}V{floor}Z" for points in parts)
         yield element("path", class_=f"area {line.style}", d=area)
     yield element(

@@ -152,6 +152,7 @@ class Section(Group, frozen=True):
     """A top-level part of a document; ``name`` is its anchor. Without a title it only sets its blocks apart."""
 
     name: str = "result"
+    style: str = ""  # its classes on a page, which say how wide it is
 
 
 class Headline(Struct, frozen=True):

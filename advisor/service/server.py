@@ -76,8 +76,8 @@ class Advisor:
         self._notifier = Notifier(config.notify, load_sent_notices(self.store))
         self.sink = StoreSink(self.store, self._notifier, self._notify)
         self._scheduler = Scheduler(config.schedule, self, random.random, self._clock)
-        self._recorder = Recorder(self.store, self.sink, self._scheduler.hurry)
-        self._scheduler.has_incident = lambda name: self._recorder.get_reading(name).has_incident
+        self.recorder = Recorder(self.store, self.sink, self._scheduler.hurry)
+        self._scheduler.has_incident = lambda name: self.recorder.get_reading(name).has_incident
         self._sidecar_checks = SidecarChecks()
         self._history = SampleHistory(self.store)
         self._whatifs = _whatifs(config)
@@ -100,7 +100,7 @@ class Advisor:
             scrapes=lambda: tuple(scrape.state for scrape in self._watched.scrapes),
             sidecar_checks=self._sidecar_checks.get,
             options=lambda: self._options,
-            reading=self._recorder.get_reading,
+            reading=self.recorder.get_reading,
             deliveries=lambda: [sender.figures for sender in self._senders.values()],
         )
         self.objects = service.objects
@@ -201,7 +201,7 @@ class Advisor:
         """Store the report of a scheduled analysis."""
         for target in self._list_operators():
             if target.name == operator:
-                self._recorder.add_report(target, time, report, self._stop)
+                self.recorder.add_report(target, time, report, self._stop)
 
     def failure(self, operator: str, time: float, failure: FleetFailure) -> None:
         """Store the failure of a scheduled analysis."""
@@ -281,12 +281,12 @@ class Advisor:
 
     def _check(self) -> None:
         while not self._stop.wait(_CHECK_TICK_SECONDS):
-            self._recorder.start_due(self._list_operators(), self._schedule.at_a_time, self._stop)
+            self.recorder.start_due(self._list_operators(), self._schedule.at_a_time, self._stop)
 
     def _catch_up(self) -> None:
         while not self._stop.wait(_CATCH_UP_TICK_SECONDS):
             try:
-                self._recorder.catch_up(self._list_operators(), self._stop)
+                self.recorder.catch_up(self._list_operators(), self._stop)
             except Exception:  # noqa: BLE001 - one operator's error must not affect the others
                 if not self._stop.is_set():
                     _LOG.exception("catching up")
@@ -299,7 +299,7 @@ class Advisor:
             watched = {target.name for target in self._list_operators()}
             searches = {target.name for target in self._watched.targets} - watched
             try:
-                self._recorder.close_abandoned(watched, searches, self._clock.wall())
+                self.recorder.close_abandoned(watched, searches, self._clock.wall())
                 for operator, outdated in self._lost.check(patience_seconds).items():
                     self.sink.contact(operator, self._clock.wall(), outdated)
             except StoreReadError as error:

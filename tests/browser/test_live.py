@@ -68,7 +68,7 @@ def is_marked(page: Page) -> bool:
 
 class TestTimes:
     def test_times_are_local_with_utc_in_the_title(self, browser: Browser) -> None:
-        with visit(browser, make_world(), "/operators/one", timezone_id="America/New_York") as page:
+        with visit(browser, make_world(), "/reports/latest/one", timezone_id="America/New_York") as page:
             time = page.locator("time").first
             expect(time).to_have_text(re.compile(r"^2026-\d\d-\d\d \d\d:\d\d:\d\d GMT-5$"))
             title = time.get_attribute("title")
@@ -82,7 +82,7 @@ class TestTimes:
             serve_app(make_world().app()) as address,
             open_page(browser, Watch(), base_url=address, java_script_enabled=False) as page,
         ):
-            page.goto("/operators/one")
+            page.goto("/reports/latest/one")
             expect(page.locator("time").first).to_have_text(re.compile(" UTC$"))
             expect(page.locator(".zone")).to_have_text("Times are UTC.")
 
@@ -90,7 +90,7 @@ class TestTimes:
 class TestRefresh:
     def test_new_report_appears_and_keeps_scroll_focus_and_open_details(self, browser: Browser) -> None:
         world = make_world()
-        with visit(browser, world, "/operators/one") as page:
+        with visit(browser, world, "/reports/latest/one") as page:
             mark(page)
             rows = page.locator("#history tbody tr")
             expect(rows).to_have_count(2)
@@ -112,7 +112,7 @@ class TestRefresh:
     def test_first_report_adds_sections_without_reload(self, browser: Browser) -> None:
         world = World(targets=[target("one")])
         world.store.add_failure("one", NOW - 5.0, failure())
-        with visit(browser, world, "/operators/one") as page:
+        with visit(browser, world, "/reports/latest/one") as page:
             mark(page)
             expect(page.locator("#data")).to_be_visible()
             world.analysed("one", NOW - 1.0)
@@ -143,7 +143,7 @@ class TestRefresh:
         with visit(browser, world, "/") as page:
             page.get_by_role("button", name="Pause").click()
             expect(page.locator(".live-state")).to_contain_text("Paused")
-            page.goto("/operators/one")
+            page.goto("/reports/latest/one")
             expect(page.locator(".live-state")).to_contain_text("Paused")
             fetches = record_fetches(page)
             world.analysed("one", NOW - 5.0)
@@ -157,7 +157,7 @@ class TestRefresh:
         world = make_world()
         hide = "Object.defineProperty(document, 'hidden', {value: %s, configurable: true});"
         hide += "document.dispatchEvent(new Event('visibilitychange'))"
-        with visit(browser, world, "/operators/one") as page:
+        with visit(browser, world, "/reports/latest/one") as page:
             page.evaluate(hide % "true")
             fetches = record_fetches(page)
             world.analysed("one", NOW - 5.0)
@@ -172,7 +172,7 @@ class TestRefresh:
         with open_page(browser, Watch()) as page:
             page.clock.install()
             with serve_app(world.app()) as address:
-                page.goto(f"{address}/operators/one")
+                page.goto(f"{address}/reports/latest/one")
                 expect(page.locator(".live-bar")).to_be_visible()
             notice = page.locator(".notice")
             expect(notice).to_be_hidden()
@@ -190,8 +190,8 @@ class TestRefresh:
         world = make_world()
         with open_page(browser, Watch()) as page, serve_app(world.app()) as address:
             page.clock.install()
-            page.goto(f"{address}/operators/one")
-            page.route("**/operators/one", lambda route: route.fulfill(status=404, body="none"))
+            page.goto(f"{address}/reports/latest/one")
+            page.route("**/reports/latest/one", lambda route: route.fulfill(status=404, body="none"))
             advance_clock(page)
             expect(page.locator(".notice")).to_contain_text("not exist")
             expect(page.locator("#advice")).to_be_visible()
@@ -200,7 +200,7 @@ class TestRefresh:
 @pytest.fixture(scope="class")
 def charts(browser: Browser) -> Iterator[Page]:
     """An operator's page with its charts drawn."""
-    with visit(browser, make_world(), "/operators/one", timezone_id="Asia/Kolkata") as page:
+    with visit(browser, make_world(), "/reports/latest/one", timezone_id="Asia/Kolkata") as page:
         page.locator("#timeline summary").click()
         page.wait_for_function("() => document.querySelector('#timeline details .u-over').clientWidth > 200")
         yield page
@@ -263,7 +263,7 @@ class TestCharts:
 
 
 def test_copy_button_copies_the_patch(browser: Browser) -> None:
-    with visit(browser, make_world(), "/operators/one", permissions=["clipboard-read", "clipboard-write"]) as page:
+    with visit(browser, make_world(), "/reports/latest/one", permissions=["clipboard-read", "clipboard-write"]) as page:
         page.locator("#advice .copy").first.click()
         expect(page.locator("#advice .copy").first).to_have_text("Copied")
         assert page.evaluate("navigator.clipboard.readText()") == page.locator("#advice pre").first.text_content()
@@ -305,13 +305,13 @@ def test_markup_in_report_stays_text(browser: Browser) -> None:
     bad = msgspec.structs.replace(bad, operator="one", timeline=msgspec.structs.replace(timeline, series=series))
     world = World()
     world.store.add_report("one", NOW - 5.0, summarise_report(report("one")), render_json(bad).encode())
-    with visit(browser, world, "/operators/one") as page:
+    with visit(browser, world, "/reports/latest/one") as page:
         expect(page.locator(".live-chart").first).to_be_visible()
         assert page.locator("body script, img").count() == 0
 
 
 def test_exported_page_is_self_contained(browser: Browser, tmp_path: Path) -> None:
-    answer = make_world().client().get("/operators/one?export=html")
+    answer = make_world().client().get("/reports/latest/one?export=html")
     file = tmp_path / "page.html"
     file.write_bytes(answer.data)
     watch = Watch()

@@ -8,7 +8,9 @@ import pytest
 from playwright.sync_api import Browser, Page
 
 from advisor.model.finding import FindingCode, Severity
+from advisor.model.signal import Window
 from tests.browser.chromium import MODULES, Watch, open_page, require_tool, save_screenshot, serve_app
+from tests.service.web.drawn_history import STEP, add_recommendation, add_requests, add_samples, explain_incidents
 from tests.service.web.ray_objects import make_chain, make_list
 from tests.service.web.running_service import NOW, World, failure, target
 from tests.service.web.sidecar_history import key, keys_view, queue_view, store_views
@@ -18,12 +20,17 @@ PAGES: Final = {
     "fleet": "/",
     "fleet-none-found": "/?q=nothing",
     "operator": "/operators/team-a",
+    "overview-calm": "/operators/team-d",
+    "incidents": "/incidents",
+    "incident": "/incidents/1",
+    "advisory": "/advisory/advised",
+    "queues": "/queues/team-a",
+    "key": "/queues/keyed?key=a/rc-1",
     "operator-failing": "/operators/team-b",
     "operator-without-report": "/operators/team-c",
     "operator-data": "/data/team-a",
-    "keys": "/keys/keyed",
-    "keys-of-no-sidecar": "/keys/team-a",
-    "priorities": "/priorities/queued",
+    "queues-without-data": "/queues/team-c",
+    "queues-starving": "/queues/queued",
     "what-if": "/what-if/team-a",
     "changes": "/changes/team-a",
     "compare": "/compare",
@@ -101,6 +108,11 @@ def make_world() -> World:
     world.store.add_failure("team-c", NOW - 5.0, failure())
     world.analysed("team-d", severity=Severity.INFO, finding=FindingCode.HEALTHY, lost_seconds=0.0)
     world.store.add_change("team-a", NOW - 1800.0, "concurrency", 1.0, 4.0)
+    outages = Window(NOW - 2400.0, NOW - 2000.0), Window(NOW - 300.0, NOW + 300.0)
+    add_requests(world.store, "team-a", Window(NOW - 3600.0, NOW), outages)
+    explain_incidents(world.store, "team-a")
+    add_samples(world.store, "team-a", Window(NOW - 300.0, NOW), hot_since=NOW - 100.0)
+    add_recommendation(world, "advised")
     world.objects.keep("team-a", make_list(*map(make_chain, range(6))))
     return world
 
@@ -200,8 +212,49 @@ def test_page_fits_without_scripts(tabs: Tabs, name: str) -> None:
 def test_next_step_is_on_the_first_screen_of_a_phone(tabs):
     page, _ = tabs.at(PAGES["operator"], scripts=True)
     page.set_viewport_size({"width": 375, "height": 667})
-    step = page.locator("header").get_by_text("--reconcile-concurrency").bounding_box()
+    step = page.locator("header").get_by_text(STEP).bounding_box()
     assert step["y"] + step["height"] <= 667
+
+
+@pytest.mark.parametrize(
+    ("name", "sections"),
+    [
+        ("operator", "share median advice delay incidents blocked"),
+        ("incident", "length waited charts cause"),
+        ("advisory", "effect cost risk recommendation settings earlier"),
+        ("queues", "over-time priorities keys teams"),
+    ],
+)
+def test_answer_needs_no_scrolling_on_a_laptop(tabs: Tabs, name: str, sections: str) -> None:
+    page, _ = tabs.at(PAGES[name], scripts=True)
+    for section in sections.split():
+        box = page.locator(f"#{section}").bounding_box()
+        assert box["y"] + box["height"] <= HEIGHT, section
+
+
+def test_click_on_a_marked_incident_opens_it_and_a_drag_only_zooms(tabs: Tabs) -> None:
+    page, _ = tabs.at(f"{PAGES['operator']}?window=1h", scripts=True)
+    box = page.locator(".u-over").bounding_box()
+    inside, middle = box["x"] + box["width"] * 1400.0 / 3600.0, box["y"] + box["height"] / 2.0
+    page.mouse.move(inside - 200.0, middle)
+    page.mouse.down()
+    page.mouse.move(inside, middle, steps=4)
+    page.mouse.up()
+    page.get_by_role("button", name="Whole time").click()
+    page.mouse.move(inside, middle, steps=2)
+    page.mouse.click(inside, middle)
+    page.wait_for_url("**/incidents/1")
+
+
+def test_menu_works_by_keyboard_and_keeps_page_and_range_for_another_operator(tabs: Tabs) -> None:
+    page, _ = tabs.at("/queues/team-a?window=7d", scripts=True)
+    menu, other = page.locator(".bar summary").first, page.locator(".bar").get_by_role("link", name="keyed")
+    menu.press("Enter")
+    page.keyboard.press("Escape")
+    assert not other.is_visible()
+    menu.press("Enter")
+    other.press("Enter")
+    page.wait_for_url("**/queues/keyed?window=7d")
 
 
 def test_a_long_name_wraps_between_its_parts(browser: Browser) -> None:

@@ -60,7 +60,7 @@ def test_listed_functions_are_called_in_order() -> None:
                 watched.scrapes[0].once()
             report = watched.targets[0].analyse(GOING)
             StoreSink(world.store, Notifier(NotifyRules(), {}), list).report("eu", world.now, report)
-            text = world.client().get("/operators/eu").text
+            text = world.client().get("/reports/latest/eu").text
         finally:
             sys.setprofile(None)
     assert FIGURE in PAGE

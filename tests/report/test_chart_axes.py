@@ -4,7 +4,7 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from advisor.report.charts import Scale, time_ticks, value_ticks
+from advisor.report.chart_axes import Scale, time_ticks, value_ticks
 
 BEGIN = 1795980685.0  # 2026-11-29 19:31:25 UTC
 

@@ -129,7 +129,16 @@ def render(document):
 def list_served(world, report):
     """Return what pages, API and MCP show of a store with one report."""
     client, keys = world.client(), [f"{chain.namespace}/{chain.kind.lower()}/{chain.name}" for chain in report.chains]
-    pages = ["/", "/operators/one", "/data/one", "/reports/1", "/objects", *(f"/objects/{key}" for key in keys)]
+    pages = [
+        "/",
+        "/operators/one",
+        "/incidents",
+        "/queues/one",
+        "/data/one",
+        "/reports/1",
+        "/objects",
+        *(f"/objects/{key}" for key in keys),
+    ]
     routes = ["/api/v1/operators", "/api/v1/operators/one/reports", "/api/v1/reports/1", "/api/v1/objects", "/metrics"]
     responses = {path: client.get(path) for path in (*pages, *routes)}
     assert [path for path, response in responses.items() if response.status_code != 200] == []

@@ -13,7 +13,7 @@ from advisor.analysis.whatif.wording import format_qps
 from advisor.model.formatting import format_value, format_workers
 from advisor.model.results.whatif import Interval, SettingsCell, WhatIf
 from advisor.model.signal import Unit
-from advisor.report.charts import Scale, value_ticks
+from advisor.report.chart_axes import Scale, value_ticks
 from advisor.report.rendering.markup import Markup, blocks, element, number
 
 LEVELS = 6

@@ -105,10 +105,10 @@ def _run(port: int | None, *, opens: bool, seconds: float | None) -> int:
         live = LiveDemo(_free_port() if port is None else port, story, WatchIntervals())
         try:
             click.echo("simulating the last minutes; the address follows", err=True)
-            live.begin(stop, lambda: _introduce(live, opens=opens))
+            serving = f"serving {live.address}; Ctrl-C ends it\nthe pages fill up while the last minutes are replayed"
+            live.begin(stop, lambda: click.echo(serving, err=True))
             if not stop.is_set():
-                past = f"the last {live.seconds / 60:.0f} minutes are at {live.address}"
-                click.echo(f"{past}; from now on two simulated operators are live", err=True)
+                _introduce(live, opens=opens)
             _follow(live, story, stop, end)
         finally:
             live.end()
@@ -127,19 +127,19 @@ def _free_port() -> int:
 
 
 def _introduce(live: "LiveDemo", *, opens: bool) -> None:
-    from advisor.cli.serving.live_demo import MAIN
+    from advisor.cli.serving.live_demo import MAIN, QUIET
 
+    overview = f"{live.address}operators/{MAIN}"
     click.echo(
-        f"serving {live.address}; Ctrl-C ends it\n"
-        f"  {live.address}  the simulated operators, worst first\n"
-        f"  {live.address}operators/{MAIN}  what holds one of them back, what to set, and what became of it\n"
-        "the pages fill up while the last minutes are replayed",
+        f"the last {live.seconds / 60:.0f} minutes are replayed; from now on two simulated operators are live\n"
+        f"  {overview}  start here: past incidents, a change that helped, and a hot key\n"
+        f"  {live.address}advisory/{QUIET}  a recommendation that is still to be applied",
         err=True,
     )
     if opens:
         import webbrowser
 
-        if not webbrowser.open(live.address):
+        if not webbrowser.open(overview):
             click.echo("no browser was found: open the address in one", err=True)
 
 

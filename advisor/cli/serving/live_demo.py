@@ -3,7 +3,7 @@
 import gc
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 
 from advisor.analysis import Options
@@ -100,11 +100,12 @@ class PastService:
         is_simulated: Callable[[DemoOperator], bool] = lambda _operator: False,
         objects: ObjectIndex | None = None,
         standings: StandingStore | None = None,
+        recorder: Recorder | None = None,
     ) -> None:
         self._store = store
         self._history = SampleHistory(store)
         self._sink = sink
-        self._recorder = Recorder(store, sink)
+        self._recorder = recorder or Recorder(store, sink)
         self._intervals = intervals
         self._last_seconds = _config(0, intervals).schedule.last_seconds
         self._is_due = is_due
@@ -174,12 +175,14 @@ def make_main_operator(story: Story, start: float, store: Store, intervals: Watc
 
 
 class LiveDemo:
-    """The service with two simulated operators, on loopback and in memory."""
+    """The service with two simulated operators, on loopback and in memory; `flags` are further settings of it."""
 
-    def __init__(self, port: int, story: Story, intervals: WatchIntervals) -> None:
+    def __init__(
+        self, port: int, story: Story, intervals: WatchIntervals, flags: Mapping[str, object] | None = None
+    ) -> None:
         self._intervals = intervals
         self._story = story
-        self._config = _config(port, intervals)
+        self._config = _config(port, intervals, flags)
         self._clock = _ReplayClock()
         self._advisor = Advisor(self._config, self._clock)
         now = time.time()
@@ -204,16 +207,22 @@ class LiveDemo:
         """Seconds since the start of the story."""
         return self._main.seconds
 
-    def begin(self, stop: threading.Event, on_serving: Callable[[], None] = lambda: None) -> None:
+    def begin(
+        self,
+        stop: threading.Event,
+        on_serving: Callable[[], None] = lambda: None,
+        on_report: Callable[[str], None] = lambda _operator: None,
+    ) -> None:
         """Replay the past, and then follow the clock. Pages are served from the first report on."""
 
-        def show_report(_operator: str, past: float, _report: Report) -> None:
+        def show_report(name: str, past: float, _report: Report) -> None:
             is_first = self._clock.replayed_time is None
             # By the real clock, the pages would call each replayed report outdated.
             self._clock.replayed_time = max(past, self._clock.replayed_time or past)
             if is_first:
                 self._advisor.start_serving()
                 on_serving()
+            on_report(name)
 
         for operator in self._operators:
             operator.serve()
@@ -227,6 +236,7 @@ class LiveDemo:
             is_simulated=self._is_forecast_shown,
             objects=self._advisor.objects,
             standings=self._advisor.standings,
+            recorder=self._advisor.recorder,
         )
         # Garbage collection would take a tenth of the time and free little.
         gc.disable()
@@ -281,8 +291,8 @@ class LiveDemo:
             operator.end()
 
 
-def _config(port: int, intervals: WatchIntervals) -> Config:
+def _config(port: int, intervals: WatchIntervals, flags: Mapping[str, object] | None = None) -> Config:
     """Return the service's configuration, without file and environment."""
-    config = load_config(None, {}, {"listen.port": port})
+    config = load_config(None, {}, {**(flags or {}), "listen.port": port})
     schedule = replace(config.schedule, interval_seconds=intervals.analysis_seconds, jitter_ratio=0.0)
     return replace(config, store=replace(config.store, path=None), schedule=schedule)

@@ -31,6 +31,7 @@ class KeyPast(msgspec.Struct, frozen=True, kw_only=True):
     hot_throughout: bool
     shares: tuple[float | None, ...]
     rates: tuple[float | None, ...]
+    loop: str = ""  # the step and the driver of its latest loop; a key in a loop counts as hot
 
     @property
     def was_hot(self) -> bool:

@@ -1,13 +1,17 @@
 """The advisory report: the standing recommendation with the days and the loads behind it."""
 
 from collections.abc import Iterator
+from functools import partial
 from typing import Final
 
-from advisor.model.advice import Day, HardLoad, Occurrence, Recommendation, Status
+from msgspec.structs import replace
+
+from advisor.model.advice import Advice, Day, HardLoad, Occurrence, Recommendation, Status
 from advisor.model.formatting import UNKNOWN, format_kind, format_value
 from advisor.model.signal import Unit
 from advisor.report import report_wording as wording
-from advisor.report.document_model import Block, Code, Heading, Line, Paragraph, Row, Section, Span, Table, View
+from advisor.report.delay_curve import draw_delay_curve
+from advisor.report.document_model import Block, Chart, Code, Heading, Line, Paragraph, Row, Section, Span, Table, View
 from advisor.report.summary import load_wording
 from advisor.report.summary.entries import choose_patches, make_patch_code
 from advisor.report.summary.headline import capitalise
@@ -34,15 +38,44 @@ def make_recommendation_blocks(recommendation: Recommendation) -> Iterator[Block
     yield Paragraph(load_wording.describe_headroom(recommendation))
     yield Paragraph(load_wording.describe_standing(recommendation))
     yield from _make_settings(recommendation)
+    yield from list_curve_blocks(recommendation)
     if recommendation.loads:
         yield Heading("The loads behind it")
+    yield from list_load_blocks(recommendation)
+    if recommendation.days:
+        objective = recommendation.objective
+        limit = format_value(objective.delay_seconds, Unit.SECONDS)
+        yield Heading(
+            "The objective, day by day", f"{format_share(objective.ratio)} of the requests within {limit}; UTC"
+        )
+        yield make_day_table(recommendation)
+
+
+def list_curve_blocks(recommendation: Recommendation) -> Iterator[Block]:
+    """Yield the picture of the predicted delay with what it assumes, which only pages show."""
+    if (curve := recommendation.curve) is not None:
+        load, others = (
+            load_wording.name_load(recommendation.loads[curve.load]),
+            load_wording.format_values(curve.others),
+        )
+        yield Chart(partial(draw_delay_curve, curve, f"Operator delay of {load}{others and f', with {others}'}"))
+
+
+def list_load_blocks(recommendation: Recommendation) -> Iterator[Block]:
+    """Yield the hardest loads, and who caused each of them."""
+    if recommendation.loads:
         yield Table("The hardest loads", _LOAD_HEADS, list(map(_make_load_row, recommendation.loads)), (1, 3, 4))
         yield Paragraph(_ABOUT_LOADS, is_note=True)
     if busiest := [_make_busiest_row(load) for load in recommendation.loads if load.keys or load.namespaces]:
-        yield Heading("Hot keys and namespaces", "their share of the workers' time")
+        yield Heading("Hot keys and namespaces", "their share of the workers' time during that load")
         yield Table("Hot keys and namespaces", ("load", "namespaces", "objects"), busiest)
-    if recommendation.days:
-        yield from _make_days(recommendation)
+
+
+def list_patch_blocks(advice: Advice, views: View = View.ALL) -> Iterator[Block]:
+    """Yield the patch in the form in which the operator is installed."""
+    for patch in choose_patches(advice.patches):
+        yield Paragraph(f"Patch: {patch.title}", is_note=True, views=views)
+        yield replace(Code(patch.command, "sh") if patch.command else make_patch_code(patch), views=views)
 
 
 def _make_settings(recommendation: Recommendation) -> Iterator[Block]:
@@ -55,9 +88,8 @@ def _make_settings(recommendation: Recommendation) -> Iterator[Block]:
         for row in wording.knob_rows(recommendation.advice)
     ]
     yield Table("Recommended settings", ("setting", "now", "recommended", "why"), rows, (1, 2))
-    for patch in choose_patches(recommendation.advice.patches):
-        yield Paragraph(f"Patch: {patch.title}", is_note=True)
-        yield Code(patch.command, "sh") if patch.command else make_patch_code(patch)
+    # A page has the patch in its summary.
+    yield from list_patch_blocks(recommendation.advice, ~View.HTML)
 
 
 def _make_load_row(load: HardLoad) -> Row:
@@ -91,12 +123,10 @@ def _make_busiest_row(load: HardLoad) -> Row:
     return capitalise(load_wording.name_load(load)), ", ".join(namespaces), ", ".join(keys)
 
 
-def _make_days(recommendation: Recommendation) -> Iterator[Block]:
-    objective = recommendation.objective
-    limit = format_value(objective.delay_seconds, Unit.SECONDS)
-    yield Heading("The objective, day by day", f"{format_share(objective.ratio)} of the requests within {limit}; UTC")
-    rows = [_make_day_row(day, objective.ratio) for day in reversed(recommendation.days)]
-    yield Table("The objective, day by day", ("day", "in time", "of", "objective"), rows, (1,))
+def make_day_table(recommendation: Recommendation) -> Table:
+    """Build the share in time of each day in UTC, the latest first."""
+    rows = [_make_day_row(day, recommendation.objective.ratio) for day in reversed(recommendation.days)]
+    return Table("The objective, day by day", ("day", "in time", "of", "objective"), rows, (1,))
 
 
 def _make_day_row(day: Day, wanted_ratio: float) -> Row:

@@ -26,9 +26,20 @@ class Section(NamedTuple):
     content: Markup
 
 
-def page(title: str, header: Markup, sections: Sequence[Section], *, skip: str, style: str) -> str:
-    """Render a self-contained file that runs no script."""
-    parts = [_skip_link(skip, sections), header, _section_links(sections), *_body(sections)]
+_NO_STYLES: Final[Mapping[str, str]] = MappingProxyType({})
+
+
+def page(
+    title: str,
+    header: Markup,
+    sections: Sequence[Section],
+    *,
+    skip: str,
+    style: str,
+    classes: Mapping[str, str] = _NO_STYLES,
+) -> str:
+    """Render a self-contained file that runs no script; `classes` are those of the sections, by their id."""
+    parts = [_skip_link(skip, sections), _section_links(sections), header, *_body(sections, classes)]
     digest = base64.b64encode(hashlib.sha256(style.encode()).digest()).decode()
     # Whatever a name or an error text holds, the browser runs and loads nothing.
     policy = f"default-src 'none'; style-src 'sha256-{digest}'; base-uri 'none'; form-action 'none'"
@@ -46,10 +57,10 @@ def served_page(
     head: Sequence[Markup],
     navigation: Markup,
     below: Markup,
+    classes: Mapping[str, str] = _NO_STYLES,
 ) -> str:
     """Render a page of the service, whose security policy is in the response headers."""
-    links = _section_links(sections) if len(sections) > 1 else None
-    parts = [_skip_link(skip, sections), navigation, header, links, *_body(sections, below)]
+    parts = [_skip_link(skip, sections), navigation, header, *_body(sections, classes, below)]
     return _document(_head(title, head), parts)
 
 
@@ -59,13 +70,17 @@ def _skip_link(text: str, sections: Sequence[Section]) -> Markup:
 
 def _section_links(sections: Sequence[Section]) -> Markup:
     links = [element("a", section.title, href=f"#{section.name}") for section in sections]
-    return element("nav", blocks(links), aria_label="Sections")
+    parts = element("span", "kuberay-advisor", class_="brand"), element("div", blocks(links), class_="tabs")
+    return element("nav", blocks(parts), class_="bar", aria_label="Sections")
 
 
-def _body(sections: Sequence[Section], below: Markup | None = None) -> tuple[Markup, Markup]:
+def _body(
+    sections: Sequence[Section], classes: Mapping[str, str], below: Markup | None = None
+) -> tuple[Markup, Markup]:
     """Render the sections and the footer."""
     note = element("p", "Times are UTC. Made by kuberay-advisor, which changed nothing.")
-    return element("main", blocks(map(_section, sections))), element("footer", note if below is None else below)
+    content = blocks(_section(section, classes.get(section.name) or None) for section in sections)
+    return element("main", content), element("footer", note if below is None else below)
 
 
 def _document(head: Markup, parts: Iterable[Child]) -> str:
@@ -96,10 +111,14 @@ def _head(title: str, end: Iterable[Markup], policy: str = "") -> Markup:
     )
 
 
-def _section(section: Section) -> Markup:
+def _section(section: Section, style: str | None) -> Markup:
     heading = element("h2", section.title, id=f"{section.name}-title")
     return element(
-        "section", blocks([heading, section.content]), id=section.name, aria_labelledby=f"{section.name}-title"
+        "section",
+        blocks([heading, section.content]),
+        id=section.name,
+        class_=style,
+        aria_labelledby=f"{section.name}-title",
     )
 
 

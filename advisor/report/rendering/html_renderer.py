@@ -25,8 +25,8 @@ def render_header(document: Document) -> Markup:
     head = document.headline
     badge = (Span(head.badge, "badge", head.tone), " ") if head.badge else ()
     parts = [
-        *(element("p", text, class_="source") for text in map(render_line, head.context) if text),
         element("h1", render_line(badge), render_line(head.text)),
+        *(element("p", text, class_="source") for text in map(render_line, head.context) if text),
         element("p", head.lead, class_="short") if head.lead else None,
         *_blocks(model.select_blocks(head.blocks, View.HTML)),
     ]

@@ -188,7 +188,7 @@ class _Reader:
             if index < 0 or self._reports[index][0] < window.start:
                 return
             timeline = self._read_timeline(self._reports[index][1])
-            history = timeline and read_timeline_queues(timeline, Window(window.start, end))
+            history = None if timeline is None else read_timeline_queues(timeline, Window(window.start, end))
             if history is not None:
                 yield history
                 end = history.window.start

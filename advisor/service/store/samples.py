@@ -267,7 +267,7 @@ class Samples:
             else:
                 single.setdefault(columns_id, []).append(block)
         for columns_id, blocks in single.items():
-            yield shapes[columns_id], _join_blocks(blocks, len(shapes[columns_id].identities)), places[columns_id]
+            yield shapes[columns_id], _join_blocks(blocks), places[columns_id]
 
     def _columns_id(self, connection: sqlite3.Connection, identities: tuple[Identity, ...]) -> int:
         known = self._ids.get(identities)
@@ -327,9 +327,9 @@ def _read_shape(data: bytes | None) -> Shape:
     return Shape(tuple((name, tuple((key, value) for key, value in labels)) for name, labels in parsed))
 
 
-def _join_blocks(blocks: Sequence[Block], columns: int) -> Block:
+def _join_blocks(blocks: Sequence[Block]) -> Block:
     """Join single scrapes of one shape into one block."""
-    values = [list(chain.from_iterable(block.columns[place] for block in blocks)) for place in range(columns)]
+    values = [list(chain.from_iterable(column)) for column in zip(*(block.columns for block in blocks), strict=True)]
     return Block([block.times[0] for block in blocks], values, {})
 
 

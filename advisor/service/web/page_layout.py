@@ -7,20 +7,22 @@ from dataclasses import dataclass, field
 from functools import cache
 from http import HTTPStatus
 from importlib.resources import files
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 from urllib.parse import quote, urlencode
 
 import msgspec
 from flask import Response, abort, current_app, request, url_for
 
 from advisor.model.formatting import format_instant
-from advisor.report.document_model import Block, Document, Headline, Paragraph, Section, Span
+from advisor.report.document_model import Block, Document, Headline, Html, Paragraph, Section, Span
 from advisor.report.rendering import html_document
 from advisor.report.rendering.html_document import page, served_page, style_text
 from advisor.report.rendering.html_renderer import render_block, render_header, render_sections
 from advisor.report.rendering.markdown_renderer import render_markdown_page
 from advisor.report.rendering.markup import Markup, blocks, element
 from advisor.report.report_wording import format_utc
+from advisor.service.store.errors import StoreReadError
+from advisor.service.web.navigation import render_menu, render_navigation
 
 _TYPES: Final = {"css": "text/css; charset=utf-8", "js": "text/javascript; charset=utf-8", "svg": "image/svg+xml"}
 _SHEET: Final = "style.css"
@@ -81,15 +83,27 @@ class View:
     status: HTTPStatus = HTTPStatus.OK
     refresh_seconds: int = 0
 
+    @property
+    def classes(self) -> dict[str, str]:
+        """The classes of its sections, by their id."""
+        return {section.name: section.style for section in self.sections}
+
 
 def make_time_span(unix_seconds: float, href: str = "") -> Span:
     """Format a time as UTC; scripts convert it to the browser's time zone."""
     return Span(f"{format_utc(unix_seconds)} UTC", href=href, instant=format_instant(unix_seconds))
 
 
+def make_minute_span(unix_seconds: float, href: str = "") -> Span:
+    """Format a time as `make_time_span` does, but without year and seconds."""
+    return Span(f"{format_utc(unix_seconds, '%d %b %H:%M')} UTC", href=href, instant=format_instant(unix_seconds))
+
+
 HTML_TYPE: Final = "text/html; charset=utf-8"
 HEALTH_ISSUES: Final = "kuberay-advisor-health-issues"
 """Key in `app.extensions` of the function that returns current problems."""
+OPERATORS: Final = "kuberay-advisor-operators"
+"""Key in `app.extensions` of the function that returns the names of all operators."""
 PROBLEM_TYPE: Final = "application/problem+json"
 _API: Final = "/api/"
 _EXPORT: Final = "export"
@@ -99,27 +113,8 @@ _SHEETS: Final = ("uPlot.min.css", "style.css")
 _SCRIPTS: Final = ("uPlot.iife.min.js", "charts.js", "live.js")
 _REFRESH_SECONDS: Final = 30
 """Interval at which the script looks for changes."""
+_NAV_ELEMENT: Final = re.compile(r"<nav\b.*?</nav>", re.DOTALL)
 _FORM_ELEMENT: Final = re.compile(r"<form\b.*?</form>", re.DOTALL)
-
-_PLACES: Final = (
-    ("pages.fleet", "Operators"),
-    ("pages.objects", "Objects"),
-    ("pages.compare", "Compare"),
-    ("pages.findings", "Findings"),
-    ("pages.data", "Data"),
-    ("pages.about", "About"),
-)
-"""Pages in the main navigation."""
-_TABS: Final = (
-    ("pages.operator", "Report"),
-    ("pages.advisory", "Advisory"),
-    ("pages.whatif", "What-if"),
-    ("pages.keys", "Keys"),
-    ("pages.priorities", "Priorities"),
-    ("pages.changes", "Changes"),
-    ("pages.operator_data", "Data"),
-)
-"""Pages in an operator's navigation."""
 
 
 def render_view(view: View) -> Response:
@@ -175,7 +170,8 @@ def _render_page(view: View) -> str:
         *_render_parts(view),
         skip=view.skip,
         head=head,
-        navigation=_navigation(view),
+        navigation=render_navigation(view.operator, _list_operators()),
+        classes=view.classes,
         below=_render_footer(view),
     )
 
@@ -190,23 +186,21 @@ def _alerts() -> list[Block]:
     return [Paragraph(warning, style="stale", role="alert") for warning in _list_warnings()]
 
 
-def _navigation(view: View) -> Markup:
-    def link(places: Sequence[tuple[str, str]], **values: Any) -> Markup:
-        return blocks(
-            render_link(title, url_for(endpoint, **values), is_current=endpoint == request.endpoint)
-            for endpoint, title in places
-        )
-
-    parts = [element("nav", link(_PLACES), class_="places", aria_label="Pages")]
-    if view.operator:
-        tabs = link(_TABS, name=view.operator)
-        parts.append(element("nav", tabs, class_="places tabs", aria_label="Pages of this operator"))
-    return blocks(parts)
+def _list_operators() -> Sequence[str]:
+    try:
+        operators: Sequence[str] = current_app.extensions.get(OPERATORS, tuple)()
+    except StoreReadError:  # the page about this error has a navigation too
+        return ()
+    return operators
 
 
-def render_link(text: str, address: str, *, is_current: bool) -> Markup:
-    """Render a link of a navigation."""
-    return element("a", text, href=address, aria_current="page" if is_current else None)
+def make_export_menu() -> Html:
+    """Build the menu that offers the requested page as a file."""
+    return Html(element("nav", render_menu("Export", _list_export_links(), "boxed"), aria_label="Export"))
+
+
+def _list_export_links() -> list[Markup]:
+    return [element("a", form.title, href=_address(name), rel="nofollow") for name, form in _FORMS.items()]
 
 
 def render_select(label: str, name: str, options: Mapping[str, str], chosen: str) -> Markup:
@@ -223,7 +217,7 @@ def _render_footer(view: View) -> Markup:
     note = element("p", zone, " Made by kuberay-advisor, which changed nothing.")
     if view.data is None:
         return note
-    links = [element("a", form.title, href=_address(name), rel="nofollow") for name, form in _FORMS.items()]
+    links = _list_export_links()
     return blocks(
         [element("nav", "This page as a file:", *links, class_="exports", aria_label="This page as a file"), note]
     )
@@ -253,8 +247,9 @@ def _get_absolute_url() -> str:
 def _html(view: View) -> str:
     origin = element("p", "From ", element("a", _get_absolute_url(), href=_get_absolute_url()), class_="source")
     header, sections = _render_parts(view)
-    text = page(_title(view), blocks([origin, header]), sections, skip=view.skip, style=read_style_sheet())
-    # Forms need the server. Escaped text holds neither "<" nor quotation marks, so only real markup matches.
+    header = blocks([origin, Markup(_NAV_ELEMENT.sub("", header))])
+    text = page(_title(view), header, sections, skip=view.skip, style=read_style_sheet(), classes=view.classes)
+    # Controls need the server. Escaped text holds neither "<" nor quotation marks, so only real markup matches.
     return _FORM_ELEMENT.sub("", text).replace(' href="/', f' href="{request.host_url}')
 
 

@@ -1,5 +1,6 @@
 """Request arguments of pages and API; invalid ones abort the request."""
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from http import HTTPStatus
 from typing import Final, NamedTuple, NoReturn
@@ -7,6 +8,7 @@ from typing import Final, NamedTuple, NoReturn
 from flask import abort, request
 
 from advisor.model.report import Report
+from advisor.report.document_model import Paragraph, Span
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import OperatorStatus, ReportRow
 from advisor.service.store.retention import DAY, HOUR
@@ -36,6 +38,14 @@ TIME_RANGES: Final = {
 def get_status_or_404(service: Service, operator: str) -> OperatorStatus:
     """Return an operator's stored status, or abort with 404."""
     return service.store.status(operator) or abort_unknown_operator(operator)
+
+
+def get_status_or_empty(service: Service, operator: str) -> OperatorStatus:
+    """Return an operator's status, which is empty before its first analysis; abort with 404 if it is unknown."""
+    status = service.store.status(operator)
+    if status is None:
+        abort_if_unknown(service, operator)
+    return status or OperatorStatus(operator, None, None)
 
 
 def get_time_range(default: str = "1h") -> TimeRange:
@@ -116,3 +126,11 @@ def get_page(count: int, size: int) -> Page:
     number = min(max(1, requested), pages)
     first = (number - 1) * size
     return Page(number, pages, first + 1, min(count, first + size))
+
+
+def make_pager(page: Page, count: int, locate: Callable[[int], str]) -> Paragraph:
+    """Say which of `count` rows a page has, with links to its neighbours; nothing if it is the only one."""
+    others = (("previous", page.number - 1), ("next", page.number + 1))
+    links = [Span(word, href=locate(number)) for word, number in others if 1 <= number <= page.count]
+    parts = (part for link in links for part in (" \N{MIDDLE DOT} ", link))
+    return Paragraph((f"{page.first:,} to {page.last:,} of {count:,}", *parts) if links else "")

@@ -106,8 +106,9 @@ def make_rest_curve(rest: Series, keys: Sequence[Series], instances: Instances) 
 
 def _endings(series: Series, rest: Series) -> list[tuple[float, float]]:
     """Return when the series ended, as times of ``rest``, each with the last value before."""
-    if series.times == rest.times:
-        return []
+    after = rest.index_at(series.times[-1]) + 1 if len(series) else len(rest)
+    if series.times == rest.times[after - len(series) : after]:  # as most series, it has no gap
+        return [(rest.times[after], series.values[-1])] if after < len(rest) else []
     endings = []
     places = [rest.index_at(time) + 1 for time in series.times]
     for index, place in enumerate(places):
@@ -122,6 +123,7 @@ MAX_LISTED_KEYS = 200
 """Number of listed keys: ten times as many as a sidecar exposes at a time."""
 _MAX_NAMESPACES = 50
 _MIN_SCRAPES = 2
+_MAX_INTERVALS = 60
 
 
 @dataclass(frozen=True, slots=True)
@@ -190,7 +192,7 @@ class _History:
         ranked = sorted(counted, key=lambda key: (-counted[key].busy, -counted[key].reconciles, key))
         loaded = [key for key in ranked if counted[key].is_any]
         listed = loaded[:most]
-        intervals = Intervals.cut(self.scrapes)
+        intervals = Intervals.cut(self.scrapes, _MAX_INTERVALS)
         spells = HotSpells(self._store.get(names.HOT_KEY), self.scrapes)
         all_busy = [curve for curves in (*self._keys.values(), *self._rests.values()) for curve in curves[0]]
         totals = intervals.count(all_busy)

@@ -204,6 +204,7 @@ def _read_shadow(over: BinnedSeries, controller: str, order: Sequence[str]) -> C
     waited = [curve for shadow in shadows for curve in shadow.waited]
     whole = increase(served, over.window)
     pasts = tuple(shadow.past(order[at], shadows[:at], whole) for at, shadow in enumerate(shadows))
+    busy = [curve for shadow in shadows for curve in shadow.busy]
     depth = combine_gauges([shadow.depth_peaks for shadow in shadows])
     # These include the reconciles that the log does not show, whose priority is unknown.
     results = [series for series in over.store.get(names.RECONCILES) if series.labels.get("controller") == controller]
@@ -217,20 +218,25 @@ def _read_shadow(over: BinnedSeries, controller: str, order: Sequence[str]) -> C
         depth_peak=over.peak(depth),
         depths=over.largest(depth),
         work=msgspec.structs.replace(
-            _count_work(over, results, combine_gauges([shadow.active for shadow in shadows])),
+            _count_work(over, results, busy, combine_gauges([shadow.active for shadow in shadows])),
             wait_buckets=add_buckets(past.work.wait_buckets for past in pasts),
             time_buckets=add_buckets(past.work.time_buckets for past in pasts),
         ),
     )
 
 
-def _count_work(over: BinnedSeries, results: Sequence[Series], active: Gauge) -> QueueWork:
+def _count_work(over: BinnedSeries, results: Sequence[Series], busy: Sequence[Curve], active: Gauge) -> QueueWork:
+    # The gauge overstates: a log at info level shows late that a reconcile has ended. But only it shows one that hangs.
+    lengths = [None if window is None else window.seconds for window in over.intervals.windows]
+    rows = zip(over.intervals.count(busy), lengths, over.levels(active), strict=True)
+    actives = tuple(round_value(divide(seconds, length)) or level for seconds, length, level in rows)
+    worked = sum((level or 0.0) * (length or 0.0) for level, length in zip(actives, lengths, strict=True))
     curves = [(series.labels.get("result"), over.instances.curve(series)) for series in _join_qualities(results)]
     return QueueWork(
         reconciles=increase((curve for _, curve in curves), over.window),
         errors=increase((curve for result, curve in curves if result == "error"), over.window),
-        active_mean=active.mean(over.window),
-        actives=over.levels(active),
+        active_mean=divide(worked, sum(filter(None, lengths))),
+        actives=actives,
     )
 
 
@@ -254,6 +260,7 @@ class _Shadow:
             Histogram(name, lambda metric: _join_qualities(of(metric, over.store)), over.instances)
             for name in (names.WAIT, names.RECONCILE_TIME)
         )
+        self.busy = list(map(over.instances.curve, _join_qualities(of(f"{names.RECONCILE_TIME}_sum", over.store))))
         self.results = of(names.RECONCILES, over.store)
         self.waited = [over.instances.curve(series) for series in _join_qualities(of(names.WAIT_SUM, over.store))]
         self.served = [over.instances.curve(series) for series in _join_qualities(of(names.WAIT_COUNT, over.store))]
@@ -297,7 +304,7 @@ class _Shadow:
         waits = _count_buckets(self.wait, over.window)
         quantiles = () if waits is None else self.wait.list_quantiles(0.95, over.intervals.bounds)
         return msgspec.structs.replace(
-            _count_work(over, self.results, self.active),
+            _count_work(over, self.results, self.busy, self.active),
             wait_buckets=waits,
             time_buckets=_count_buckets(self.time, over.window),
             p95_waits=tuple(
@@ -336,6 +343,8 @@ def _quality(text: str) -> Quality:
 
 
 _MIN_SCRAPES = 2
+_MAX_INTERVALS = 120
+"""Those of an hour are then as long as a key must wait to starve."""
 
 
 def make_priority_history(store: SeriesStore, peaks: SeriesStore | None = None) -> PriorityHistory | None:
@@ -347,7 +356,9 @@ def make_priority_history(store: SeriesStore, peaks: SeriesStore | None = None) 
     scrapes = instances.scrape_times()
     if len(scrapes) < _MIN_SCRAPES:
         return None
-    over = BinnedSeries(store, store if peaks is None else peaks, instances, Intervals.cut(scrapes), scrapes)
+    over = BinnedSeries(
+        store, store if peaks is None else peaks, instances, Intervals.cut(scrapes, _MAX_INTERVALS), scrapes
+    )
     is_shadow = store.get(names.ACTIVE) or store.get(names.DEPTH)
     queues = read_shadow_priorities(over) if is_shadow else read_operator_priorities(over)
     if not queues:

@@ -24,9 +24,9 @@ class Intervals:
     windows: tuple[Window | None, ...]
 
     @classmethod
-    def cut(cls, times: Sequence[float]) -> Self:
+    def cut(cls, times: Sequence[float], max_intervals: int = _MAX_INTERVALS) -> Self:
         """Divide the time between at least two ordered scrape times."""
-        bounds, gaps = _cut(times)
+        bounds, gaps = _cut(times, max_intervals)
         windows: list[Window | None] = []
         for start, end in pairwise(bounds):
             opens = not windows or windows[-1] is None
@@ -49,9 +49,9 @@ def get_nearby_pause(times: Sequence[float], index: int) -> float:
     return max((get_usual_pause(side) for side in sides if len(side) > _NEARBY_PAUSES), default=0.0)
 
 
-def _cut(times: Sequence[float]) -> tuple[list[float], set[float]]:
+def _cut(times: Sequence[float], max_intervals: int) -> tuple[list[float], set[float]]:
     """Return the bounds of the intervals, and the starts of gaps between scrapes."""
-    step = math.ceil((len(times) - 1) / _MAX_INTERVALS)
+    step = math.ceil((len(times) - 1) / max_intervals)
     longest = max(LONGEST_PAUSE * get_usual_pause(times), (times[-1] - times[0]) / _MAX_INTERVALS)
     bounds, gaps, pauses = [times[0]], set(), 0
     for index, (earlier, later) in enumerate(pairwise(times)):

@@ -182,7 +182,7 @@ SERIES_DROPPED: Final = "kuberay_advisor_sidecar_series_dropped"
 
 PRIORITY_NAMES: Final = frozenset(
     {DEPTH, WAIT_SUM, WAIT_COUNT, OLDEST_AGE, BLOCKED, ACTIVE, DEPTH_ERROR}
-    | {f"{WAIT}_bucket", f"{RECONCILE_TIME}_bucket", RECONCILES}
+    | {f"{WAIT}_bucket", f"{RECONCILE_TIME}_bucket", f"{RECONCILE_TIME}_sum", RECONCILES}
 )
 """Series for the history of priorities."""
 KEY_NAMES: Final = frozenset(

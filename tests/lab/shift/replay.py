@@ -54,7 +54,9 @@ class _ReplayedAdvisor(Advisor):
         self._said += [Said(now, notice.operator, "notice", msgspec.to_builtins(notice)) for notice in notices]
 
 
-def replay(shift: Shift, inputs: Path, source: str, *, has_forecasts: bool = True) -> list[Said]:
+def replay(
+    shift: Shift, inputs: Path, source: str, *, has_forecasts: bool = True, history: Path | None = None
+) -> list[Said]:
     """Return what the service says about a shift from one source; forecasts take most of the time."""
     with ExitStack() as stack:
         stack.enter_context(
@@ -71,7 +73,7 @@ def replay(shift: Shift, inputs: Path, source: str, *, has_forecasts: bool = Tru
 
         def configure(settings: OperatorSettings) -> Config:
             (folder / "advisor.toml").write_text(format_operator(source, url, settings), encoding="utf-8")
-            flags = {"listen.port": 0, "store.path": str(folder / "history.db"), "whatif.at_a_time": 0}
+            flags = {"listen.port": 0, "store.path": str(history or folder / "history.db"), "whatif.at_a_time": 0}
             return load_config(folder / "advisor.toml", {}, flags)
 
         return _run_service(shift, source, configure, sidecar)

@@ -193,7 +193,7 @@ def test_tool_answers_from_a_report_and_says_if_it_is_outdated(report):
 def test_pages_of_job_and_its_cluster_show_the_chain(report):
     world = World()
     world.store.add_report("one", NOW - 60.0, summarise_report(report), render_json(report).encode())
-    assert ["team-a/demo RayJob", "blocked"] in [row[:2] for row in page(world, "/keys/one").rows]
+    assert ["team-a/demo RayJob", "blocked"] in [row[:2] for row in page(world, "/objects").rows]
     for name in ("demo", report.chains[0].links[0].object.partition("/")[2]):
         seen = page(world, f"/keys/one?key=team-a/{name}")
         assert ["head", "BLOCKED"] in [row[:2] for row in seen.rows]

@@ -65,7 +65,8 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
             assert get(port, path)[0] == 200
         assert "at least" not in get(port, "/objects")[1].lower()
         assert "check the source" not in get(port, "/")[1]
-        assert "API server" in get(port, "/operators/kuberay")[1]
+        overview = get(port, "/operators/kuberay")[1]
+        assert all(part in overview for part in ("API server", "/incidents/1", "helped", "cost-exporter"))
         metrics = get(port, "/metrics")[1]
         assert 'kuberay_advisor_current{operator="kuberay",setting="concurrency"}' in metrics
         kept = json.loads(get(port, "/api/v1/operators/kuberay/reports?limit=100")[1])["reports"]

@@ -249,7 +249,7 @@ def test_browser_opens_only_on_request_and_absence_is_reported(
         demo._introduce(live, opens=False)
         assert opened == []
         demo._introduce(live, opens=True)
-        assert opened == [live.address]
+        assert opened == [f"{live.address}operators/{MAIN}"]
     finally:
         live.end()
     assert ("no browser was found" in capsys.readouterr().err) is not is_there

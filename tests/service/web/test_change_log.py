@@ -241,8 +241,8 @@ class TestPage:
 
     def test_operator_page_links_to_its_changes(self) -> None:
         seen = page(apply_advice().world(), "/operators/one")
-        assert seen.hrefs().count("/changes/one") == 2
-        assert "waiting" in seen.text
+        assert "/changes/one" in seen.hrefs()
+        assert "awaits a similar load" in seen.text
 
 
 class TestApi:

@@ -108,7 +108,7 @@ def test_operator_page_links_to_available_comparisons() -> None:
     world = World()
     old = [world.analysed("one", NOW - 60.0 - age) for age in (8 * 24 * HOUR, 24.5 * HOUR, 3.0 * HOUR)]
     newest = world.analysed("one")
-    links = [href for href in page(world, "/operators/one").hrefs() if href.startswith("/compare?")]
+    links = [href for href in page(world, "/reports/latest/one").hrefs() if href.startswith("/compare?")]
     assert links == [f"/compare?a={old[1]}&b={newest}", f"/compare?a={old[0]}&b={newest}"]
 
 

@@ -13,6 +13,7 @@ from tests.service.web.test_pages import HOSTILE
 PAGES = [
     *("/", "/operators/one", "/keys/one", "/priorities/one", "/changes/one", "/compare"),
     *("/findings", "/findings/hot-key", "/data", "/data/one", "/about", "/objects"),
+    *("/queues/one", "/incidents", "/reports/latest/one"),
 ]
 
 

@@ -3,8 +3,10 @@
 import pytest
 
 from advisor.model.finding import FindingCode, Severity
+from advisor.model.signal import Window
 from advisor.report.rendering.markdown_text import escape_markdown
 from advisor.report.summary import make_summary
+from tests.service.web.drawn_history import add_requests
 from tests.service.web.running_service import NOW, World, failure, report
 from tests.service.web.test_pages import ParsedPage, page
 
@@ -144,6 +146,7 @@ def test_wrapped_name_is_escaped_as_a_whole_in_markdown() -> None:
 def test_kept_rows_follow_reports_and_time() -> None:
     world = World()
     world.analysed("a", NOW - 600.0, severity=Severity.INFO, queue_wait_seconds=1.0)
+    add_requests(world.store, "a", Window(NOW - 600.0, NOW))
     client = world.client()
 
     def change(seconds: float) -> str:
@@ -151,8 +154,8 @@ def test_kept_rows_follow_reports_and_time() -> None:
         assert client.get("/").text == world.client().get("/").text
         return client.get("/").text
 
-    assert "last 10 min" in change(0.0)
-    assert "last 12 min" in change(120.0)
+    assert "none in 10 min" in change(0.0)
+    assert "none in 12 min" in change(120.0)
     world.analysed("a", world.now, queue_wait_seconds=77.0)
     assert "77 s" in change(0.0)
     assert "check the source" not in change(899.0)

@@ -1,4 +1,4 @@
-"""The keys page and its API, with and without a sidecar."""
+"""Keys and teams on the page of queues and in the API, with and without a sidecar."""
 
 import json
 import re
@@ -15,7 +15,6 @@ import pytest
 from prometheus_client import CollectorRegistry
 
 from advisor.analysis import Options
-from advisor.model.finding import FindingCode
 from advisor.model.formatting import format_value
 from advisor.model.signal import Unit, Window
 from advisor.service.configuration.settings import load_config
@@ -25,7 +24,7 @@ from advisor.service.state.history import SampleHistory
 from advisor.sidecar.export.metrics_collector import SidecarCollector, SidecarView
 from advisor.sidecar.export.server import HeldData, ServedData, Server
 from tests.messages import Mentions
-from tests.service.web.running_service import NOW, World, report, target
+from tests.service.web.running_service import World, report, target
 from tests.service.web.sidecar_history import (
     hot,
     key,
@@ -66,64 +65,61 @@ def make_world(kind: str = SIDECAR) -> World:
 
 class TestSidecar:
     def test_top_keys_are_listed_with_share_and_writers(self) -> None:
-        seen = page(make_world(), "/keys/one")
-        assert seen.has_row("team-a/rc-1", "raycluster", "79%", "15 s", "180", "8", "4", "annotator")
-        assert "since 2026-" in seen.text
-        assert seen.has_row("all other keys", "raycluster", "21%", "4 s", "4", "0", "0", "-", "-")
+        seen = page(make_world(), "/queues/one")
+        assert seen.has_row("team-a/rc-1", "raycluster", "79%", "15 s", "180", "8", "4")
+        assert seen.text == Mentions("hot key team-a/rc-1 is reconciled ... Hot key since ... written by annotator")
+        assert seen.has_row("all other keys", "", "21%")
         assert "all keys: 19 s" in seen.text
         assert "team-b/rc-2" not in seen.text
         assert "more than 500 ms" in seen.text
 
-    def test_page_shows_namespaces_and_a_described_chart(self) -> None:
-        seen = page(make_world(), "/keys/one")
-        assert seen.has_row("team-a", "79%", "15 s", "180", "8", "4", "1")
-        assert any(found.get("class") == "chart" for tag, found in seen.elements if tag == "svg")
-        assert "team-a/rc-1: highest 89%" in seen.text
+    def test_load_of_other_keys_is_not_attributed_without_counters_by_namespace(self) -> None:
+        seen = page(make_world(), "/queues/one")
+        assert seen.has_row("team-a", "", "79%")
+        assert seen.has_row("others, or not attributed", "", "21%")
 
     def test_each_key_has_its_own_page(self) -> None:
         world = make_world()
-        links = [href for href in page(world, "/keys/one?window=6h").hrefs() if "key=team-a" in href]
-        assert links == ["/keys/one?window=6h&key=team-a/rc-1&controller=raycluster"]
+        links = list({href for href in page(world, "/queues/one?window=6h").hrefs() if "key=team-a" in href})
+        assert links == ["/queues/one?window=6h&key=team-a/rc-1&controller=raycluster"]
         seen = page(world, links[0])
         assert "Key team-a/rc-1" in seen.text
+        assert "raycluster: highest 89%" in seen.text
         assert "6.67/s" in seen.text
         assert not seen.has_row("team-a")
-        assert "/keys/one?window=24h&key=team-a/rc-1&controller=raycluster" in seen.hrefs()
+        assert "/queues/one?window=24h&key=team-a/rc-1&controller=raycluster" in seen.hrefs()
 
     @pytest.mark.parametrize("asked", ["key=none/such", "key=team-a/rc-1&controller=rayjob"])
     def test_unknown_key_page_explains_and_links_back(self, asked: str) -> None:
-        seen = page(make_world(), f"/keys/one?{asked}")
+        seen = page(make_world(), f"/queues/one?{asked}")
         assert seen.text == Mentions("last hour ... top keys")
-        assert "/keys/one?window=1h" in seen.hrefs()
+        assert "/queues/one?window=1h" in seen.hrefs()
 
     def test_key_of_two_controllers_shows_both(self) -> None:
         world = World(kind=SIDECAR)
         both = [(key("n/a", busy), key("n/a", busy, controller="rayjob")) for busy in (1.0, 2.0)]
         store_views(world, [keys_view(*totals) for totals in both])
-        seen = page(world, "/keys/one?key=n/a")
+        seen = page(world, "/queues/one?key=n/a")
         assert seen.has_row("n/a", "raycluster", "50%")
         assert seen.has_row("n/a", "rayjob", "50%")
 
     def test_totals_add_up_across_a_sidecar_restart(self) -> None:
         world = World(kind=SIDECAR)
         store_views(world, [keys_view(key("n/a", busy)) for busy in (90.0, 100.0, 3.0)])
-        assert page(world, "/keys/one").has_row("n/a", "raycluster", "100%", "13 s")
+        assert page(world, "/queues/one").has_row("n/a", "raycluster", "100%", "13 s")
 
-    def test_hot_keys_come_first_and_idle_ones_are_only_counted(self) -> None:
+    def test_hot_key_comes_before_keys_that_took_more_time(self) -> None:
         world = World(kind=SIDECAR)
-        idle = [[key(f"n/idle-{number}", 0.004 * step) for number in range(8)] for step in (1, 2)]
-        store_views(
-            world, [keys_view(key("n/a", 1.0 + 14.0 * step), *idle[step], hot_keys=(hot("n/a"),)) for step in (0, 1)]
-        )
-        text = page(world, "/keys/one").text
-        assert text == Mentions("n/a ... hot since ... written by annotator")
-        assert "not listed: 4." in text
+        heavy = [[key(f"n/heavy-{number}", 20.0 * step) for number in range(8)] for step in (1, 2)]
+        store_views(world, [keys_view(key("n/a", 1.0 + step), *heavy[step], hot_keys=(hot("n/a"),)) for step in (0, 1)])
+        name, *_, why = page(world, "/queues/one").rows[1]
+        assert (name, why) == ("n/a", Mentions("Hot key since before ... written by annotator"))
 
     def test_formerly_hot_key_shows_its_duration(self) -> None:
         world = World(kind=SIDECAR)
         views = [keys_view(key("n/a", busy), hot_keys=(hot("n/a"),) if busy < 3.0 else ()) for busy in (1.0, 2.0, 3.0)]
         store_views(world, views)
-        assert "for 30 s, not now" in page(world, "/keys/one").text
+        assert "Was a hot key for 30 s" in page(world, "/queues/one").text
 
     def test_unlisted_keys_are_counted(self) -> None:
         world = World(kind=SIDECAR)
@@ -131,14 +127,14 @@ class TestSidecar:
             world,
             [keys_view(*(key(f"n/{number}", step + number * step) for number in range(23))) for step in (1.0, 2.0)],
         )
-        assert "not listed: 3." in page(world, "/keys/one").text
+        assert "not listed: 3." in page(world, "/queues/one").text
 
     def test_log_lag_and_dropped_series_are_shown(self) -> None:
         world = World(kind=SIDECAR)
         whole = worst_case(keys=200)
         assert whole.own is not None
         store_views(world, [replace(whole, own=replace(whole.own, log_lag_seconds=lag)) for lag in (0.0, 300.0)])
-        text = page(world, "/keys/one").text
+        text = page(world, "/queues/one").text
         assert "5.0 min late" in text
         assert "series at its limit" in text
 
@@ -151,11 +147,11 @@ class TestSidecar:
         world = make_world()
         world.now += 3 * 3600.0
         world.store.prune(world.now)
-        assert "reported no keys" in page(world, "/keys/one").text
-        seen = page(world, "/keys/one?window=6h")
+        assert "reported no keys" in page(world, "/queues/one").text
+        seen = page(world, "/queues/one?window=6h")
         assert seen.has_row("team-a/rc-1", "raycluster", "79%")
         assert "3 h ago" in seen.text
-        assert "1h, 6h, 24h, 7d" in page(world, "/keys/one?window=2h", 400).text
+        assert "1h, 6h, 24h, 7d" in page(world, "/queues/one?window=2h", 400).text
 
 
 def test_slowest_starts_link_to_their_phases() -> None:
@@ -163,7 +159,7 @@ def test_slowest_starts_link_to_their_phases() -> None:
     world.analysed("one")
     slowest = report().starts[0]
     key = f"{slowest.namespace}/{slowest.name}"
-    seen = page(world, "/keys/one")
+    seen = page(world, "/queues/one")
     assert seen.has_row(key, format_value(slowest.seconds, Unit.SECONDS))
     (link,) = (href for href in seen.hrefs() if href.endswith(f"key={key}"))
     assert page(world, link).has_row("operator's queue")
@@ -172,46 +168,40 @@ def test_slowest_starts_link_to_their_phases() -> None:
 class TestEmpty:
     def test_page_without_sidecar_explains_how_to_get_one(self) -> None:
         world = World()
-        world.analysed("one", NOW - 900.0)
-        world.analysed("one", finding=FindingCode.HOT_KEY)
-        seen = page(world, "/keys/one")
-        assert "no metrics by key" in seen.text
-        assert "kuberay-advisor sidecar --log-file" in seen.text
-        assert any(found.get("aria-label") == Mentions("Keys ... last report") for _, found in seen.elements)
-        assert "1 of 2 reports" in seen.text
-        assert "/findings/hot-key" in seen.hrefs()
+        world.analysed("one")
+        assert page(world, "/queues/one").text == Mentions("no metrics by key ... watcher")
 
     def test_page_without_samples_shows_the_storage_problem(self) -> None:
         world = World(kind=SIDECAR, problem="connection refused <b>")
         world.analysed("one")
-        seen = page(world, "/keys/one")
+        seen = page(world, "/queues/one")
         assert "No data" in seen.text
         assert "connection refused <b>" in seen.text
 
     def test_sidecar_without_keys_suggests_a_check(self) -> None:
         world = World(kind=SIDECAR)
         store_views(world, [SidecarView(own=worst_case().own)] * 3)
-        assert "can reach it" in page(world, "/keys/one").text
+        assert "can reach it" in page(world, "/queues/one").text
 
     def test_log_without_reconciles_is_explained(self) -> None:
         world = World(kind=SIDECAR)
         store_views(world, [keys_view(key("n/a", 5.0))] * 3)
-        assert "no finished reconcile" in page(world, "/keys/one").text
+        assert "no finished reconcile" in page(world, "/queues/one").text
 
     def test_old_keys_are_marked_stale(self) -> None:
         world = make_world()
         world.now += 600.0
-        seen = page(world, "/keys/one")
+        seen = page(world, "/queues/one")
         stale = [found for tag, found in seen.elements if tag == "p" and found.get("class") == "stale"]
         assert len(stale) == 1
         assert "10 min ago" in seen.text
 
     def test_new_operator_has_a_keys_page(self) -> None:
         world = World(kind=SIDECAR, targets=[target("new")])
-        assert "No data" in page(world, "/keys/new").text
+        assert "No data" in page(world, "/queues/new").text
 
     def test_unknown_operator_is_404(self) -> None:
-        assert "operator 'x' is unknown" in page(World(), "/keys/x", 404).text.lower()
+        assert "operator 'x' is unknown" in page(World(), "/queues/x", 404).text.lower()
 
 
 class TestApi:
@@ -255,7 +245,7 @@ class TestHostile:
         world = World(kind=SIDECAR)
         names = [key(f"{name}/{name}", busy, controller=name) for busy in (1.0, 2.0)]
         store_views(world, [keys_view(view_key, hot_keys=(hot(f"{name}/{name}", name, name),)) for view_key in names])
-        for path in ("/keys/one", f"/keys/one?key={quote(f'{name}/{name}')}"):
+        for path in ("/queues/one", f"/queues/one?key={quote(f'{name}/{name}')}"):
             text = export_page(world.client(), path, form) if form else world.client().get(path).text
             assert "\u202e" not in text
             if form == "markdown":
@@ -270,7 +260,7 @@ class TestHostile:
         world = World(kind=SIDECAR)
         name = "a&b=c#d/<e>?f%20 g"
         store_views(world, [keys_view(key(name, busy)) for busy in (1.0, 2.0)])
-        (link,) = [href for href in page(world, "/keys/one").hrefs() if "key=" in href]
+        (link,) = {href for href in page(world, "/queues/one").hrefs() if "key=" in href}
         assert page(world, link).has_row(name, "raycluster", "100%")
 
 
@@ -280,9 +270,9 @@ def test_recorded_hot_key_appears_on_the_page(shared: Path) -> None:
     for last, exposition in replay_samples(shared / "recordings" / "hot-key-annotation-writer", step=10.0):
         history.keep("one", last, exposition)
     world.now = last + 1.0
-    seen = page(world, "/keys/one")
+    seen = page(world, "/queues/one")
     assert seen.has_row("team-b/rc-001", "raycluster", "100%", "6.11 s", "2,400")
-    assert "since 2026-11-29 19:40:" in seen.text
+    assert "since 29 Nov 19:40" in seen.text
 
 
 def make_sidecar_server(views: list[SidecarView]) -> Server:
@@ -347,8 +337,8 @@ class TestKept:
             advisor = Advisor(load_config(None, {}, flags))
             advisor.start()
             try:
-                until(lambda: "team-a/rc-1" in get_page(advisor, "/keys/eu/one"))
-                text = get_page(advisor, "/keys/eu/one")
+                until(lambda: "team-a/rc-1" in get_page(advisor, "/queues/eu/one"))
+                text = get_page(advisor, "/queues/eu/one")
                 stopped = get_page(advisor, "/priorities/eu/one")
             finally:
                 advisor.stop()
@@ -372,8 +362,8 @@ def test_unreachable_sidecar_is_shown_on_the_keys_page(tmp_path: Path) -> None:
     advisor = Advisor(load_config(None, {}, flags))
     advisor.start()
     try:
-        until(lambda: "New samples are not stored" in get_page(advisor, "/keys/one"))
-        text = get_page(advisor, "/keys/one")
+        until(lambda: "New samples are not stored" in get_page(advisor, "/queues/one"))
+        text = get_page(advisor, "/queues/one")
     finally:
         advisor.stop()
     assert "not stored" in text

@@ -101,11 +101,10 @@ def test_sidecar_without_watches_or_log_gives_no_priorities_and_stale_keys(tmp_p
                     for message in ("Reconciling Ingress", "Unconditional requeue after"):
                         begin += timedelta(seconds=1)
                         os.write(writing, line(message, f"{number}", ts=begin.isoformat()).encode())
-                until(lambda: "Busy worker time" in get(advisor, "/keys/op0")[1])
+                until(lambda: "Reconcile time of all keys" in get(advisor, "/keys/op0")[1])
                 until(lambda: "does not watch" in get(advisor, "/priorities/op0")[1])
                 text = get(advisor, "/priorities/op0")[1]
                 assert "classic queue" not in text
-                assert "<p>No: " not in text
                 assert "figures are old" not in get(advisor, "/keys/op0")[1]
                 os.close(writing)
                 until(lambda: "figures are old" in get(advisor, "/keys/op0")[1])

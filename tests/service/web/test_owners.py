@@ -99,14 +99,14 @@ def test_broken_image_leaves_the_platform_ok() -> None:
     assert service.get_series("namespace_blocked_objects") == [(labels, 1.0)]
     assert page(service.world, "/").text == Mentions("1 OK ... blocked: 1 in")
     seen = page(service.world, "/operators/one")
-    assert seen.text == Mentions("platform OK ... WARNING")
+    assert seen.text == Mentions("OK The operator keeps up now ... For the teams ... image cannot be pulled")
     assert "/objects?operator=one&namespace=team-a" in seen.hrefs()
 
 
 def test_history_names_the_reason() -> None:
     report = analyse("unschedulable", missing_nodes(1))
-    text = page(Service(report, report).world, "/operators/one").text
-    assert text.count("No node fits a Pod") == 3  # in the timeline, and for each report
+    text = page(Service(report, report).world, "/reports/latest/one").text
+    assert text.count("No node fits a Pod") == 2  # once for each report
 
 
 def test_nothing_counts_as_blocked_while_the_state_is_unknown() -> None:

@@ -1,5 +1,6 @@
 import re
 from html.parser import HTMLParser
+from itertools import dropwhile, takewhile
 
 import pytest
 
@@ -59,7 +60,14 @@ class ParsedPage(HTMLParser):
         return {tag for tag, found in self.elements if tag != "script" or not _is_ours(found)}
 
     def hrefs(self) -> list[str]:
-        return [str(found["href"]) for tag, found in self.elements if tag == "a"]
+        """Return the addresses of the links, without those of the navigation."""
+        below = dropwhile(lambda element: element[0] != "header" and element[1].get("role") != "region", self.elements)
+        return [str(found["href"]) for tag, found in below if tag == "a"]
+
+    def navigation(self) -> list[str]:
+        """Return the addresses in the navigation."""
+        above = takewhile(lambda element: element[0] != "header", self.elements)
+        return [str(found["href"]) for tag, found in above if tag == "a"]
 
     def has_row(self, *cells: str) -> bool:
         """Whether some row of a table begins with these cells."""
@@ -111,19 +119,17 @@ class TestFleet:
         for minute in range(5):
             world.analysed("one", NOW - 600.0 + 60.0 * minute, queue_wait_seconds=float(minute) or None)
         labels = [found["aria-label"] for _, found in page(world, "/").elements if found.get("role") == "img"]
-        assert labels == [Mentions("states ... critical for 10 min"), Mentions("queue wait ... 5 reports")]
+        assert labels == [Mentions("queue wait ... 5 reports")]
 
 
 class TestOperator:
-    def test_operator_page_shows_report_and_history(self) -> None:
+    def test_last_report_links_earlier_ones(self) -> None:
         world = World()
         first = world.analysed("one", NOW - 3600.0)
         world.analysed("one")
-        world.store.add_change("one", NOW - 1800.0, "concurrency", 1.0, 4.0)
-        seen = page(world, "/operators/one")
-        assert {"advice", "findings", "history", "states"} <= {str(found.get("id")) for _, found in seen.elements}
+        seen = page(world, "/reports/latest/one")
+        assert {"advice", "findings", "history"} <= {str(found.get("id")) for _, found in seen.elements}
         assert f"/reports/{first}" in seen.hrefs()
-        assert "concurrency 1 -> 4" in seen.text
         assert "reconcile-concurrency" in seen.text
 
     def test_operator_without_report_shows_error_and_hint(self) -> None:
@@ -137,7 +143,8 @@ class TestOperator:
         world = World()
         world.analysed("one", NOW - 900.0)
         world.store.add_failure("one", NOW - 5.0, failure("timed out"))
-        text = page(world, "/operators/one").text
+        text = page(world, "/reports/latest/one").text
+        assert "timed out" in page(world, "/operators/one").text
         assert "timed out" in text
         assert "Advice" in text
 
@@ -225,7 +232,7 @@ class TestHostileNames:
         data = next(href for href in page(world, "/data").hrefs() if href.startswith("/data/"))
         paths = ["/", data, f"/?q={name[:20]}".replace("&", "%26").replace("#", "%23"), "/data", f"/reports/{number}"]
         link = next(href for href in page(world, "/").hrefs() if href.startswith("/operators/"))
-        for path in (*paths, link):
+        for path in (*paths, *page(world, link).navigation()[1:]):
             seen = page(world, path)
             assert not seen.tags() & {"script", "img", "style", "iframe"}
             assert not any(key.startswith("on") for _, found in seen.elements for key in found)

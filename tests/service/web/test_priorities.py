@@ -1,4 +1,4 @@
-"""The priorities page and its API, for each kind of source."""
+"""Priorities on the page of queues and in the API, for each kind of source."""
 
 import json
 
@@ -71,46 +71,52 @@ class TestSidecar:
             world,
             [queue_view(("0", 2, 0.1, 10), ("-100", 9, 2.0, 1)), queue_view(("0", 1, 0.1, 40), ("-100", 7, 3.0, 11))],
         )
-        seen = page(world, "/priorities/one")
-        high = ("0 (changes)", "1", "2", "40 ms", "100 ms", "100 ms", "30", "75%", "no", "estimated")
-        low = ("-100 (initial list, resync)", "7", "9", "40 ms", "3 s", "3 s", "10", "25%", "no", "estimated")
-        assert [tuple(row) for row in seen.rows[1:]] == [high, low]
-        assert "40 ms (40 keys" in seen.text
-        assert seen.text == Mentions("differed ... by 1")
-        assert "estimated:" in seen.text
-        assert "No:" in seen.text
+        seen = page(world, "/queues/one")
+        times = ("40 ms", *("\N{ALMOST EQUAL TO} 30 ms", "\N{ALMOST EQUAL TO} 50 ms") * 2, "0%")
+        assert [tuple(row) for row in seen.rows[1:]] == [
+            ("normal (0): changes", "30", "0.08", "2", *times),
+            ("low (-100): restart and resync", "10", "0.03", "9", *times),
+            ("all priorities", "40", "0.11", "11", *times),
+        ]
+        assert seen.text == Mentions("RayClusters waited 40 ms ... estimated ... differed ... by 1")
         charts = [tag for tag, found in seen.elements if tag == "svg" and found.get("class") == "chart"]
         assert len(charts) == 3
 
     def test_starvation_shows_priority_duration_and_finding(self) -> None:
         world = World(kind=SIDECAR)
         store_views(world, STARVED)
-        number = with_starvation(world)
-        seen = page(world, "/priorities/one")
-        assert seen.text == Mentions("raycluster, priority -100 ... : now, 45 s ... up to 60 s")
+        with_starvation(world)
+        seen = page(world, "/queues/one")
+        assert seen.text == Mentions("Priority -100 of raycluster gets no worker ... starves now, 45 s ... up to 60 s")
         assert "priority-starvation: Keys of raycluster" in seen.text
-        assert {f"/reports/{number}", "/findings/priority-starvation"} <= set(seen.hrefs())
+        assert "/findings/priority-starvation" in seen.hrefs()
+
+    def test_worker_whose_reconcile_never_ends_is_active(self) -> None:
+        world = World(kind=SIDECAR)
+        store_views(world, [queue_view(("0", 2, 0.1, 10))] * 3)
+        assert page(world, "/queues/one").has_row("normal (0): changes", "0", "1")
 
     def test_past_starvation_is_marked_as_over(self) -> None:
         world = World(kind=SIDECAR)
         over = [queue_view(("0", 0, 0.0, 40), ("-100", 0, 0.0, 12))] * 2
         store_views(world, [*STARVED, *over])
-        assert "not now, 45 s" in page(world, "/priorities/one").text
+        assert "not now, 45 s" in page(world, "/queues/one").text
 
     def test_classic_queue_from_sidecar_has_one_priority(self) -> None:
         world = World(kind=SIDECAR)
         store_views(world, [queue_view(("", 2, 0.1, served), quality=Quality.LOWER_BOUND) for served in (1, 5)])
-        seen = page(world, "/priorities/one")
-        assert seen.has_row("classic queue", "2", "2", "40 ms")
+        seen = page(world, "/queues/one")
+        assert seen.has_row("all priorities", "4", "0.01", "2", "40 ms")
         assert "first in, first out" in seen.text
-        assert "only one priority" in seen.text
-        assert "lower bound:" in seen.text
+        assert "lower bounds:" in seen.text
 
-    def test_each_controller_has_a_section(self) -> None:
+    def test_controller_is_chosen_in_the_address_and_stays_with_another_range(self) -> None:
         world = World(kind=SIDECAR)
         store_views(world, [worst_case()] * 2)
-        ids = {str(found.get("id")) for _, found in page(world, "/priorities/one").elements}
-        assert {"controller-0", "controller-1", "controller-2", "starvation", "quality"} <= ids
+        (link,) = (href for href in page(world, "/queues/one").hrefs() if href.endswith("controller=rayjob"))
+        seen = page(world, link)
+        assert "Priorities of rayjob" in {found.get("aria-label") for _, found in seen.elements}
+        assert "/queues/one?window=14d&controller=rayjob" in seen.hrefs()
 
 
 class TestScraped:
@@ -120,26 +126,26 @@ class TestScraped:
         total, counted = "workqueue_queue_duration_seconds_sum", "workqueue_queue_duration_seconds_count"
         rows = [{"high": 1.0, "low": 4.0 + at, total: 2.0 * at, counted: 4.0 * at} for at in range(4)]
         store_scrapes(world, *rows, **names)
-        seen = page(world, "/priorities/one")
-        assert seen.has_row("-100 (initial list, resync)", "7", "7", *"-----", "45 s", "exact")
-        assert "500 ms (12 keys" in seen.text
+        seen = page(world, "/queues/one")
+        assert seen.has_row("low (-100): restart and resync", "-", "-", "7", *"------")
+        assert seen.has_row("all priorities", "-", "-", "8", "500 ms")
         assert "waits only for all" in seen.text
-        assert ": now, 45 s" in seen.text
+        assert "starves now, 45 s" in seen.text
         assert "all priorities: highest 500 ms" in seen.text
 
-    def test_scraped_classic_queue_has_one_complete_row(self) -> None:
+    def test_scraped_classic_queue_has_one_row(self) -> None:
         world = World(kind="scrape")
         total, counted = "workqueue_queue_duration_seconds_sum", "workqueue_queue_duration_seconds_count"
         store_scrapes(world, *({"depth": 2.0, total: 2.0 * at, counted: 4.0 * at} for at in range(3)), depth="")
-        seen = page(world, "/priorities/one")
-        assert seen.has_row("classic queue", "2", "2", "500 ms", "-", "-", "8", "100%", "no", "exact")
+        seen = page(world, "/queues/one")
+        assert seen.has_row("all priorities", "-", "-", "2", "500 ms")
 
     def test_peak_survives_thinning_of_samples(self) -> None:
         world = World(kind="scrape")
         store_scrapes(world, *({"depth": 40.0 if at == 101 else 1.0} for at in range(240)), depth="0")
         world.now += 5 * 3600.0
         world.store.prune(world.now)
-        assert page(world, "/priorities/one?window=6h").has_row("0 (changes)", "1", "40", "-")
+        assert page(world, "/queues/one?window=6h").has_row("normal (0): changes", "-", "-", "40")
 
 
 class TestEmpty:
@@ -156,12 +162,10 @@ class TestEmpty:
         whole = msgspec.structs.replace(found, figures={**found.figures, **figures})
         verdict = world.store.reports("one")[0].verdict
         world.store.add_report("one", NOW - 30.0, verdict, render_json(whole).encode())
-        seen = page(world, "/priorities/one")
-        assert "stores reports, not samples" in seen.text
+        seen = page(world, "/queues/one")
+        assert "No report covers" in seen.text
         assert seen.has_row("raycluster", "-100", "2.5")
-        assert seen.has_row("raycluster", "classic queue", "-", "7")
-        assert "0 of 5 reports" in seen.text
-        assert "wait by report" in seen.text
+        assert seen.has_row("raycluster", "all priorities", "-", "7")
 
     @pytest.mark.parametrize(
         ("kind", "told"),
@@ -173,23 +177,23 @@ class TestEmpty:
     def test_page_without_samples_explains_by_source_kind(self, kind: str, told: str) -> None:
         world = World(kind=kind)
         world.analysed("one")
-        assert told in page(world, "/priorities/one").text
+        assert told in page(world, "/queues/one").text
 
     def test_sidecar_without_queue_suggests_a_check(self) -> None:
         world = World(kind=SIDECAR)
         store_views(world, [SidecarView(own=full().own)] * 2)
-        assert "can reach it" in page(world, "/priorities/one").text
+        assert "can reach it" in page(world, "/queues/one").text
 
     def test_page_without_report_mentions_no_finding(self) -> None:
         world = World(kind=SIDECAR)
         store_views(world, STARVED[:2])
-        assert "finds" not in page(world, "/priorities/one").text
+        assert "finds" not in page(world, "/queues/one").text
 
     def test_old_samples_are_marked_stale(self) -> None:
         world = World(kind=SIDECAR)
         store_views(world, STARVED)
         world.now += 600.0
-        seen = page(world, "/priorities/one")
+        seen = page(world, "/queues/one")
         assert any(tag == "p" and found.get("class") == "stale" for tag, found in seen.elements)
         assert "10 min ago" in seen.text
 

@@ -55,7 +55,8 @@ def test_operator_is_ok_after_a_burst(past_burst):
     assert (verdict.queue_wait_seconds_now or 0.0) < 0.5
     listed = page(world, "/").text
     assert "1 OK" in listed
-    assert "next such load" in listed
+    assert "keeps up now" in listed
+    assert "set concurrency 1 " in listed
     assert world.client().get("/api/v1/operators/prod/eu").json["state"] == "ok"
 
 
@@ -84,11 +85,10 @@ def test_burst_is_notified_when_it_begins_and_ends(past_burst):
     assert new.link == resolved.link == "https://advisor.example/incidents/1"
 
 
-def test_timeline_has_the_burst_between_times_that_were_ok(past_burst):
-    seen = page(past_burst[0], "/operators/prod/eu")
-    bars = [found["class"] for tag, found in seen.elements if tag == "rect" and found.get("width") == "100%"]
-    assert [found.get("class") for tag, found in seen.elements if tag == "header"] == [None]
-    assert (bars.count("critical"), bars.count("ok")) == (1, 2)
+def test_list_has_the_burst_above_the_observed_time(past_burst):
+    seen = page(past_burst[0], "/")
+    bars = [found["class"] for tag, found in seen.elements if tag == "rect"]
+    assert (bars.count("critical"), bars.count("ok")) == (1, 1)
 
 
 def test_incident_that_a_rollout_ends_keeps_its_cause_and_its_whole_length():
@@ -114,7 +114,7 @@ def test_rollout_is_no_warning_and_ends_the_advice_of_earlier_loads(settings):
     later = [row.verdict for row in world.store.reports("prod/eu", since=NOW - 95.0)]
     assert {verdict.severity for verdict in later} == {Severity.INFO}
     assert not any(knob.moves for verdict in later for _, knob in verdict.knobs())
-    marks = [found for _, found in page(world, "/operators/prod/eu").elements if found.get("class") == "timeline-mark"]
+    marks = [found for _, found in page(world, "/operators/prod/eu").elements if found.get("class") == "band change"]
     assert len(marks) == 1
 
 

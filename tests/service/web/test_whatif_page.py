@@ -95,8 +95,8 @@ class TestForm:
 
     def test_operator_and_whatif_pages_link_to_each_other(self, stage: Stage) -> None:
         world, _ = stage
-        assert PATH in get_page(world.client(), "/operators/one").hrefs()
-        assert "/operators/one" in get_page(world.client(), PATH).hrefs()
+        assert PATH in get_page(world.client(), "/operators/one").navigation()
+        assert "/operators/one" in get_page(world.client(), PATH).navigation()
         assert "is unknown" in get_page(world.client(), "/what-if/nobody", 404).text.lower()
 
     def test_invalid_values_return_the_form_with_errors(self, stage: Stage) -> None:

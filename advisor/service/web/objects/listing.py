@@ -28,7 +28,7 @@ from advisor.service.web.objects.queries import (
     get_refusal_status,
 )
 from advisor.service.web.page_layout import View, redirect_to, render_select, render_view
-from advisor.service.web.request_args import get_page
+from advisor.service.web.request_args import get_page, make_pager
 from advisor.service.web.whatif_requests import make_refusal
 
 _ROWS: Final = 50
@@ -48,10 +48,10 @@ def answer(service: Service) -> Response:
     return _handle_post(service) if request.method == "POST" else render_view(_make_list_view(service))
 
 
-def list_matches(service: Service, text: str, operator: str = "") -> Iterator[Block]:
+def list_matches(service: Service, text: str) -> Iterator[Block]:
     """Yield the first objects that match a search on another page, with a link to all."""
     known = KnownObjects.read(service)
-    query = ObjectQuery(text[:MAX_SEARCH_LENGTH], {"operator": operator} if operator else {})
+    query = ObjectQuery(text[:MAX_SEARCH_LENGTH], {})
     rows = known.objects.search(query.text, query.filters)
     yield _make_table(known, rows[:_FEW_ROWS])
     if len(rows) > _FEW_ROWS:
@@ -67,13 +67,7 @@ def _make_list_view(service: Service) -> View:
     content: list[Block] = [_make_table(known, shown)]
     if not rows:
         content = [Paragraph("No object matches." if is_filtered else "None is known.", style="empty")]
-    elif page.count > 1:
-        others = (("previous", page.number - 1), ("next", page.number + 1))
-        links = [
-            Span(word, href=query.get_address(page=number)) for word, number in others if 1 <= number <= page.count
-        ]
-        text = f"{page.first:,} to {page.last:,} of {len(rows):,}"
-        content.append(Paragraph((text, *(part for link in links for part in (" \N{MIDDLE DOT} ", link)))))
+    content.append(make_pager(page, len(rows), lambda number: query.get_address(page=number)))
     title = f"{len(rows):,} matching" if is_filtered else "Not ready"
     sections = [_make_box(known.objects, query), Section(title, content, "objects")]
 
@@ -82,7 +76,9 @@ def _make_list_view(service: Service) -> View:
         return {**totals, "objects": known.make_values(shown), **known.list_gaps()}
 
     headline = Headline("Objects", blocks=list(_summarise(known)))
-    return View(title="Objects", headline=headline, sections=sections, data=data)
+    operator = query.filters.get("operator", "")
+    operator = operator if operator in known.objects.lists else ""
+    return View(title="Objects", headline=headline, sections=sections, data=data, operator=operator)
 
 
 def _summarise(known: KnownObjects) -> Iterator[Block]:

@@ -61,7 +61,7 @@ def make_view(service: Service, key: str) -> View:
     )
     warning = Paragraph(f"Its present state is unknown: {outdated}." if outdated else "", style="notice", role="alert")
     headline = Headline(describe_chain(row.chain), badge.tone, badge.text, [context], blocks=[warning])
-    return View(title=key, headline=headline, sections=list(_list_sections(row)), data=data)
+    return View(title=key, headline=headline, sections=list(_list_sections(row)), data=data, operator=row.operator)
 
 
 def list_key_sections(service: Service, operator: str, key: str) -> Iterator[Section]:

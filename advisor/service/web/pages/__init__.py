@@ -1,6 +1,6 @@
 """The web pages.
 
-To add a page, write a function that returns a `View`, list it in `create_pages`, and link it in `page_layout`.
+To add a page, write a function that returns a `View`, list it in `create_pages`, and link it in `navigation`.
 """
 
 from collections.abc import Callable
@@ -10,23 +10,28 @@ from flask import Blueprint, Response, abort
 
 from advisor.service.state.service_state import Service
 from advisor.service.web.objects import listing, object_page
-from advisor.service.web.page_layout import View, find_asset, render_view
-from advisor.service.web.pages import about, changes, compare, data, findings, fleet, keys, operator, priorities, whatif
+from advisor.service.web.page_layout import OPERATORS, View, find_asset, render_view
+from advisor.service.web.pages import about, changes, compare, data, findings, fleet, whatif
+from advisor.service.web.pages.operator import advisory, incidents, overview, queues, reports
 from advisor.service.web.pages.parts import runbook
 from advisor.service.web.pages.parts.fleet_rows import FleetRows
 
 
 def create_pages(service: Service) -> Blueprint:
     """Create the routes of all pages and their static files."""
-    reports = operator.make_report_cache(service)
+    draw = reports.make_report_cache(service)
     pages: dict[str, tuple[str, Callable[..., View]]] = {
         "fleet": ("/", partial(fleet.make_view, rows=FleetRows(service))),
-        "operator": ("/operators/<path:name>", partial(operator.make_view, draw=reports)),
-        "report": ("/reports/<int:number>", partial(operator.make_report_view, draw=reports)),
-        "advisory": ("/advisory/<path:name>", operator.make_advisory_view),
+        "operator": ("/operators/<path:name>", overview.make_view),
+        "incidents": ("/incidents", incidents.make_list_view),
+        "incident": ("/incidents/<int:number>", incidents.make_view),
+        "queues": ("/queues/<path:name>", queues.make_view),
+        "latest_report": ("/reports/latest/<path:name>", partial(reports.make_latest_view, draw=draw)),
+        "report": ("/reports/<int:number>", partial(reports.make_report_view, draw=draw)),
+        "advisory": ("/advisory/<path:name>", advisory.make_view),
         "object": ("/objects/<path:key>", object_page.make_view),
-        "keys": ("/keys/<path:name>", keys.make_view),
-        "priorities": ("/priorities/<path:name>", priorities.make_view),
+        "keys": ("/keys/<path:name>", queues.make_view),
+        "priorities": ("/priorities/<path:name>", queues.make_view),
         "changes": ("/changes/<path:name>", changes.make_view),
         "compare": ("/compare", compare.make_view),
         "findings": ("/findings", findings.make_list_view),
@@ -37,6 +42,7 @@ def create_pages(service: Service) -> Blueprint:
         "about": ("/about", about.make_view),
     }
     routes = Blueprint("pages", __name__)
+    routes.record_once(lambda state: state.app.extensions.update({OPERATORS: service.store.operators}))
     for endpoint, (path, make_view) in pages.items():
         routes.add_url_rule(path, endpoint, partial(_show, make_view, service))
     routes.add_url_rule("/objects", "objects", partial(listing.answer, service), methods=["GET", "POST"])

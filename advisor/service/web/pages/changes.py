@@ -31,8 +31,8 @@ from advisor.service.state.change_wording import VERDICTS, describe_forecast, ex
 from advisor.service.state.service_state import Service
 from advisor.service.web.json_values import make_change_values
 from advisor.service.web.page_layout import View, make_time_span
-from advisor.service.web.pages.components import format_seconds
-from advisor.service.web.request_args import get_status_or_404
+from advisor.service.web.pages.components import format_seconds, use_arrows
+from advisor.service.web.request_args import abort_if_unknown
 
 _MAX_CHANGES: Final = 50
 _MAX_DETAILED: Final = 10
@@ -41,6 +41,13 @@ _NOTHING: Final = (
     "No change of settings yet. When concurrency, QPS, burst, a limit or the release of the operator changes, this "
     "page shows the predicted effect, and later the measured one."
 )
+_EFFECTS: Final = {
+    Outcome.BETTER: "helped",
+    Outcome.NO_CLEAR_CHANGE: "made no clear difference",
+    Outcome.WORSE: "made it worse",
+    Outcome.NOT_COMPARABLE: "has had no comparable load",
+    None: "awaits a similar load",
+}
 _RESULTS: Final = {
     PredictionResult.INSIDE: "as predicted",
     PredictionResult.BELOW: "below the forecast",
@@ -56,9 +63,17 @@ def make_verdict_span(change: Change) -> Span:
     return Span(VERDICTS[change.outcome], "badge", make_outcome_badge(change.outcome).tone)
 
 
+def summarise_change(change: Change) -> str:
+    """Say what a change did, to follow "it": the verdict, and the wait before and after."""
+    wait, verdict = get_wait(change), _EFFECTS[change.outcome]
+    if wait.before is None or wait.measured is None or change.outcome is Outcome.NOT_COMPARABLE:
+        return verdict
+    return use_arrows(f"{verdict}: {format_seconds(wait.before)} -> {format_seconds(wait.measured)}")
+
+
 def make_view(service: Service, name: str) -> View:
     """Return the page of an operator's changes."""
-    get_status_or_404(service, name)
+    abort_if_unknown(service, name)
     now, rules = service.clock(), service.change_rules()
     changes = list_changes(service.store, name, now, rules, limit=_MAX_CHANGES)
     about = Paragraph("What each change of the operator did to the time that users wait.")

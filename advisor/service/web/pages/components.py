@@ -1,24 +1,24 @@
 """Components that several pages use: time ranges, charts and formatted values."""
 
+from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
+from itertools import pairwise
 from typing import Any, Final
 
 from flask import request, url_for
 
 from advisor.model.finding import FindingCode
-from advisor.model.formatting import UNKNOWN, format_age, format_value
-from advisor.model.results.load_history import KeyHistory, PriorityHistory
+from advisor.model.formatting import UNKNOWN, format_value
 from advisor.model.signal import Unit
 from advisor.report import document_model as model
 from advisor.report.charts import Chart, Line
-from advisor.report.document_model import Block, Headline, Html, Paragraph, Span
-from advisor.report.rendering.markup import blocks, element
+from advisor.report.document_model import Block, Html, Paragraph, Section, Span
 from advisor.report.timeline_charts import draw_charts
 from advisor.service.state.freshness import Health
-from advisor.service.state.service_state import Service
 from advisor.service.store.records import FailureRow, ReportRow
-from advisor.service.web.page_layout import make_time_span, render_link
+from advisor.service.web.navigation import render_choice, render_link
+from advisor.service.web.page_layout import make_time_span
 from advisor.service.web.request_args import TIME_RANGES, TimeRange
 
 
@@ -47,57 +47,39 @@ def describe_failure(row: FailureRow) -> Iterator[Block]:
 
 _STYLES: Final = ("first", "second", "third", "fourth")
 """CSS classes of a chart's lines, which also differ in their strokes."""
-_MIN_STALE_SECONDS: Final = 120.0
-_STALE_SCRAPES: Final = 4.0
-"""Missed scrapes after which the data are out of date."""
+_LONGEST_FIGURE: Final = 20
+"""A tile's figure of more characters is set in smaller type."""
 
 
-def make_history_headline(
-    heading: str,
-    service: Service,
-    operator: str,
-    span: TimeRange,
-    history: KeyHistory | PriorityHistory | None,
-    doubts: Iterable[Block] = (),
-    **selected: Any,
-) -> Headline:
-    """Build the headline of a history, with links to other time ranges of the same selection."""
-    links = [
+def make_tile(name: str, title: str, figure: str, note: model.Line, width: str = "third") -> Section:
+    """Build a small section with one large figure."""
+    style = "figure" if len(figure) <= _LONGEST_FIGURE else "figure words"
+    return Section(title, [Paragraph(figure, style=style), Paragraph(note, is_note=True)], name, f"tile {width}")
+
+
+def make_range_choice(chosen: TimeRange) -> Block:
+    """Build links to the requested page with each time range."""
+    kept: dict[str, Any] = {name: request.args.get(name) for name in ("key", "controller")} | (request.view_args or {})
+    links = (
         render_link(
-            other.words,
-            url_for(request.endpoint or "", name=operator, window=name, **selected),
-            is_current=other == span,
+            f"{name[:-1]} {name[-1]}", url_for(request.endpoint or "", window=name, **kept), is_current=span == chosen
         )
-        for name, other in TIME_RANGES.items()
-    ]
-    ranges = Html(element("nav", blocks(links), class_="places tabs", aria_label="Time range"))
-    about = Paragraph((Span(operator, "strong"), f", {span.words}"))
-    return Headline(heading, blocks=[about, *_describe_freshness(service, operator, history), *doubts, ranges])
-
-
-def _describe_freshness(
-    service: Service, operator: str, history: KeyHistory | PriorityHistory | None
-) -> Iterator[Block]:
-    """Describe the age of the last scrape, and current storage errors."""
-    pause = 0.0 if history is None else history.window.seconds / (history.scrapes - 1)
-    until = service.store.sampled_until(operator) if history is None else history.window.end
-    if until is not None:
-        age = service.clock() - until
-        is_stale = age > max(_MIN_STALE_SECONDS, _STALE_SCRAPES * pause)
-        parts = ("The last scrape was at ", make_time_span(until), f", {format_age(age)} ago.")
-        yield Paragraph(parts, style="stale" if is_stale else "about")
-    if problem := service.keeping(operator):
-        yield Paragraph(f"New samples are not stored: {problem}", style="stale")
-
-
-def explain_silent_sidecar(service: Service, operator: str, span: TimeRange, missing: str, idle: str) -> str:
-    """Explain why a sidecar gave no history; `missing` names the data, `idle` a harmless cause."""
-    if service.store.sampled_until(operator) is None:
-        return "No data from the sidecar yet: the first two scrapes take about 30 s."
-    return (
-        f"The sidecar reported no {missing} in the {span.words}. Check that the service can reach it and that it reads "
-        f"the operator's log; or {idle} since it started."
+        for name, span in TIME_RANGES.items()
     )
+    return Html(render_choice("Time range", links))
+
+
+def use_arrows(text: str) -> str:
+    """Replace the arrows of a text that was written for terminals."""
+    return text.replace(" -> ", " \N{RIGHTWARDS ARROW} ")
+
+
+def resample(bounds: Sequence[float], values: Sequence[float | None], wanted: Sequence[float]) -> list[float | None]:
+    """Return the largest value in each interval between the `wanted` bounds."""
+    overlaps = (
+        values[max(0, bisect_right(bounds, start) - 1) : bisect_left(bounds, end)] for start, end in pairwise(wanted)
+    )
+    return [max((value for value in overlap if value is not None), default=None) for overlap in overlaps]
 
 
 def layout_charts(charts: Iterable[Chart], prefix: str) -> model.Chart:
@@ -111,9 +93,10 @@ def has_values(values: Sequence[float | None]) -> bool:
 
 
 def select_lines(rows: Iterable[tuple[str, Sequence[float | None]]]) -> list[Line]:
-    """Return lines for the first series with values, one per style."""
-    known = (row for row in rows if has_values(row[1]))
-    return [Line(name, style, values) for style, (name, values) in zip(_STYLES, known, strict=False)]
+    """Return lines for the first series; one without values keeps its style unused, so that charts agree."""
+    return [
+        Line(name, style, values) for style, (name, values) in zip(_STYLES, rows, strict=False) if has_values(values)
+    ]
 
 
 def _format(unit: Unit, value: float | None) -> str:

@@ -1,5 +1,6 @@
 """Page that lists all operators, with sorting and filter."""
 
+import math
 from collections import Counter
 from collections.abc import Container, Mapping, Sequence
 from dataclasses import dataclass
@@ -11,13 +12,14 @@ from flask import abort, request, url_for
 
 from advisor.model.finding import Severity
 from advisor.report.document_model import Block, Headline, Html, Paragraph, Row, Section, Span, Table
-from advisor.report.rendering.markup import Markup, blocks, element
+from advisor.report.rendering.markup import Markup, element
 from advisor.service.state.freshness import Health, explain_outdated, get_data_age_seconds, get_platform_health
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import OperatorStatus
 from advisor.service.web.json_values import make_status_list
+from advisor.service.web.navigation import render_choice, render_link
 from advisor.service.web.objects.listing import list_matches
-from advisor.service.web.page_layout import View, render_link, render_select
+from advisor.service.web.page_layout import View, render_select
 from advisor.service.web.pages.parts.fleet_rows import FleetRows, Trend
 from advisor.service.web.request_args import Page, get_page
 
@@ -38,6 +40,8 @@ def _sort_key(
     """Return the value to sort an operator by, None if unknown."""
     if column == "name":
         return (status.operator,)
+    if column == "severity" and status.incident is not None:
+        return (-float(Severity.CRITICAL.rank), -float(Severity.CRITICAL.rank), math.inf)
     if status.report is None:
         # An operator of unknown state may have problems, so it ranks as a warning.
         return (-float(Severity.WARNING.rank), -float(Severity.WARNING.rank), 0.0) if column == "severity" else None
@@ -72,9 +76,9 @@ TREND: Final = "trend"
 COLUMNS: Final = (
     Column("name", "operator"),
     Column("severity", "platform", is_descending=True),
-    Column("finding", "finding"),
+    Column("finding", "now"),
     Column("do", "next step", is_descending=True),
-    Column("since", "history", is_descending=True),
+    Column("since", "incidents", is_descending=True),
     Column("wait", "queue wait", is_descending=True),
     Column(TREND, "trend", is_descending=True),
     Column("age", "data age", is_descending=True),
@@ -130,8 +134,8 @@ _FILTERS: Final = {state: Severity.INFO.value if state is Health.OK else state.v
 """Values of the URL parameter ``severity``."""
 _MEANING: Final = (
     "Platform is the present state without what the workloads' teams must fix; unknown means that there are no current "
-    "data. Queue wait is the mean time that an object waits before the operator works on it. History and trend show "
-    "the last reports, with the problems of every owner."
+    "data. Queue wait is the mean time that an object waits before the operator works on it, and the trend shows "
+    "it for the last reports."
 )
 
 
@@ -223,7 +227,7 @@ def _pages(query: _FleetQuery, page: Page) -> str:
         )
         for number in range(1, page.count + 1)
     ]
-    return element("nav", blocks(["Page", *links]), class_="places", aria_label="Pages of operators")
+    return render_choice("Pages of operators", links)
 
 
 def _search(query: _FleetQuery) -> Markup:

@@ -33,7 +33,7 @@ from advisor.service.state.service_state import Service
 from advisor.service.store.records import OperatorStatus
 from advisor.service.web.page_layout import View, make_time_span, redirect_to, render_view
 from advisor.service.web.pages.parts.whatif_result import name_cell, result_sections, summarise_result
-from advisor.service.web.request_args import abort_unknown_run, get_status_or_404
+from advisor.service.web.request_args import abort_unknown_run, get_status_or_empty
 from advisor.service.web.whatif_requests import (
     WhatIfInput,
     get_page_address,
@@ -63,12 +63,12 @@ def answer(service: Service, name: str) -> Response:
     """Show the page; a POST starts or cancels a run."""
     if request.method == "POST":
         return _handle_post(service, name)
-    return render_view(_view(service, get_status_or_404(service, name), request.args.to_dict(), {}))
+    return render_view(_view(service, get_status_or_empty(service, name), request.args.to_dict(), {}))
 
 
 def _handle_post(service: Service, name: str) -> Response:
     """Start or cancel a run, and redirect to its page."""
-    status, given = get_status_or_404(service, name), request.form.to_dict()
+    status, given = get_status_or_empty(service, name), request.form.to_dict()
     if given.get("do") == "cancel" and service.whatif_runner is not None:
         known = service.whatif_runner.get_run(given.get("run", ""))
         if known is None or known.operator != name:

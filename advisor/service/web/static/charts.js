@@ -3,9 +3,9 @@
 "use strict";
 
 window.advisorCharts = (() => {
-  const RATIO = 196 / 460;
-  const MIN_HEIGHT = 170;
-  const MAX_HEIGHT = 280;
+  const AXIS_WIDTH = 58;
+  const MIN_MARK_WIDTH = 2;
+  const CLICK_WIDTH = 5;
   const LETTER = 7;
   const ZOOM = 2;
   const HINT = "Arrow keys read, + and - zoom.";
@@ -88,10 +88,9 @@ window.advisorCharts = (() => {
       grid: (of("line.grid") ?? of("line.axis")).stroke,
       axis: of("line.axis").stroke,
       mark: of("rect.verdict-mark")?.fill,
-      strong: page.color,
       areas,
       lines: [...picture.querySelectorAll("path.line")].map((line) => getComputedStyle(line)),
-      bands: [...picture.querySelectorAll("rect.band")].map((band) => getComputedStyle(band).fill),
+      bands: [...picture.querySelectorAll("rect.band")].map((band) => getComputedStyle(band)),
     };
   };
 
@@ -115,8 +114,8 @@ window.advisorCharts = (() => {
     return low;
   };
 
-  // Draws episodes as bands, with their names above where they fit.
-  const drawEpisodes = (plot, carried, look) => {
+  // Draws marks as bands, with their names above where they fit.
+  const drawMarks = (plot, carried, look) => {
     const { ctx, bbox } = plot;
     const pixel = uPlot.pxRatio;
     const right = bbox.left + bbox.width;
@@ -125,28 +124,32 @@ window.advisorCharts = (() => {
     ctx.save();
     ctx.textAlign = "center";
     ctx.textBaseline = "alphabetic";
-    carried.episodes.forEach((episode, index) => {
-      const [from, to] = [episode.from, episode.to].map((time) => inside(plot.valToPos(time, "x", true)));
-      if (to <= from) {
+    ctx.font = `${12 * pixel}px ${look.family}`;
+    carried.marks.forEach((mark, index) => {
+      if (mark.end < plot.scales.x.min || mark.start > plot.scales.x.max) {
         return;
       }
-      if (look.bands[index] !== "none") {
-        ctx.fillStyle = look.bands[index];
-        ctx.fillRect(from, bbox.top, to - from, bbox.height);
+      const [from, to] = [mark.start, mark.end].map((time) => inside(plot.valToPos(time, "x", true)));
+      const width = Math.max(to - from, mark.needs_room ? 0 : MIN_MARK_WIDTH * pixel);
+      const style = look.bands[index];
+      if (style.fill !== "none") {
+        ctx.fillStyle = faded(style.fill, style.fillOpacity);
+        ctx.fillRect(from, bbox.top, width, bbox.height);
       }
-      if (episode.verdict) {
+      if (mark.style.endsWith("verdict")) {
         ctx.fillStyle = look.mark;
-        ctx.fillRect(from, bbox.top - 3 * pixel, to - from, 3 * pixel);
+        ctx.fillRect(from, bbox.top - 3 * pixel, width, 3 * pixel);
       }
-      const label = episode.verdict ? "finding" : episode.kind;
-      const need = (label.length * LETTER + 8) * pixel;
-      const middle = Math.min(Math.max((from + to) / 2, bbox.left + need / 2), right - need / 2);
-      const span = [middle - need / 2, middle + need / 2];
-      if ((episode.verdict || to - from >= need) && taken.every(([start, end]) => span[1] <= start || end <= span[0])) {
-        taken.push(span);
-        ctx.font = `${episode.verdict ? "600 " : ""}${12 * pixel}px ${look.family}`;
-        ctx.fillStyle = episode.verdict ? look.strong : look.text;
-        ctx.fillText(label, middle, bbox.top - 8 * pixel);
+      const need = ctx.measureText(mark.label).width + 10 * pixel;
+      // Above the mark; that of an instant may also stand beside it.
+      const middle = [0, 0.3, -0.3, 0.65, -0.65]
+        .slice(0, mark.start === mark.end ? undefined : 1)
+        .map((shift) => Math.min(Math.max((from + to) / 2 + shift * need, bbox.left + need / 2), right - need / 2))
+        .find((at) => taken.every(([start, end]) => at + need / 2 <= start || end <= at - need / 2));
+      if ((!mark.needs_room || width >= need) && middle !== undefined) {
+        taken.push([middle - need / 2, middle + need / 2]);
+        ctx.fillStyle = style.color;
+        ctx.fillText(mark.label, middle, bbox.top - 8 * pixel);
       }
     });
     ctx.restore();
@@ -157,7 +160,7 @@ window.advisorCharts = (() => {
     const stroke = new Path2D();
     const fill = isFilled ? new Path2D() : null;
     const across = (index) => Math.round(plot.valToPos(bounds[index], "x", true));
-    const up = (value) => Math.round(plot.valToPos(value, "y", true));
+    const up = (value) => Math.round(plot.valToPos(Math.max(value, plot.scales.y.min), "y", true));
     const floor = up(0);
     const { min, max } = plot.scales.x;
     let isOpen = false;
@@ -185,18 +188,20 @@ window.advisorCharts = (() => {
       {
         stroke: look.text,
         font,
-        size: 30,
-        space: 70,
+        size: 24,
+        space: 64,
         grid: { show: false },
         ticks: { stroke: look.axis, size: 4 },
         border: { show: true, stroke: look.axis, width: 1 },
-        values: (_, splits, __, ___, step) => splits.map((time) => clock(time, step)),
+        values: (_, splits, __, ___, step) => splits.map((time) => clock(time, step >= 3600 && clock(time, 60) === "00:00" ? 86400 : step)),
       },
       {
         stroke: look.text,
         font,
-        size: widest * LETTER + 14,
-        grid: { stroke: look.grid, width: 1 },
+        // The same for most charts, so that those above each other share one time axis.
+        size: Math.max(widest * LETTER + 8, AXIS_WIDTH),
+        filter: (_, splits) => splits,
+        grid: { stroke: look.grid, width: 1, filter: (_, splits) => splits },
         ticks: { show: false },
         splits: carried.ticks.map(([value]) => value),
         values: () => carried.ticks.map(([, label]) => label),
@@ -211,7 +216,7 @@ window.advisorCharts = (() => {
       const dash = style.strokeDasharray === "none" ? undefined : style.strokeDasharray.split(",").map(parseFloat);
       return {
         label: line.name,
-        stroke: style.stroke,
+        stroke: faded(style.stroke, style.strokeOpacity),
         width: parseFloat(style.strokeWidth),
         dash,
         fill: line.filled ? look.areas.get(line.style) : undefined,
@@ -221,10 +226,7 @@ window.advisorCharts = (() => {
     }),
   ];
 
-  const sizeOf = (holder) => {
-    const width = Math.max(holder.clientWidth, 120);
-    return { width, height: Math.min(Math.max(Math.round(width * RATIO), MIN_HEIGHT), MAX_HEIGHT) };
-  };
+  const sizeOf = (chart) => ({ width: Math.max(chart.holder.clientWidth, 120), height: chart.carried.height });
 
   const groupOf = (bounds) => `${bounds[0]} ${bounds[bounds.length - 1]}`;
 
@@ -281,12 +283,26 @@ window.advisorCharts = (() => {
       "+": () => zoomBy(chart, ZOOM),
       "=": () => zoomBy(chart, ZOOM),
       "-": () => zoomBy(chart, 1 / ZOOM),
+      Enter: () => follow(chart),
       Escape: () => whole(chart),
     };
     const move = moves[event.key];
     if (move !== undefined) {
       event.preventDefault();
       move();
+    }
+  };
+
+  // The marks under the cursor, if they lead to a page.
+  const marksAt = ({ plot, carried }) => {
+    const [from, to] = [-CLICK_WIDTH, CLICK_WIDTH].map((offset) => plot.posToVal(plot.cursor.left + offset, "x"));
+    return carried.marks.filter((mark) => mark.href && plot.cursor.left >= 0 && mark.start <= to && mark.end >= from);
+  };
+
+  const follow = (chart) => {
+    const [mark] = marksAt(chart);
+    if (mark !== undefined) {
+      location.assign(mark.href);
     }
   };
 
@@ -300,16 +316,19 @@ window.advisorCharts = (() => {
     }
     const { lines, unit } = chart.carried;
     const values = lines.map((line) => `${line.name} ${formatValue(line.values[chart.at], unit)}`);
-    chart.words.textContent = `${day(chart.bounds[chart.at])}: ${values.join(", ")}`;
+    const labels = marksAt(chart).map((mark) => mark.label);
+    chart.holder.classList.toggle("linked", labels.length > 0);
+    chart.words.textContent = `${day(chart.bounds[chart.at])}: ${[...values, ...labels].join(", ")}`;
   };
 
   const plotOf = (chart) => {
     const { carried, bounds, picture } = chart;
     const look = looks(picture);
     const data = [bounds, ...carried.lines.map((line) => [...line.values, null])];
+    const range = [carried.ticks[0][0], HEADROOM * carried.ticks.at(-1)[0]];
     return new uPlot(
       {
-        ...sizeOf(chart.holder),
+        ...sizeOf(chart),
         padding: [24, 28, 0, 0],
         legend: { show: false },
         cursor: {
@@ -318,11 +337,11 @@ window.advisorCharts = (() => {
           sync: { key: chart.key, setSeries: false, scales: ["x", null] },
           dataIdx: (plot, _, __, time) => indexAt(bounds, time),
         },
-        scales: { x: { time: true }, y: { range: [0, HEADROOM * carried.ticks[carried.ticks.length - 1][0]] } },
+        scales: { x: { time: true }, y: { distr: carried.is_logarithmic ? 3 : 1, range: () => range } },
         axes: axes(carried, look),
         series: series(carried, bounds, look),
         hooks: {
-          drawClear: [(plot) => drawEpisodes(plot, carried, look)],
+          drawClear: [(plot) => drawMarks(plot, carried, look)],
           setCursor: [() => chart.plot && read(chart)],
           setScale: [(_, name) => name === "x" && chart.plot && (chart.reset.hidden = isWhole(chart))],
         },
@@ -343,7 +362,7 @@ window.advisorCharts = (() => {
   const start = (picture) => {
     const carried = JSON.parse(picture.dataset.chart);
     const bounds = boundsOf(carried.times);
-    if (bounds.length < 3 || carried.lines.length === 0) {
+    if (bounds.length < 2 || carried.lines.length === 0) {
       return;
     }
     const words = makeElement("span", { className: "hint", textContent: HINT });
@@ -368,8 +387,10 @@ window.advisorCharts = (() => {
       holder.focus();
     });
     holder.addEventListener("keydown", (event) => pressed(chart, event));
+    // uPlot stops the click that ends a drag.
+    holder.addEventListener("click", () => follow(chart));
     chart.observer = new ResizeObserver(() => {
-      const size = sizeOf(holder);
+      const size = sizeOf(chart);
       if (chart.plot.width !== size.width) {
         chart.plot.setSize(size);
       }

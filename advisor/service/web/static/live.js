@@ -32,7 +32,9 @@
       if (!Number.isNaN(at.valueOf()) && !time.title) {
         time.title = time.textContent;
         const day = `${at.getFullYear()}-${two(at.getMonth() + 1)}-${two(at.getDate())}`;
-        time.textContent = `${day} ${clock(at)} ${zoneOf(at)}`;
+        // A time without a year is the short form of tables, which stays short.
+        const short = `${two(at.getDate())} ${at.toLocaleDateString("en-US", { month: "short" })} ${clock(at).slice(0, 5)}`;
+        time.textContent = /^\d{4}/.test(time.title) ? `${day} ${clock(at)} ${zoneOf(at)}` : short;
       }
     }
     const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
@@ -110,7 +112,7 @@
     if (!part.contains(activeElement) || activeElement === document.body) {
       return () => {};
     }
-    const like = `${activeElement.tagName}${activeElement.className ? `.${CSS.escape(activeElement.className)}` : ""}`;
+    const like = `${activeElement.tagName}${activeElement.className ? `.${CSS.escape(activeElement.classList[0])}` : ""}`;
     const index = [...part.querySelectorAll(like)].indexOf(activeElement);
     return (fresh) => fresh.querySelectorAll(like)[index]?.focus({ preventScroll: true });
   };
@@ -203,7 +205,7 @@
   let pendingRequest = null;
   let refreshed = new Date();
 
-  const placeBar = () => (document.querySelector(".skip") ?? document.body.firstElementChild).after(bar);
+  const placeBar = () => document.querySelector(".bar").after(bar);
 
   const remembered = (value) => {
     try {
@@ -354,6 +356,15 @@
       }
     }
   });
+
+  // A menu closes on Escape, and on a click elsewhere.
+  const closeMenus = (clicked) => {
+    for (const menu of document.querySelectorAll(".menu[open]")) {
+      menu.open = menu.contains(clicked);
+    }
+  };
+  document.addEventListener("click", (event) => closeMenus(event.target));
+  document.addEventListener("keydown", (event) => event.key === "Escape" && closeMenus(null));
 
   known = texts(parts(document));
   enhance(document.body);

@@ -7,11 +7,11 @@ from flask import url_for
 
 from advisor.model.reason import Owner
 from advisor.model.results.fleet import FleetVerdict
-from advisor.report.document_model import Block, Paragraph, Row, Span, Table
+from advisor.reasons.kinds import PAGES
+from advisor.report.document_model import Row, Span
+from advisor.report.summary.headline import capitalise
 
 _MAX_NAMESPACES: Final = 3
-_MAX_ROWS: Final = 10
-_OWNERS: Final = {Owner.PLATFORM: "platform", Owner.WORKLOAD: "the namespace's team"}
 
 
 def link_blocked(operator: str, verdict: FleetVerdict) -> Span:
@@ -25,17 +25,17 @@ def link_blocked(operator: str, verdict: FleetVerdict) -> Span:
     return Span(f"blocked: {', '.join(parts)}", href=url_for("pages.objects", operator=operator)) if parts else Span("")
 
 
-def list_blocked(operator: str, verdict: FleetVerdict) -> list[Block]:
-    """Build the table of blocked objects by namespace and reason."""
-    rows: list[Row] = [
+def list_blocked_rows(operator: str, verdict: FleetVerdict) -> list[Row]:
+    """Return namespace, count and reason of each group of blocked objects."""
+    return [
         (
-            Span(group.namespace, "name", href=url_for("pages.objects", operator=operator, namespace=group.namespace)),
-            f"{group.count:,}",
-            Span(group.reason.value, "code"),
-            _OWNERS[group.owner],
+            Span(group.namespace, "name"),
+            Span(
+                f"{group.count:,} blocked",
+                "word",
+                href=url_for("pages.objects", operator=operator, namespace=group.namespace),
+            ),
+            capitalise(PAGES[group.reason].meaning) + (" (for the platform)" if group.owner is Owner.PLATFORM else ""),
         )
-        for group in verdict.blocked[:_MAX_ROWS]
+        for group in verdict.blocked
     ]
-    more = Span("All blocked objects", href=url_for("pages.objects", operator=operator))
-    table = Table("Blocked objects", ("namespace", "objects", "reason", "owner"), rows, (1,))
-    return [table, Paragraph(more if verdict.blocked[_MAX_ROWS:] else "")]

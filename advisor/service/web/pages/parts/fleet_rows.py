@@ -1,38 +1,35 @@
 """Rows of the list of operators."""
 
 from collections.abc import Iterable, Mapping, Sequence
-from functools import lru_cache, partial
+from functools import partial
 from typing import Final, NamedTuple
 
 from flask import request, url_for
 from msgspec.structs import replace
 
-from advisor.analysis.owners import get_platform_problem
 from advisor.model.finding import Severity
 from advisor.model.formatting import UNKNOWN, format_age
 from advisor.report.document_model import Chart, Line, Row, Span
 from advisor.report.rendering.html_renderer import render_line
-from advisor.report.rendering.markup import Markup, element, join
+from advisor.report.rendering.markup import Markup, element
 from advisor.report.report_wording import format_setting_changes
-from advisor.report.summary import Summary, make_summary
-from advisor.service.state.freshness import Health, Outdated, get_data_age_seconds, get_platform_health
-from advisor.service.state.notice_wording import describe_problem, is_leading
+from advisor.service.state.freshness import Health, Outdated, get_data_age_seconds
 from advisor.service.state.service_state import Service
-from advisor.service.state.state_history import Segment, make_segments, mark_unknown
 from advisor.service.store.records import OperatorStatus, RecentVerdict, ReportRow
 from advisor.service.web.page_layout import is_export
 from advisor.service.web.pages.components import (
     format_seconds,
     make_finding_link,
     make_health_badge,
+    use_arrows,
 )
 from advisor.service.web.pages.parts.blocked import link_blocked
-from advisor.service.web.pages.parts.state_timeline import draw_small_timeline
+from advisor.service.web.pages.parts.incident_bars import draw_last_day
+from advisor.service.web.pages.parts.present_state import PresentState, describe_present
 
 _TREND_REPORTS: Final = 24
 _MIN_POINTS: Final = 2
 _MAX_OPERATORS: Final = 10_000
-_CACHE_SIZE: Final = 4096
 _INVISIBLE_SHARE: Final = 0.01
 """About one pixel of a row's timeline."""
 _WIDTH: Final = 100.0
@@ -66,12 +63,12 @@ def draw_sparkline(values: Sequence[float | None]) -> Markup:
 
 
 class Trend(NamedTuple):
-    """An operator's last reports with the sparkline of their queue waits, and the start of its present state."""
+    """An operator's last reports with the sparkline of their queue waits, and the begin of its last incident."""
 
     report_id: int
     reports: Sequence[RecentVerdict]
     line: Markup
-    since: float
+    since: float | None
 
     @property
     def waits(self) -> list[float | None]:
@@ -93,8 +90,8 @@ class FleetRows:
     def __init__(self, service: Service) -> None:
         self._service = service
         self._trends: Mapping[str, Trend] = {}
+        self._states: dict[str, tuple[object, PresentState]] = {}
         self._html: dict[str, _RenderedCells] = {}
-        self._get_summary = lru_cache(_CACHE_SIZE)(self._summarise)
 
     def get_trends(self, statuses: Iterable[OperatorStatus]) -> Mapping[str, Trend]:
         """Return the trends by operator; operators without a report have none."""
@@ -103,7 +100,7 @@ class FleetRows:
         missing = [name for name, report in newest.items() if name not in known or known[name].report_id != report]
         if missing:
             verdicts = self._service.store.recent_verdicts(missing, limit=_TREND_REPORTS)
-            drawn = {name: self._make_trend(newest[name], reports) for name, reports in verdicts.items()}
+            drawn = {name: self._make_trend(name, newest[name], reports) for name, reports in verdicts.items()}
             # A concurrent call may overwrite this; then some trends are only drawn again.
             known = {**known, **drawn}
             self._trends = known if len(known) <= _MAX_OPERATORS else drawn
@@ -127,57 +124,58 @@ class FleetRows:
         self, status: OperatorStatus, row: ReportRow, trend: Trend, now: float, outdated: Outdated | None
     ) -> Row:
         """Return `_make_cells` as HTML, which is kept until its timeline would visibly move."""
-        key, known = (row.id, outdated, request.root_path), self._html.get(row.operator)
+        key, known = (row.id, status.incident, outdated, request.root_path), self._html.get(row.operator)
         max_age_seconds = _INVISIBLE_SHARE * (now - trend.reports[0].time)
         if known is None or known.key != key or not 0.0 <= now - known.time <= max_age_seconds:
             lines = map(render_line, self._make_cells(status, row, trend, now, outdated))
             known = _RenderedCells(key, now, [Chart(partial(Markup, line)) for line in lines])
             if len(self._html) >= _MAX_OPERATORS:
                 self._html.clear()
+                self._states.clear()
             self._html[row.operator] = known
         return known.cells
 
-    def _make_trend(self, report_id: int, reports: Sequence[RecentVerdict]) -> Trend:
-        segments = make_segments(reports, max(report.time for report in reports), self._service.stale_after())
+    def _make_trend(self, operator: str, report_id: int, reports: Sequence[RecentVerdict]) -> Trend:
+        last = self._service.store.record.list_incidents(operator, limit=1)
         line = draw_sparkline([report.queue_wait_seconds for report in reports])
-        return Trend(report_id, reports, line, segments[-1].start)
+        return Trend(report_id, reports, line, last[0].incident.since if last else None)
 
-    def _summarise(self, row: ReportRow) -> Summary | None:
-        report = self._service.readable_report(row)
-        if report is None:
-            return None
-        summary, problem = make_summary(report), get_platform_problem(report)
-        if problem is None or is_leading(report, problem):
-            return summary
-        text = describe_problem(report, problem)
-        return replace(summary, headline=text.summary.partition("\n")[0], next_step=text.next_step.partition("\n")[0])
+    def _describe(self, status: OperatorStatus, *, is_outdated: bool) -> PresentState:
+        """Return the present state; cached, since that of a problem needs the whole report."""
+        key, known = (status, is_outdated), self._states.get(status.operator)
+        if known is None or known[0] != key:
+            read_report = partial(self._service.readable_report, status.report)
+            known = self._states[status.operator] = key, describe_present(status, read_report, is_outdated=is_outdated)
+        return known[1]
 
     def _make_cells(
         self, status: OperatorStatus, row: ReportRow, trend: Trend, now: float, outdated: Outdated | None
     ) -> Row:
         """Return all cells but the age of the data."""
-        verdict, age_seconds = row.verdict, get_data_age_seconds(status, now) or 0.0
+        verdict = row.verdict
         code = make_finding_link(verdict.finding)
-        segments = make_segments(trend.reports, now, self._service.stale_after())
-        finding: tuple[str | Span, ...] = (code,)
-        step: Line = format_setting_changes(verdict) or "nothing"
-        if outdated is not None:
-            segments = mark_unknown(segments, now - age_seconds)
+        state = self._describe(status, is_outdated=outdated is not None)
+        changes, advisory = format_setting_changes(verdict), url_for("pages.advisory", name=status.operator)
+        finding: tuple[str | Span, ...] = (state.headline, *_note(code))
+        step: Line = state.step.text or (Span(use_arrows(f"set {changes}"), href=advisory) if changes else "nothing")
+        if outdated is not None and status.incident is None:
             was_ok = verdict.severity_now is Severity.INFO
             before = _note(Span("was OK")) if was_ok else _note(code, f"was {verdict.severity_now}: ")
             finding = (Span(outdated.reason, "stale"), *before)
             step = _link_source(status.operator)
-        elif verdict.severity is not Severity.INFO and (summary := self._get_summary(row)) is not None:
-            finding = (summary.headline, *_note(code, f"was {verdict.severity}: " if verdict.is_over else ""))
-            step = summary.next_step
+        elif state.health is Health.OK and verdict.severity is not Severity.INFO:
+            finding = (state.headline, *_note(code, f"was {verdict.severity}: " if verdict.is_over else "for a team: "))
+        elif status.incident is not None:
+            address = url_for("pages.incident", number=status.incident.id)
+            finding = (state.headline, *_note(Span(f"incident {status.incident.id}", href=address)))
         if outdated is None and verdict.blocked:
             finding += _note(link_blocked(status.operator, verdict))
         return [
             _link_operator(status.operator),
-            make_health_badge(get_platform_health(status, is_outdated=outdated is not None)),
+            make_health_badge(state.health),
             finding,
             step,
-            Chart(partial(_draw_history, segments, now)),
+            Chart(partial(draw_last_day, self._service.store.record, status.operator, now)),
             UNKNOWN if outdated else format_seconds(verdict.queue_wait_seconds_now),
             Chart(lambda: trend.line),
         ]
@@ -186,12 +184,9 @@ class FleetRows:
 def _render_without_report(status: OperatorStatus) -> Row:
     name = _link_operator(status.operator)
     why = "not analysed yet" if status.failure is None else status.failure.failure.error
-    return [name, make_health_badge(Health.UNKNOWN), why, _link_source(status.operator), "", UNKNOWN, "", UNKNOWN]
-
-
-def _draw_history(segments: Sequence[Segment], now: float) -> Markup:
-    note = element("span", f"last {format_age(now - segments[0].start)}", class_="note")
-    return join([draw_small_timeline(segments), " ", note])
+    state = describe_present(status, lambda: None, is_outdated=False)
+    why = why if status.incident is None else state.headline
+    return [name, make_health_badge(state.health), why, _link_source(status.operator), "", UNKNOWN, "", UNKNOWN]
 
 
 def _note(span: Span, prefix: str = "") -> tuple[str, Span]:

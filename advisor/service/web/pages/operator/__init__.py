@@ -1,0 +1,1 @@
+"""The pages of one operator: overview, incidents, advisory, queues and reports."""

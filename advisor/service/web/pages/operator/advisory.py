@@ -1,0 +1,175 @@
+"""The page of an operator's recommendation: what to set, why, at what cost and risk."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from flask import url_for
+
+from advisor.model.advice import Advice, Knob, Recommendation, Status
+from advisor.model.formatting import UNKNOWN, format_setting
+from advisor.report.delay_curve import SETTING_TITLES
+from advisor.report.document_model import Block, Bullets, Fold, Headline, Paragraph, Row, Section, Span, Table
+from advisor.report.documents import recommendation as document
+from advisor.report.summary import load_wording
+from advisor.report.summary.headline import capitalise
+from advisor.service.state.change_log import list_changes
+from advisor.service.state.freshness import explain_outdated
+from advisor.service.state.service_state import Service
+from advisor.service.web.page_layout import View, make_export_menu, make_minute_span
+from advisor.service.web.pages.changes import summarise_change
+from advisor.service.web.pages.components import format_seconds, make_tile, use_arrows
+from advisor.service.web.pages.parts.present_state import list_doubts
+from advisor.service.web.request_args import get_status_or_empty
+
+_MAX_CHANGES: Final = 5
+_BADGES: Final = {
+    Status.CHANGE: ("warning", "change"),
+    Status.SUFFICES: ("info", "keep"),
+    Status.NEAREST: ("warning", "keep"),
+    Status.PENDING: ("unknown", "pending"),
+    Status.UNKNOWN: ("", "keep"),
+}
+_SUMMARIES: Final = {
+    Status.SUFFICES: "Keep the settings",
+    Status.NEAREST: "Keep the settings: no others do better",
+    Status.PENDING: "No values yet: a load is being measured",
+    Status.UNKNOWN: "Keep the settings: no load was seen yet",
+}
+
+
+def summarise_recommendation(recommendation: Recommendation | None) -> str:
+    """Say in one line what to set."""
+    if recommendation is None:
+        return "None yet"
+    if recommendation.status is not Status.CHANGE:
+        return _SUMMARIES[recommendation.status]
+    advice = recommendation.advice
+    values = [
+        f"{SETTING_TITLES[name]} to {_format_advised(advice, name, knob)}"
+        for name, knob in advice.knobs()
+        if knob.moves
+    ]
+    steps = [] if advice.upgrade is None else [f"upgrade to KubeRay {advice.upgrade.release}"]
+    steps += [f"set {', '.join(values)}"] if values else []
+    return capitalise(" and ".join(steps) or "go back to the earlier release")
+
+
+def _format_advised(advice: Advice, name: str, knob: Knob) -> str:
+    """Format a new value. A CPU limit that is not known may be higher already, and can then stay."""
+    bound = "\N{GREATER-THAN OR EQUAL TO} " if name == "cpu_cores" and advice.min_cpu_cores else ""
+    return bound + format_setting(name, knob.value, knob.direction.value)
+
+
+def make_view(service: Service, name: str) -> View:
+    """Return an operator's advisory report, which can be exported for a review."""
+    status = get_status_or_empty(service, name)
+    recommendation, title = service.recommendation(name), f"{document.TITLE} for {name}"
+    doubts = list(list_doubts(service, status, explain_outdated(service, (status,)).get(name)))
+    if status.report is None or recommendation is None:
+        text = Paragraph("The operator's next analysis makes one.", style="empty")
+        headline = Headline("There is no recommendation yet", blocks=doubts)
+        return View(
+            title=title, headline=headline, sections=[Section(document.TITLE, [text], document.SECTION)], operator=name
+        )
+    standing = Paragraph(load_wording.describe_standing(recommendation), is_note=True)
+    sections = [
+        *_list_tiles(recommendation),
+        Section("Why", list(_explain(recommendation)), document.SECTION, "two-thirds"),
+        Section("Settings", list(_list_settings(name, recommendation.advice)), "settings", "third"),
+        Section("What earlier changes did", [_list_changes(service, name)], "earlier"),
+        Section("The loads behind it", [*document.list_load_blocks(recommendation), standing], "loads"),
+        Section("The objective, day by day", [document.make_day_table(recommendation)], "days"),
+    ]
+    context = (name, ", as of ", make_minute_span(status.report.time))
+    text_line, (tone, badge) = summarise_recommendation(recommendation), _BADGES[recommendation.status]
+    headline = Headline(text_line, tone, badge, [context], blocks=[make_export_menu(), *doubts])
+    return View(title=title, headline=headline, sections=sections, data=recommendation, operator=name)
+
+
+def _list_tiles(recommendation: Recommendation) -> Iterator[Section]:
+    yield make_tile("effect", "Delay of the hardest load", *_describe_effect(recommendation))
+    if recommendation.status is not Status.CHANGE:
+        yield make_tile("cost", "Cost", "None", "nothing is to be changed")
+        yield make_tile("risk", "Risk", "Larger loads", "the recommendation covers only the loads that were seen")
+        return
+    yield make_tile("cost", "Cost", *_describe_cost(recommendation.advice))
+    risk = recommendation.advice.risk
+    figure, note = ("None is known", "") if risk is None else ("More load on the API server", risk.summary)
+    yield make_tile("risk", "Risk", figure, note)
+
+
+def _describe_effect(recommendation: Recommendation) -> tuple[str, str]:
+    """Return the delay of the charted load, and where that figure comes from."""
+    curve = recommendation.curve
+    if not recommendation.loads:
+        return UNKNOWN, "no load has been sized"
+    load = recommendation.loads[0 if curve is None else curve.load]
+    if load.then_seconds is None:
+        measured = load.occurrences[-1].delay_seconds
+        return format_seconds(measured), "not measured" if measured is None else "as last measured"
+    figure, note = format_seconds(load.then_seconds), "predicted mean"
+    if recommendation.status is Status.CHANGE and load.now_seconds is not None:
+        figure = use_arrows(f"{format_seconds(load.now_seconds)} -> {figure}")
+    if curve is not None:
+        interval = "80% interval" if curve.is_simulated else "calculated range"
+        for point in curve.points:
+            if point.value == curve.recommended:
+                note += f"; {interval} {format_seconds(point.low_seconds)} to {format_seconds(point.high_seconds)}"
+    return figure, note
+
+
+def _describe_cost(advice: Advice) -> tuple[str, str]:
+    parts = []
+    for name, knob in (("cpu_cores", advice.cpu_cores), ("memory_bytes", advice.memory_bytes)):
+        if knob.moves and knob.value is not None and knob.value > (knob.current or 0.0):
+            added = format_setting(name, knob.value - (knob.current or 0.0))
+            parts.append(f"up to {added}" if knob.current is None else f"+{added}")
+    if parts:
+        return capitalise(", ".join(parts)), "as a limit, and one restart of the operator"
+    return "One restart", "of the operator; no limit of CPU or memory rises"
+
+
+def _explain(recommendation: Recommendation) -> Iterator[Block]:
+    sentences = load_wording.describe_status(recommendation), load_wording.describe_headroom(recommendation)
+    yield Paragraph(use_arrows(" ".join(filter(None, sentences))))
+    yield from document.list_curve_blocks(recommendation)
+    if recommendation.curve is None:
+        yield Paragraph("There is no chart, since no load has a predicted delay.", style="empty")
+
+
+def _list_settings(name: str, advice: Advice) -> Iterator[Block]:
+    shown = [(setting, knob) for setting, knob in advice.knobs() if knob.current is not None or knob.should_change]
+    rows: list[Row] = [
+        (
+            capitalise(SETTING_TITLES[setting]),
+            format_setting(setting, knob.current, "not known"),
+            Span(_format_advised(advice, setting, knob), "strong") if knob.should_change else "keep",
+        )
+        for setting, knob in shown
+    ]
+    yield Table("Recommended settings", ("setting", "now", "recommended"), rows, (1, 2))
+    yield from document.list_patch_blocks(advice)
+    if advice.risk is not None:
+        yield Paragraph(f"Afterwards, watch {advice.risk.watch}.", is_note=True)
+    reasons = [f"{capitalise(SETTING_TITLES[setting])}: {knob.reason}" for setting, knob in shown]
+    yield Fold("The reason for each value", [Bullets(reasons), Paragraph(advice.next_limit)])
+    others = Span("Other forms of the patch", href=url_for("pages.latest_report", name=name, _anchor="settings"))
+    more = (" \N{MIDDLE DOT} ", others) if advice.patches else ()
+    yield Paragraph((Span("Try other values", href=url_for("pages.whatif", name=name)), *more))
+
+
+def _list_changes(service: Service, name: str) -> Block:
+    changes = list_changes(service.store, name, service.clock(), service.change_rules(), limit=_MAX_CHANGES)
+    rows: list[Row] = [
+        (
+            make_minute_span(change.since),
+            Span(
+                use_arrows(change.description), href=url_for("pages.changes", name=name, _anchor=f"change-{change.id}")
+            ),
+            f"It {summarise_change(change)}",
+        )
+        for change in changes
+    ]
+    if not rows:
+        return Paragraph("No change of settings has been seen.", style="empty")
+    return Table("Earlier changes", ("time", "change", "effect"), rows)

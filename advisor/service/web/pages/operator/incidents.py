@@ -1,0 +1,295 @@
+"""The list of incidents, and the page of one: what happened, to whom, and why."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+from http import HTTPStatus
+from typing import Final
+from urllib.parse import urlencode
+
+from flask import abort, request, url_for
+
+from advisor.model.formatting import format_age
+from advisor.model.incident import Incident, Request
+from advisor.model.report import Timeline
+from advisor.model.signal import Unit, Window
+from advisor.report.charts import Chart, Line, Mark
+from advisor.report.document_model import (
+    Block,
+    Bullets,
+    Code,
+    Fold,
+    Heading,
+    Headline,
+    Paragraph,
+    Row,
+    Section,
+    Span,
+    Table,
+)
+from advisor.report.report_wording import select_evidence
+from advisor.report.summary import incident_wording as wording
+from advisor.report.summary.entries import make_step_blocks
+from advisor.report.summary.headline import capitalise
+from advisor.report.summary.next_step import NextStep
+from advisor.service.record.values import Delivery, DeliveryState, Ending, IncidentDetails, RecordedIncident
+from advisor.service.state.change_log import Change, list_changes
+from advisor.service.state.service_state import Service
+from advisor.service.web.json_values import make_incident_values
+from advisor.service.web.page_layout import View, make_export_menu, make_minute_span, make_time_span
+from advisor.service.web.pages.changes import summarise_change
+from advisor.service.web.pages.components import (
+    has_values,
+    layout_charts,
+    make_finding_link,
+    make_report_link,
+    make_tile,
+    resample,
+    use_arrows,
+)
+from advisor.service.web.pages.operator import delay_chart
+from advisor.service.web.request_args import MAX_DIGITS, abort_if_unknown, get_page, make_pager
+
+_PAGE_ROWS: Final = 50
+_OPEN_REQUESTS: Final = 10
+_MAX_EVIDENCE: Final = 3
+_MAX_TEAMS: Final = 20
+_MAX_CHANGES: Final = 20
+_CHART_WIDTH, _DELAY_HEIGHT, _QUEUE_HEIGHT = 870.0, 180.0, 125.0
+_TONES: Final = {Ending.ONGOING: "critical", Ending.OVER: "", Ending.NOT_OBSERVED: "unknown"}
+_QUEUE_CHARTS: Final = {
+    "Busy workers": (("busy_workers_mean", "busy", "first"), ("max_concurrent_reconciles", "limit", "limit")),
+    "Backlog": (("depth_peak", "objects in the queue", "first"),),
+}
+"""Quantity, name and style of each chart's lines."""
+
+
+def make_list_view(service: Service) -> View:
+    """Return one page of the incidents of an operator, or of all."""
+    name, record = request.args.get("operator") or None, service.store.record
+    if name is not None:
+        abort_if_unknown(service, name)
+    count = record.count_incidents(name)
+    page = get_page(count, _PAGE_ROWS)
+    incidents = record.list_incidents(name, limit=_PAGE_ROWS, offset=page.first - 1)
+    content = [
+        make_incident_list(incidents, has_operators=name is None),
+        make_pager(page, count, lambda number: url_for("pages.incidents", operator=name, page=number)),
+        Paragraph("An incident is a time in which requests waited longer than the objective allows.", is_note=True),
+    ]
+    return View(
+        title=f"Incidents of {name}" if name else "Incidents",
+        headline=Headline(f"{count:,} incident{'' if count == 1 else 's'} on record", blocks=[make_export_menu()]),
+        sections=[Section("Newest first", content, "incidents")],
+        data={
+            "count": count,
+            "page": page.number,
+            "pages": page.count,
+            "incidents": list(map(make_incident_values, incidents)),
+        },
+        operator=name or "",
+    )
+
+
+def make_incident_list(incidents: Iterable[RecordedIncident], *, has_operators: bool = False) -> Table:
+    """Build a row for each incident, with a link to its page."""
+    heads = ("no.", "begin", "length", "cause", "waited", "operator")[: None if has_operators else -1]
+    rows = []
+    for recorded in incidents:
+        incident, address = recorded.incident, url_for("pages.incident", number=recorded.id)
+        late = _count_late(incident)
+        cells = (
+            Span(f"{recorded.id}", href=address),
+            make_minute_span(incident.since),
+            Span(_format_length(recorded), "word", _TONES[recorded.ending]),
+            Span(capitalise(wording.describe_cause(incident)), href=address),
+            f"{late} {_name_teams(recorded)}".strip() or wording.format_delay(incident),
+            Span(recorded.operator, "name"),
+        )
+        rows.append(cells[: len(heads)])
+    return Table("Incidents", heads, rows)
+
+
+def _format_length(recorded: RecordedIncident) -> str:
+    """Return its length up to the last late request, so that it does not shrink when its end is confirmed."""
+    incident = recorded.incident
+    length = format_age((incident.until or incident.last_late) - incident.since)
+    return {Ending.ONGOING: f"{length} so far", Ending.NOT_OBSERVED: f"at least {length}"}.get(recorded.ending, length)
+
+
+def _count_late(incident: Incident) -> str:
+    return f"{incident.request_count:,} requests" if len(incident.kinds) > 1 else wording.name_late_kinds(incident)
+
+
+def _name_teams(recorded: RecordedIncident) -> str:
+    teams = recorded.teams
+    return f"of {len(teams):,} teams" if len(teams) > 1 else "".join(f"of {team}" for team in teams)
+
+
+def make_view(service: Service, number: int) -> View:
+    """Return the page of one incident."""
+    record, now = service.store.record, service.clock()
+    recorded = record.get_incident(number) if number < 10**MAX_DIGITS else None
+    if recorded is None:
+        abort(HTTPStatus.NOT_FOUND, f"incident {number} is not stored (any more)")
+    name, incident = recorded.operator, recorded.incident
+    details, deliveries = record.get_details(number), service.store.outbox.list_deliveries(number)
+    changes = list_changes(service.store, name, now, service.change_rules(), limit=_MAX_CHANGES)
+    teams: list[Row] = [(Span(team, "name"), f"{count:,}") for team, count in recorded.teams.items()]
+    cause = [*_explain_cause(recorded), Heading("What to do"), *_advise(recorded, changes)]
+    sections = [
+        *_list_tiles(recorded, deliveries),
+        Section("Over time", [_draw(service, recorded, details, changes)], "charts", "two-thirds plots stacked"),
+        Section("Cause", cause, "cause", "third"),
+        Section("Who waited", list(_list_requests(recorded, details.requests)), "requests", "two-thirds"),
+        Section("Teams", [Table("Teams", ("namespace", "late requests"), teams[:_MAX_TEAMS], (1,))], "teams", "third"),
+        Section("Before it", list(_describe_before(service, recorded, changes)), "before", "lesser"),
+        Section("Notices sent", [_list_deliveries(deliveries)], "deliveries", "greater"),
+    ]
+    text = f"Incident {number}: {wording.describe_cause(incident)}"
+    return View(
+        title=f"Incident {number} of {name}",
+        headline=Headline(text, _TONES[recorded.ending], recorded.ending.value, [name], blocks=[make_export_menu()]),
+        sections=sections,
+        data={
+            **make_incident_values(recorded),
+            "operator": name,
+            "explanation": recorded.explanation,
+            "teams": recorded.teams,
+            "details": details,
+            "notices": [sent._asdict() for sent in deliveries],
+        },
+        operator=name,
+    )
+
+
+def _list_tiles(recorded: RecordedIncident, deliveries: Sequence[Delivery]) -> Iterator[Section]:
+    incident = recorded.incident
+    yield make_tile("length", "Length", _format_length(recorded), ("from ", make_time_span(incident.since)), "quarter")
+    longest = format_age(incident.longest_seconds)
+    if incident.request_count is None:
+        yield make_tile("waited", "Waited", "Not counted", "metrics show no single requests", "quarter")
+        title, longest = "Operator delay", f"at least {longest}"
+    else:
+        waiting = f"; {incident.waiting_count:,} still waiting" if incident.waiting_count else ""
+        yield make_tile("waited", "Waited", _count_late(incident), _name_teams(recorded) + waiting, "quarter")
+        title = "Operator delay, median"
+    yield make_tile("median", title, wording.format_delay(incident), f"the longest {longest}", "quarter")
+    states = [sent.state for sent in deliveries]
+    counts = ", ".join(f"{states.count(state)} {state}" for state in DeliveryState if state in states)
+    receivers = ", ".join(dict.fromkeys(sent.receiver for sent in deliveries))
+    yield make_tile("notices", "Notices", counts or "None", receivers and f"to {receivers}", "quarter")
+
+
+def _draw(service: Service, recorded: RecordedIncident, details: IncidentDetails, changes: Sequence[Change]) -> Block:
+    """Draw the delay above busy workers and backlog, all over the same intervals."""
+    if details.delay is None:
+        return Paragraph("No chart is stored for this incident.", style="empty")
+    bounds = details.delay.bounds
+    own = delay_chart.mark_incident(recorded)._replace(href="")
+    marks = [own, *delay_chart.mark_changes(recorded.operator, changes, Window(bounds[0], bounds[-1]))]
+    delay = delay_chart.make_delay_chart(details.delay, service.options().objective, marks)
+    charts = [replace(delay, width=_CHART_WIDTH, height=_DELAY_HEIGHT, is_logarithmic=False)]
+    if details.timeline is not None:
+        charts += _list_queue_charts(details.timeline, bounds, [mark._replace(label="") for mark in marks])
+    return layout_charts(charts, "incident")
+
+
+def _list_queue_charts(timeline: Timeline, bounds: Sequence[float], marks: Sequence[Mark]) -> Iterator[Chart]:
+    """Yield the charts of the controller that had the most objects in its queue or at work."""
+    loads = dict.fromkeys((series.controller for series in timeline.series), 0.0)
+    for series in timeline.series:
+        if series.quantity in ("depth_peak", "busy_workers_mean"):
+            loads[series.controller] += sum(filter(None, series.values))
+    controller = max(loads, key=loads.__getitem__, default="")
+    for title, wanted in _QUEUE_CHARTS.items():
+        lines = [
+            Line(name, style, resample(timeline.bounds, found.values, bounds))
+            for quantity, name, style in wanted
+            if (found := timeline.find(quantity, controller)) is not None
+        ]
+        if lines := [line for line in lines if has_values(line.values)]:
+            yield Chart(
+                f"{title}: {controller}",
+                Unit.COUNT,
+                bounds,
+                lines,
+                marks=marks,
+                width=_CHART_WIDTH,
+                height=_QUEUE_HEIGHT,
+            )
+
+
+def _explain_cause(recorded: RecordedIncident) -> Iterator[Block]:
+    incident, finding = recorded.incident, recorded.explanation.finding
+    link = () if incident.cause is None else (" (", make_finding_link(incident.cause), ")")
+    yield Paragraph((capitalise(wording.describe_cause(incident)), *link, "."))
+    yield Code(recorded.explanation.quote, "text")
+    if incident.holders:
+        yield Paragraph(f"{wording.name_holders(incident)} occupied the workers.")
+    if finding is not None and not recorded.explanation.quote:
+        yield Bullets([evidence.text for evidence in select_evidence(finding)][:_MAX_EVIDENCE], is_note=True)
+
+
+def _advise(recorded: RecordedIncident, changes: Sequence[Change]) -> Iterator[Block]:
+    """Yield the next step. Once the settings have changed, the values that it names may no longer hold."""
+    explanation, name = recorded.explanation, recorded.operator
+    step = make_step_blocks(NextStep(explanation.next_step, explanation.command)) if explanation.next_step else []
+    later = [change for change in changes if change.since > recorded.incident.since]
+    if later and recorded.ending is not Ending.ONGOING:
+        yield Paragraph(("The next change was ", *_describe_change(later[-1], name)))
+        yield Fold("The advice at that time", step)
+    else:
+        yield from step
+    yield Paragraph((Span("Advisory", href=url_for("pages.advisory", name=name)), " has the settings to run now."))
+
+
+def _describe_change(change: Change, operator: str) -> tuple[str | Span, ...]:
+    link = Span(use_arrows(change.description), href=url_for("pages.changes", name=operator))
+    return link, " at ", make_minute_span(change.since), f". It {summarise_change(change)}."
+
+
+def _describe_before(service: Service, recorded: RecordedIncident, changes: Sequence[Change]) -> Iterator[Block]:
+    incident, name = recorded.incident, recorded.operator
+    change = next((change for change in changes if change.since <= incident.since), None)
+    if change is None:
+        yield Paragraph("No earlier change of settings is known.", style="empty")
+    else:
+        age = format_age(incident.since - change.since)
+        yield Paragraph((f"The last change, {age} earlier, was ", *_describe_change(change, name)))
+    for row in service.store.reports(name, since=incident.since, until=incident.until, limit=1):
+        yield Paragraph(("The full report of that time: ", make_report_link(row)))
+
+
+def _list_requests(recorded: RecordedIncident, requests: Sequence[Request]) -> Iterator[Block]:
+    incident = recorded.incident
+    if not requests:
+        yield Bullets(incident.objects)
+        return
+    heads = ("object", "kind", "request", "since", "delay")
+    address = url_for("pages.objects", operator=recorded.operator)
+    rows = [_make_request_row(late, incident, address) for late in requests]
+    yield Table("Late requests", heads, rows[:_OPEN_REQUESTS], (4,))
+    if others := rows[_OPEN_REQUESTS:]:
+        yield Fold(f"{len(others):,} more", [Table("More late requests", heads, others, (4,))])
+    if (incident.request_count or 0) > len(rows):
+        yield Paragraph(f"These are the {len(rows):,} longest waits of {incident.request_count:,}.", is_note=True)
+
+
+def _make_request_row(late: Request, incident: Incident, search_address: str) -> Row:
+    kind, _, key = late.subject.partition(" ")
+    since = min((start for start, _ in late.list_turns(incident.last_late)), default=incident.since)
+    delay = format_age(late.get_delay_seconds(incident.last_late))
+    return (
+        Span(key, "name", href=f"{search_address}&{urlencode({'q': key})}"),
+        kind,
+        f"{late.category}{f' of {late.pod_count:,} Pods' if late.pod_count > 1 else ''}",
+        make_time_span(since),
+        f"at least {delay}" if late.is_lower_bound or late.waiting_since is not None else delay,
+    )
+
+
+def _list_deliveries(deliveries: Sequence[Delivery]) -> Block:
+    rows: list[Row] = [(make_time_span(sent.time), sent.kind, sent.receiver, sent.state.value) for sent in deliveries]
+    if not rows:
+        return Paragraph("No notice about this incident is on record.", style="empty")
+    return Table("Notices", ("time", "notice", "receiver", "state"), rows)

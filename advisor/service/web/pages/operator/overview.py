@@ -1,0 +1,191 @@
+"""The overview of one operator: its state now, the operator delay over time, incidents and the teams' problems."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import Final
+
+import msgspec
+from flask import url_for
+
+from advisor.model.advice import Recommendation
+from advisor.model.formatting import UNKNOWN, format_age, format_setting
+from advisor.model.incident import Delay, DelayOrigin
+from advisor.model.report import Report
+from advisor.model.signal import Window
+from advisor.report.delay_curve import SETTING_TITLES
+from advisor.report.document_model import Block, Entry, Headline, Paragraph, Row, Section, Span, Table
+from advisor.report.summary.entries import make_step_blocks
+from advisor.report.summary.incident_wording import format_share
+from advisor.service.record.values import DelayHistory, RecordedIncident
+from advisor.service.state.change_log import Change, list_changes
+from advisor.service.state.freshness import Health, Outdated, explain_outdated
+from advisor.service.state.service_state import Service
+from advisor.service.store.records import OperatorStatus
+from advisor.service.web.json_values import make_incident_values, make_status_values
+from advisor.service.web.page_layout import View, make_minute_span
+from advisor.service.web.pages.changes import summarise_change
+from advisor.service.web.pages.components import (
+    format_seconds,
+    layout_charts,
+    make_health_badge,
+    make_range_choice,
+    make_tile,
+)
+from advisor.service.web.pages.operator import delay_chart
+from advisor.service.web.pages.operator.advisory import summarise_recommendation
+from advisor.service.web.pages.operator.incidents import make_incident_list
+from advisor.service.web.pages.operator.queue_keys import describe_driver, link_key
+from advisor.service.web.pages.parts.blocked import list_blocked_rows
+from advisor.service.web.pages.parts.present_state import CALM, UNREADABLE, describe_present, list_doubts
+from advisor.service.web.request_args import TimeRange, get_status_or_empty, get_time_range
+
+_MAX_ROWS: Final = 4
+_MAX_HOT_KEYS: Final = 2
+_MAX_MARKED_INCIDENTS: Final = 400
+_MAX_CHANGES: Final = 20
+_MIN_CHART_SECONDS: Final = 300.0
+_CHART_WIDTH, _CHART_HEIGHT = 1330.0, 270.0
+
+
+def make_view(service: Service, name: str) -> View:
+    """Return an operator's overview."""
+    status, span, now = get_status_or_empty(service, name), get_time_range("24h"), service.clock()
+    report, record = service.readable_report(status.report), service.store.record
+    outdated = explain_outdated(service, (status,)).get(name)
+    whole = Window(now - span.seconds, now)
+    incidents = record.list_incidents(name, whole, limit=_MAX_MARKED_INCIDENTS)
+    changes = list_changes(service.store, name, now, service.change_rules(), limit=_MAX_CHANGES)
+    window, objective = _skip_time_before_record(service, name, whole, incidents), service.options().objective
+    history = record.read_delay(name, window, objective)
+    marks = [delay_chart.mark_incident(recorded) for recorded in incidents]
+    chart = delay_chart.make_delay_chart(
+        history.chart,
+        objective,
+        [*marks[:_MAX_ROWS], *delay_chart.mark_changes(name, changes, window), *marks[_MAX_ROWS:]],
+    )
+    picture = layout_charts([replace(chart, width=_CHART_WIDTH, height=_CHART_HEIGHT)], "delay")
+    words = span.words if window == whole else f"{format_age(window.seconds)} on record"
+    sections = [
+        _make_share_tile(history.delay, words),
+        _make_delay_tile(history),
+        _make_advice_tile(name, None if report is None else report.recommendation, changes),
+        Section(delay_chart.TITLE, [picture], "delay", "plots"),
+        Section("Incidents", list(_list_incidents(service, name, incidents, span)), "incidents", "greater"),
+        Section("For the teams", list(_list_problems(service, status, outdated, span)), "blocked", "lesser"),
+    ]
+
+    def data() -> Mapping[str, object]:
+        shown = {"window": span.name, **history._asdict(), "incidents": list(map(make_incident_values, incidents))}
+        return {**make_status_values(service, status), "document": report, **shown}
+
+    headline = _make_headline(service, status, report, outdated, span)
+    if headline.text == CALM and history.delay is not None and not history.delay.is_met:
+        headline = msgspec.structs.replace(headline, text=f"{CALM}, but was late earlier")
+    return View(title=name, headline=headline, sections=sections, data=data, operator=name)
+
+
+def _skip_time_before_record(
+    service: Service, name: str, window: Window, incidents: Sequence[RecordedIncident]
+) -> Window:
+    """Begin a window where the record does, so that the first minutes of a new service fill the chart."""
+    observed = service.store.record.list_observed(name, Window(0.0, window.end))
+    starts = [part.start for part in observed[:1]] + [recorded.incident.since for recorded in incidents[-1:]]
+    first = min(*starts, window.end - _MIN_CHART_SECONDS) if starts else window.start
+    return Window(max(window.start, first), window.end)
+
+
+def _make_headline(
+    service: Service, status: OperatorStatus, report: Report | None, outdated: Outdated | None, span: TimeRange
+) -> Headline:
+    state = describe_present(status, lambda: report, is_outdated=outdated is not None)
+    badge, blocks = make_health_badge(state.health), [make_range_choice(span), *list_doubts(service, status, outdated)]
+    if status.report is not None and report is None:
+        blocks.append(Paragraph(UNREADABLE, style="empty"))
+    elif report is not None and outdated is None and state.health is Health.UNKNOWN:
+        blocks.append(Paragraph(report.verdict))
+    if state.step.text:
+        blocks.append(Entry("Do", make_step_blocks(state.step._replace(command=""))))
+    about: tuple[str | Span, ...] = (_describe_settings(status),)
+    if (ongoing := status.incident) is not None:
+        link = Span(f"Incident {ongoing.id}", href=url_for("pages.incident", number=ongoing.id))
+        about = (link, ", since ", make_minute_span(ongoing.incident.since), about[0] and " \N{MIDDLE DOT} ", *about)
+        if outdated is None and ongoing.incident.request_count and not ongoing.incident.waiting_count:
+            blocks.append(
+                Paragraph("No late request waits at the moment. The incident ends if that lasts.", is_note=True)
+            )
+    return Headline(state.headline, badge.tone, badge.text, [about], blocks=blocks)
+
+
+def _describe_settings(status: OperatorStatus) -> str:
+    if status.report is None:
+        return ""
+    verdict = status.report.verdict
+    known = ((name, knob.current) for name, knob in verdict.knobs() if knob.current is not None)
+    parts = [f"{SETTING_TITLES[name]} {format_setting(name, value)}" for name, value in known if name != "memory_bytes"]
+    return " \N{MIDDLE DOT} ".join([verdict.version, *parts] if verdict.version else parts)
+
+
+def _make_share_tile(delay: Delay | None, words: str) -> Section:
+    if delay is None:
+        return make_tile("share", f"Requests in time, {words}", UNKNOWN, "no request was observed")
+    objective = f"{'meets' if delay.is_met else 'below'} the objective of {format_share(delay.objective.ratio)}"
+    verdict = Span(objective, "" if delay.is_met else "stale")
+    share = format_share(delay.met_ratio)
+    if delay.origin is DelayOrigin.METRICS:
+        return make_tile("share", f"Time without delays, {words}", share, ("from metrics; ", verdict))
+    counted = f"of {delay.request_count:,}; "
+    if not delay.is_met and delay.worst is not None and len(delay.categories) > 1:
+        counted += f"{delay.worst.category}s {format_share(delay.worst.met_ratio)}, "
+    return make_tile("share", f"Requests in time, {words}", share, (counted, verdict))
+
+
+def _make_delay_tile(history: DelayHistory) -> Section:
+    delay, chart = history.delay, history.chart
+    if delay is not None and delay.origin is DelayOrigin.METRICS:
+        ends = (max(filter(None, values), default=0.0) for values in (chart.low_seconds, chart.high_seconds))
+        figure = " to ".join(dict.fromkeys(map(format_seconds, ends)))
+        return make_tile("median", "Operator delay at its worst", figure, "a range; a watcher measures each request")
+    median = format_seconds(None if delay is None else delay.median_seconds)
+    note = "" if history.p95_seconds is None else f"95th percentile {format_seconds(history.p95_seconds)}"
+    return make_tile("median", "Operator delay, median", median, note)
+
+
+def _make_advice_tile(name: str, recommendation: Recommendation | None, changes: Sequence[Change]) -> Section:
+    note: tuple[str | Span, ...] = (Span("Advisory", href=url_for("pages.advisory", name=name)),)
+    if changes:
+        last = Span("The last change", href=url_for("pages.changes", name=name))
+        note = (last, f" {summarise_change(changes[0])}. ", *note)
+    return make_tile("advice", "Recommendation", summarise_recommendation(recommendation), note)
+
+
+def _list_incidents(
+    service: Service, name: str, incidents: Sequence[RecordedIncident], span: TimeRange
+) -> Iterator[Block]:
+    shown = incidents[:_MAX_ROWS]
+    yield (make_incident_list(shown) if shown else Paragraph(f"None was seen in the {span.words}.", style="empty"))
+    if (count := service.store.record.count_incidents(name)) > len(shown):
+        yield Paragraph(Span(f"All {count:,} on record", href=url_for("pages.incidents", operator=name)), is_note=True)
+
+
+def _list_problems(
+    service: Service, status: OperatorStatus, outdated: Outdated | None, span: TimeRange
+) -> Iterator[Block]:
+    """Yield the objects that are blocked now, and the keys that were hot in the time range."""
+    name, row = status.operator, None if outdated else status.report
+    history = service.loads.keys(name, span.seconds) if service.kind(name) == "sidecar" and not outdated else None
+    hot = sorted((key for key in history.keys if key.was_hot), key=lambda key: key.hot_since is None) if history else []
+    keys: list[Row] = [
+        (Span(key.namespace, "name"), link_key(key, name, span, key.name), describe_driver(key))
+        for key in hot[:_MAX_HOT_KEYS]
+    ]
+    blocked = [] if row is None else list_blocked_rows(name, row.verdict)
+    shown = blocked[: _MAX_ROWS - len(keys)]
+    yield Table("Problems of teams", ("namespace", "objects", "problem"), [*shown, *keys])
+    if len(blocked) > len(shown):
+        yield Paragraph(Span("All blocked objects", href=url_for("pages.objects", operator=name)), is_note=True)
+    elif row is None:
+        yield Paragraph("Blocked objects are not known without a current report.", style="empty")
+    elif not blocked and not keys:
+        has_objects = service.kind(name) == "sidecar"
+        text = "No object is known to be blocked." if has_objects else "Metrics show no objects. A watcher names them."
+        yield Paragraph(text, style="empty")

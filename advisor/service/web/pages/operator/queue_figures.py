@@ -1,0 +1,139 @@
+"""The figures of one controller's queue by priority: charts, a table, and how exact they are."""
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import Final
+
+from advisor.knowledge.defaults import PRIORITY_EVENT, PRIORITY_INITIAL_LIST
+from advisor.model.report import Report
+from advisor.model.results.load_history import ControllerPriorities, PriorityPast
+from advisor.model.signal import Quality, Unit, divide
+from advisor.report.charts import Chart, Line
+from advisor.report.document_model import Block, Paragraph, Row, Table
+from advisor.service.web.pages.components import format_count, format_seconds, format_share, has_values, select_lines
+from advisor.signals.metrics.priority_history import get_percentile
+from advisor.signals.samples.binned_series import Values
+
+_ALL: Final = "all priorities"
+_NAMES: Final = {str(PRIORITY_EVENT): "normal", str(PRIORITY_INITIAL_LIST): "low", "": _ALL}
+_USES: Final = {str(PRIORITY_EVENT): "changes", str(PRIORITY_INITIAL_LIST): "restart and resync"}
+_HEADS: Final = (
+    "priority",
+    "reconciles",
+    "active workers",
+    "depth, peak",
+    "wait, mean",
+    "wait, median",
+    "wait, p95",
+    "reconcile, median",
+    "reconcile, p95",
+    "errors",
+)
+_QUALITIES: Final = {
+    Quality.EXACT: "The figures are exact: from the operator's own metrics or its verbose log.",
+    Quality.ESTIMATED: "Depths and waits are estimated, from the queue as the sidecar reconstructs it.",
+    Quality.LOWER_BOUND: "The figures are lower bounds: events that the log does not show are missing.",
+}
+_DEPTH_FIGURE: Final = ".depth_by_priority."
+_Figures = PriorityPast | ControllerPriorities
+
+
+def name_priority(priority: str) -> str:
+    """Return a priority in a word."""
+    return _NAMES.get(priority, priority)
+
+
+def list_charts(queue: ControllerPriorities, bounds: Sequence[float], limits: Values) -> Iterator[Chart]:
+    """Yield active workers, depth and wait: by priority where that is known, and else of the whole queue."""
+
+    def select(get: Callable[[_Figures], Values]) -> list[Line]:
+        by_priority = select_lines((name_priority(past.priority), get(past)) for past in queue.priorities)
+        return by_priority or select_lines([(_ALL, get(queue))])
+
+    def list_actives(past: _Figures) -> Values:
+        # A long reconcile counts in the interval of its end, but no more workers than the limit can be active.
+        pairs = zip(past.work.actives, limits, strict=False)
+        return tuple(active and min(active, limit or active) for active, limit in pairs)
+
+    if actives := select(list_actives):
+        limit = [Line("limit", "limit", limits)] if has_values(limits) else []
+        yield Chart("Active workers", Unit.COUNT, bounds, [*actives, *limit])
+    if depths := select(lambda past: past.depths):
+        yield Chart("Queue depth", Unit.COUNT, bounds, depths)
+    if waits := select(lambda past: past.work.p95_waits):
+        yield Chart("Wait, p95", Unit.SECONDS, bounds, waits)
+    elif waits := select(lambda past: past.waits):
+        yield Chart("Wait, mean", Unit.SECONDS, bounds, waits)
+
+
+def make_table(queue: ControllerPriorities) -> Table:
+    """Build a row for each priority, and one for all unless there is only one."""
+    rows = []
+    for past in queue.priorities:
+        use = f" ({past.priority}): {_USES[past.priority]}" if past.priority in _USES else ""
+        rows.append(_make_row(name_priority(past.priority) + use, past))
+    if len(rows) != 1:
+        rows.append(_make_row(_ALL, queue))
+    return Table(f"Priorities of {queue.controller}", _HEADS, rows, range(1, len(_HEADS)))
+
+
+def _make_row(name: str, past: _Figures) -> Row:
+    work = past.work
+    times = (
+        get_percentile(buckets, part) for buckets in (work.wait_buckets, work.time_buckets) for part in (0.5, 0.95)
+    )
+    return (
+        name,
+        format_count(work.reconciles and round(work.reconciles)),
+        format_count(work.active_mean and round(work.active_mean, 2)),
+        format_count(past.depth_peak),
+        format_seconds(past.wait_seconds_mean),
+        *map(_format_percentile, times),
+        format_share(divide(work.errors, work.reconciles)),
+    )
+
+
+def _format_percentile(seconds: float | None) -> str:
+    """Give one digit, since it is interpolated in a wide bucket."""
+    return format_seconds(None) if seconds is None else f"\N{ALMOST EQUAL TO} {format_seconds(float(f'{seconds:.1g}'))}"
+
+
+def list_remarks(queue: ControllerPriorities) -> Iterator[Block]:
+    """Yield which priorities starved, and why figures are missing."""
+    for past in queue.priorities:
+        if past.starved_seconds or past.is_starving:
+            text = f"Priority {past.priority} {'starves now' if past.is_starving else 'starved, but not now'}"
+            if past.starved_seconds:
+                text += f", {format_seconds(past.starved_seconds)} in total"
+            if past.oldest_peak_seconds is not None:
+                text += f"; its oldest key waited up to {format_seconds(past.oldest_peak_seconds)}"
+            doubt = " This follows from depths alone." if queue.origin == "operator" else ""
+            yield Paragraph(f"{text}.{doubt}", style="stale" if past.is_starving else "about")
+    if queue.origin == "operator":
+        text = "The operator's metrics have waits only for all priorities, as a mean. A sidecar measures each priority."
+        yield Paragraph(text, is_note=True)
+    elif not has_values(queue.depths):
+        text = "Depths and waits are not known: the sidecar does not watch objects. Check --no-watch and its RBAC."
+        yield Paragraph(text, style="stale")
+
+
+def describe_accuracy(queue: ControllerPriorities) -> Iterator[str]:
+    """Yield sentences on how exact a queue's figures are."""
+    yield from dict.fromkeys(_QUALITIES[past.quality] for past in queue.priorities)
+    if errors := [abs(past.depth_error) for past in queue.priorities if past.depth_error is not None]:
+        yield f"At the last scrape, the sidecar's depth differed from the operator's by {format_count(max(errors))}."
+    if [past.priority for past in queue.priorities] == [""] and has_values(queue.depths):
+        yield "This is the classic queue of KubeRay up to 1.6: first in, first out, without priorities."
+    yield "Depth is the peak of each interval, active workers its mean. Percentiles are interpolated in buckets."
+    yield "A key's wait counts when a worker takes it. A priority starves while its oldest key is passed over for 30 s."
+
+
+def make_depth_table(report: Report) -> Table:
+    """List a report's depths by priority, for an operator whose samples are not stored."""
+    depths: dict[tuple[str, str], dict[str, float]] = {}
+    for name, figure in report.figures.items():
+        controller, is_depth, rest = name.removeprefix("controllers.").partition(_DEPTH_FIGURE)
+        priority, _, statistic = rest.rpartition(".")
+        if is_depth:
+            depths.setdefault((controller, _ALL if priority == "none" else priority), {})[statistic] = figure.value
+    rows = [(*key, format_count(own.get("mean")), format_count(own.get("peak"))) for key, own in depths.items()]
+    return Table("Depths of the last report", ("controller", "priority", "depth, mean", "depth, peak"), rows, (2, 3))

@@ -1,0 +1,74 @@
+"""An operator's present state in one sentence, which is always about the state beside it."""
+
+from collections.abc import Callable, Iterator
+from typing import Final, NamedTuple
+
+from advisor.analysis.owners import get_platform_problem
+from advisor.model.formatting import format_age
+from advisor.model.incident import Incident
+from advisor.model.report import Report
+from advisor.report.document_model import Block, Paragraph
+from advisor.report.summary import make_summary
+from advisor.report.summary.headline import capitalise
+from advisor.report.summary.incident_wording import describe_cause, describe_impact
+from advisor.report.summary.next_step import NextStep, is_command
+from advisor.service.state.freshness import Health, Outdated, get_data_age_seconds, get_platform_health
+from advisor.service.state.notice_wording import describe_problem
+from advisor.service.state.service_state import Service
+from advisor.service.store.records import OperatorStatus
+from advisor.service.web.pages.components import describe_failure
+
+CALM: Final = "The operator keeps up now"
+NO_REPORT: Final = "It has not been analysed yet. The first report takes about a minute."
+UNREADABLE: Final = "Its last report cannot be read; the next analysis replaces it."
+
+
+class PresentState(NamedTuple):
+    """The platform's state, why it is so, and what to do."""
+
+    health: Health
+    headline: str
+    step: NextStep = NextStep("")
+
+
+def describe_present(
+    status: OperatorStatus, read_report: Callable[[], Report | None], *, is_outdated: bool
+) -> PresentState:
+    """Describe the platform's state. A team's problem or a past incident may lead the report, but never this."""
+    health = get_platform_health(status, is_outdated=is_outdated)
+    if health is Health.UNKNOWN:
+        return PresentState(health, "The operator's current state is unknown")
+    if health is Health.OK:
+        return PresentState(health, CALM)
+    if (ongoing := status.incident) is not None:
+        step = NextStep(ongoing.explanation.next_step, ongoing.explanation.command)
+        return PresentState(health, summarise_incident(ongoing.incident), step)
+    report = read_report()
+    if report is None:
+        return PresentState(health, UNREADABLE)
+    problem = get_platform_problem(report)
+    if problem is None:  # earlier releases knew no owners, and did not record what is over
+        summary = make_summary(report)
+        return PresentState(health, summary.headline, NextStep(summary.next_step, summary.command))
+    text = describe_problem(report, problem)
+    first, *others = text.next_step.split("\n")
+    return PresentState(health, text.summary.partition("\n")[0], NextStep(first, next(filter(is_command, others), "")))
+
+
+def summarise_incident(incident: Incident) -> str:
+    """Say who waited how long, and why."""
+    return capitalise(f"{describe_impact(incident)}: {describe_cause(incident)}")
+
+
+def list_doubts(service: Service, status: OperatorStatus, outdated: Outdated | None) -> Iterator[Block]:
+    """Yield why what is known about an operator may be old or incomplete."""
+    if outdated is not None:
+        age = format_age(get_data_age_seconds(status, service.clock()) or 0.0)
+        yield Paragraph(f"The data of the last report are {age} old: {outdated}.", style="notice", role="alert")
+    if status.failure is not None:
+        yield from describe_failure(status.failure)
+    elif status.report is None:
+        yield Paragraph(NO_REPORT, style="empty")
+    for issue in service.health_issues():
+        if issue.operator == status.operator:
+            yield Paragraph(f"{issue.text}.", style="stale")

@@ -1,0 +1,180 @@
+"""Overview, incidents and advisory of one operator."""
+
+import json
+import re
+
+import pytest
+from msgspec.structs import replace
+
+from advisor.model.advice import Status, Upgrade, raise_setting
+from advisor.model.finding import FindingCode, Severity
+from advisor.model.incident import Incident
+from advisor.model.signal import Window
+from advisor.service.record.values import DeliveryState, RecordedIncident
+from advisor.service.web.pages.components import resample
+from tests.messages import Mentions
+from tests.service.web.drawn_history import QUOTE, STEP, add_recommendation, add_requests, explain_incidents
+from tests.service.web.running_service import NOW, World, report, target
+from tests.service.web.test_exports import export_page
+from tests.service.web.test_pages import HOSTILE, ParsedPage, page
+
+OBSERVED = Window(NOW - 7200.0, NOW)
+PAST, ONGOING = Window(NOW - 6000.0, NOW - 5400.0), Window(NOW - 300.0, NOW + 900.0)
+
+
+def make_world(*outages: Window, observed: Window = OBSERVED) -> World:
+    """Record a request every 10 s, beside a report that finds nothing."""
+    world = World(kind="sidecar")
+    world.analysed("one", severity=Severity.INFO, finding=FindingCode.HEALTHY)
+    add_requests(world.store, "one", observed, outages)
+    explain_incidents(world.store, "one")
+    return world
+
+
+def read_charts(seen: ParsedPage) -> list[dict]:
+    return [json.loads(found["data-chart"]) for _, found in seen.elements if "data-chart" in found]
+
+
+def add_estimated_incident(world: World, since: float, **fields: object) -> RecordedIncident:
+    end = since + 180.0
+    incident = Incident(
+        since=since, until=end, last_late=end, delay_seconds=20.0, high_seconds=60.0, longest_seconds=30.0
+    )
+    return world.store.record.put_incident(RecordedIncident(operator="one", incident=incident, **fields))
+
+
+class TestOverview:
+    def test_past_incident_is_listed_and_marked_but_does_not_lead(self) -> None:
+        seen = page(make_world(PAST), "/operators/one")
+        assert seen.text == Mentions(
+            "OK The operator keeps up now, but was late earlier ... 2 h on record ... below the objective of 95%"
+        )
+        assert seen.rows[1][2:] == ["10 min", "A webhook does not answer", "60 RayJobs of 4 teams"]
+        assert [mark["href"] for mark in read_charts(seen)[0]["marks"]] == ["/incidents/1"]
+
+    def test_range_governs_share_chart_and_incidents(self) -> None:
+        seen = page(make_world(PAST), "/operators/one?window=1h")
+        assert seen.text == Mentions("last hour ... 100% ... meets the objective ... None was seen ... All 1 on record")
+        assert sum(read_charts(seen)[0]["times"][1:]) == pytest.approx(3600.0, abs=30.0)
+        assert "/queues/one?window=1h" in seen.navigation()
+
+    @pytest.mark.parametrize("path", ["/", "/operators/one"])
+    def test_ongoing_incident_leads_whatever_the_last_report_says(self, path: str) -> None:
+        seen = page(make_world(PAST, ONGOING), path)
+        assert seen.text == Mentions("critical ... RayJobs have waited ... a webhook does not answer")
+        assert STEP in seen.text
+        assert "/incidents/2" in seen.hrefs()
+
+    def test_chart_has_the_requests_that_still_wait(self) -> None:
+        (chart,) = read_charts(page(make_world(ONGOING), "/operators/one?window=1h"))
+        assert max(filter(None, chart["lines"][0]["values"])) == pytest.approx(285.0, rel=0.1)
+
+    def test_time_that_was_not_observed_is_marked(self) -> None:
+        world = make_world(observed=Window(NOW - 7200.0, NOW - 5000.0))
+        add_requests(world.store, "one", Window(NOW - 2000.0, NOW))
+        (gap,) = read_charts(page(world, "/operators/one"))[0]["marks"]
+        assert (gap["label"], gap["start"], gap["end"]) == ("not observed", NOW - 5000.0, NOW - 2000.0)
+
+    def test_operator_without_any_data_has_all_pages_and_claims_nothing(self) -> None:
+        world = World(targets=[target("new")])
+        seen = page(world, "/operators/new")
+        assert seen.text == Mentions("unknown ... not been analysed ... no request was observed ... not observed")
+        for address in seen.navigation()[1:]:
+            assert "100%" not in page(world, address).text
+
+
+class TestIncidents:
+    def test_page_has_cause_quote_step_and_who_waited(self) -> None:
+        seen = page(make_world(PAST), "/incidents/1")
+        assert seen.text == Mentions(f"over Incident 1 ... 10 min ... 60 RayJobs ... {QUOTE} ... {STEP}")
+        assert seen.rows[1][0].endswith("/job-120")
+        assert sum(int(row[1]) for row in seen.rows[-4:]) == 60
+
+    def test_three_charts_share_one_time_axis(self) -> None:
+        charts = read_charts(page(make_world(PAST), "/incidents/1"))
+        assert [chart["title"] for chart in charts] == ["Operator delay", "Busy workers: rayjob", "Backlog: rayjob"]
+        assert len({tuple(chart["times"]) for chart in charts}) == 1
+
+    def test_resampling_keeps_peaks_and_invents_nothing_outside_of_the_data(self) -> None:
+        assert resample([10, 20, 30, 40], [1.0, 5.0, None], [0, 10, 15, 30, 40, 50]) == [None, 1.0, 5.0, None, None]
+
+    def test_changes_before_and_after_it_and_its_notices_are_named(self) -> None:
+        world = make_world(PAST)
+        world.store.add_change("one", PAST.start - 300.0, "qps", 100.0, 5.0)
+        world.store.add_change("one", PAST.end + 300.0, "qps", 5.0, 50.0)
+        for kind in ("new", "resolved"):
+            world.store.outbox.add("slack", PAST.end, kind, 1, b"{}")
+        world.store.outbox.finish([1], PAST.end, DeliveryState.DELIVERED)
+        text = page(world, "/incidents/1").text
+        assert text == Mentions("1 pending, 1 delivered ... next change was qps 5 ... 5 min earlier, was qps 100")
+
+    def test_incident_from_metrics_has_a_range_and_says_that_its_end_was_not_observed(self) -> None:
+        world = make_world()
+        add_estimated_incident(world, NOW - 9000.0, is_end_observed=False)
+        text = page(world, "/incidents/1").text
+        assert text == Mentions("end not observed ... not proven ... at least 3 min ... Not counted ... 20 s to 60 s")
+
+    def test_list_is_paged_newest_first(self) -> None:
+        world = make_world()
+        for number in range(60):
+            add_estimated_incident(world, NOW - 1000.0 * (60 - number))
+        first = page(world, "/incidents?operator=one")
+        second = page(world, next(href for href in first.hrefs() if "page=2" in href))
+        assert [int(row[0]) for row in (*first.rows[1:], *second.rows[1:])] == list(range(60, 0, -1))
+
+    @pytest.mark.parametrize("path", ["/incidents/7", f"/incidents/{10**30}", "/incidents?operator=nobody"])
+    def test_unknown_incident_or_operator_is_404(self, path: str) -> None:
+        page(World(), path, 404)
+
+    @pytest.mark.parametrize("form", ["html", "markdown", "json"])
+    def test_export_has_the_quote_and_every_request_and_no_script(self, form: str) -> None:
+        text = export_page(make_world(PAST).client(), "/incidents/1", form)
+        assert "connection refused" in text
+        assert len(set(re.findall(r"job\\?-(\d+)", text))) == 60
+        assert "<script" not in text
+
+    @pytest.mark.parametrize("text", HOSTILE)
+    def test_names_and_quotes_stay_text(self, text: str) -> None:
+        world = World()
+        world.analysed("one")
+        add_requests(world.store, "one", Window(NOW - 600.0, NOW), [ONGOING], teams=[text])
+        explain_incidents(world.store, "one", text)
+        for path in ("/operators/one", "/incidents", "/incidents/1"):
+            seen = page(world, path)
+            assert not seen.tags() & {"script", "img"}
+            assert "\u202e" not in seen.text
+
+
+class TestAdvisory:
+    @staticmethod
+    def show(**changed: object) -> ParsedPage:
+        world = World()
+        add_recommendation(world, "one", **changed)
+        return page(world, "/advisory/one")
+
+    def test_values_and_patch_stand_once_beside_the_curve(self) -> None:
+        seen = self.show()
+        assert seen.text == Mentions(
+            "Set concurrency to 4 ... 24 s ... 6 s ... 80% interval 4 s to 8 s ... One restart"
+        )
+        assert all(label in seen.text for label in ("objective", "recommended: 6 s", "measured: 25 s"))
+        assert seen.has_row("Concurrency", "1", "4")
+        assert seen.text.count("reconcileConcurrency") == 1
+
+    def test_measured_point_lies_above_the_objective_and_the_recommended_one_below(self) -> None:
+        elements = self.show().elements
+        chosen, measured = (float(found["cy"][:-1]) for tag, found in elements if tag == "circle")
+        (objective,) = (float(found["y1"][:-1]) for _, found in elements if found.get("class") == "line limit")
+        assert measured < objective < chosen
+
+    @pytest.mark.parametrize(("current", "cost"), [(0.1, "+0.4 cores"), (None, "Up to 0.5 cores")])
+    def test_cost_is_the_added_cpu(self, current: float | None, cost: str) -> None:
+        assert cost in self.show(advice=replace(report().advice, cpu_cores=raise_setting(current, 0.5, ""))).text
+
+    def test_upgrade_comes_first(self) -> None:
+        advice = replace(report().advice, upgrade=Upgrade(release="1.5", reason="it has --qps"))
+        assert "Upgrade to KubeRay 1.5 and set" in self.show(advice=advice).text
+
+    @pytest.mark.parametrize("status", sorted(set(Status) - {Status.CHANGE}))
+    def test_no_change_has_no_cost_and_no_load_no_chart(self, status: Status) -> None:
+        assert self.show(status=status, loads=(), curve=None).text == Mentions("nothing is to be changed ... no chart")
