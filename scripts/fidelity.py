@@ -17,7 +17,7 @@ from statistics import median
 from typing import Final
 
 from advisor.analysis.inputs.loading import load_source
-from advisor.analysis.operating_points import get_operating_point, make_rows
+from advisor.analysis.inputs.operating_points import get_operating_point, make_rows
 from advisor.model.inputs.source_data import Selection, SeriesStore
 from advisor.model.results.comparison import BacktestRow
 from advisor.report.documents.backtest import NOISE_SECONDS, drop_noise, make_backtest_document, summarise_rows

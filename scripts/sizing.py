@@ -11,7 +11,7 @@ from random import Random
 from typing import Final
 
 from advisor.analysis.inputs.loading import load_source
-from advisor.analysis.operating_points import get_operating_point
+from advisor.analysis.inputs.operating_points import get_operating_point
 from advisor.analysis.whatif.sizing import (
     PlannedLoad,
     SizedSettings,

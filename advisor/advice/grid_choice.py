@@ -1,11 +1,13 @@
-"""Chooses among the settings of a what-if run, with the search and the limits of every other advice."""
+"""Asks for the advice with the cells of a what-if run as its load and its candidates."""
 
 import math
 from collections.abc import Mapping, Sequence
 from itertools import product
 
+from advisor.advice.decision import advise
+from advisor.advice.inputs import AdviceInputs
 from advisor.advice.loads.simulated_predictions import rate_run
-from advisor.advice.search import SETTINGS, Outcome, Sizing, get_highest, is_noticed_gain, search_settings
+from advisor.advice.search import SETTINGS, Outcome, Sizing, get_highest, is_noticed_gain
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
 from advisor.simulator.forecast import Cell, Grid
@@ -39,7 +41,8 @@ def choose_cell(
             cells[_get_sizing(cell)] = cell
     chosen = current = _get_sizing(now)
     if values := _list_values(cells, current, policy, is_late=rate(now).strain > 1.0):
-        chosen = search_settings([lambda sizing: rate(cells[sizing])], values, policy, [current])
+        inputs = AdviceInputs.for_planned_load(lambda sizing: rate(cells[sizing]), current, values, objective, policy)
+        chosen = Sizing.after(advise(inputs).advice)
     return cells[chosen] if get_wait_share(cells[chosen]) <= 1.0 else None
 
 

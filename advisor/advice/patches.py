@@ -70,6 +70,8 @@ class _Deployment:
 
 def add_patches(advice: Advice, target: Target, subject: str = "") -> Advice:
     """Return the advice with the patches that apply it; ``subject`` is as in `profile_patches`."""
+    if advice.upgrade is not None:
+        return replace(advice, patches=render_upgrade_patches(advice, target.placement))
     if target.profile.is_kuberay:
         return replace(advice, patches=render_patches(advice, target.settings.version, target.args, target.placement))
     return replace(advice, patches=profile_patches(advice, target.profile, target.args, subject, target.placement))

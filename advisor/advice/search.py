@@ -59,6 +59,10 @@ class Sizing:
         """Return a value by the name of its setting."""
         return float(getattr(self, name))
 
+    def is_at_least(self, other: "Sizing") -> bool:
+        """Whether none of its values is lower than the other's."""
+        return all(self.get(name) >= other.get(name) for name in SETTINGS)
+
     def with_value(self, name: str, value: float) -> "Sizing":
         """Return the sizing with another value of one setting."""
         return replace(self, **{name: value})
@@ -179,3 +183,8 @@ def _is_close(models: Sequence[Model], sizing: Sizing, reference: Sizing, tolera
         if outcome.strain > allowed_strain or outcome.seconds - best.seconds > max(seconds, ratio * best.seconds):
             return False
     return True
+
+
+def size_burst(qps: float, fanout_pods: float, policy: Policy) -> int:
+    """Return the burst for a QPS: a multiple of it, or the Pods of the largest reconcile if they are more."""
+    return math.ceil(min(max(policy.burst_of_qps * qps, fanout_pods), policy.largest_burst_of_qps * qps))

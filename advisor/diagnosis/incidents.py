@@ -155,7 +155,8 @@ def _list_holders(diagnosis: Diagnosis, cause: Finding) -> tuple[str, ...]:
 def rate_by_objective(diagnosis: Diagnosis, measure: "Measure", incidents: Sequence[Explained]) -> Diagnosis:
     """Return a diagnosis with the severities that the objective gives.
 
-    The cause of an incident is critical, and nothing else is. Without an incident, a wait is only information.
+    The cause of an incident is critical, and nothing else is. Without an incident, a wait is a warning if the
+    objective is missed, and else only information.
     """
     own = next((explained for explained in incidents if explained.diagnosis is diagnosis), None)
     findings = [_limit_severity(finding, measure) for finding in diagnosis.findings]
@@ -164,6 +165,8 @@ def rate_by_objective(diagnosis: Diagnosis, measure: "Measure", incidents: Seque
         others = [finding for finding in findings if finding.code is not cause.code and _agrees_with_delay(finding)]
         others = [_end_with(own.incident, finding) for finding in others]
         return replace(diagnosis, findings=(cause, *others))
+    if not (measure.delay.is_met or incidents):
+        return replace(diagnosis, findings=_warn_of_miss(findings, diagnosis, measure))
     is_met = measure.has_enough_data and not any(
         _overlaps(explained.incident, diagnosis.case.episode.window) for explained in incidents
     )
@@ -172,6 +175,21 @@ def rate_by_objective(diagnosis: Diagnosis, measure: "Measure", incidents: Seque
     if diagnosis.is_undecided and diagnosis.case.shows_delay:
         return Diagnosis(diagnosis.case, (_make_all_clear(), *findings[1:]))
     return replace(diagnosis, findings=_settle_waits(findings))
+
+
+def _has_late_wait(diagnosis: Diagnosis, measure: "Measure") -> bool:
+    return any(diagnosis.case.episode.window.overlap(wait.since, wait.until) for wait in measure.late)
+
+
+def _warn_of_miss(findings: Sequence[Finding], diagnosis: Diagnosis, measure: "Measure") -> tuple[Finding, ...]:
+    """Return the findings of an episode with a warning first, if requests were late in it."""
+    if findings[0].severity is not Severity.INFO or not _has_late_wait(diagnosis, measure):
+        return tuple(findings)
+    others = list(filter(_agrees_with_delay, findings))
+    first = next((finding for finding in others if rule_for(finding.code).is_about_waits), None)
+    first = first or insufficient_data.leave_open(diagnosis.case, diagnosis.supported, diagnosis.open_causes)
+    warning = msgspec.structs.replace(first, severity=Severity.WARNING)
+    return (warning, *(finding for finding in others if finding.code is not first.code))
 
 
 def _end_with(incident: Incident, finding: Finding) -> Finding:

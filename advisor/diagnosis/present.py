@@ -76,6 +76,9 @@ def diagnose_observation(
 
     rated = [rate(diagnosis) for diagnosis in diagnoses]
     index = _choose_verdict(diagnoses, explained)
+    if measure is not None and not measure.delay.is_met and rated[index].primary.severity is Severity.INFO:
+        warned = (place for place, other in enumerate(rated) if other.primary.severity is not Severity.INFO)
+        index = next(warned, index)
     verdict, last = rated[index], rated[-1]
     if all_clear and not reasons and verdict.primary.code is FindingCode.INSUFFICIENT_DATA and not verdict.candidates:
         present = Present((_make_all_clear(all_clear),), None, verdict, is_all_clear=True)

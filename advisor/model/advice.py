@@ -6,7 +6,7 @@ from typing import Final
 import msgspec
 
 from advisor.model.finding import FindingCode
-from advisor.model.incident import Objective
+from advisor.model.incident import Category, Objective
 from advisor.model.signals import KeyLoad, NamespaceLoad
 
 KEPT_DAYS: Final = 14
@@ -199,9 +199,10 @@ class Occurrence(msgspec.Struct, frozen=True, kw_only=True):
     since: float
     until: float
     settings: dict[str, float]  # those that it ran under, as far as they are known
-    is_late: bool  # whether it was an incident
+    is_late: bool  # whether the share of its requests in time missed the objective
     # The median operator delay of its requests. From metrics, the lower end of an incident's range, and else null.
     delay_seconds: float | None = None
+    slow_seconds: float | None = None  # the delay within which the objective's share of its requests was served
 
 
 class HardLoad(msgspec.Struct, frozen=True, kw_only=True):
@@ -212,6 +213,7 @@ class HardLoad(msgspec.Struct, frozen=True, kw_only=True):
     """
 
     kind: LoadKind
+    category: Category = Category.START  # repairs and clean-ups are of the kind ``pods``
     size: float
     object_count: int | None = None  # new objects or Pods of a burst; null if they were not counted
     cause: FindingCode | None = None  # of its incident

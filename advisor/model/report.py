@@ -125,7 +125,7 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
     incidents: tuple[Incident, ...] = ()  # in order of time; only the last can be ongoing
     load_delays: tuple[LoadDelay, ...] = ()  # of the largest and the last loads, in order of time
     calibration: dict[str, float] = {}  # by quantity, the factor by which measured changes corrected `predictions`
-    recommendation: Recommendation | None = None  # in the service, and for more than an hour of data
+    recommendation: Recommendation | None = None  # None for data without times
 
     def find_largest(self, quantity: str) -> float | None:
         """Return the largest value of a figure over all controllers; None if none has it."""

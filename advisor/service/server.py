@@ -160,6 +160,7 @@ class Advisor:
             get_settings=self._history.get_settings,
             objects=self.objects,
             installations=self.sink.changes.installations,
+            get_changes=self.sink.changes.recall,
             check_seconds=config.schedule.check_seconds,
             standings=self.standings,
         )

@@ -388,7 +388,7 @@ def _make_trace(name: tuple[str, str], cluster: _Cluster, window: Window, owners
     return ClusterTrace(
         key=key,
         created_seconds=None if created is None else created - window.start,
-        workers=cluster.first_workers,
+        workers=next((count for time, count in reversed(cluster.scaled) if time < window.start), cluster.first_workers),
         ready_seconds=_since(cluster.ready, window),
         scaled=tuple((time - window.start, workers) for time, workers in cluster.scaled if time in window),
         settled_seconds=tuple(time - window.start for time in cluster.settled if time in window),

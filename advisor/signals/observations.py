@@ -204,6 +204,10 @@ class Observations:
         """Return what the operator has created over time."""
         return Creations(self.scrapes, self._client.list_creations(self.scrapes, lambda code: code.startswith("2")))
 
+    def read_deletions(self) -> Creations:
+        """Return its deletions over time, whose bursts are found in the same way."""
+        return Creations(self.scrapes, self._client.list_requests("DELETE", self.scrapes))
+
     def count_new_objects(self, window: Window) -> dict[str, float]:
         """Return by how much the number of Ray objects of each kind rose in a window, as far as series show it."""
         counts = zip(OBJECT_SERIES, self._demand.object_counts, strict=True)

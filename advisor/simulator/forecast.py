@@ -38,6 +38,7 @@ _REBUILT_RESIDUAL = {"delay_seconds_mean": 1.5, "ready_seconds_mean": 1.05, "que
 # Their mean queue wait may also be lower by this much, since events that no run has add short reconciles.
 _UNRESOLVED_WAIT_SECONDS = 0.1
 # The mean delay may be lower by this much: it counts ordinary requests around a load, which a run has only in part.
+# From metrics it may also be higher by this much, since requests may have come closer together than scrapes show.
 _UNRESOLVED_DELAY_SECONDS = 0.5
 # Bound of the 80 % interval of a standard normal number.
 _Z80 = 1.2816
@@ -156,6 +157,11 @@ def forecast(task: ForecastTask, random: RandomSource, cache: RunCache | None = 
         estimates = _extend_down(estimates, "queue_wait_seconds_mean", _UNRESOLVED_WAIT_SECONDS)
     if task.draws:
         estimates = _extend_down(estimates, "delay_seconds_mean", _UNRESOLVED_DELAY_SECONDS)
+    if task.draws and task.is_rebuilt:
+        estimates = tuple(
+            replace(made, high=made.high + _UNRESOLVED_DELAY_SECONDS) if made.quantity == "delay_seconds_mean" else made
+            for made in estimates
+        )
     most_trusted_workers = _TRUSTED_FACTOR * calibration.most_workers
     is_beyond = not calibration.fewest_trusted_workers <= settings.concurrency <= most_trusted_workers
     assumes = calibration.is_capacity_assumed and any(

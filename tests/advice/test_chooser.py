@@ -1,22 +1,19 @@
 """One set of settings for several loads, which may have been measured with other settings."""
 
-import random
-
 import msgspec
 import pytest
 
-from advisor.advice.chooser import assess, choose
+from advisor.advice import decision
+from advisor.advice.loads.findings import Findings
 from advisor.advice.loads.load import Load, make_load
-from advisor.advice.patches import Target
 from advisor.diagnosis.candidates import Candidate
 from advisor.diagnosis.engine import Diagnosis, diagnose
-from advisor.knowledge.profiles import KUBERAY
-from advisor.model.advice import Direction
+from advisor.model.advice import Direction, Knob
 from advisor.model.finding import FindingCode
-from advisor.model.incident import Objective, Request, RequestKind
+from advisor.model.incident import Request, RequestKind
 from advisor.model.inputs.policy import Policy
 from advisor.model.signal import Window
-from tests.diagnosis.advising import advise, get_changes
+from tests.diagnosis.advising import advise, get_changes, make_inputs
 from tests.diagnosis.builders import (
     WINDOW,
     a_finding,
@@ -39,12 +36,17 @@ def load_of(*parts, requests=(), **options):
     return make_load(diagnose(case(*parts, **options)), POLICY, requests=requests)
 
 
-def burst(objects=1000.0, **options):
-    return load_of(saturated(), loaded_client(), demand(objects={"raycluster": signal("objects", objects)}), **options)
+def burst(objects=1000.0, workers=1.0, **options):
+    return load_of(
+        saturated(workers=workers),
+        loaded_client(),
+        demand(objects={"raycluster": signal("objects", objects)}),
+        **options,
+    )
 
 
-def choose_for(loads, now=None, **options):
-    return choose(loads, Target(now or loads[0].settings, KUBERAY), Objective(), POLICY, random.Random, **options)
+def choose_for(loads, now=None, previous=None, **options):
+    return decision.advise(make_inputs(loads, now, is_late=True, **options), previous)
 
 
 def test_load_gives_the_same_choice_after_it_was_stored():
@@ -63,7 +65,7 @@ def test_settings_cover_loads_of_different_kinds():
     choice = choose_for([burst(8.0), throttled])
     assert get_changes(choice.advice).keys() == {"concurrency", "qps", "burst"}
     assert choice.advice.concurrency.value == 8
-    for forecast in choice.forecasts:
+    for forecast in choice.choice.delays.values():
         assert forecast.low_seconds <= forecast.seconds < forecast.now_seconds <= forecast.high_seconds
 
 
@@ -72,20 +74,22 @@ def test_applied_advice_needs_no_further_change():
     applied = settings(concurrency=advice.concurrency.value, qps=advice.qps.value, burst=advice.burst.value)
     later = choose_for([burst()], applied)
     assert not later.advice.changes_settings
-    assert later.forecasts[0].meets_objective
-    assert later.headroom > 1.0
+    assert later.recommendation.meets_objective
+    assert later.recommendation.headroom > 1.0
 
 
 def test_earlier_advice_stays_while_it_suffices():
     load = burst()
-    earlier = assess([load], Target(load.settings, KUBERAY), {"concurrency": 32}, Objective(), POLICY, random.Random)
+    earlier = decision.Previous(needed={"concurrency": Knob(direction=Direction.RAISE, current=1, value=32)})
     assert choose_for([load]).advice.concurrency.value == 16
-    assert choose_for([load], previous=earlier.advice).advice.concurrency.value == 32
+    assert choose_for([load], previous=earlier).advice.concurrency.value == 32
 
 
 def test_shedding_server_in_one_load_bounds_workers_and_qps_for_all():
     shed = load_of(saturated(workers=4.0), loaded_client(too_many_requests_ratio=0.3))
-    assert get_changes(choose_for([burst(), shed]).advice) == {"concurrency": 4}
+    assert get_changes(choose_for([burst()], findings=Findings(window=WINDOW, episode=shed)).advice) == {
+        "concurrency": 4
+    }
 
 
 def test_load_that_workers_do_not_help_bounds_no_other():

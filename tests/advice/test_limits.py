@@ -2,7 +2,7 @@ import msgspec
 import pytest
 
 from advisor.advice.loads.capacity import bucket_demand_per_second
-from advisor.advice.resources import advise_burst
+from advisor.advice.results.resources import advise_burst
 from advisor.model.advice import Direction, KnobAdvice, raise_setting
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.inputs.policy import Policy

@@ -1,23 +1,20 @@
 """Choosing concurrency, QPS and resources together, without simulation."""
 
 import dataclasses
-import random
 
 import msgspec
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.advice.plan import Operator, plan_changes, settle_findings
+from advisor.advice.loads.findings import settle_findings
 from advisor.diagnosis.present import diagnose_observation
 from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode, Severity
-from advisor.model.incident import Objective
-from advisor.model.inputs.placement import UNKNOWN_PLACEMENT
 from advisor.model.inputs.policy import Policy
 from advisor.model.signal import Window
 from advisor.model.signals import ApiServerSignals
-from tests.diagnosis.advising import get_changes
+from tests.diagnosis.advising import get_changes, plan_for
 from tests.diagnosis.builders import (
     budget,
     case,
@@ -38,8 +35,8 @@ QUICK_UPDATES = {"update_seconds_mean": signal("update_seconds_mean", 0.01)}
 
 def plan(*cases, **policy):
     diagnoses, verdict, present = diagnose_observation(cases, None, ())
-    operator = Operator((), UNKNOWN_PLACEMENT, lambda _: (), random.Random)
-    advice, predictions = plan_changes(diagnoses, verdict, present, operator, Policy(**policy), Objective())
+    others = [diagnosis for diagnosis in diagnoses if diagnosis is not verdict]
+    advice, predictions = plan_for(verdict, Policy(**policy), others=others, present=present)
     return advice, {item.quantity: item for item in predictions}, settle_findings(present.findings, advice)
 
 

@@ -1,15 +1,12 @@
-import random
-
 import pytest
 
-from advisor.advice.chooser import assess
+from advisor.advice.bounds import raise_to
+from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.load import make_load
-from advisor.advice.patches import Target
-from advisor.knowledge.profiles import KUBERAY
 from advisor.model.advice import Prediction
 from advisor.model.finding import FindingCode, Severity
-from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
+from tests.diagnosis.advising import make_inputs
 from tests.diagnosis.builders import (
     a_finding,
     case,
@@ -28,9 +25,8 @@ SATURATED = a_finding(FindingCode.WORKERS_SATURATED, Severity.CRITICAL)
 def predict_by_quantity(*parts: object, **values: float) -> dict[str, Prediction]:
     """Return predictions by quantity; each interval must contain ``now`` and ``then``."""
     load = make_load(make_diagnosis(SATURATED, of=case(*parts)), Policy())
-    predictions = assess(
-        [load], Target(load.settings, KUBERAY), values, Objective(), Policy(), random.Random
-    ).predictions
+    inputs = make_inputs([load])
+    predictions = LoadModel(load, inputs).predict(inputs.current, raise_to(inputs.current, values)).predictions
     for prediction in predictions:
         assert prediction.low <= prediction.then <= prediction.high
         assert prediction.low <= prediction.now <= prediction.high

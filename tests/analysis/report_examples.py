@@ -50,8 +50,9 @@ DEMAND = ("demand.clusters_created", "demand.pods_created", "demand.ready_second
 
 @cache
 def example() -> Report:
-    """The report on the shipped example, with the cautious step to four workers."""
-    return analyse(RecordingSource(EXAMPLE), Options(policy=Policy(cautious=True)))
+    """The report on the shipped example, with the cautious step to four workers, which tests may replace."""
+    report = analyse(RecordingSource(EXAMPLE), Options(policy=Policy(cautious=True)))
+    return msgspec.structs.replace(report, recommendation=None)
 
 
 @cache

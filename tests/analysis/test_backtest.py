@@ -9,7 +9,7 @@ from statistics import median
 import pytest
 
 from advisor.analysis.inputs.loading import load_source
-from advisor.analysis.operating_points import backtest, get_operating_point, make_rows
+from advisor.analysis.inputs.operating_points import backtest, get_operating_point, make_rows
 from advisor.errors import NothingToAnalyseError
 from advisor.model.results.comparison import BacktestRow
 from advisor.report.documents.backtest import drop_noise, summarise_rows

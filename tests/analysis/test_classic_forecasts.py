@@ -8,8 +8,8 @@ from statistics import median
 import pytest
 
 from advisor.analysis import Options, analyse, load_source
+from advisor.analysis.inputs.operating_points import backtest, get_operating_point
 from advisor.analysis.inputs.simulated_operator import RecordingPlan, record_simulation
-from advisor.analysis.operating_points import backtest, get_operating_point
 from advisor.simulator.fitting.calibration import calibrate
 from advisor.simulator.fitting.operating_point import OperatingPoint
 from advisor.simulator.forecast import ForecastTask, forecast

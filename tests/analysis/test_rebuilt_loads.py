@@ -8,7 +8,7 @@ import pytest
 
 from advisor import Options, RecordingSource, analyse
 from advisor.analysis.inputs.loading import load_source
-from advisor.analysis.operating_points import list_points
+from advisor.analysis.inputs.operating_points import list_points
 from advisor.model.advice import Direction
 from advisor.model.inputs.source_data import SeriesStore
 from advisor.report.summary.next_step import make_next_step

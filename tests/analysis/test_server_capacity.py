@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from advisor.analysis import Options, analyse
+from advisor.analysis.inputs.operating_points import backtest
 from advisor.analysis.inputs.simulated_operator import RecordingPlan, record_simulation
-from advisor.analysis.operating_points import backtest
 from advisor.simulator.fitting.calibration import calibrate
 from advisor.simulator.forecast import Forecast, ForecastTask, forecast, make_forecast_task
 from advisor.simulator.parameters import OperatorSettings

@@ -8,6 +8,7 @@ import pytest
 
 from advisor.analysis import analyse, load_source
 from advisor.analysis.comparing.comparison import compare_reports
+from advisor.analysis.inputs.operating_points import get_operating_point
 from advisor.analysis.inputs.simulated_operator import (
     DEFAULT_START,
     LiveOperator,
@@ -17,7 +18,6 @@ from advisor.analysis.inputs.simulated_operator import (
     make_operator,
     record_simulation,
 )
-from advisor.analysis.operating_points import get_operating_point
 from advisor.analysis.options import ComparisonRules
 from advisor.errors import OutputError
 from advisor.model.report import Report

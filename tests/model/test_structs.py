@@ -93,6 +93,7 @@ from advisor.model.results.comparison import (
 )
 from advisor.model.results.fleet import BlockedObjects, FleetFinding, FleetForecast, FleetPeriod
 from advisor.model.results.gate import AllowedRange, AllowedRanges, CheckedFigure
+from advisor.model.results.whatif import Advised
 from advisor.model.signal import Quality, Signal, Unit, Window, measured, missing
 from advisor.model.signals import ApiServerSignals, Episode, EpisodeKind, Figures, KeyLoad, NamespaceLoad
 from advisor.model.start import ClusterStart, PodStart, StartPhase, UnreadyClusters, UnreadyGroup
@@ -396,6 +397,7 @@ EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
             is_simulated=True,
         ),
     ),
+    Advised(values={"qps": 50.0}, step="Set --qps from 5 to 50.", has_problem=True),
     fleet_examples.example(),
     FleetFinding(code=FindingCode.HOT_KEY, severity=Severity.WARNING, lost_ratio=0.5),
     FleetPeriod(code=FindingCode.HOT_KEY, severity=Severity.WARNING, since=1.0, until=None),

@@ -140,7 +140,13 @@ def test_report_without_timeline_has_no_charts(example: Report) -> None:
     )
     document = Document(render_html(bare))
     assert document.all("svg") == []
-    assert [element["id"] for element in document.all("section")] == ["advice", "incidents", "findings", "settings"]
+    assert [element["id"] for element in document.all("section")] == [
+        "advice",
+        "recommendation",
+        "incidents",
+        "findings",
+        "settings",
+    ]
 
 
 def test_only_three_busiest_controllers_get_charts(example: Report) -> None:

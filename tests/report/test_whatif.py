@@ -63,7 +63,7 @@ def test_summary_names_the_chosen_settings() -> None:
     assert summarise_result(example()) == Mentions(
         "Choose ... 4 workers ... QPS 100 ... burst 200 ... 2 s (1.6-2.6) ... now 8.7 s"
     )
-    assert summarise_result(changed(smallest=1)) == Mentions("in force ... 5 s ... 8.7 s")
+    assert summarise_result(changed(smallest=1)) == Mentions("in force ... 8.7 s ... gain little")
     assert summarise_result(changed(measured=())) == Mentions("now 9 s (7.2-12) in the model")
     assert summarise_result(changed(smallest=7)) == Mentions("guess ... calibrated range")
     assert summarise_result(changed(smallest=None)) == Mentions(

@@ -134,14 +134,16 @@ def measure_rates(case: Case) -> Rates:
     )
 
 
-def measure_queues(case: Case, policy: Policy, *, lacks_capacity: bool) -> tuple[Queue, ...]:
+def measure_queues(case: Case, policy: Policy, *, lacks_capacity: bool, is_late: bool = False) -> tuple[Queue, ...]:
     """Return the queues of the controllers that had work, the one whose keys waited longest in all first.
 
-    Only where the operator ``lacks_capacity`` do higher settings shorten their waits.
+    Only where the operator ``lacks_capacity`` do higher settings shorten their waits, or where the load ``is_late``
+    although no single wait is long.
     """
 
     def is_short(controller: ControllerSignals) -> bool:
-        return lacks_capacity and case.has_backlog(controller) and case.harm_of(controller) is not Severity.INFO
+        is_harmed = lacks_capacity and case.harm_of(controller) is not Severity.INFO
+        return (is_late or is_harmed) and case.has_backlog(controller)
 
     # Where no wait shows the shortage, workers that are nearly always busy do.
     is_hidden = lacks_capacity and not any(map(is_short, case.served))

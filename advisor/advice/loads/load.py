@@ -1,19 +1,28 @@
 """A load: all that the choice of settings needs to know of one episode, without its samples."""
 
 from collections.abc import Iterable, Sequence
-from statistics import fmean
+from itertools import islice, tee
+from statistics import fmean, median_low
 from typing import TYPE_CHECKING, Final
 
 import msgspec
 
 from advisor.advice.loads.capacity import Queue, Rates, measure_queues, measure_rates
-from advisor.advice.loads.rulings import Effect, Rulings, lacks_capacity, read_rulings
+from advisor.advice.loads.rulings import (
+    Effect,
+    Rulings,
+    has_queued,
+    is_calm,
+    lacks_capacity,
+    may_fill_server,
+    read_rulings,
+)
 from advisor.advice.search import SETTINGS
 from advisor.diagnosis import causes
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import Diagnosis
 from advisor.model.finding import FindingCode
-from advisor.model.incident import Request
+from advisor.model.incident import Category, Request
 from advisor.model.inputs.policy import Policy
 from advisor.model.inputs.settings import Setting, Settings, SettingSource
 from advisor.model.signal import Window
@@ -46,6 +55,10 @@ class Load(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     largest_fanout_pods: float = 0.0
     memory_bytes: float | None = None  # memory in use, over the whole observation
     oom_kills: float = 0.0
+    queued_seconds: float = 0.0  # the time that its keys lost, if other settings may have saved some of it
+    pod_count: int = 0  # of its median request
+    is_cleanup: bool = False  # whether only clean-ups waited, which the objective allows more time
+    is_at_server_capacity: bool = False  # whether a healthy API server was slow because the operator fully loaded it
 
     @property
     def is_cut(self) -> bool:
@@ -65,6 +78,7 @@ def make_load(
     *,
     points: Iterable["OperatingPoint"] = (),
     requests: Sequence[Request] = (),
+    is_late: bool = False,
     random: "RandomSource | None" = None,
 ) -> Load:
     """Return the load of an episode.
@@ -74,14 +88,20 @@ def make_load(
         policy: the bounds of the advice.
         points: the episode in forms that can be simulated, the most precise first; read only as far as needed.
         requests: those of the whole observation, if object changes show them.
+        is_late: whether it missed the objective, however short its single waits were.
         random: the source of the simulator's random numbers; without it nothing is simulated.
     """
     case, window = diagnosis.case, diagnosis.case.episode.window
-    delays = [
-        request.get_delay_seconds(case.whole.window.end)
+    own = [
+        request
         for request in requests
         if any(start < window.end and end >= window.start for start, end in request.list_turns(case.whole.window.end))
     ]
+    # No user waits for a clean-up, and the simulator does not time them.
+    own = [request for request in own if request.category is not Category.CLEANUP] or own
+    delays = [request.get_delay_seconds(case.whole.window.end) for request in own]
+    points, again = tee(points)
+    queueing = (point.measured.queueing_seconds for point in islice(again, 1))
     reproduction, hides_request_time = "", False
     if random is not None and case.scrapes is not None and policy.most_simulated_pods:
         # Imported here: most reports simulate nothing, and are faster without.
@@ -90,7 +110,9 @@ def make_load(
         if (found := reproduce_load(points, delays, policy, random)) is not None:
             hides_request_time = not found.can_forecast
             reproduction = "" if hides_request_time else found.encode()
-    queues = measure_queues(case, policy, lacks_capacity=lacks_capacity(diagnosis))
+    queues = measure_queues(
+        case, policy, lacks_capacity=lacks_capacity(diagnosis), is_late=is_late and is_calm(diagnosis)
+    )
     is_burst = case.scrapes is not None and case.backlogged and window.seconds < _MAX_BURST_SECONDS
     is_first, is_last = window.start <= case.whole.window.start, window.end >= case.whole.window.end
     return Load(
@@ -110,6 +132,9 @@ def make_load(
         largest_fanout_pods=case.signals.demand.largest_fanout_pods.or_else(0.0),
         memory_bytes=case.whole.process.memory_bytes.value,
         oom_kills=case.whole.process.oom_kills.or_else(0.0),
+        queued_seconds=max(1.0, case.lost_seconds) if has_queued(diagnosis) else 0.0,
+        is_at_server_capacity=may_fill_server(diagnosis, policy) and (causes.is_congested(case) or any(queueing)),
+        pod_count=median_low([request.pod_count for request in own] or [0]),
     )
 
 

@@ -116,7 +116,7 @@ def has_queued_calmly(diagnosis: Diagnosis) -> bool:
     simulation shows whether other settings would save these.
     """
     clusters = diagnosis.case.signals.controller("raycluster")
-    if clusters is None or not _is_calm(diagnosis) or is_resync(diagnosis) or diagnosis.case.scrapes is None:
+    if clusters is None or not is_calm(diagnosis) or is_resync(diagnosis) or diagnosis.case.scrapes is None:
         return False
     is_long = clusters.queue_wait_seconds_mean.at_least(_QUEUED_MEAN_SECONDS)
     is_long |= clusters.oldest_wait_seconds_peak.at_least(_QUEUED_PEAK_SECONDS)
@@ -130,10 +130,20 @@ def is_short_of_something(diagnosis: Diagnosis) -> bool:
     return lacks_capacity(diagnosis) or _limiter_binds(diagnosis) or bool(causes.cpu_bound(diagnosis.case))
 
 
+def has_queued(diagnosis: Diagnosis) -> bool:
+    """Whether higher settings may have saved time in an episode."""
+    return is_short_of_something(diagnosis) or has_queued_calmly(diagnosis)
+
+
 def is_resync(diagnosis: Diagnosis) -> bool:
     """Whether an episode is a start or a resync, which settings are not sized for."""
     is_named = any(finding.code is FindingCode.RESYNC_LOAD for finding in diagnosis.findings)
     return diagnosis.case.scrapes is not None and (is_named or diagnosis.case.episode.kind is EpisodeKind.STARTUP)
+
+
+def is_users_work(diagnosis: Diagnosis) -> bool:
+    """Whether an episode is neither quiet, nor a start or a resync."""
+    return diagnosis.case.episode.kind is EpisodeKind.LOAD and not is_resync(diagnosis)
 
 
 def loads_server_fully(case: Case) -> bool:
@@ -145,7 +155,7 @@ def _has_no_cause(diagnosis: Diagnosis) -> bool:
     return diagnosis.refuses or diagnosis.primary.code is FindingCode.INSUFFICIENT_DATA
 
 
-def _is_calm(diagnosis: Diagnosis) -> bool:
+def is_calm(diagnosis: Diagnosis) -> bool:
     """Whether the first finding is neither a problem, nor about anything but the operator's capacity."""
     rule = rule_for(diagnosis.primary.code)
     return diagnosis.primary.severity is Severity.INFO and (rule.role is Role.ALL_CLEAR or rule.is_bottleneck)
@@ -176,12 +186,12 @@ def _rule_on_workers(diagnosis: Diagnosis, policy: Policy, *, is_simulated: bool
     rule, harm = rule_for(primary.code), _find_harm(diagnosis)
     if rule.lower_workers is not None:
         advice = rule.lower_workers(case, case.signals.settings.concurrency.value, policy)
-        ruling = harm or Ruling(Effect.POSSIBLE if _is_calm(diagnosis) else Effect.USELESS, "")
+        ruling = harm or Ruling(Effect.POSSIBLE if is_calm(diagnosis) else Effect.USELESS, "")
         lower_value = advice.value if advice.direction is Direction.LOWER else None
         return msgspec.structs.replace(ruling, reason=advice.reason, lower_value=lower_value)
     if not lacks_capacity(diagnosis):
         reason = rule.keep_workers or primary.summary
-        ruling = harm or Ruling(Effect.POSSIBLE if _is_calm(diagnosis) else Effect.USELESS, "")
+        ruling = harm or Ruling(Effect.POSSIBLE if is_calm(diagnosis) else Effect.USELESS, "")
         return msgspec.structs.replace(ruling, reason=reason)
     if (futility := _find_futility(diagnosis)) is not None:
         return Ruling(Effect.USELESS, futility)
@@ -239,6 +249,8 @@ def _rule_on_qps(diagnosis: Diagnosis, policy: Policy) -> Ruling:
     if causes.requests_refused(case, policy.refused_ratio):
         refused = f"the API server answers {client.too_many_requests_ratio.or_else(0.0):.1%} of the requests with 429"
         return Ruling(Effect.HARMFUL, f"{refused} already and would refuse additional ones as well")
+    if causes.writes_mostly_fail(case):
+        return Ruling(Effect.USELESS, "the requests are retries of failing writes, which would only fail faster")
     if _limiter_binds(diagnosis):
         return Ruling(Effect.NEEDED, "the client limiter takes the time")
     if client.limiter_wait_seconds_mean.known:
@@ -272,3 +284,11 @@ def _rule_on_cpu(diagnosis: Diagnosis) -> Ruling:
     if throttled is None:
         return Ruling(Effect.NEEDED, f"{used / limit:.0%} of the limit is in use")
     return Ruling(Effect.NEEDED, f"{throttled:.0%} of the CPU periods are throttled")
+
+
+def may_fill_server(diagnosis: Diagnosis, policy: Policy) -> bool:
+    """Whether the operator lacks capacity while it writes enough to fill a healthy API server."""
+    case, primary = diagnosis.case, diagnosis.primary
+    is_limit = primary.severity is not Severity.INFO and rule_for(primary.code).is_about_capacity
+    is_healthy = not causes.requests_refused(case, policy.refused_ratio) and not causes.calls_never_end(case)
+    return is_limit and is_healthy and loads_server_fully(case) and not causes.limiter_bound(case)

@@ -20,7 +20,7 @@ from advisor.simulator.fitting.calibration import RandomSource
 from advisor.simulator.fitting.calibration_result import Calibration
 from advisor.simulator.fitting.operating_point import OperatingPoint, PollingFigures
 from advisor.simulator.fitting.process_fit import scale_cpu, spread_cpu
-from advisor.simulator.fitting.reduced_load import ReducedLoad, list_sizes
+from advisor.simulator.fitting.reduced_load import ReducedLoad, drop_stragglers, list_sizes
 from advisor.simulator.forecast import OFF, Estimate, Forecast, forecast, make_forecast_task, make_world
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
 from advisor.simulator.run_result import RunResult
@@ -153,7 +153,10 @@ class SimulatedLoad:
         self._objective = objective
         self._get_burst = get_burst
         self._task = replace(make_forecast_task(point, self.calibration, 0), controller=self.controller)
-        self._measured_load = replace(self._task.workload, arrival_wait_share=0.0)
+        self._burst = drop_stragglers(self._task.workload) if point.measured.polling else self._task.workload
+        self._measured_load = replace(self._burst, arrival_wait_share=0.0)
+        kept_share = max(1, len(list_sizes(self._burst))) / max(1, len(list_sizes(point.workload)))
+        self._held_up_ratio = min(1.0, reproduction.held_up_ratio / kept_share)
         self._pod_counts = {f"{item.kind} {item.key}": item.workers + 1 for item in point.workload.arrivals}
         self._runs: dict[Sizing, RunResult] = {}
 
@@ -162,7 +165,7 @@ class SimulatedLoad:
         result = self._run(sizing)
         pod_counts = [self._pod_counts.get(request.subject, request.pod_count) for request in result.user_requests]
         delays = self._reduced.list_delay_seconds(result)
-        return _rate(result, delays, pod_counts, self._objective, self._reproduction.held_up_ratio)
+        return _rate(result, delays, pod_counts, self._objective, self._held_up_ratio)
 
     def get_delay_seconds(self, sizing: Sizing) -> float:
         """Return the mean operator delay with other settings; without requests, the queue wait of a poll."""
@@ -211,9 +214,11 @@ class SimulatedLoad:
         """Forecast other settings: values from the whole load, intervals from the reduced one."""
         task = replace(self._task, settings=self._get_settings(sizing, is_limit_assumed=False))
         draws = max(_MIN_DRAWS, min(_DRAWS, _INTERVAL_EVENTS // max(1, self._run(sizing).events)))
+        if self._burst is not task.workload:  # the fewer events of a burst among polls are to save time
+            draws = _MIN_DRAWS
         if self._reduced.factor == 1 and self.point.measured.polling is None:
             return forecast(replace(task, draws=draws), self._random)
-        workload, settings, world = self._reduced.reduce(task.workload, task.settings, self.calibration.world)
+        workload, settings, world = self._reduced.reduce(self._burst, task.settings, self.calibration.world)
         calibration = replace(self.calibration, world=world)
         reduced = replace(task, workload=workload, settings=settings, calibration=calibration, draws=draws)
         whole, spread = forecast(task, self._random), forecast(reduced, self._random)
@@ -285,7 +290,7 @@ class SimulatedLoad:
     def _limited_world(self) -> WorldParameters:
         """That world with the measured CPU time, which a calibration without a CPU limit has not fitted."""
         world = spread_cpu(self._world)
-        usual = simulate(self._measured_load, self.point.settings, world, self._random(1))
+        usual = simulate(self.point.as_measured().workload, self.point.settings, world, self._random(1))
         return scale_cpu(world, (self.point.measured.cpu_seconds or 0.0) / usual.cpu_seconds)
 
     def _is_limit_new(self, sizing: Sizing) -> bool:

@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 from typing import Final
 
+from advisor.advice.values import rank_value
 from advisor.analysis.comparing.report_pair import ReportPair
-from advisor.analysis.comparing.rollback import rank_value
 from advisor.model.advice import Advice, KnobAdvice, Prediction
 from advisor.model.formatting import get_setting_name
 from advisor.model.inputs.settings import Settings

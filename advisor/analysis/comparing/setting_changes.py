@@ -8,11 +8,11 @@ from collections.abc import Iterator, Sequence
 import msgspec
 from msgspec.structs import replace
 
+from advisor.analysis.comparing.blame import stops_operator
 from advisor.analysis.comparing.comparison import compare_by_delay, compare_reports, list_own_loads, with_outcome
 from advisor.analysis.comparing.delays import DelayVerdict, find_busiest, judge_delays, select_latest
 from advisor.analysis.comparing.predictions import list_deviations
 from advisor.analysis.comparing.report_pair import ReportFigures
-from advisor.analysis.comparing.rollback import stops_operator
 from advisor.analysis.options import ComparisonRules
 from advisor.knowledge.versions import is_other_release
 from advisor.model.incident import LoadDelay

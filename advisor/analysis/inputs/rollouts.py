@@ -10,8 +10,8 @@ from typing import Final, NamedTuple
 
 import msgspec
 
+from advisor.analysis.comparing.blame import find_caused, get_own_severity, lead_with_change
 from advisor.analysis.comparing.delays import judge_delays
-from advisor.analysis.comparing.rollback import Installation, find_caused, get_own_severity, lead_with_change
 from advisor.analysis.inputs.loading import LoadedInput
 from advisor.analysis.options import ComparisonRules
 from advisor.knowledge.versions import is_other_release
@@ -37,6 +37,11 @@ class SettingsHistory(NamedTuple):
 NO_HISTORY: Final = SettingsHistory({})
 
 
+def get_last_rollout(loaded: LoadedInput) -> float | None:
+    """Return the Unix time of the last process start that came with other settings, if any did."""
+    return max(loaded.observed.rollouts, default=None) if isinstance(loaded.observed, Observations) else None
+
+
 def name_last_rollout(report: Report, loaded: LoadedInput, rules: ComparisonRules) -> Report:
     """Return a report that leads with the last rollout in its data, if its ongoing problem began with that."""
     observed, whole, state = loaded.observed, loaded.info.window, report.state
@@ -60,12 +65,11 @@ def name_last_rollout(report: Report, loaded: LoadedInput, rules: ComparisonRule
     if severity is None:
         return report
     change = CausingChange(time=time, settings=list_changed_values(old, new), severity_before=severity)
-    installation = Installation(loaded.args, loaded.placement, observed.choice.profile)
     before = [load for load in report.load_delays if load.since < time]
     after = [load for load in report.load_delays if load.since >= time]
     has_delay_risen = judge_delays(before, after, rules).has_risen if before else None
     finding = find_caused(report, change, has_delay_risen=has_delay_risen)
-    return report if finding is None else lead_with_change(report, finding, change, installation)
+    return report if finding is None else lead_with_change(report, finding, change)
 
 
 def start_at_last_rollout(loaded: LoadedInput, history: SettingsHistory, min_scrapes: int) -> LoadedInput:

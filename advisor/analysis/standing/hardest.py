@@ -1,43 +1,32 @@
 """Keeps the few hardest loads of each kind, and recognises one that comes again."""
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+import math
+from collections.abc import Callable, Iterable, Sequence
 from typing import Final, NamedTuple
 
-import msgspec
 from msgspec.structs import replace
 
-from advisor.advice.loads.load import Load
+from advisor.advice.loads.kept import KeptLoad
+from advisor.advice.values import is_same
+from advisor.analysis.diagnosing import diagnose_input
 from advisor.analysis.inputs.loading import LoadedInput
 from advisor.analysis.options import Options
-from advisor.analysis.standing.sightings import LoadFinder, Seen, Sighting, name_busiest
-from advisor.analysis.standing.values import is_at_least, is_same, select_open
+from advisor.analysis.standing.sightings import LoadFinder, Seen, Sighting
 from advisor.delay.measure import CALM_SECONDS
-from advisor.model.advice import KEPT_SECONDS, HardLoad, Knob, LoadKind, Occurrence
-from advisor.model.incident import Objective
+from advisor.model.advice import KEPT_SECONDS, HardLoad, LoadKind, Occurrence
+from advisor.model.incident import Category, Objective
 from advisor.model.signal import Window
 
 MAX_LOADS: Final = 4
 """Each costs its own simulations in every search."""
 _SAME_FACTOR: Final = 1.5
 """Loads whose sizes differ by less are the same, as in comparisons (`ComparisonRules.load_factor`)."""
+_REFIT_FACTOR: Final = 2.0
+"""A model of a load has its delay within this factor, and so does not reproduce a longer one."""
 _MAX_OCCURRENCES: Final = 8
 _MARGIN_SECONDS: Final = 600.0
 """Read before and after a load: coarse samples show its ends only roughly, and this time shows the usual arrivals."""
 _BURSTS: Final = frozenset({LoadKind.RAYJOBS, LoadKind.RAYSERVICES, LoadKind.RAYCLUSTERS, LoadKind.PODS})
-
-
-class KeptLoad(msgspec.Struct, frozen=True, kw_only=True):
-    """A load with the occurrence that stands for it, and the model of that."""
-
-    load: HardLoad
-    modelled: Occurrence
-    model: Load
-    is_sized: bool = False  # whether a search has taken it into account
-
-    @property
-    def name(self) -> str:
-        """What identifies it among the loads of an operator."""
-        return f"{self.load.kind} {self.modelled.since}"
 
 
 class Pick(NamedTuple):
@@ -48,18 +37,17 @@ class Pick(NamedTuple):
     origin: KeptLoad | Sighting
 
 
-def pick_hardest(kept: Iterable[KeptLoad], sightings: Iterable[Sighting], needed: Mapping[str, Knob]) -> list[Pick]:
-    """Return the loads to keep, the hardest first; ``needed`` is what the kept ones were found to need."""
+def pick_hardest(kept: Iterable[KeptLoad], sightings: Iterable[Sighting]) -> list[Pick]:
+    """Return the loads to keep, the hardest first."""
     picks = [Pick(known.load, known.modelled, known) for known in kept]
     for sighting in sightings:
-        picks = _add(picks, Pick(sighting.load, sighting.load.occurrences[0], sighting), needed)
+        picks = _add(picks, Pick(sighting.load, sighting.load.occurrences[0], sighting))
     return picks
 
 
 def pick_from_close(
     kept: Iterable[KeptLoad],
     coarse: Sequence[Pick],
-    needed: Mapping[str, Knob],
     read_closely: Callable[[Window], LoadedInput],
     options: Options,
 ) -> list[Pick]:
@@ -72,8 +60,11 @@ def pick_from_close(
         last = pick.load.occurrences[-1]
         for seen in (pick.modelled,) if is_same(last.settings, pick.modelled.settings) else (pick.modelled, last):
             around = Window(seen.since - _MARGIN_SECONDS, seen.until + _MARGIN_SECONDS)
-            sightings += LoadFinder(read_closely(around), options).list_sightings(Seen())[0]
-    picks = pick_hardest(kept, sorted(sightings, key=lambda sighting: sighting.window.start), needed)
+            close = read_closely(around)
+            sightings += LoadFinder(close, diagnose_input(close, options), options, is_last=True).list_sightings(
+                Seen()
+            )[0]
+    picks = pick_hardest(kept, sorted(sightings, key=lambda sighting: sighting.window.start))
     return [pick._replace(load=replace(pick.load, count=_count_all(pick, coarse))) for pick in picks]
 
 
@@ -83,12 +74,26 @@ def _count_all(close: Pick, coarse: Sequence[Pick]) -> int:
     return max((close.load.count, *(pick.load.count for pick in same)))
 
 
-def make_kept(pick: Pick) -> KeptLoad:
-    """Return a picked load with its model."""
-    if isinstance(pick.origin, KeptLoad):
-        return replace(pick.origin, load=pick.load)
-    model, signals = pick.origin.finder.make_model(pick.origin.window)
-    return KeptLoad(load=name_busiest(pick.load, signals), modelled=pick.modelled, model=model)
+def join_loads(*parts: Sequence[KeptLoad]) -> tuple[KeptLoad, ...]:
+    """Return the hardest of the loads that were collected apart, as if they had been seen in order of time."""
+    picks: list[Pick] = []
+    repeats = [(seen, known) for part in parts for known in part for seen in known.load.occurrences]
+    for seen, known in sorted(repeats, key=lambda repeat: repeat[0].since):
+        picks = _add(picks, Pick(replace(known.load, count=1, occurrences=(seen,)), seen, known))
+    everything = [Pick(known.load, known.modelled, known) for part in parts for known in part]
+    return tuple(
+        replace(pick.origin, load=replace(pick.load, count=_count_all(pick, everything)))
+        for pick in picks
+        if isinstance(pick.origin, KeptLoad)
+    )
+
+
+def make_kept(pick: Pick, *, simulates: bool) -> KeptLoad:
+    """Return a picked load with its model; a new one is calibrated if it ``simulates``."""
+    if isinstance(sighting := pick.origin, KeptLoad):
+        return replace(sighting, load=pick.load)
+    model = sighting.finder.make_model(sighting, simulates=simulates)
+    return KeptLoad(load=sighting.finder.name_busiest(pick.load, sighting.window), modelled=pick.modelled, model=model)
 
 
 def forget_old(kept: Iterable[KeptLoad], now: float) -> list[KeptLoad]:
@@ -101,36 +106,20 @@ def forget_old(kept: Iterable[KeptLoad], now: float) -> list[KeptLoad]:
 
 
 def judge_again(known: KeptLoad, objective: Objective) -> KeptLoad:
-    """Return a load as another objective rates it, as far as its median delays can tell."""
-    occurrences = tuple(
-        seen if seen.delay_seconds is None else replace(seen, is_late=seen.delay_seconds > objective.delay_seconds)
-        for seen in known.load.occurrences
-    )
-    return replace(known, load=replace(known.load, occurrences=occurrences))
+    """Return a load as another objective rates it, by the delay of its slow requests."""
+    category = Category.CLEANUP if known.model.is_cleanup else Category.START
+    allowed_seconds = objective.get_allowed_seconds(known.model.pod_count, category)
+
+    def judge(seen: Occurrence) -> Occurrence:
+        seconds = seen.slow_seconds or seen.delay_seconds
+        return seen if seconds is None else replace(seen, is_late=seconds > allowed_seconds)
+
+    load = replace(known.load, occurrences=tuple(map(judge, known.load.occurrences)))
+    return replace(known, load=load, modelled=judge(known.modelled))
 
 
-def is_late_with(load: HardLoad, values: Mapping[str, float]) -> bool:
-    """Whether a load has missed the objective with these settings."""
-    return any(seen.is_late and is_same(seen.settings, values) for seen in load.occurrences)
-
-
-def is_served_with(load: HardLoad, values: Mapping[str, float]) -> bool:
-    """Whether a load has met the objective with these settings or lower ones, and never missed it with these.
-
-    Meeting it with lower settings was luck, and says nothing, if the load has also missed it with those or higher ones.
-    """
-    late = [seen.settings for seen in load.occurrences if seen.is_late]
-
-    def vouches(settings: Mapping[str, float]) -> bool:
-        was_luck = any(is_at_least(missed, settings) for missed in late)
-        return is_same(values, settings) or (is_at_least(values, settings) and not was_luck)
-
-    has_met = any(vouches(seen.settings) for seen in load.occurrences if not seen.is_late)
-    return has_met and not is_late_with(load, values)
-
-
-def _add(picks: Sequence[Pick], new: Pick, needed: Mapping[str, Knob]) -> list[Pick]:
-    covering = [pick for pick in picks if _covers(pick, new, needed)]
+def _add(picks: Sequence[Pick], new: Pick) -> list[Pick]:
+    covering = [pick for pick in picks if _covers(pick, new)]
     if covering:
         return [_add_repeat(pick, new) if pick in covering and _repeats(new, pick) else pick for pick in picks]
     replaced = [pick for pick in picks if _is_no_harder(pick.load, new.load)]
@@ -145,7 +134,7 @@ def _take_history(load: HardLoad, earlier: HardLoad) -> HardLoad:
     return replace(load, count=earlier.count, occurrences=earlier.occurrences)
 
 
-def _covers(known: Pick, new: Pick, needed: Mapping[str, Knob]) -> bool:
+def _covers(known: Pick, new: Pick) -> bool:
     """Whether a kept load stands for a new one, so that the recommendation has no reason to move."""
     if not _is_no_harder(new.load, known.load):
         return False
@@ -153,14 +142,20 @@ def _covers(known: Pick, new: Pick, needed: Mapping[str, Knob]) -> bool:
     is_fading = new.modelled.until - known.load.occurrences[-1].until > KEPT_SECONDS / 2.0
     if is_fading and known.load.size > _SAME_FACTOR * new.load.size:
         return False
-    settings, earlier = new.modelled.settings, known.modelled.settings
-    has_more = is_at_least(settings, earlier) and not is_same(settings, earlier)
-    is_late_in_spite = new.modelled.is_late and has_more and not select_open(needed, settings)
-    return not is_late_in_spite
+    return not _needs_own_model(new.modelled, known.modelled)
+
+
+def _needs_own_model(latest: Occurrence, modelled: Occurrence) -> bool:
+    """Whether a late occurrence shows what the model was not fitted to: other settings, or a much longer delay."""
+    is_much_later = (latest.delay_seconds or 0.0) > _REFIT_FACTOR * (modelled.delay_seconds or math.inf)
+    return latest.is_late and (is_much_later or not is_same(latest.settings, modelled.settings))
 
 
 def _is_no_harder(load: HardLoad, other: HardLoad) -> bool:
-    is_no_larger = load.kind is other.kind and load.size <= _SAME_FACTOR * other.size
+    is_same_sort = load.kind is other.kind and (load.category is Category.CLEANUP) == (
+        other.category is Category.CLEANUP
+    )
+    is_no_larger = is_same_sort and load.size <= _SAME_FACTOR * other.size
     return is_no_larger and (other.worst.is_late or not load.worst.is_late)
 
 

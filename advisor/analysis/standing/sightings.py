@@ -1,12 +1,10 @@
-"""Finds the finished loads in an observation: its incidents, its bursts, and its ordinary work.
+"""Finds the loads in an observation: runs of late requests, bursts, other times with a queue, and the usual work.
 
-A platform with running jobs is never idle, and a burst that is served in time hardly shows in the queues. So these
-loads have windows of their own, and are not the episodes of a report.
+A platform with running jobs is never idle, and a burst that is served in time hardly shows in the queues. So a load has
+a window of its own, unless an episode of the report is about the same.
 """
 
 from bisect import bisect_left, bisect_right
-from collections import Counter
-from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cached_property
 from itertools import pairwise
@@ -18,21 +16,23 @@ import msgspec
 from msgspec.structs import replace
 
 from advisor.advice.loads.load import Load, make_load
+from advisor.advice.loads.rulings import has_queued, is_users_work
+from advisor.analysis.diagnosing import Diagnosed, list_operating_points
 from advisor.analysis.inputs.loading import LoadedInput
-from advisor.analysis.operating_points import list_points
 from advisor.analysis.options import Options
-from advisor.delay.measure import CALM_SECONDS, MIN_OBSERVED_SECONDS, Measure
+from advisor.analysis.standing.bursts import Bursts
+from advisor.delay.measure import CALM_SECONDS, MIN_OBSERVED_SECONDS, LateWait, Measure
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import Diagnosis, diagnose, rule_for
 from advisor.diagnosis.incidents import explain_incidents
 from advisor.model.advice import HardLoad, LoadKind, Occurrence
 from advisor.model.finding import FindingCode
-from advisor.model.incident import Incident, Request, RequestKind
+from advisor.model.incident import Category, Incident, Request
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, EpisodeKind
 from advisor.signals.observations import Observations
-from advisor.signals.operator_signals import OperatorSignals
 from advisor.signals.requests.estimate import list_observed
+from advisor.signals.requests.loads import get_slow_seconds, is_late_load
 from advisor.signals.samples.curves import select_scrapes
 from advisor.signals.settings import get_known_values
 
@@ -40,19 +40,8 @@ LASTING_SECONDS: Final = 600.0
 """An incident of this length is a load without its begin or its end. A shorter one fits whole into the 15 minutes
 that a sidecar holds, with the calm time that ends it."""
 _MAX_NAMED: Final = 3
-_REQUEST_KINDS: Final = {
-    RequestKind.RAYJOB: LoadKind.RAYJOBS,
-    RequestKind.RAYSERVICE: LoadKind.RAYSERVICES,
-    RequestKind.RAYCLUSTER: LoadKind.RAYCLUSTERS,
-    RequestKind.SCALE_UP: LoadKind.PODS,
-}
-_OBJECT_KINDS: Final = {
-    "RayJob": LoadKind.RAYJOBS,
-    "RayService": LoadKind.RAYSERVICES,
-    "RayCluster": LoadKind.RAYCLUSTERS,
-}
-_MAX_CREATIONS_PER_OBJECT: Final = 100.0
-"""With more for each new object, a burst is one of Pods."""
+_MIN_LATE_COUNT: Final = 5
+"""Fewer late requests are no load of their own, as long as all requests together meet the objective."""
 _CAUSE_KINDS: Final = {
     FindingCode.EXTERNAL_CALL_SLOW: LoadKind.HELD_WORKERS,
     FindingCode.HOT_KEY: LoadKind.HELD_WORKERS,
@@ -66,11 +55,15 @@ class Seen(msgspec.Struct, frozen=True, kw_only=True):
     incidents: float = 0.0
     bursts: float = 0.0
     ordinary: float = 0.0
+    episodes: float = 0.0
 
     def skip_to(self, time: float) -> "Seen":
         """Return the times with which no load before a Unix time is taken any more."""
         return Seen(
-            incidents=max(self.incidents, time), bursts=max(self.bursts, time), ordinary=max(self.ordinary, time)
+            incidents=max(self.incidents, time),
+            bursts=max(self.bursts, time),
+            ordinary=max(self.ordinary, time),
+            episodes=max(self.episodes, time),
         )
 
 
@@ -90,201 +83,230 @@ class Sighting:
 class LoadFinder:
     """Finds the loads of one observation, from before and after its rollouts."""
 
-    def __init__(self, loaded: LoadedInput, options: Options) -> None:
+    def __init__(self, loaded: LoadedInput, diagnosed: Diagnosed, options: Options, *, is_last: bool) -> None:
+        """``is_last`` means that no later analysis follows, so that a part of a load is better than none."""
         assert isinstance(loaded.observed, Observations)
-        self._loaded = loaded
-        self._observed = loaded.observed
-        self._whole = loaded.info.window
-        self._options = options
-        self._creations = self._observed.read_creations()
-        self.measure: Measure | None = self._observed.measure_delay(options.objective)
-        self._incidents = () if self.measure is None else self.measure.find_incidents()
+        self._loaded, self._observed, self._whole = loaded, loaded.observed, loaded.info.window
+        self._diagnosed, self._options, self.is_last = diagnosed, options, is_last
+        self._diagnoses = {diagnosis.case.episode.window: diagnosis for diagnosis in diagnosed.diagnoses}
+        self._episodes = [diagnosis.case.episode for diagnosis in diagnosed.diagnoses]
+        self._bursts = Bursts(self._observed)
+        self._runs = [] if diagnosed.measure is None else _list_late_runs(diagnosed.measure)
+        self._now = self._whole.end if diagnosed.measure is None else diagnosed.measure.now
+        self._loops = [loop for reason in loaded.reasons for loop in reason.loops]
 
-    def list_sightings(self, seen: Seen, *, is_calm: bool = False) -> tuple[list[Sighting], Seen]:
-        """Return the finished loads that are new, in order of time, and up to when all are seen now.
-
-        ``is_calm`` says that the last incident is over, which a report may know before the measure does.
-        """
-        if self.measure is None:
-            return [], seen
-        incidents = [incident for incident in self._incidents if self._can_size(incident, is_calm=is_calm)]
-        incidents = [incident for incident in incidents if not is_seen(incident, seen)]
-        bursts = [burst for burst in self._bursts if burst.start >= seen.bursts and self._is_whole_and_timely(burst)]
+    def list_sightings(self, seen: Seen) -> tuple[list[Sighting], Seen]:
+        """Return the loads that are new, in order of time, and up to when all are seen now."""
+        runs = [run for run in self._runs if self._can_size(run) and not _is_seen(run, seen)]
+        bursts = [burst for burst in self._bursts.windows if burst.start >= seen.bursts and self._stands_alone(burst)]
+        episodes = self._find_queued(max(seen.incidents, seen.bursts, seen.episodes))
         ordinary = self._find_ordinary(seen.ordinary)
         loads = [
-            *filter(None, map(self._describe_incident, incidents)),
-            *map(self._describe_timely_burst, bursts),
-            *filter(None, map(self._describe_ordinary, ordinary)),
+            *map(self._describe_late, runs),
+            *map(self._describe, dict.fromkeys((*map(self._fit_to_episode, bursts), *episodes))),
+            *map(self._describe_ordinary, ordinary),
         ]
         now_seen = Seen(
-            incidents=max((seen.incidents, *(incident.last_late for incident in incidents))),
+            incidents=max((seen.incidents, *(run.last_late for run in runs))),
             bursts=max((seen.bursts, *(burst.end for burst in bursts))),
             ordinary=max((seen.ordinary, *(window.end for window in ordinary))),
+            episodes=max((seen.episodes, *(window.end for window in episodes))),
         )
-        return sorted((Sighting(load, self) for load in loads), key=lambda found: found.window.start), now_seen
+        sightings = (Sighting(load, self) for load in loads if load is not None)
+        return sorted(sightings, key=lambda sighting: sighting.window.start), now_seen
 
-    def make_model(self, window: Window) -> tuple[Load, OperatorSignals]:
-        """Return a load as the choice of settings needs it, which takes a calibration, and its signals."""
-        diagnosis = self._diagnose(window)
-        # Its last objects become ready after it, unless another process takes them over.
-        restarts = (start for start in self._observed.starts if start >= window.end)
-        around = Window(window.start, min((window.end + CALM_SECONDS, self._whole.end, *restarts)))
-        points = (measured.point for measured in list_points(self._loaded.operator, self._loaded, around))
-        policy, requests = self._options.policy, self._observed.requests
-        return make_load(diagnosis, policy, points=points, requests=requests, random=Random), diagnosis.case.signals
+    def has_open_load(self, seen: Seen) -> bool:
+        """Whether requests have been late since the last load that was taken."""
+        return not all(_is_seen(run, seen) for run in self._runs)
 
-    def _can_size(self, incident: Incident, *, is_calm: bool) -> bool:
-        """Whether the data has all of an incident, or enough of a lasting one."""
-        has_begin = incident.since > self._whole.start + self._observed.usual_pause_seconds
-        is_over = incident.until is not None or is_calm
-        return (has_begin and is_over) or self._whole.overlap(incident.since, incident.last_late) >= LASTING_SECONDS
+    def make_model(self, sighting: Sighting, *, simulates: bool) -> Load:
+        """Return a load as the advice needs it; one that can be simulated takes a calibration."""
+        window, is_late = sighting.window, sighting.load.worst.is_late
+        requests = self._list_requests(window)
+        others = [request for request in requests if request.category is not Category.CLEANUP]
+        is_cleanup = sighting.load.category is Category.CLEANUP
+        is_cleanup &= not is_late_load(others, self._now, self._options.objective)
+        simulates &= not is_cleanup
+        model = make_load(
+            self._diagnose(window),
+            self._options.policy,
+            points=list_operating_points(self._loaded, self._episodes, window) if simulates else (),
+            requests=self._requests,
+            is_late=is_late,
+            random=Random if simulates else None,
+        )
+        return replace(model, is_cleanup=is_cleanup)
 
-    def _is_whole_and_timely(self, burst: Window) -> bool:
-        is_whole = self._whole.start < burst.start and burst.end + CALM_SECONDS <= self._whole.end
+    def name_busiest(self, load: HardLoad, window: Window) -> HardLoad:
+        """Return a load with the keys and namespaces that kept the workers busiest in a window."""
+        signals = self._diagnose(window).case.signals
+        return replace(load, keys=signals.keys[:_MAX_NAMED], namespaces=signals.namespaces[:_MAX_NAMED])
+
+    def _can_size(self, run: Incident) -> bool:
+        """Whether a run of late requests is over or has lasted, or no more of it will be seen."""
+        is_over = run.until is not None
+        return is_over or self.is_last or self._whole.overlap(run.since, run.last_late) >= LASTING_SECONDS
+
+    def _stands_alone(self, burst: Window) -> bool:
+        is_whole = self._whole.start < burst.start and (self.is_last or burst.end + CALM_SECONDS <= self._whole.end)
         return is_whole and not any(burst.overlap(*bounds) for bounds in self._troubles)
 
     @cached_property
-    def _bursts(self) -> list[Window]:
-        return self._creations.list_bursts()
-
-    @cached_property
     def _troubles(self) -> list[tuple[float, float]]:
-        """Begin and end of each incident, and of the scrapes around each start of the operator."""
-        incidents = ((incident.since, incident.last_late) for incident in self._incidents)
+        """Begin and end of each run of late requests, and of the scrapes around each start of the operator."""
+        runs = ((run.since, run.last_late) for run in self._runs)
         pause_seconds = self._observed.usual_pause_seconds
-        return [*incidents, *((start - pause_seconds, start + pause_seconds) for start in self._observed.starts)]
+        return [*runs, *((start - pause_seconds, start + pause_seconds) for start in self._observed.starts)]
+
+    def _find_queued(self, since: float) -> list[Window]:
+        """Return the episodes from a time on in which keys queued, although they have no burst and no late run."""
+        taken = [Window(run.since, run.last_late) for run in self._runs]
+        taken += filter(self._stands_alone, self._bursts.windows)
+        windows = []
+        for diagnosis in filter(has_queued, self._diagnosed.diagnoses):
+            whole = diagnosis.case.episode.window
+            window = Window(min(max(since, whole.start), whole.end), whole.end)
+            is_whole = window == whole and (self.is_last or whole.end < self._whole.end)
+            is_own = not any(window.overlap(other.start, other.end) for other in taken)
+            counts = diagnosis is self._diagnosed.decisive or is_users_work(diagnosis)
+            if is_own and counts and (is_whole or window.seconds >= LASTING_SECONDS):
+                windows.append(window)
+        return windows
+
+    def _fit_to_episode(self, window: Window) -> Window:
+        """Return the episode that has all the work of a window and little else; without one, the window."""
+        busy = [episode.window for episode in self._episodes if episode.kind is not EpisodeKind.QUIET]
+        shared = [other for other in busy if other.overlap(window.start, window.end)]
+        return shared[0] if len(shared) == 1 and abs(shared[0].seconds - window.seconds) <= CALM_SECONDS else window
 
     def _find_ordinary(self, since: float) -> list[Window]:
         """Return the five minutes with most creations that are apart from all bursts, troubles and gaps, if any are."""
         free, reached = list[Window](), max(since, self._whole.start)
-        bursts = ((burst.start, burst.end) for burst in self._bursts)
+        bursts = ((burst.start, burst.end) for burst in self._bursts.windows)
         gaps = ((before.end, after.start) for before, after in pairwise(list_observed(self._observed.scrapes)))
-        taken = sorted((*self._troubles, *bursts, *gaps))
+        measure = self._diagnosed.measure
+        late = () if measure is None else ((wait.since, wait.until) for wait in measure.late)
+        taken = sorted((*self._troubles, *late, *bursts, *gaps))
         for start, end in (*taken, (self._whole.end - CALM_SECONDS, self._whole.end)):
             while reached + MIN_OBSERVED_SECONDS <= start:
                 free.append(Window(reached, reached + MIN_OBSERVED_SECONDS))
                 reached += MIN_OBSERVED_SECONDS
             reached = max(reached, end + CALM_SECONDS)
-        return sorted(free, key=self._creations.count)[-1:]
+        return sorted(free, key=self._bursts.creations.count)[-1:]
 
-    def _describe_incident(self, incident: Incident) -> HardLoad | None:
-        """Return the load behind an incident; None for an outage, and whatever else no setting helps."""
-        window = self._find_running_part(incident)
-        if window is None:
+    def _describe_late(self, run: Incident) -> HardLoad | None:
+        """Return the load behind late requests; None for an outage, a loop, and whatever else no setting helps."""
+        if (window := self._find_running_part(run)) is None:
             return None
         diagnosis = self._diagnose(window)
-        (explained,), _ = explain_incidents((incident,), (diagnosis,), self._loaded.reasons)
+        (explained,), _ = explain_incidents((run,), (diagnosis,), self._loaded.reasons)
         cause = explained.incident.cause
-        is_failure = explained.reason is not None or (cause is not None and rule_for(cause).is_about_stuck_objects)
-        model, is_burst = make_load(diagnosis, self._options.policy), bool(self._creations.count_excess(window))
-        # The figures of a short burst may prove no shortage, which its simulation then finds.
-        workers = model.rulings.concurrency
-        if is_failure or not (model.can_size or workers.lower_value or (is_burst and workers.may_help)):
+        if explained.reason is not None or (cause is not None and rule_for(cause).is_about_stuck_objects):
             return None
-        occurrence = self._make_occurrence(window, incident)
-        if is_burst:
-            return replace(self._describe_burst(window, occurrence), cause=cause)
+        model, load = make_load(diagnosis, self._options.policy, is_late=True), self._describe(window, run)
+        if load is None:
+            return None
+        # The figures of a short burst may prove no shortage, which its simulation then finds.
+        workers, is_burst = model.rulings.concurrency, load.kind is not LoadKind.STEADY
+        if not (model.can_size or model.queued_seconds or workers.lower_value or (is_burst and workers.may_help)):
+            return None
         kind = _CAUSE_KINDS.get(cause, LoadKind.STEADY) if cause is not None else LoadKind.STEADY
         kind = LoadKind.HELD_WORKERS if explained.incident.holders else kind
-        return HardLoad(kind=kind, size=_count_in_work(diagnosis.case), cause=cause, occurrences=(occurrence,))
+        return replace(load, kind=load.kind if is_burst else kind, cause=cause)
 
-    def _find_running_part(self, incident: Incident) -> Window | None:
-        """Return the longest part of an incident with one process; None if that was mostly down or starting."""
+    def _find_running_part(self, run: Incident) -> Window | None:
+        """Return the longest part of a late run with one process; None if that was mostly down or starting."""
         scrapes = self._observed.scrapes
-        first = scrapes[max(0, bisect_right(scrapes, incident.since) - 1)]
-        last = scrapes[min(len(scrapes) - 1, bisect_left(scrapes, incident.last_late))]
+        first = scrapes[max(0, bisect_right(scrapes, run.since) - 1)]
+        last = scrapes[min(len(scrapes) - 1, bisect_left(scrapes, run.last_late))]
         # The first and the last requests of a burst may be in time.
-        for burst in [burst for burst in self._bursts if burst.overlap(first, last)]:
+        for burst in [burst for burst in self._bursts.windows if burst.overlap(first, last)]:
             first, last = min(first, burst.start), max(last, burst.end)
         restarts = (start for start in self._observed.starts if first < start < last)
         part = max((Window(*bounds) for bounds in pairwise((first, *restarts, last))), key=lambda part: part.seconds)
-        stopped_seconds = sum(part.overlap(stop.start, stop.end) for stop in self._stops)
+        stops = (episode for episode in self._episodes if episode.is_outage or episode.kind is EpisodeKind.STARTUP)
+        stopped_seconds = sum(part.overlap(stop.window.start, stop.window.end) for stop in stops)
         times = select_scrapes(scrapes, part)
-        return Window(times[0], times[-1]) if times[1:] and 2.0 * stopped_seconds < part.seconds else None
-
-    @cached_property
-    def _stops(self) -> list[Window]:
-        """The times in which the operator was down, or worked through its initial list."""
-        incidents = [Window(incident.since, incident.last_late) for incident in self._incidents]
-        episodes = self._observed.episodes(self._options.cut_rules, incidents)
-        return [episode.window for episode in episodes if episode.is_outage or episode.kind is EpisodeKind.STARTUP]
-
-    def _describe_timely_burst(self, window: Window) -> HardLoad:
-        return self._describe_burst(window, self._make_occurrence(window))
-
-    def _describe_burst(self, window: Window, occurrence: Occurrence) -> HardLoad:
-        size = self._creations.count_excess(window)
-        kind, count = self._count_requested(window) or self._count_new(window, size)
-        return HardLoad(kind=kind, size=round(size), object_count=count, occurrences=(occurrence,))
-
-    def _count_requested(self, window: Window) -> tuple[LoadKind, int] | None:
-        """Return the kind of request that brought most work, and its objects or Pods; None without requests."""
-        work, counts = Counter[LoadKind](), Counter[LoadKind]()
-        for request in self._list_requests(window):
-            if (kind := _REQUEST_KINDS.get(request.kind)) is not None:
-                work[kind] += 1 + request.pod_count
-                counts[kind] += request.pod_count if kind is LoadKind.PODS else 1
-        return next(((kind, counts[kind]) for kind, _ in work.most_common(1)), None)
-
-    def _count_new(self, window: Window, creations: float) -> tuple[LoadKind, int | None]:
-        """Return the kind of object that a burst brought, and their number, by the series that count objects."""
-        counts = self._observed.count_new_objects(window)
-        # Each RayJob and RayService brings a RayCluster.
-        counts["RayCluster"] -= counts["RayJob"] + counts["RayService"]
-        name = max(counts, key=counts.__getitem__)
-        if counts[name] * _MAX_CREATIONS_PER_OBJECT < creations:
-            return LoadKind.PODS, None
-        return _OBJECT_KINDS[name], round(counts[name])
+        if not times[1:] or 2.0 * stopped_seconds >= part.seconds:
+            return None
+        return self._fit_to_episode(Window(times[0], times[-1]))
 
     def _describe_ordinary(self, window: Window) -> HardLoad | None:
         """Return the ordinary work of a window; None if the operator was idle."""
         times = select_scrapes(self._observed.scrapes, window)
         if not times[1:]:
             return None
-        case = self._make_case(Window(times[0], times[-1]))
-        if case.busy_workers < self._options.cut_rules.busy_workers:
-            return None
-        occurrence = self._make_occurrence(case.episode.window)
-        return HardLoad(kind=LoadKind.STEADY, size=_count_in_work(case), occurrences=(occurrence,))
+        window = Window(times[0], times[-1])
+        is_idle = self._diagnose(window).case.busy_workers < self._options.cut_rules.busy_workers
+        return None if is_idle else self._describe(window)
 
-    def _make_occurrence(self, window: Window, incident: Incident | None = None) -> Occurrence:
-        delays = [request.get_delay_seconds(self._whole.end) for request in self._list_requests(window)]
-        estimate = None if incident is None else incident.delay_seconds
-        return Occurrence(
+    def _describe(self, window: Window, run: Incident | None = None) -> HardLoad | None:
+        """Return the load of a window, judged by its own requests; None if loops did most of its work."""
+        looped_seconds = sum((loop.busy_share or 0.0) * window.overlap(loop.since, loop.last) for loop in self._loops)
+        requests, objective = self._list_requests(window), self._options.objective
+        if 2.0 * looped_seconds > window.seconds:
+            return None
+        delays = [request.get_delay_seconds(self._now) for request in requests]
+        occurrence = Occurrence(
             since=window.start,
             until=window.end,
             settings=get_known_values(self._observed.settings(window)),
-            is_late=incident is not None,
-            delay_seconds=round(median(delays), 3) if delays else estimate,
+            is_late=is_late_load(requests, self._now, objective) if requests else run is not None,
+            delay_seconds=round(median(delays), 3) if delays else None if run is None else run.delay_seconds,
+            slow_seconds=get_slow_seconds(delays, objective),
         )
-
-    def _list_requests(self, window: Window) -> Iterator[Request]:
-        """Yield the requests that were made in a window."""
-        for request in self._observed.requests:
-            if (turns := request.list_turns(self._whole.end)) and turns[0][0] in window:
-                yield request
-
-    def _diagnose(self, window: Window) -> Diagnosis:
-        return diagnose(self._make_case(window))
-
-    def _make_case(self, window: Window) -> Case:
-        episode = Episode(EpisodeKind.LOAD, window, "one of the hardest loads")
-        scrape_count, thresholds = len(self._observed.scrapes), self._options.thresholds
-        return Case(self._observed.signals(window), self._everything, episode, scrape_count, thresholds)
+        if (burst := self._bursts.describe(occurrence, requests)) is not None:
+            return burst
+        size = _count_in_work(self._diagnose(window).case)
+        return HardLoad(kind=LoadKind.STEADY, size=size, occurrences=(occurrence,))
 
     @cached_property
-    def _everything(self) -> OperatorSignals:
-        return self._observed.signals(self._whole)
+    def _requests(self) -> list[Request]:
+        """The requests that waited for the operator, without those of loops."""
+        return [
+            request
+            for request in self._observed.requests
+            if (turns := request.list_turns(self._now))
+            and not any(loop.covers(request.subject, turns[0][0]) for loop in self._loops)
+        ]
+
+    def _list_requests(self, window: Window) -> list[Request]:
+        """Return the requests that waited in a window."""
+        return [
+            request
+            for request in self._requests
+            if any(start < window.end and end >= window.start for start, end in request.list_turns(self._now))
+        ]
+
+    def _diagnose(self, window: Window) -> Diagnosis:
+        if window not in self._diagnoses:
+            episode = Episode(EpisodeKind.LOAD, window, "one of the hardest loads")
+            everything, scrape_count = self._diagnosed.verdict.case.whole, len(self._observed.scrapes)
+            case = Case(self._observed.signals(window), everything, episode, scrape_count, self._options.thresholds)
+            self._diagnoses[window] = diagnose(case)
+        return self._diagnoses[window]
 
 
-def is_seen(incident: Incident, seen: Seen) -> bool:
-    """Whether an earlier analysis has taken an incident, and it has not gone on since."""
-    return incident.last_late < seen.incidents + CALM_SECONDS
+def _list_late_runs(measure: Measure) -> list[Incident]:
+    """Return the incidents, and in the same form the runs of late requests that were too mild to be one."""
+    incidents = measure.find_incidents()
+    groups: list[list[LateWait]] = []
+    reached = 0.0
+    for wait in measure.select_counting():
+        if any(incident.since <= wait.until and wait.since <= incident.last_late for incident in incidents):
+            continue
+        if not groups or wait.late_at - reached >= measure.calm_seconds:
+            groups.append([])
+        groups[-1].append(wait)
+        reached = max(reached, wait.until)
+    min_count = _MIN_LATE_COUNT if measure.delay.is_met else 0
+    mild = (group for group in groups if sum(wait.weight for wait in group) >= min_count)
+    return sorted((*incidents, *map(measure.make_incident, mild)), key=lambda run: run.since)
 
 
-def name_busiest(load: HardLoad, signals: OperatorSignals) -> HardLoad:
-    """Return a load with the keys and namespaces that kept the workers busiest."""
-    return replace(load, keys=signals.keys[:_MAX_NAMED], namespaces=signals.namespaces[:_MAX_NAMED])
+def _is_seen(run: Incident, seen: Seen) -> bool:
+    """Whether an earlier analysis has taken a late run, and it has not gone on since."""
+    return run.last_late < seen.incidents + CALM_SECONDS
 
 
 def _count_in_work(case: Case) -> float:

@@ -31,6 +31,7 @@ from advisor.simulator.forecast import (
     GridAxes,
     RunCache,
     forecast,
+    get_size,
     grid_tasks,
 )
 from advisor.simulator.parameters import OperatorSettings
@@ -76,6 +77,7 @@ class ForecastRequest:
     wait_target_seconds: float
     objective: Objective = field(default_factory=Objective)
     policy: Policy = field(default_factory=Policy)
+    adds_advised: bool = False  # whether the advised settings get a cell if the axes lack them
 
 
 class WhatIfInterruptedError(KeyboardInterrupt):
@@ -104,6 +106,9 @@ def forecast_settings(
         draws=request.draws,
         seed=request.seed,
     )
+    advised = _apply_advice(scenario)
+    if request.adds_advised and all(get_size(task.settings) != get_size(advised) for task in tasks):
+        tasks.append(replace(tasks[0], settings=advised))
     finished: dict[int, Forecast] = {}
     progress(f"forecast 1 of {len(tasks)}")
     running = engine.run(
@@ -128,8 +133,7 @@ def _result(
     cpu_scale = _cpu_scale(scenario, finished.get(0))
     grid = Grid.from_forecasts(tasks, {place: _mark_above_cpu_limit(run, cpu_scale) for place, run in finished.items()})
     places = {id(cell): index for index, cell in enumerate(grid.cells)}
-    waits = (measured.value for measured in scenario.measured if measured.quantity == "queue_wait_seconds_mean")
-    chosen = choose_cell(grid, request.objective, request.policy, request.wait_target_seconds, next(waits, 0.0))
+    chosen = _choose(scenario, request, grid)
     best = ((quantity, grid.best(quantity)) for quantity in _MINIMISED)
     return WhatIf(
         load=_load(scenario.name, scenario.workload),
@@ -146,7 +150,33 @@ def _result(
         seed=request.seed,
         cells_wanted=grid.wanted,
         notes=(*scenario.notes, *_notes(scenario, request, grid, cpu_scale)),
+        advised=scenario.advised,
     )
+
+
+def _apply_advice(scenario: Scenario) -> OperatorSettings:
+    """Return the advised settings. A model that was fitted without a CPU limit cannot have one."""
+    now, values = scenario.settings, {} if scenario.advised is None else scenario.advised.values
+    return replace(
+        now,
+        concurrency=int(values.get("concurrency", now.concurrency)),
+        qps=values.get("qps", now.qps),
+        burst=int(values.get("burst", now.burst)),
+        cpu_limit_cores=now.cpu_limit_cores and values.get("cpu_cores", now.cpu_limit_cores),
+    )
+
+
+def _choose(scenario: Scenario, request: ForecastRequest, grid: Grid) -> Cell | None:
+    """Return the cell of the advice. Other candidates or another target are another question, unless nothing helps."""
+    advised, size = scenario.advised, get_size(_apply_advice(scenario))
+    if advised is not None:
+        cell = next((cell for cell in grid.cells if get_size(cell.settings) == size), None)
+        if advised.has_problem and not advised.values:
+            return None
+        if cell is not None and request.wait_target_seconds == request.policy.wait_target_seconds:
+            return cell
+    waits = (measured.value for measured in scenario.measured if measured.quantity == "queue_wait_seconds_mean")
+    return choose_cell(grid, request.objective, request.policy, request.wait_target_seconds, next(waits, 0.0))
 
 
 def _get_axes(settings: OperatorSettings) -> dict[str, Any]:
@@ -225,6 +255,8 @@ def _notes(scenario: Scenario, request: ForecastRequest, grid: Grid, cpu_scale: 
             f"the model explains {1.0 / cpu_scale:.0%} of the measured CPU time, so a CPU limit slows the operator "
             "more than shown; a forecast that needs more CPU than its limit counts as a guess"
         )
+    if scenario.advised is not None and scenario.advised.values:
+        yield f"the advice for this operator: {scenario.advised.step}"
     yield from _note_mismatches(scenario, grid)
     undone = sum(not cell.is_complete for cell in grid.cells)
     if undone:

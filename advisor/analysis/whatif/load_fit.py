@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 import msgspec
 
 from advisor.analysis.inputs.loading import LoadedInput
-from advisor.analysis.operating_points import MeasuredPoint, require_kuberay
+from advisor.analysis.inputs.operating_points import MeasuredPoint, require_kuberay
 from advisor.analysis.options import Options
 from advisor.diagnosis.case import Case
 from advisor.errors import NothingToAnalyseError

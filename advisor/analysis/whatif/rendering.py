@@ -23,7 +23,7 @@ def make_whatif_document(result: WhatIf) -> Document:
     sections = [
         Section("Mean queue wait", [Chart(lambda: _draw_waits(result))], "wait"),
         Section("Forecast", forecast, "forecast"),
-        Section("The smallest settings within 5 % of the best", [best], "best"),
+        Section("For comparison: where each figure comes within 5 % of its lowest", [best], "best"),
         Section("Notes", [Bullets(result.notes)], "notes"),
         Section("Basis of the model", [parameters, draws], "basis", detail=parameters.label),
     ]

@@ -1,18 +1,21 @@
 """Scenarios (load, settings, calibrated world), and snapshots to rebuild them from."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from random import Random
 from typing import Final
 
 import msgspec
 
+from advisor.advice.values import get_values, list_moves
 from advisor.analysis.inputs.loading import LoadedInput, Progress, ignore_progress
-from advisor.analysis.operating_points import (
+from advisor.analysis.inputs.operating_points import (
     get_operating_point,
     list_further_measurements,
     list_measured_values,
 )
+from advisor.analysis.options import Options
+from advisor.analysis.pipeline import make_report
 from advisor.analysis.whatif.load_fit import (
     FittedPoint,
     ObservedRates,
@@ -22,8 +25,11 @@ from advisor.analysis.whatif.load_fit import (
     observe_rates,
 )
 from advisor.errors import InputError
-from advisor.model.results.whatif import MeasuredValue
+from advisor.model.finding import Severity
+from advisor.model.report import Report
+from advisor.model.results.whatif import Advised, MeasuredValue
 from advisor.model.signal import Window
+from advisor.report.summary.next_step import describe_changes, make_next_step, make_sentence
 from advisor.simulator.fitting.calibration import calibrate
 from advisor.simulator.fitting.calibration_result import Calibration, Parameter
 from advisor.simulator.fitting.operating_point import OperatingPoint
@@ -46,6 +52,17 @@ class Scenario:
     points: tuple[OperatingPoint, ...] = ()
     measured: tuple[MeasuredValue, ...] = ()  # values measured under the current settings
     notes: tuple[str, ...] = ()  # limitations to show with the result
+    advised: Advised | None = None
+
+
+def read_advised(report: Report) -> Advised:
+    """Return what a report advises."""
+    changes = describe_changes(report)
+    return Advised(
+        values=get_values(list_moves(report.advice)),
+        step=make_sentence(changes) if changes else make_next_step(report).text,
+        has_problem=report.findings[0].severity is not Severity.INFO,
+    )
 
 
 def scenario_from_inputs(
@@ -69,7 +86,8 @@ def scenario_from_inputs(
     if load is None:
         source, window = inputs[0][1], fitted[0].loaded.window
         further = () if source.info.kind == "facts" else list_further_measurements(source.observed.signals(window))
-        return scenario_from_points(points, (*list_measured_values(points[0]), *further), noted, progress)
+        scenario = scenario_from_points(points, (*list_measured_values(points[0]), *further), noted, progress)
+        return replace(scenario, advised=read_advised(make_report(source, Options())))
     calibration = _calibrate(points, progress)
     first, notes = points[0], (*calibration.notes, *noted)
     name, file = load
@@ -131,6 +149,7 @@ class WhatIfSnapshot(msgspec.Struct, frozen=True, kw_only=True):
     rates: ObservedRates | None  # rates and means, if no single objects were recorded
     beside: tuple[MeasuredValue, ...]  # measured values that the operating point does not hold
     form: int = _FORM  # version of this document format
+    advised: Advised | None = None
 
     @property
     def settings(self) -> OperatorSettings:
@@ -144,12 +163,13 @@ class WhatIfSnapshot(msgspec.Struct, frozen=True, kw_only=True):
 _SNAPSHOT: Final = msgspec.json.Decoder(WhatIfSnapshot)
 
 
-def take_snapshot(name: str, loaded: LoadedInput) -> WhatIfSnapshot:
-    """Extract what a later what-if run needs from an analysed input.
+def take_snapshot(name: str, loaded: LoadedInput, report: Report | None = None) -> WhatIfSnapshot:
+    """Extract what a later what-if run needs from an input and its report.
 
     Raises:
         NothingToAnalyseError: the operator was idle, or required figures are missing.
     """
+    advised = None if report is None else read_advised(report)
     if loaded.info.object_changes:
         measured = get_operating_point(name, loaded)
         signals = loaded.observed.signals(measured.window)
@@ -159,10 +179,11 @@ def take_snapshot(name: str, loaded: LoadedInput) -> WhatIfSnapshot:
             point=measured.point,
             rates=None,
             beside=list_further_measurements(signals),
+            advised=advised,
         )
     rates = observe_rates(name, loaded)
     beside = () if rates.is_from_facts else list_further_measurements(rates.signals)
-    return WhatIfSnapshot(name=name, window=rates.window, point=None, rates=rates, beside=beside)
+    return WhatIfSnapshot(name=name, window=rates.window, point=None, rates=rates, beside=beside, advised=advised)
 
 
 def scenario_from_snapshot(snapshot: WhatIfSnapshot, progress: Progress = ignore_progress) -> "Scenario":
@@ -177,7 +198,8 @@ def scenario_from_snapshot(snapshot: WhatIfSnapshot, progress: Progress = ignore
         progress("reconstructing the load from rates and means")
         fitted = fit_point_to_rates(snapshot.name, snapshot.rates)
         point, notes = fitted.loaded.point, (fitted.note,)
-    return scenario_from_points((point,), (*list_measured_values(point), *snapshot.beside), notes, progress)
+    scenario = scenario_from_points((point,), (*list_measured_values(point), *snapshot.beside), notes, progress)
+    return replace(scenario, advised=snapshot.advised)
 
 
 def encode_snapshot(snapshot: WhatIfSnapshot) -> bytes:

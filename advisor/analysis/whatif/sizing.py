@@ -10,8 +10,9 @@ from typing import Final
 import msgspec
 
 from advisor.advice import search
+from advisor.advice.decision import advise
+from advisor.advice.inputs import AdviceInputs
 from advisor.advice.loads.simulated_predictions import rate_run
-from advisor.advice.resources import size_burst
 from advisor.analysis.inputs.loading import Progress, ignore_progress
 from advisor.knowledge import defaults
 from advisor.knowledge.reconcile_programs import WRITE_VERBS
@@ -101,7 +102,7 @@ def size_operator(load: PlannedLoad, progress: Progress = ignore_progress) -> Si
 
     @cache
     def run(sizing: search.Sizing) -> tuple[SizedSettings, search.Outcome]:
-        burst = max(chart.burst, size_burst(sizing.qps, 0.0, _POLICY))
+        burst = max(chart.burst, search.size_burst(sizing.qps, 0.0, _POLICY))
         return _run(load, OperatorSettings(concurrency=int(sizing.concurrency), qps=sizing.qps, burst=burst), progress)
 
     workers = _count_polling_workers(load, progress) if load.kind in _POLLS else 0.0
@@ -111,7 +112,8 @@ def size_operator(load: PlannedLoad, progress: Progress = ignore_progress) -> Si
         "qps": search.list_values("qps", start.qps, search.get_highest("qps", start.qps, _POLICY, is_late=False)),
         "cpu_cores": (start.cpu_cores,),
     }
-    best = run(search.search_settings([lambda sizing: run(sizing)[1]], values, _POLICY, [start]))[0]
+    inputs = AdviceInputs.for_planned_load(lambda sizing: run(sizing)[1], start, values, _OBJECTIVE, _POLICY)
+    best = run(search.Sizing.after(advise(inputs).advice))[0]
     cpu, memory = estimate_cpu(best), estimate_memory(load)
     return Sizing(
         clusters=load.clusters,

@@ -46,6 +46,8 @@ def summarise_result(result: WhatIf) -> str:
     target = format_value(result.wait_target_seconds, Unit.SECONDS)
     now = describe_now(result, "queue_wait_seconds_mean")
     today = f", now {now}" if now else ""
+    if result.advised is not None and result.advised.has_problem and not result.advised.values:
+        return f"None of these settings is advised. {result.advised.step}"
     if result.smallest is None:
         best = next((choice.cell for choice in result.best if choice.quantity == "queue_wait_seconds_mean"), None)
         fastest = None if best is None else result.cells[best]
@@ -54,7 +56,7 @@ def summarise_result(result: WhatIf) -> str:
         return f"None of the settings to choose from is sure to keep the mean queue wait within {target}{today}{least}."
     cell = result.cells[result.smallest]
     if cell.is_now:
-        return f"The settings in force keep the mean queue wait within {target}: {now}. Others would gain little."
+        return f"The settings in force have a mean queue wait of {now}. Others would gain little."
     guess = ", as far as a guess beyond the calibrated range can tell" if cell.is_beyond else ""
     delay = cell.estimate(_DELAY)
     delayed = "" if delay is None else f"a mean operator delay of {format_interval(delay)}, and "

@@ -32,7 +32,7 @@ def backtest(targets: tuple[Path, ...], calibration: tuple[Path, ...], draws: in
     The simulator is calibrated on the recordings after --calibrate. Of each DIR only the settings and the demand are
     used: which clusters of which size were created when.
     """
-    from advisor.analysis.operating_points import backtest as run_backtest
+    from advisor.analysis.inputs.operating_points import backtest as run_backtest
     from advisor.report.documents.backtest import make_backtest_document
 
     with delayed_progress("reading") as progress:
@@ -44,7 +44,7 @@ def backtest(targets: tuple[Path, ...], calibration: tuple[Path, ...], draws: in
 
 def _load_point(path: Path, progress: Progress) -> "OperatingPoint":
     from advisor.analysis.inputs.loading import load_source
-    from advisor.analysis.operating_points import get_operating_point
+    from advisor.analysis.inputs.operating_points import get_operating_point
     from advisor.sources.recordings.recording import RecordingSource
 
     progress(f"reading {path.name}")

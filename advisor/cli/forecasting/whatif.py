@@ -212,11 +212,13 @@ def whatif(
 
     runner = get_engine(options["engine"], workers=options["workers"])
     axes = GridAxes(options["concurrency"], options["qps"], options["burst"] or (), options["cpu"] or ())
+    sources = map(click.get_current_context().get_parameter_source, ("concurrency", "qps", "burst", "cpu"))
+    has_default_grid = all(source is click.core.ParameterSource.DEFAULT for source in sources)
     code = 0
     with delayed_progress("reading") as progress:
         scenario, own_seed = inputs.load_scenario(progress)
         seed = own_seed if options["seed"] is None else options["seed"]
-        request = ForecastRequest(axes, options["draws"], seed, options["wait_target"])
+        request = ForecastRequest(axes, options["draws"], seed, options["wait_target"], adds_advised=has_default_grid)
         try:
             result = forecast_settings(scenario, request, runner, progress)
         except ValueError as error:

@@ -134,6 +134,7 @@ class PastService:
             get_settings=self._history.get_settings,
             objects=None if snapshots is None else self._objects,
             installations=self._sink.changes.installations,
+            get_changes=self._sink.changes.recall,
             standings=self._standings,
         )
         if operator.sidecar is not None:

@@ -20,7 +20,13 @@ from advisor.diagnosis.causes.api_server import (
 )
 from advisor.diagnosis.causes.cpu import cpu_bound, cpu_share
 from advisor.diagnosis.causes.external_calls import calls_never_end, external_bound, external_controllers_busy_share
-from advisor.diagnosis.causes.failures import MAX_CONFLICT_RATIO, errors_dominate, foreign_writer, retries_dominate
+from advisor.diagnosis.causes.failures import (
+    MAX_CONFLICT_RATIO,
+    errors_dominate,
+    foreign_writer,
+    retries_dominate,
+    writes_mostly_fail,
+)
 from advisor.diagnosis.causes.hot_keys import MIN_LOOP_SECONDS, get_key_rate, one_key_decides, others_wait
 from advisor.diagnosis.causes.limiter import batch_seconds_at_qps, limiter_bound, throttled_in_log
 from advisor.diagnosis.causes.resyncs import (
@@ -76,4 +82,5 @@ __all__ = [
     "stuck_workers",
     "throttled_in_log",
     "write_seconds",
+    "writes_mostly_fail",
 ]

@@ -7,6 +7,8 @@ MAX_CONFLICT_RATIO = 0.5
 
 The retry reads the new object and usually succeeds, so at most every second reconcile fails.
 """
+_FAILING_WRITES_RATIO = 0.25
+"""Each failed creation of a Pod brings an Event and a status, which succeed. So a third fail if all creations do."""
 
 
 def errors_dominate(case: Case) -> bool | None:
@@ -32,6 +34,14 @@ def retries_dominate(case: Case) -> bool | None:
     if case.conflicts >= min_conflicts and foreign_writer(case):
         return True
     return errors_dominate(case)
+
+
+def writes_mostly_fail(case: Case) -> bool:
+    """Whether the requests are mostly retries of failing writes: by responses, or else by failed reconciles."""
+    client = case.signals.client
+    if client.refused_ratio.known and client.server_error_ratio.known:
+        return client.refused_ratio.or_else(0.0) + client.server_error_ratio.or_else(0.0) >= _FAILING_WRITES_RATIO
+    return bool(errors_dominate(case)) and (case.failed_ratio or 0.0) > MAX_CONFLICT_RATIO
 
 
 def foreign_writer(case: Case) -> bool:

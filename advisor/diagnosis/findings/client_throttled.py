@@ -84,7 +84,8 @@ def _severity(case: Case, share: float) -> Severity:
 
 
 def _examine(case: Case) -> Finding | None:
-    if not causes.limiter_bound(case):
+    # Retries of failing writes use up any QPS, and the limiter then protects the API server.
+    if not causes.limiter_bound(case) or causes.writes_mostly_fail(case):
         return None
     signals = case.signals
     share = signals.budget.client_limiter.or_else(1.0)

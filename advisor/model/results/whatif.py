@@ -83,6 +83,14 @@ class LoadSummary(msgspec.Struct, frozen=True, kw_only=True):
     duration_seconds: float | None  # length of each run; null if it ends when everything is ready
 
 
+class Advised(msgspec.Struct, frozen=True, kw_only=True):
+    """What `analyze` advises for the same input: the values to set, by setting, and its next step in words."""
+
+    values: dict[str, float]
+    step: str
+    has_problem: bool  # whether its first finding is more than information
+
+
 class WhatIf(msgspec.Struct, frozen=True, kw_only=True):
     """Predicted effects of candidate settings on one load, and which to choose."""
 
@@ -94,13 +102,15 @@ class WhatIf(msgspec.Struct, frozen=True, kw_only=True):
     measured: tuple[MeasuredValue, ...]
     cells: tuple[SettingsCell, ...]  # from the smallest settings to the largest
     wait_target_seconds: float
-    # The cell to choose, by the rule of all advice; null if the upper bound of its mean queue wait misses the target.
+    # The cell to choose, which has the advised values if any has. Otherwise it is chosen by the same rule, and null if
+    # the upper bound of its mean queue wait misses the target.
     smallest: int | None
     best: tuple[BestSettings, ...]
     draws: int
     seed: int
     cells_wanted: int  # more than the number of cells if the run was interrupted
     notes: tuple[str, ...]
+    advised: Advised | None = None  # null for a load that was not observed
 
     @property
     def now(self) -> SettingsCell | None:

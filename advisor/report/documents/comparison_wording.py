@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 
 from advisor.model.formatting import describe_quantity, format_age, format_change, format_setting, format_value
-from advisor.model.incident import LoadDelay
+from advisor.model.incident import LoadDelay, RequestKind
 from advisor.model.results.comparison import (
     Comparison,
     DelayChange,
@@ -53,6 +53,8 @@ def name_load(load: LoadDelay) -> str:
     """Name a load by its size, as in "60 RayJobs of 3 Pods within 9 s"."""
     if load.kind is None:
         return f"{format_value(load.count / max(load.seconds, 1.0), Unit.COUNT)} reconciles a second"
+    if load.kind is RequestKind.SCALE_UP and load.pod_count is None:
+        return f"a burst of {load.count:,} new Pods and other objects"
     size = f" of {load.pod_count} Pod{'' if load.pod_count == 1 else 's'}" if load.pod_count else ""
     # Metrics show a burst only at the next scrape, so its time is zero.
     pace = f"within {format_age(load.seconds)}" if load.seconds >= 1.0 else "at once"

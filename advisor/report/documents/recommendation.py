@@ -6,6 +6,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from advisor.advice.loads import naming
 from advisor.model.advice import Advice, Day, HardLoad, Occurrence, Recommendation, Status
 from advisor.model.formatting import UNKNOWN, format_kind, format_value
 from advisor.model.signal import Unit
@@ -28,16 +29,21 @@ _ABOUT_LOADS: Final = (
 
 def make_recommendation_section(recommendation: Recommendation | None) -> Section:
     """Build the section of a report; a terminal shows it with ``--verbose``."""
-    blocks = [] if recommendation is None else list(make_recommendation_blocks(recommendation))
+    blocks = (
+        []
+        if recommendation is None or not recommendation.loads
+        else list(make_recommendation_blocks(recommendation, has_patch=False))
+    )
     return Section(TITLE, blocks, SECTION, views=~View.BRIEF)
 
 
-def make_recommendation_blocks(recommendation: Recommendation) -> Iterator[Block]:
+def make_recommendation_blocks(recommendation: Recommendation, *, has_patch: bool = True) -> Iterator[Block]:
     """Yield all that a review needs to decide on the settings."""
     yield Paragraph(Span(load_wording.describe_status(recommendation), "strong"))
     yield Paragraph(load_wording.describe_headroom(recommendation))
     yield Paragraph(load_wording.describe_standing(recommendation))
-    yield from _make_settings(recommendation)
+    if has_patch or recommendation.status is not Status.CHANGE:  # a report shows its patch elsewhere
+        yield from _make_settings(recommendation)
     yield from list_curve_blocks(recommendation)
     if recommendation.loads:
         yield Heading("The loads behind it")
@@ -55,8 +61,8 @@ def list_curve_blocks(recommendation: Recommendation) -> Iterator[Block]:
     """Yield the picture of the predicted delay with what it assumes, which only pages show."""
     if (curve := recommendation.curve) is not None:
         load, others = (
-            load_wording.name_load(recommendation.loads[curve.load]),
-            load_wording.format_values(curve.others),
+            naming.name_load(recommendation.loads[curve.load]),
+            naming.format_values(curve.others),
         )
         yield Chart(partial(draw_delay_curve, curve, f"Operator delay of {load}{others and f', with {others}'}"))
 
@@ -80,7 +86,7 @@ def list_patch_blocks(advice: Advice, views: View = View.ALL) -> Iterator[Block]
 
 def _make_settings(recommendation: Recommendation) -> Iterator[Block]:
     if recommendation.status is not Status.CHANGE:
-        needed = load_wording.format_values(recommendation.needed)
+        needed = naming.format_values(recommendation.needed)
         yield Paragraph(needed and f"The loads were found to need {needed}.")
         return
     rows = [
@@ -97,7 +103,7 @@ def _make_load_row(load: HardLoad) -> Row:
     measured = [_describe_measured(seen) for seen in ((worst,) if last is worst else (worst, last))]
     verdicts = {True: "met", False: "missed", None: UNKNOWN}
     return (
-        capitalise(load_wording.name_load(load)),
+        capitalise(naming.name_load(load)),
         f"{load.count} x",
         tuple(part for parts in measured for part in parts),
         _format_seconds(load.now_seconds),
@@ -109,7 +115,7 @@ def _make_load_row(load: HardLoad) -> Row:
 def _describe_measured(seen: Occurrence) -> tuple[str | Span, ...]:
     verdict = "late" if seen.is_late else "in time"
     result = verdict if seen.delay_seconds is None else f"{_format_seconds(seen.delay_seconds)}, {verdict}"
-    about = f"{load_wording.format_time(seen.since)}; {load_wording.format_values(seen.settings)}"
+    about = f"{naming.format_time(seen.since)}; {naming.format_values(seen.settings)}"
     return (result, " ", Span(f"({about})", "note"), " ")
 
 
@@ -120,7 +126,7 @@ def _format_seconds(seconds: float | None) -> str:
 def _make_busiest_row(load: HardLoad) -> Row:
     namespaces = (f"{part.namespace} {part.busy_share:.0%}" for part in load.namespaces)
     keys = (f"{format_kind(key.controller)} {key.namespace}/{key.name} {key.busy_share:.0%}" for key in load.keys)
-    return capitalise(load_wording.name_load(load)), ", ".join(namespaces), ", ".join(keys)
+    return capitalise(naming.name_load(load)), ", ".join(namespaces), ", ".join(keys)
 
 
 def make_day_table(recommendation: Recommendation) -> Table:

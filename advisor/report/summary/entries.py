@@ -17,7 +17,7 @@ from advisor.report.reason_wording import describe_time, name_objects
 from advisor.report.summary import headline
 from advisor.report.summary import next_step as steps
 from advisor.report.summary.incident_wording import describe_delay, describe_incident
-from advisor.report.summary.load_wording import describe_headroom, describe_status
+from advisor.report.summary.load_wording import describe_assumed, describe_headroom, describe_status
 
 _LANGUAGES: Final = {"helm-values": "yaml", "kustomize": "yaml", "configuration": "yaml", "deployment-args": "json"}
 _MAX_MESSAGE_LINES: Final = 2
@@ -51,7 +51,8 @@ def make_entries(report: Report) -> Iterator[Block]:
     elif question := steps.get_question(report):
         key = Span(question.figure, "code")
         yield Entry("Then", [Paragraph(("Add it to a facts file as ", key, ", and analyse again with --facts."))])
-    yield Entry("Settings", [Paragraph(_describe_recommendation(report))], views=View.BRIEF, rank=_IMPORTANT)
+    if not step.changes_settings:
+        yield Entry("Settings", [Paragraph(_describe_recommendation(report))], views=View.BRIEF, rank=_USEFUL)
     yield from _make_others(report)
     yield from _make_past(report, "" if step.changes_settings else steps.describe_changes(report))
     yield Entry("Requests", [Paragraph("" if report.delay is None else describe_delay(report.delay))], rank=_EXTRA)
@@ -84,7 +85,9 @@ def make_patch_code(patch: Patch) -> Code:
 def _describe_recommendation(report: Report) -> str:
     """Give the advisory report in a line, for a terminal."""
     standing = report.recommendation
-    if standing is None:
+    # Beside a problem that is no load, "the settings suffice" would read as a denial of it.
+    is_calm = report.findings[0].severity is Severity.INFO and not report.findings[0].refuses
+    if standing is None or not any(is_calm or load.worst.is_late for load in standing.loads):
         return ""
     parts = (describe_status(standing), describe_headroom(standing), standing.why if standing.revision else "")
     return " ".join(filter(None, parts))
@@ -196,7 +199,9 @@ def _describe_gain(report: Report) -> str:
     now, then, low, high = (format_value(value, gain.unit) for value in (gain.now, gain.then, gain.low, gain.high))
     effect = f"{then} (simulated, 80 % interval {low} to {high})"
     effect = effect if gain.simulated else f"between {low} and {high} (a range from formulas)"
-    return headline.capitalise(f"{describe_quantity(gain.quantity)} {now} -> {effect}.")
+    return headline.capitalise(
+        f"{describe_quantity(gain.quantity)} {now} -> {effect}{describe_assumed(report.recommendation)}."
+    )
 
 
 def _make_others(report: Report) -> Iterator[Block]:

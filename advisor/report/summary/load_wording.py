@@ -1,75 +1,52 @@
-"""The standing recommendation and its loads in words, the same for reports, pages and notices."""
+"""The standing recommendation in words, the same for reports, pages and notices."""
 
-from collections.abc import Mapping
 from typing import Final
 
-from advisor.model.advice import HardLoad, LoadKind, Occurrence, Recommendation, Status
-from advisor.model.formatting import format_setting, format_value, get_setting_name
-from advisor.model.signal import Unit
-from advisor.report.report_wording import format_setting_changes, format_utc
+from advisor.advice.loads.kept import is_served_with
+from advisor.advice.loads.naming import format_time
+from advisor.advice.values import get_present_values
+from advisor.model.advice import Recommendation, Status
+from advisor.report.report_wording import format_setting_changes
 
-_BURSTS: Final = {
-    LoadKind.RAYJOBS: "RayJobs",
-    LoadKind.RAYSERVICES: "RayServices",
-    LoadKind.RAYCLUSTERS: "RayClusters",
-    LoadKind.PODS: "Pods",
-}
-_OTHERS: Final = {
-    LoadKind.HELD_WORKERS: "a few objects that occupy the workers",
-    LoadKind.SLOW_API_SERVER: "the usual work with a slow API server",
-    LoadKind.STEADY: "the usual work",
-}
-_SHOWN_SETTINGS: Final = ("concurrency", "qps", "cpu_cores")
-
-
-def name_load(load: HardLoad) -> str:
-    """Name a load, as in "a burst of 60 RayJobs"."""
-    if load.kind not in _BURSTS:
-        return _OTHERS[load.kind]
-    if load.object_count is None:
-        return f"a burst of {load.size:,.0f} new Pods and other objects"
-    return f"a burst of {load.object_count:,} {_BURSTS[load.kind]}"
-
-
-def format_time(time: float) -> str:
-    """Format a Unix time to the minute."""
-    return f"{format_utc(time, '%Y-%m-%d %H:%M')} UTC"
-
-
-def format_values(values: Mapping[str, float]) -> str:
-    """List the settings that matter most, as in "concurrency 1, qps 100, cpu 0.1 cores"."""
-    shown = (name for name in _SHOWN_SETTINGS if name in values)
-    return ", ".join(f"{get_setting_name(name)} {format_setting(name, values[name])}" for name in shown)
-
-
-def describe_occurrence(load: HardLoad, seen: Occurrence) -> str:
-    """Say which load came when, and how long its requests waited under which settings."""
-    text = f"{name_load(load)} at {format_time(seen.since)}"
-    if seen.delay_seconds is not None:
-        text += f", when requests waited {format_value(seen.delay_seconds, Unit.SECONDS)}"
-    return f"{text} ({format_values(seen.settings)})" if seen.settings else text
+_ASSUMED: Final = {"qps": "QPS", "cpu_cores": "the CPU limit"}
 
 
 def describe_status(recommendation: Recommendation) -> str:
     """Say what a recommendation asks for, and whether that meets the objective."""
     count, advice = len(recommendation.loads), recommendation.advice
     loads = "the hardest load" if count == 1 else f"the {count} hardest loads"
+    condition = describe_assumed(recommendation)
     match recommendation.status:
         case Status.CHANGE:
             changes = format_setting_changes(advice)
             steps = [*([advice.upgrade.summary] if advice.upgrade else []), *([f"set {changes}"] if changes else [])]
             step = ", and ".join(steps) or "go back to the earlier release"
-            effects = {True: f" That meets the objective on {loads}.", False: f" That comes nearest on {loads}."}
+            if not recommendation.needed and recommendation.meets_objective and not advice.memory_bytes.moves:
+                return f"No load has missed the objective. You may {step}."
+            effects = {
+                True: f" That meets the objective on {loads}{condition}.",
+                False: f" That comes nearest on {loads}.",
+            }
             effect = "" if recommendation.meets_objective is None else effects[recommendation.meets_objective]
             return f"{step[0].upper()}{step[1:]}.{effect}"
         case Status.SUFFICES:
-            return f"Change nothing: the present settings suffice for {loads}."
+            is_measured = all(is_served_with(load, get_present_values(advice)) for load in recommendation.loads)
+            verdict = f"suffice for {loads}" if is_measured else f"are expected to suffice for {loads}{condition}"
+            return f"Change nothing: the present settings {verdict}."
         case Status.NEAREST:
-            return f"Change nothing: the present settings miss the objective, but no others come nearer on {loads}."
+            limit = advice.next_limit or f"The reconcile workers stay: {advice.concurrency.reason}."
+            return f"The present settings miss the objective, but no others come nearer on {loads}. {limit}"
         case Status.PENDING:
-            return "A load has missed the objective. Values follow once one is seen whole, or has lasted ten minutes."
+            reason = next((knob.reason for _, knob in advice.knobs() if knob.should_change), "a load goes on")
+            return f"A setting is too low, and has no value yet: {reason}."
         case Status.UNKNOWN:
-            return "Change nothing: no load has been seen so far."
+            return "Change nothing: no load that settings decide has been seen so far."
+
+
+def describe_assumed(recommendation: Recommendation | None) -> str:
+    """Name the unknown settings on which a prediction rests, as the end of its sentence; "" without any."""
+    names = [text for name, text in _ASSUMED.items() if recommendation is not None and name in recommendation.assumes]
+    return f", unless {' or '.join(names)} (unknown) is too low" if names else ""
 
 
 def describe_headroom(recommendation: Recommendation) -> str:
@@ -80,7 +57,7 @@ def describe_headroom(recommendation: Recommendation) -> str:
     settings = "These settings" if recommendation.status is Status.CHANGE else "The present settings"
     if factor <= 1.0:
         return f"{settings} leave no room for larger loads."
-    return f"{settings} will bear about {factor:.2g} times these loads."
+    return f"{settings} will bear about {factor:.2g} times these loads{describe_assumed(recommendation)}."
 
 
 def describe_standing(recommendation: Recommendation) -> str:

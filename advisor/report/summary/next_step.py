@@ -4,10 +4,12 @@ import shlex
 from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
+from advisor.advice.loads.naming import format_time, name_load
+from advisor.advice.values import get_present_values
 from advisor.diagnosis.engine import is_cause, rule_for
 from advisor.knowledge.defaults import FLAGS
 from advisor.knowledge.known_bugs import RELEASES
-from advisor.model.advice import Direction, HardLoad, KnobAdvice
+from advisor.model.advice import Direction, HardLoad, KnobAdvice, Status
 from advisor.model.finding import Question, Severity
 from advisor.model.formatting import format_setting
 from advisor.model.inputs.change import ChangedSetting
@@ -21,7 +23,6 @@ from advisor.report.summary.headline import (
     has_only_bug,
 )
 from advisor.report.summary.incident_wording import name_holders
-from advisor.report.summary.load_wording import format_time, name_load
 
 _SETTINGS: Final = {"concurrency": "concurrency", "limiter": "qps", "cpu": "cpu_cores", "memory": "memory_bytes"}
 """The setting of each resource that a rule can be fixed by."""
@@ -95,6 +96,8 @@ def _make_own_step(report: Report) -> NextStep:
         if (load := _get_other_load(report)) is not None:
             lead = f"before the next load like {name_load(load)} at {format_time(load.worst.since)}, "
         return NextStep(make_sentence(lead + changes), changes_settings=True)
+    if applied := _describe_applied(report):
+        return NextStep(f"Nothing more: since then the operator has been given {applied}.")
     if reason := get_leading_reason(report):
         may_help = reason.is_operator or reason.is_vague or reason.kind.may_follow_from_load
         return NextStep(reason.fix if may_help else f"{reason.fix} No operator setting helps.", reason.next_step)
@@ -111,6 +114,16 @@ def _make_own_step(report: Report) -> NextStep:
     lead = "" if first.until is None else "before the next such load, "
     parts = (step and make_sentence(lead + step), _explain_unchanged(report) if is_cause(first) else "")
     return NextStep(" ".join(filter(None, parts)) or "Collect more data.", command)
+
+
+def _describe_applied(report: Report) -> str:
+    """Describe the values that were raised after the load of a first finding that is over, if they suffice for it."""
+    first, standing = report.findings[0], report.recommendation
+    if first.until is None or standing is None or standing.status is not Status.SUFFICES:
+        return ""
+    then = next((load.worst.settings for load in standing.loads if load.cause is first.code), {})
+    now = get_present_values(report.advice)
+    return describe_values(report, {name: value for name, value in now.items() if value > then.get(name, value)})
 
 
 def get_question(report: Report) -> Question | None:
@@ -201,7 +214,7 @@ def _is_advice_for_first_finding(report: Report) -> bool:
         return True
     if first.is_stated or rule.is_about_stuck_objects:
         return False
-    if report.recommendation is not None and report.recommendation.loads:
+    if report.recommendation is not None and report.recommendation.needed:
         is_no_problem = first.severity is Severity.INFO or not is_cause(first)
         return (
             is_no_problem or rule.is_bottleneck or any(load.cause is first.code for load in report.recommendation.loads)
@@ -223,4 +236,4 @@ def _explain_unchanged(report: Report) -> str:
     name = _SETTINGS[resource]
     knob: KnobAdvice = getattr(report.advice, name)
     verb = "Do not change" if knob.direction is Direction.KEEP else "No value can be given for"
-    return make_sentence(f"{verb} {name_setting(report, name)}: {knob.reason}")
+    return f"{make_sentence(f'{verb} {name_setting(report, name)}: {knob.reason}')} {report.advice.next_limit}".strip()

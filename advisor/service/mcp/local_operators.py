@@ -193,7 +193,7 @@ class LocalOperators:
         loaded = load_entry(source, self._clock()) if isinstance(source, FleetEntry) else source()
         report = make_report(loaded, self._options)
         try:
-            snapshot: WhatIfSnapshot | str = take_snapshot(name, loaded)
+            snapshot: WhatIfSnapshot | str = take_snapshot(name, loaded, report)
         except NothingToAnalyseError as error:
             snapshot = str(error)
         return _Analysis(self._clock(), report, snapshot)

@@ -1,11 +1,14 @@
 """Hands the hardest loads of each operator from one analysis to the next, also across restarts."""
 
 import logging
+import threading
 from typing import Final
 
 import msgspec
 
-from advisor.analysis.standing.recommending import Standing
+from advisor.advice.loads.kept import KeptLoad
+from advisor.analysis.standing.collecting import Standing
+from advisor.analysis.standing.hardest import join_loads
 from advisor.service.store.errors import StoreReadError, StoreWriteError
 from advisor.service.store.store import Store
 
@@ -20,9 +23,27 @@ class StandingStore:
         self._store = store
         self._unwritten: dict[str, Standing] = {}
         """On a full disk, memory has to do: otherwise each analysis would search again."""
+        self._added: dict[str, tuple[KeptLoad, ...]] = {}
+        """Loads of the past that a running analysis may not have got."""
+        self._lock = threading.Lock()
 
     def get(self, operator: str) -> Standing:
         """Return what the last analysis left; nothing if there was none, or it cannot be read."""
+        with self._lock:
+            return self._read(operator)
+
+    def keep(self, operator: str, standing: Standing) -> None:
+        """Replace what stands for an operator."""
+        with self._lock:
+            self._write(operator, _add_loads(standing, self._added.pop(operator, ())))
+
+    def add_past(self, operator: str, past: Standing) -> None:
+        """Add the loads of a time that no analysis has seen; the next one recommends for them too."""
+        with self._lock:
+            self._added[operator] = join_loads(self._added.get(operator, ()), past.loads)
+            self._write(operator, _add_loads(self._read(operator), past.loads))
+
+    def _read(self, operator: str) -> Standing:
         if (unwritten := self._unwritten.get(operator)) is not None:
             return unwritten
         try:
@@ -32,8 +53,7 @@ class StandingStore:
             _LOG.warning("%s: its hardest loads cannot be read, and are collected anew: %s", operator, error)
             return Standing()
 
-    def keep(self, operator: str, standing: Standing) -> None:
-        """Replace what stands for an operator."""
+    def _write(self, operator: str, standing: Standing) -> None:
         try:
             self._store.set_standing(operator, msgspec.json.encode(standing))
         except StoreWriteError as error:
@@ -41,3 +61,7 @@ class StandingStore:
             self._unwritten[operator] = standing
         else:
             self._unwritten.pop(operator, None)
+
+
+def _add_loads(standing: Standing, loads: tuple[KeptLoad, ...]) -> Standing:
+    return msgspec.structs.replace(standing, loads=join_loads(standing.loads, loads)) if loads else standing

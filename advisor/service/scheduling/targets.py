@@ -15,15 +15,16 @@ from typing import Final, NamedTuple, Protocol
 import msgspec
 
 from advisor.analysis import LoadedInput, Options, load_source
-from advisor.analysis.comparing.rollback import Installation
+from advisor.analysis.comparing.blame import Installation
+from advisor.analysis.comparing.change_history import ChangeHistory
 from advisor.analysis.inputs.fleet_sources import find_entries
 from advisor.analysis.inputs.loading import Source
 from advisor.analysis.inputs.prometheus_source import get_time_range, open_prometheus
 from advisor.analysis.inputs.recent_delay import Estimate, SidecarMetrics, estimate_source
-from advisor.analysis.inputs.rollouts import NO_HISTORY, SettingsHistory, start_at_last_rollout
+from advisor.analysis.inputs.rollouts import NO_HISTORY, SettingsHistory, get_last_rollout, start_at_last_rollout
 from advisor.analysis.inputs.source_opening import open_source
-from advisor.analysis.pipeline import make_own_report
-from advisor.analysis.standing.recommending import Standing, recommend, without_simulation
+from advisor.analysis.pipeline import Past, follow_operator
+from advisor.analysis.standing.collecting import Standing
 from advisor.analysis.whatif.scenario import encode_snapshot, take_snapshot
 from advisor.errors import AdvisorError, InputNotFoundError, NothingToAnalyseError
 from advisor.model.report import Report
@@ -73,8 +74,9 @@ class AnalysisTask:
     options: Options
     settings: SettingsHistory = NO_HISTORY
     with_snapshot: bool = True
-    standing: Standing | None = None  # without it, the report has its own advice and no recommendation
+    standing: Standing | None = None  # None if no loads are kept from one analysis to the next
     is_quick: bool = False
+    changes: ChangeHistory = field(default_factory=ChangeHistory)
 
 
 class AnalysisResult(NamedTuple):
@@ -101,27 +103,20 @@ def _analyse(whole: LoadedInput, task: AnalysisTask) -> AnalysisResult:
     # The configured name is unique; the name in the source often is not.
     spec, whole = task.spec, replace(whole, operator=task.spec.name)
     loaded = start_at_last_rollout(whole, task.settings, task.options.thresholds.fewest_scrapes)
-    report, standing = _make_report(loaded, whole, task)
+    past = Past(whole, task.standing, task.changes, task.is_quick)
+    report, standing = follow_operator(loaded, task.options, past)
+    if task.standing is None:  # nothing stands, so there is only the advice of this report
+        report = msgspec.structs.replace(report, recommendation=None)
     starts = loaded.observed.list_starts() if isinstance(loaded.observed, Observations) else ()
     objects = ObjectList.from_report(report)._replace(chains=loaded.list_all_chains(), starts=starts, is_complete=True)
-    rollout = max(loaded.observed.rollouts, default=None) if isinstance(loaded.observed, Observations) else None
-    installation = Installation(loaded.args, loaded.placement, loaded.observed.choice.profile, rollout)
+    installation = Installation(loaded.args, loaded.placement, loaded.observed.choice.profile, get_last_rollout(loaded))
     result = AnalysisResult(report, objects, installation, standing=standing)
     if not task.with_snapshot:
         return result
     try:
-        return result._replace(snapshot=encode_snapshot(take_snapshot(spec.name, loaded)))
+        return result._replace(snapshot=encode_snapshot(take_snapshot(spec.name, loaded, report)))
     except NothingToAnalyseError as error:
         return result._replace(missing=error.message)
-
-
-def _make_report(recent: LoadedInput, whole: LoadedInput, task: AnalysisTask) -> tuple[Report, Standing | None]:
-    """Report on the time since the last rollout; the loads before it count for the recommendation as well."""
-    unsimulated = without_simulation(task.options)
-    if task.standing is None:
-        return make_own_report(recent, unsimulated if task.is_quick else task.options), None
-    report = make_own_report(recent, unsimulated)
-    return recommend(report, whole, task.standing, task.options, is_quick=task.is_quick)
 
 
 def run_in_process(task: AnalysisTask, seconds: float, stop: threading.Event) -> AnalysisResult:
@@ -153,6 +148,7 @@ class AnalysisContext:
     clock: Clock = Clock()  # noqa: RUF009 - it has no state
     snapshots: Store | None = None
     get_settings: Callable[[str], SettingsHistory] = lambda _operator: NO_HISTORY
+    get_changes: Callable[[str, float], ChangeHistory] = lambda _operator, _now: ChangeHistory()
     objects: ObjectIndex | None = None
     installations: dict[str, Installation] = field(default_factory=dict)
     """Receives how each operator runs."""
@@ -246,8 +242,7 @@ class OperatorTarget:
         past = context.run(task, context.timeout_seconds, stop).standing
         if past is None or not past.loads:
             return False
-        if not context.standings.get(self.name).loads:
-            context.standings.keep(self.name, past)
+        context.standings.add_past(self.name, past)
         return True
 
     def _make_past_task(self, window: Window) -> AnalysisTask:
@@ -267,8 +262,8 @@ class OperatorTarget:
             raise InputNotFoundError(f"no data{since}: {outage.error}", where=outage.url, hint=outage.hint)
         has_store = context.snapshots is not None
         standing = None if context.standings is None else context.standings.get(self.name)
-        settings = context.get_settings(self.name)
-        task = AnalysisTask(self.spec, now, context.options, settings, has_store, standing, context.is_quick)
+        settings, changes = context.get_settings(self.name), context.get_changes(self.name, now)
+        task = AnalysisTask(self.spec, now, context.options, settings, has_store, standing, context.is_quick, changes)
         if self.history is None:
             result = context.run(task, context.timeout_seconds, stop)
         else:

@@ -13,31 +13,22 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from advisor.analysis.comparing.learning import MeasuredChange, apply_measured_changes
-from advisor.analysis.comparing.rollback import (
-    Installation,
-    advise_going_back,
-    find_caused,
-    get_own_severity,
-    lead_with_change,
-    list_numbers,
-)
+from advisor.advice.changes import MeasuredChange, get_old_values
+from advisor.analysis.comparing.blame import Installation, list_patches_back
+from advisor.analysis.comparing.change_history import ChangeHistory, LastChange, add_earlier_loads, can_show_change
 from advisor.analysis.comparing.setting_changes import (
     ChangeRules,
     get_change_state,
     is_final,
     is_settled,
-    judge_change,
     list_changed,
     make_change_baseline,
     measure_change,
     remember_loads,
 )
 from advisor.analysis.fleet import summarise_report
-from advisor.analysis.standing.values import is_at_least
-from advisor.model.finding import FindingCode
 from advisor.model.incident import LoadDelay
-from advisor.model.inputs.change import RELEASE, CausingChange, ChangedSetting, format_changed
+from advisor.model.inputs.change import RELEASE, ChangedSetting, format_changed
 from advisor.model.inputs.settings import Settings
 from advisor.model.report import Report
 from advisor.model.results.comparison import ChangeBasis, ChangeMeasurement, ChangePrediction, ChangeState, Outcome
@@ -52,7 +43,6 @@ _LOG: Final = logging.getLogger("advisor.web.changes")
 _MAX_SETTINGS: Final = 6
 """Maximum number of rows of one change: one for each setting, and the release."""
 _MAX_REMEMBERED: Final = 20
-_VERDICTS: Final = (Outcome.BETTER, Outcome.NO_CLEAR_CHANGE, Outcome.WORSE)
 _MAX_WITHOUT_SETTINGS: Final = 12
 """Reports of a rollout that may lie between the old and the new settings."""
 _STATED_SETTINGS: Final = frozenset({"qps", "burst", RELEASE})
@@ -117,12 +107,8 @@ def read_changed(rows: Sequence[ChangeRow]) -> tuple[ChangedSetting, ...]:
 
 
 def shows_settings(verdict: FleetVerdict) -> bool:
-    """Whether a report can show a change. A new Pod exports no concurrency while it waits for the lease.
-
-    An operator that crashes exports none either, but its limits may be the change that matters.
-    """
-    has_crashed = verdict.finding in (FindingCode.MEMORY_LIMITED, FindingCode.OPERATOR_FAILS)
-    return verdict.concurrency.current is not None or has_crashed
+    """Whether a report can show a change."""
+    return can_show_change(verdict.concurrency.current, verdict.finding)
 
 
 def find_last_with_settings(store: Store, operator: str, until: float | None = None) -> ReportRow | None:
@@ -214,76 +200,38 @@ class ChangeLog:
             return None
         if before is None:
             return None
-        old_values = {name: old for name, old, _ in list_numbers(changed)}
+        old_values = get_old_values(changed)
         # A load may have come between the last report and the rollout.
         missed = [load for load in report.load_delays if rollout is not None and since <= load.since < rollout]
         known = [load for load in (*before.load_delays, *missed) if load.ran_with(old_values)]
         before = replace(before, load_delays=remember_loads((), known, row.time, self.rules))
         return replace(make_change_baseline(before, row.id, row.time, _get_present_settings(report)), rollout=rollout)
 
-    def revise(self, operator: str, time: float, report: Report, last: ReportRow) -> Report:
-        """Return a report with what the history adds: earlier loads, and the effect of earlier changes.
-
-        If the last change caused the report's problem, or a load is still late for it, the advice is to go back.
-        Otherwise it avoids what did worse.
-        """
-        installation = self.installations.get(operator, Installation())
-        changes = list_changes(self._store, operator, time, self.rules, limit=_MAX_REMEMBERED)
-        report = self._add_earlier_loads(report, last, changes[0].since if changes else -math.inf)
-        if changes and (blamed := self._blame(changes[0], time, report, last.verdict, installation)) is not None:
-            return blamed
-        if changes and self._should_be_undone(changes[0], report):
-            return replace(report, advice=advise_going_back(report, changes[0].changed, installation), predictions=())
-        measured = [
+    def recall(self, operator: str, time: float) -> ChangeHistory:
+        """Return what the next analysis needs to know of an operator's changes; nothing if they cannot be read."""
+        try:
+            row = find_last_with_settings(self._store, operator)
+            document = None if row is None else self._store.document(row.id)
+            changes = list_changes(self._store, operator, time, self.rules, limit=_MAX_REMEMBERED)
+        except StoreReadError as error:
+            _LOG.warning("%s: its changes of settings cannot be read: %s", operator, error)
+            return ChangeHistory()
+        measured = tuple(
             MeasuredChange(change.time, change.changed, change.predicted, change.measured.comparison)
             for change in changes
             if change.measured is not None and time - change.time <= self.rules.memory_seconds
-        ]
-        return apply_measured_changes(report, measured, installation) if measured else report
+        )
+        last, newest = decode_json(document or b"", Report), next(map(_make_last_change, changes), None)
+        return ChangeHistory(now=time, rules=self.rules, last=last, newest=newest, measured=measured)
 
-    def _add_earlier_loads(self, report: Report, last: ReportRow, since: float) -> Report:
-        """Return a report with the loads since the last change, also those that have left its window."""
+    def add_earlier_loads(self, operator: str, time: float, report: Report, last: ReportRow) -> Report:
+        """Return a report with the delays of all loads since the last change, by which the next one is judged."""
         try:
             stored = decode_json(self._store.document(last.id) or b"", _StoredLoads) or _StoredLoads()
         except StoreReadError:  # the store has counted it, and the change log can do without
             stored = _StoredLoads()
-        known = [load for load in stored.load_delays if load.since >= since]
-        new = [load for load in report.load_delays if load.since >= since]
-        return replace(report, load_delays=remember_loads(known, new, report.data_until, self.rules))
-
-    def _blame(
-        self, change: Change, time: float, report: Report, last: FleetVerdict, installation: Installation
-    ) -> Report | None:
-        """Return the report led by a change, if that is recent or was already blamed, and has caused its problem."""
-        age_seconds, was_blamed = time - change.time, last.change is not None
-        if age_seconds > self.rules.onset_seconds and not was_blamed:
-            return None
-        baseline = _read_baseline(change)
-        severity = None if baseline is None else get_own_severity(baseline.before)
-        if baseline is None or severity is None:
-            return None
-        has_delay_risen = None
-        if change.outcome in _VERDICTS:
-            has_delay_risen = change.outcome is Outcome.WORSE
-        elif baseline.before.load_delays:
-            has_delay_risen = judge_change(baseline.before, report, change.since, self.rules).has_risen
-        ran_well = age_seconds > self.rules.patience_seconds and not was_blamed
-        suspect = CausingChange(time=change.since, settings=change.changed, severity_before=severity)
-        finding = find_caused(report, suspect, has_delay_risen=has_delay_risen, ran_well=ran_well)
-        return None if finding is None else lead_with_change(report, finding, suspect, installation)
-
-    def _should_be_undone(self, change: Change, report: Report) -> bool:
-        """Whether a load has missed the objective since a change that did worse, and the loads advise nothing else."""
-        needed = {} if report.recommendation is None else report.recommendation.needed
-        old_values = {name: old for name, old, _ in list_numbers(change.changed)}
-        if change.outcome is not Outcome.WORSE or report.advice.changes_settings or not is_at_least(old_values, needed):
-            return False
-        baseline = _read_baseline(change)
-        if baseline is None:
-            return False
-        # The outcome is that of the first similar load. A later one may have been in time.
-        latest = judge_change(baseline.before, report, change.since, self.rules)
-        return latest.deciding is not None and latest.has_risen and latest.deciding.after.is_late
+        change = self._find_newest(operator, time)
+        return add_earlier_loads(report, stored.load_delays, -math.inf if change is None else change.since, self.rules)
 
     def mixes_settings(self, operator: str, report: Report) -> bool:
         """Whether a report mixes figures from before and after a rollout; it does until enough scrapes follow."""
@@ -310,8 +258,8 @@ class ChangeLog:
             return False
         measured = ChangeMeasurement(report=number, time=time, comparison=comparison)
         if comparison.outcome is Outcome.WORSE:
-            back = advise_going_back(report, change.changed, self.installations.get(operator, Installation()))
-            measured = replace(measured, patches_back=back.patches)
+            back = list_patches_back(report, change.changed, self.installations.get(operator, Installation()))
+            measured = replace(measured, patches_back=back)
         self._store.set_outcome(change.id, None, msgspec.json.encode(measured))
         return comparison.outcome is not change.outcome
 
@@ -337,6 +285,12 @@ def _is_same_rollout(change: Change, changed: Sequence[ChangedSetting], rollout:
     if change.rollout is None:
         return known <= _STATED_SETTINGS and change.measured is None
     return change.rollout == rollout and (new <= _STATED_SETTINGS or change.measured is None)
+
+
+def _make_last_change(change: Change) -> LastChange:
+    baseline = _read_baseline(change)
+    before = None if baseline is None else baseline.before
+    return LastChange(change.time, change.since, change.changed, before, change.outcome)
 
 
 def _read_baseline(change: Change) -> ChangeBasis | None:

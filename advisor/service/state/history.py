@@ -12,7 +12,6 @@ from msgspec.structs import replace
 from advisor.analysis.comparing.setting_changes import ChangeRules
 from advisor.analysis.fleet import summarise_report
 from advisor.analysis.inputs.rollouts import NO_HISTORY, SettingsHistory
-from advisor.analysis.standing.publishing import publish
 from advisor.model.advice import Recommendation
 from advisor.model.inputs.source_data import (
     PROGRAM_SERIES,
@@ -181,14 +180,16 @@ class StoreSink:
         saved = [] if entry is None else record.save(entry)
         report = explain_incidents(record, operator, report, mixes_settings=mixes_settings)
         previous = self._get_published(operator)
-        report, decided = self._keep(operator, time, report, previous)
+        report, decided = self._keep(operator, time, report)
         notifier = self._notifier
         for change in decided:
             _LOG.info("%s: %s", operator, describe_verdict(report, change).summary)
         verdicts = [notice for change in decided for notice in notifier.announce(operator, time, report, change)]
         if report.recommendation is not None:
             self._published[operator] = replace(report.recommendation, loads=(), days=())
-            if report.recommendation.revision > (0 if previous is None else previous.revision):
+            if report.recommendation.needed and report.recommendation.revision > (
+                0 if previous is None else previous.revision
+            ):
                 verdicts += notifier.recommend(operator, time, report)
         notices = self._announce(saved, time, report)
         if not self.changes.mixes_settings(operator, report):
@@ -243,17 +244,14 @@ class StoreSink:
                 return False
             return True
 
-    def _keep(
-        self, operator: str, time: float, report: Report, previous: Recommendation | None
-    ) -> tuple[Report, list[Change]]:
-        """Store a report as earlier changes correct it; return that, and the changes that got a verdict."""
-        last, decided, proposed = None, [], report
+    def _keep(self, operator: str, time: float, report: Report) -> tuple[Report, list[Change]]:
+        """Store a report; return that, and the changes that got a verdict."""
+        last, decided = None, []
         with self._tracking(operator):
             last, known = self._store.latest(operator), find_last_with_settings(self._store, operator)
             if known is not None and (shows_settings(summarise_report(report)) or not shows_settings(known.verdict)):
                 decided += self.changes.record(operator, time, report, known)
-                report = self.changes.revise(operator, time, report, known)
-        report = publish(proposed, report, previous)
+                report = self.changes.add_earlier_loads(operator, time, report, known)
         verdict = summarise_report(report)
         try:
             number = self._store.add_report(operator, time, verdict, render_json(report).encode())

@@ -10,6 +10,7 @@ from itertools import accumulate, pairwise
 from statistics import median
 from typing import Final
 
+from advisor.delay.measure import MIN_OBSERVED_SECONDS
 from advisor.model.signal import Window
 
 _STEP_SECONDS: Final = 30.0
@@ -59,12 +60,16 @@ class Creations:
         return [run for run in runs if self.count_excess(run)]
 
     def _get_usual_rate(self, window: Window) -> float:
-        """Return the creations per second before and after a window; its own if there is no other time."""
+        """Return the creations per second before and after a window.
+
+        Without any other time, a short window is taken for a burst, and a long one for the usual work.
+        """
         first = bisect_left(self._starts, window.start - _USUAL_SECONDS)
         last = bisect_right(self._starts, window.end + _USUAL_SECONDS)
-        before = self._rates[first : bisect_left(self._starts, window.start)]
+        before = self._rates[first : max(0, bisect_right(self._starts, window.start) - 1)]
         after = self._rates[bisect_left(self._starts, window.end) : last]
-        return median([*before, *after] or self._rates or [0.0])
+        own = self._rates if window.seconds >= MIN_OBSERVED_SECONDS else []
+        return median([*before, *after] or own or [0.0])
 
 
 def _thin(scrapes: Sequence[float]) -> list[float]:

@@ -1,4 +1,4 @@
-"""The loads that metrics alone show: bursts of new Ray objects, and the steady work between them.
+"""The loads that metrics alone show: bursts of new Ray objects or Pods, and the steady work between them.
 
 A burst is measured by what arrives, the number of Ray objects. Its delay follows from the sums of queue and work time,
 which also hold a backlog that came and went between two scrapes.
@@ -14,6 +14,7 @@ from advisor.delay.measure import LateWait
 from advisor.model.incident import DelayOrigin, LoadDelay, Objective, RequestKind
 from advisor.model.signal import Window, divide
 from advisor.signals.metrics.controllers import ControllerSeries
+from advisor.signals.requests.bursts import Creations
 from advisor.signals.requests.estimate import OWNER_PASSES, OperatorSeries, list_delay_ranges
 from advisor.signals.requests.loads import (
     MIN_CUT_SECONDS,
@@ -62,6 +63,9 @@ def estimate_loads(series: OperatorSeries, period: Window, episode: Window, obje
     served = _list_served(series, times) if series.is_kuberay else []
     bursts = [_make_burst_load(series, one, objective) for one in served if not _has_just_begun(one.burst, times)]
     busy = [one.window for one in served]
+    for window in _find_pod_bursts(series, times, busy):
+        bursts.append(_make_pod_load(series, select_scrapes(times, window), objective))
+        busy = [*busy, window]
     windows = _list_calm_times(period, busy, times)[-1:]
     if not any(window.overlap(episode.start, episode.end) for window in busy):
         windows.append(episode)
@@ -178,6 +182,25 @@ def _make_burst_load(series: OperatorSeries, served: _Served, objective: Objecti
     since = burst.scrapes[1]
     arrivals = Window(since, max(since, burst.scrapes[-2]))
     return _make_load(burst.kind, arrivals, burst.size, (low, high), objective, is_complete=served.is_complete)
+
+
+def _find_pod_bursts(series: OperatorSeries, times: Sequence[float], busy: Sequence[Window]) -> list[Window]:
+    """Return the whole bursts of creations without new Ray objects: scale-ups, and repairs."""
+    if not series.is_kuberay or len(times) < _MIN_SCRAPES:
+        return []
+    bursts = Creations(times, series.client.list_creations(times, lambda code: code == "201")).list_bursts()
+    whole = (burst for burst in bursts if times[0] < burst.start and burst.end + MIN_CUT_SECONDS <= times[-1])
+    return [burst for burst in whole if not any(burst.overlap(other.start, other.end) for other in busy)]
+
+
+def _make_pod_load(series: OperatorSeries, times: Sequence[float], objective: Objective) -> LoadDelay:
+    """Return a burst of Pods with the delay of its worst interval.
+
+    Its length depends on the settings, and nothing shows when its requests came, so they count as simultaneous.
+    """
+    count = round(_count_creations(series, Window(times[0], times[-1])))
+    delay_range = max(list_delay_ranges(series, times, objective))
+    return _make_load(RequestKind.SCALE_UP, Window(times[1], times[1]), count, delay_range, objective, is_complete=True)
 
 
 def _list_calm_times(period: Window, busy: Sequence[Window], times: Sequence[float]) -> list[Window]:

@@ -5,6 +5,9 @@ from collections.abc import Iterable, Iterator, Sequence, Set
 from statistics import fmean, median, median_low
 from typing import Final, NamedTuple
 
+from msgspec.structs import replace
+
+from advisor.delay.measure import measure_requests
 from advisor.model.incident import DelayOrigin, LoadDelay, Objective, Request, RequestKind
 from advisor.model.signal import Window
 
@@ -58,6 +61,17 @@ def list_request_loads(
     return loads + [_make_load(part, period.end, objective) for part in _select_singles(singles, period, busy)]
 
 
+def is_late_load(requests: Iterable[Request], now: float, objective: Objective) -> bool:
+    """Whether a load missed the objective: by the share of its own requests that were in time up to ``now``."""
+    measure = measure_requests(requests, -math.inf, now, objective)
+    return measure is not None and not measure.delay.is_met
+
+
+def get_slow_seconds(delays: Sequence[float], objective: Objective) -> float | None:
+    """Return the delay within which the objective's share of some requests was served; None without any."""
+    return round(sorted(delays)[math.ceil(objective.ratio * len(delays)) - 1], 3) if delays else None
+
+
 def select_largest(runs: Sequence[LoadDelay]) -> list[LoadDelay]:
     """Return the few largest runs and the last one, so that a report of many days stays small."""
     by_time = sorted(runs, key=lambda run: run.until)
@@ -104,8 +118,8 @@ def _select_singles(singles: Iterable[_Arrival], period: Window, busy: Sequence[
 
 
 def _make_load(arrivals: Sequence[_Arrival], end: float, objective: Objective) -> LoadDelay:
-    requests = [arrival.request for arrival in arrivals]
-    delays = [_get_delay_until(request, end) for request in requests]
+    requests = [_cut_off(arrival.request, end) for arrival in arrivals]
+    delays = [request.get_delay_seconds(end) for request in requests]
     delay_seconds = median(delays)
     longest_median = median(math.inf if one.is_open else delay for one, delay in zip(arrivals, delays, strict=True))
     pod_count = median_low(request.pod_count for request in requests)
@@ -118,13 +132,14 @@ def _make_load(arrivals: Sequence[_Arrival], end: float, objective: Objective) -
         pod_count=pod_count,
         delay_seconds=round(delay_seconds, 3),
         mean_seconds=round(fmean(delays), 3),
-        is_late=delay_seconds > objective.get_allowed_seconds(pod_count),
+        is_late=is_late_load(requests, end, objective),
         is_complete=longest_median - delay_seconds <= max(_OPEN_SECONDS, _OPEN_SHARE * delay_seconds),
     )
 
 
-def _get_delay_until(request: Request, end: float) -> float:
-    return sum(min(until, end) - since for since, until in request.list_turns(end) if since < end)
+def _cut_off(request: Request, end: float) -> Request:
+    turns = tuple((since, min(until, end)) for since, until in request.list_turns(end) if since < end)
+    return replace(request, turns=turns, waiting_since=None)
 
 
 def _is_open(turns: Sequence[tuple[float, float]], end: float, *, is_unfinished: bool) -> bool:

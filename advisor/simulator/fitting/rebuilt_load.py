@@ -26,6 +26,8 @@ from advisor.simulator.fitting.reduced_load import FIXED_WRITES, ReducedLoad
 _NO_PODS: Final = PodTimes(0, None, None, 0.0, None)
 _OWNER_POSTS: Final = 4
 """POST requests of a new RayJob or RayService: its cluster, a Service, a Job or a second Service, and an Event."""
+_MIN_CLUSTER_POSTS: Final = 6
+"""POST requests of a new RayCluster with one worker: a Service and two Pods, each with an Event."""
 _CREATING_WRITES: Final = 2.2
 """A reconcile that takes as long as this many writes does more than write a status."""
 _MIN_GROWN_SHARE: Final = 0.5
@@ -158,7 +160,9 @@ def _count_served(activity: Activity, reconciles: Sequence[tuple[float, float]],
     max_count = min(len(reconciles), round(creations))
     write_seconds = writes.seconds or writes.busy_seconds / max(1.0, creations + writes.statuses)
     long_count = min(max_count, sum(seconds >= _CREATING_WRITES * write_seconds for seconds, _ in reconciles))
-    are_clusters_new = writes.new_clusters > 0 and writes.new_clusters >= _MIN_GROWN_SHARE * long_count
+    # Under a CPU quota many reconciles are long without creating anything, so the requests count as well.
+    served_count = min(long_count, writes.posts / _MIN_CLUSTER_POSTS)
+    are_clusters_new = writes.new_clusters > 0 and writes.new_clusters >= _MIN_GROWN_SHARE * served_count
     if not are_clusters_new:
         return long_count or max_count, False  # with one new Pod, a reconcile is too short to stand out
     # A new cluster that is no longer in the queue has been served, however short its reconcile was.

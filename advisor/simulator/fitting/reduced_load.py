@@ -5,6 +5,7 @@ ones. Rates and so all limits stay the same, and every backlog lasts an n-th as 
 """
 
 from dataclasses import replace
+from itertools import pairwise
 from typing import Final
 
 from advisor.model.signal import divide
@@ -26,6 +27,8 @@ _MIN_LARGE_WRITES: Final = 8
 """A cluster is shrunk only if it keeps this many writes, so that at least half of them are still for worker Pods."""
 FIXED_WRITES: Final = 4
 """Writes of a new cluster besides its worker Pods: Service, head Pod and two statuses."""
+_BURST_PAUSE_SECONDS: Final = 5.0
+"""A script that submits objects one by one is faster."""
 _POLL_SECONDS: Final = 12.0
 """Time for a few polls of each object."""
 _STEADY_SECONDS: Final = 60.0
@@ -90,6 +93,23 @@ class ReducedLoad:
         )
         workload, settings = _reduce_workload(point.workload, factor), _reduce_settings(point.settings, factor)
         return replace(point, workload=workload, settings=settings, measured=measured)
+
+
+def drop_stragglers(workload: Workload) -> Workload:
+    """Return a burst without the few ordinary requests after it, until whose end a run would only poll."""
+    times = (*(item.at_seconds for item in workload.arrivals), *(item.at_seconds for item in workload.scalings))
+    requests = sorted(zip(times, list_sizes(workload), strict=True))
+    left_pods = all_pods = sum(size + 1 for _, size in requests)
+    for (time, size), (following, _) in pairwise(requests):
+        left_pods -= size + 1
+        is_over = left_pods <= _MINOR_SHARE * all_pods and following - time > _BURST_PAUSE_SECONDS
+        if is_over and 2.0 * time < requests[-1][0]:
+            return replace(
+                workload,
+                arrivals=tuple(item for item in workload.arrivals if item.at_seconds <= time),
+                scalings=tuple(item for item in workload.scalings if item.at_seconds <= time),
+            )
+    return workload
 
 
 def list_sizes(workload: Workload) -> list[int]:

@@ -4,11 +4,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from advisor.advice.loads.kept import is_served_with
 from advisor.analysis.standing import hardest
 from advisor.analysis.standing.sightings import Sighting
-from advisor.model.advice import DAY_SECONDS, Direction, HardLoad, Knob, LoadKind, Occurrence
-
-NEEDS_EIGHT = {"concurrency": Knob(direction=Direction.RAISE, current=1, value=8)}
+from advisor.model.advice import DAY_SECONDS, HardLoad, LoadKind, Occurrence
 
 
 def sight(day, size, *, workers=1, delay=40.0, kind=LoadKind.RAYJOBS, seconds=100.0):
@@ -19,8 +18,8 @@ def sight(day, size, *, workers=1, delay=40.0, kind=LoadKind.RAYJOBS, seconds=10
     return Sighting(HardLoad(kind=kind, size=size, occurrences=(seen,)), None)
 
 
-def keep(*sightings, needed=NEEDS_EIGHT):
-    picks = hardest.pick_hardest((), sightings, needed)
+def keep(*sightings):
+    picks = hardest.pick_hardest((), sightings)
     return [hardest.KeptLoad(load=pick.load, modelled=pick.modelled, model=None) for pick in picks]
 
 
@@ -29,7 +28,7 @@ def list_days(kept):
 
 
 def test_repeat_is_counted_and_keeps_the_first_model():
-    kept = keep(sight(0, 700), sight(1, 900, delay=90), sight(2, 600, workers=4))
+    kept = keep(sight(0, 700), sight(1, 900, delay=70), sight(2, 600, workers=4, delay=5))
     assert (list_days(kept), kept[0].load.count) == ([0], 3)
 
 
@@ -46,15 +45,29 @@ def test_load_that_is_late_in_spite_of_the_recommendation_is_modelled_again():
     assert (list_days(kept), kept[0].load.count) == ([1], 3)
 
 
+@pytest.mark.parametrize("latest", [{"workers": 1, "delay": 29}, {"workers": 8, "delay": 90}])
+def test_late_repeat_that_the_model_was_not_fitted_to_is_modelled_once_more(latest):
+    kept = keep(sight(0, 700, workers=8, delay=15), sight(1, 700, **latest), sight(2, 700, **latest))
+    assert (list_days(kept), kept[0].load.count) == ([1], 3)
+
+
+def test_loads_of_a_past_time_join_the_kept_ones_once():
+    past, recent = keep(sight(0, 700), sight(1, 700)), keep(sight(2, 700, workers=8, delay=3))
+    (joined,) = hardest.join_loads(recent, past)
+    assert [seen.is_late for seen in joined.load.occurrences] == [True, False]
+    assert joined.modelled == past[0].modelled
+    assert hardest.join_loads([joined], past) == (joined,)
+
+
 def test_timely_repeat_shows_that_settings_serve_it_unless_it_came_more_slowly():
     quick, slow = (keep(sight(0, 700), sight(1, 700, workers=4, delay=3, seconds=length))[0] for length in (40, 600))
-    assert [hardest.is_served_with(quick.load, {"concurrency": workers}) for workers in (1, 2, 4, 9)] == [0, 0, 1, 1]
-    assert not hardest.is_served_with(slow.load, {"concurrency": 4})
+    assert [is_served_with(quick.load, {"concurrency": workers}) for workers in (1, 2, 4, 9)] == [0, 0, 1, 1]
+    assert not is_served_with(slow.load, {"concurrency": 4})
 
 
 def test_load_at_the_limit_stays_late_when_it_is_timely_once():
     (known,) = keep(sight(0, 700, delay=12), sight(1, 700, delay=8))
-    assert [hardest.is_served_with(known.load, {"concurrency": workers}) for workers in (1, 2, 32)] == [0, 0, 0]
+    assert [is_served_with(known.load, {"concurrency": workers}) for workers in (1, 2, 32)] == [0, 0, 0]
 
 
 @pytest.mark.parametrize(("day", "count"), [(18, 1), (20, 0)])
@@ -84,5 +97,14 @@ def test_few_are_kept_late_ones_first_and_their_repeats_add_no_model(drawn):
     assert 1 <= len(kept) <= hardest.MAX_LOADS
     assert lateness == sorted(lateness, reverse=True)
     assert lateness[0] == any(delay > 10 for _, _, delay, _ in drawn)
-    repeats = [sight(2, known.load.size, delay=known.modelled.delay_seconds, kind=known.load.kind) for known in kept]
-    assert [pick.origin for pick in hardest.pick_hardest(kept, repeats, NEEDS_EIGHT)] == kept
+    repeats = [
+        sight(
+            2,
+            known.load.size,
+            delay=known.modelled.delay_seconds,
+            kind=known.load.kind,
+            workers=known.modelled.settings["concurrency"],
+        )
+        for known in kept
+    ]
+    assert [pick.origin for pick in hardest.pick_hardest(kept, repeats)] == kept

@@ -40,7 +40,7 @@ def without_objects() -> LoadedInput:
 @pytest.mark.parametrize("load", [load_recording, without_objects])
 def test_decoded_snapshot_gives_the_same_scenario(load: Callable[[], LoadedInput]) -> None:
     loaded = load()
-    basis = decode_snapshot(encode_snapshot(take_snapshot("x", loaded)))
+    basis = decode_snapshot(encode_snapshot(take_snapshot("x", loaded, make_report(loaded, Options()))))
     situation = scenario_from_snapshot(basis)
     assert situation == scenario_from_inputs([("x", loaded)], None, lambda _: None)
     assert basis.settings == situation.settings
@@ -59,7 +59,7 @@ def test_snapshot_of_facts_gives_the_same_scenario() -> None:
         Facts,
     )
     loaded = load_facts(facts)
-    basis = decode_snapshot(encode_snapshot(take_snapshot("x", loaded)))
+    basis = decode_snapshot(encode_snapshot(take_snapshot("x", loaded, make_report(loaded, Options()))))
     assert basis.beside == ()
     assert scenario_from_snapshot(basis) == scenario_from_inputs([("x", loaded)], None, lambda _: None)
 

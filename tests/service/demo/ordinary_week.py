@@ -136,6 +136,7 @@ class _Watch:
             clock=self._clock,
             get_settings=self._history.get_settings,
             installations=self._sink.changes.installations,
+            get_changes=self._sink.changes.recall,
             standings=StandingStore(store),
         )
         spec = make_operator_spec(operator, intervals)

@@ -8,16 +8,10 @@ import msgspec
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
-from advisor.analysis import Options
-from advisor.analysis.comparing.rollback import Installation, lead_with_change
-from advisor.analysis.standing import recommending
-from advisor.analysis.standing.publishing import publish
+from advisor.advice import decision
 from advisor.model.advice import LoadKind, Recommendation, Status
-from advisor.model.finding import Severity
 from advisor.model.incident import Objective
-from advisor.model.inputs.change import CausingChange, ChangedSetting
 from advisor.model.report import Report
-from advisor.report.summary import make_summary
 from advisor.report.summary.entries import choose_patches
 from advisor.service.state.change_wording import format_patches
 from advisor.service.state.notices import Notice, NoticeKind, Notifier, NotifyRules
@@ -25,8 +19,7 @@ from advisor.simulator.workload import Restart
 from tests.service.mcp.test_stored_operators import call
 from tests.service.standing.watching import NAME, ONE_WORKER, make_sweep, open_platform
 from tests.service.web.running_service import World
-
-UNSIMULATED = recommending.without_simulation(Options())
+from tests.support import UNSIMULATED
 
 
 def list_recommended(notices: list[Notice]) -> list[Notice]:
@@ -39,7 +32,7 @@ def roll_out(at_seconds: float, **settings: float) -> tuple[Restart, ...]:
 
 @pytest.fixture
 def simulations(monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """The searches, and the forecasts without a search, in order."""
+    """The searches, and the forecasts, in order."""
     calls = []
 
     def note(function):
@@ -49,8 +42,8 @@ def simulations(monkeypatch: pytest.MonkeyPatch) -> list[str]:
 
         return noted
 
-    for function in (recommending.choose, recommending.assess):
-        monkeypatch.setattr(recommending, function.__name__, note(function))
+    for function in (decision.search_within, decision.make_choice):
+        monkeypatch.setattr(decision, function.__name__, note(function))
     return calls
 
 
@@ -68,6 +61,7 @@ def test_recurring_sweep_is_sized_once_and_stands_until_it_is_applied(simulation
         again = platform.run(12, arrivals=make_sweep(1000, 45))
         assert (again.needed, again.revision, again.since, again.why) == (first.needed, 1, first.since, first.why)
         assert again.loads[0].count == 2
+        assert simulations.count("search_within") <= len(again.loads)  # none for a repeat
 
         workers = round(first.needed["concurrency"])
         limits = {"qps": first.advice.qps.value, "burst": round(first.advice.burst.value)}
@@ -80,7 +74,6 @@ def test_recurring_sweep_is_sized_once_and_stands_until_it_is_applied(simulation
         # The lowered setting does harm, but what has stood all along undoes that as well.
         lowered = platform.run(11, restarts=roll_out(2200, **limits), arrivals=make_sweep(2500))
         assert (lowered.status, lowered.revision, lowered.advice.concurrency.value) == (Status.CHANGE, 1, workers)
-        assert simulations.count("choose") == 1
         assert len(list_recommended(platform.watcher.notices)) == 1
 
 
@@ -107,7 +100,7 @@ def test_platform_that_meets_the_objective_is_told_to_change_nothing(simulations
         assert [day.met_ratio for day in standing.days] == [1.0]
         assert [load.then_seconds for load in standing.loads] == [load.now_seconds for load in standing.loads]
         assert platform.watcher.notices == []
-        assert "choose" not in simulations
+        assert "search_within" not in simulations
 
         simulations.clear()
         platform.watcher.hurry()
@@ -134,14 +127,14 @@ def test_outage_is_no_load() -> None:
         assert standing.days[0].met_ratio < 0.95
 
 
-def test_looser_objective_withdraws_it_without_a_notice() -> None:
+def test_looser_objective_withdraws_the_need_without_a_notice() -> None:
     with open_platform() as platform:
         platform.watcher.options = UNSIMULATED
         assert platform.run(8, arrivals=make_sweep(200)).status is Status.CHANGE
         platform.watcher.options = msgspec.structs.replace(UNSIMULATED, objective=Objective(delay_seconds=600.0))
         platform.watcher.hurry()
         standing = platform.run(0.25)
-        assert (standing.status, standing.needed, standing.revision) == (Status.SUFFICES, {}, 2)
+        assert (standing.why, standing.needed, standing.revision) == ("The objective has changed.", {}, 2)
         assert len(list_recommended(platform.watcher.notices)) == 1
 
 
@@ -218,39 +211,6 @@ def test_advisory_report_has_days_loads_keys_and_patch(published: Published) -> 
     ):
         assert part in text
     assert choose_patches(standing.advice.patches)[0].text.strip() in html.unescape(text)
-
-
-def blame(report: Report, *changes: tuple[str, float, float], time: float | None = None) -> Report:
-    """Return a report as the change log revises it after a change that did harm."""
-    changed = tuple(ChangedSetting(*change) for change in changes)
-    change = CausingChange(time=time or report.data_until, settings=changed, severity_before=Severity.INFO)
-    return lead_with_change(report, report.findings[0], change, Installation())
-
-
-@pytest.mark.parametrize(("change", "has_stood"), [(("concurrency", 48, 1), False), (("qps", 50, 100), True)])
-def test_change_that_did_harm_moves_it_back_and_is_named(published: Published, change, has_stood: bool) -> None:
-    proposed, (setting, before, _) = published.report, change
-    previous = msgspec.structs.replace(proposed.recommendation, **({} if has_stood else {"needed": {}}))
-    report = publish(proposed, blame(proposed, change), previous)
-    standing = report.recommendation
-    assert (standing.needed, standing.revision, standing.advice) == ({setting: before}, 2, report.advice)
-    assert setting in standing.why
-    assert f" to {before}" in make_summary(report).next_step
-    assert publish(proposed, blame(proposed, change), standing).recommendation == standing
-
-
-def test_values_that_were_chosen_after_a_harmful_change_give_way_to_the_old_ones(published: Published) -> None:
-    proposed = published.report
-    blamed = blame(proposed, ("concurrency", 48, 1), time=proposed.recommendation.since - 60)
-    assert publish(proposed, blamed, proposed.recommendation).recommendation.needed == {"concurrency": 48}
-
-
-@pytest.mark.parametrize("beside", [(), (("cpu_cores", 0.5, 1),)])
-def test_it_stands_if_it_already_raises_what_was_lowered(published: Published, beside) -> None:
-    proposed = published.report
-    report = publish(proposed, blame(proposed, ("concurrency", 48, 1), *beside), proposed.recommendation)
-    assert (report.recommendation, report.advice) == (proposed.recommendation, proposed.advice)
-    assert f" to {proposed.advice.concurrency.value:g}" in make_summary(report).next_step
 
 
 @pytest.mark.parametrize("rules", [NotifyRules(severities=()), NotifyRules(owners=("workload",))])

@@ -4,13 +4,13 @@ import sqlite3
 from contextlib import closing
 from pathlib import Path
 
-from advisor.analysis.standing.recommending import Standing
+from advisor.analysis.standing.collecting import Standing
 from advisor.analysis.standing.sightings import Seen
 from advisor.service.scheduling.standing_store import StandingStore
 from advisor.service.store.store import Store
 from tests.service.web.running_service import NOW, World
 
-STANDING = Standing(seen=Seen(incidents=NOW), why="a sweep")
+STANDING = Standing(seen=Seen(incidents=NOW), stated={"qps": 5.0})
 
 
 def test_it_survives_a_restart_in_a_file_that_earlier_releases_accept(tmp_path: Path) -> None:

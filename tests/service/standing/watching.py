@@ -89,6 +89,7 @@ class Watcher:
             snapshots=self.store,
             get_settings=self.history.get_settings,
             installations=self.sink.changes.installations,
+            get_changes=self.sink.changes.recall,
             standings=self._standings,
         )
         target = OperatorTarget(spec, context, None if spec.scrape is None else self.history)

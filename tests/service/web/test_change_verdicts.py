@@ -9,17 +9,25 @@ import pytest
 import yaml
 from msgspec.structs import replace
 
-from advisor.analysis.comparing.rollback import Installation
+from advisor.advice.changes import find_factors
+from advisor.advice.decision import advise
+from advisor.advice.loads.findings import Findings
+from advisor.advice.loads.load import Load
+from advisor.advice.patches import Target
+from advisor.analysis.comparing.blame import Installation
+from advisor.analysis.comparing.change_history import find_harm
 from advisor.analysis.comparing.setting_changes import list_changed
 from advisor.analysis.fleet import summarise_report
+from advisor.knowledge.profiles import KUBERAY
 from advisor.knowledge.versions import is_other_release
-from advisor.model.advice import Direction, keep_setting
+from advisor.model.advice import keep_setting
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.incident import LoadDelay
 from advisor.model.inputs.placement import Placement
 from advisor.model.report import Report
 from advisor.model.results.comparison import Outcome
 from advisor.report.summary import make_summary
+from advisor.report.summary.headline import make_headline
 from advisor.service.notifying.slack import make_slack_body
 from advisor.service.state.change_log import find_last_with_settings
 from advisor.service.state.change_wording import explain_verdict
@@ -27,7 +35,10 @@ from advisor.service.state.history import SampleHistory, StoreSink
 from advisor.service.state.notices import Notice, NoticeKind, Notifier, NotifyRules
 from advisor.service.state.service_state import decode_report
 from advisor.simulator.parameters import QueueKind
+from tests.advice.test_chooser import burst
 from tests.analysis.report_examples import example, make_load, make_loaded_example, shift_report
+from tests.diagnosis import builders
+from tests.diagnosis.advising import make_inputs
 from tests.messages import Mentions
 from tests.service.web.setting_changes import BEGIN, RULES, Watched, advised, before
 from tests.service.web.simulated_changes import NAME, Run, period, watch
@@ -77,16 +88,30 @@ class Operator(Watched):
         self.sink = StoreSink(self.store, Notifier(NotifyRules()), self.notices.extend)
         self.now = BEGIN
 
-    def then(self, report: Report, seconds: float = 600.0) -> Report:
+    def then(self, report: Report, seconds: float = 600.0, loads: Sequence[Load] = ()) -> Report:
         """Pass a report whose load began a minute ago, after a rollout if its settings are new; return it as stored."""
         self.now += seconds
         last = find_last_with_settings(self.store, self.operator)
         if last is not None and list_changed(last.verdict, summarise_report(report)):
             self.roll_out(self.now - 90.0)
-        self.sees(self.now, shift_report(report, self.now - 60.0))
+        self.sees(self.now, self.advise(shift_report(report, self.now - 60.0), loads))
         row = self.store.latest(self.operator)
         assert row is not None
         return decode_report(self.store.document(row.id) or b"")
+
+    def advise(self, report: Report, loads: Sequence[Load]) -> Report:
+        """Take the steps of an analysis that follow the diagnosis, if there is harm or a load to advise on."""
+        history = self.sink.changes.recall(self.operator, self.now)
+        installation = self.sink.changes.installations.get(self.operator, Installation())
+        report, harmful = find_harm(report, history, installation.rolled_out_at)
+        if harmful is None and not loads:
+            return report
+        values = {name.replace("_", "_limit_"): knob.current for name, knob in report.advice.knobs()}
+        target = Target(builders.settings(**values), KUBERAY, installation.args, installation.placement)
+        loads = loads or [Findings.for_planned_load(target.settings).episode]
+        decided = advise(make_inputs(loads, is_late=True, target=target, harmful=harmful, changes=history.measured))
+        report = replace(report, advice=decided.advice, predictions=decided.predictions)
+        return replace(report, verdict=make_headline(report))
 
     def roll_out(self, time: float) -> None:
         installations = self.sink.changes.installations
@@ -101,11 +126,10 @@ def running(
     code: FindingCode,
     *,
     version: str = "1.7.0",
-    advice: float | None = None,
     loads: Sequence[LoadDelay] | None = None,
     **settings: float,
 ) -> Report:
-    """A report with an ongoing finding and these settings; `advice` is the advised concurrency.
+    """A report with an ongoing finding and these settings.
 
     Without `loads` it has one burst, which is late unless the operator is healthy.
     """
@@ -118,8 +142,6 @@ def running(
         *loads, code=code, severity=severity, version=version, known=known, state=None, timeline=None
     )
     knobs = {name: keep_setting(settings.get(name, knob.current), "") for name, knob in report.advice.knobs()}
-    if advice is not None:
-        knobs["concurrency"] = replace(knobs["concurrency"], direction=Direction.RAISE, value=advice)
     return replace(report, findings=(replace(report.findings[0], until=None),), advice=replace(report.advice, **knobs))
 
 
@@ -326,14 +348,16 @@ class TestLearning:
 
     @pytest.mark.parametrize(("wanted", "expected"), [(32.0, 8.0), (24.0, 8.0), (64.0, 8.0), (12.0, 12.0)])
     def test_settings_that_did_worse_are_not_advised_again(self, wanted: float, expected: float) -> None:
-        report = self.raise_in_vain().then(running(BUSY, concurrency=8.0, advice=wanted))
+        report = self.raise_in_vain().then(running(BUSY, concurrency=8.0), loads=[burst(wanted, workers=8.0)])
         assert report.advice.concurrency.value == expected
         if expected != wanted:
             assert (report.advice.patches, report.predictions) == ((), ())
             assert make_summary(report).next_step == Mentions("8 -> 32 did worse here")
 
     def test_old_changes_are_forgotten(self) -> None:
-        report = self.raise_in_vain().then(running(BUSY, concurrency=8.0, advice=32.0), RULES.memory_seconds)
+        report = self.raise_in_vain().then(
+            running(BUSY, concurrency=8.0), RULES.memory_seconds, [burst(32.0, workers=8.0)]
+        )
         assert report.advice.concurrency.value == 32.0
 
     def test_measured_error_moves_the_next_forecast_towards_it(self) -> None:
@@ -344,7 +368,8 @@ class TestLearning:
         assert get_wait(operator.then(before())) == predicted
         for _ in range(2):
             operator.then(advised(0.0, wait_seconds=2.0 * predicted))
-        assert 1.2 * predicted < get_wait(operator.then(before())) < 2.0 * predicted
+        measured = operator.sink.changes.recall(operator.operator, operator.now).measured
+        assert 1.2 < find_factors(example().predictions, measured)["queue_wait_seconds_mean"] < 2.0
 
 
 def test_advice_to_go_back_outlasts_the_incident_until_the_load_is_in_time_again() -> None:

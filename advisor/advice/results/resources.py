@@ -4,16 +4,12 @@ import math
 from collections.abc import Sequence
 
 from advisor.advice.loads.load import Load
+from advisor.advice.search import size_burst
 from advisor.knowledge.defaults import CHART_MEMORY_LIMIT_BYTES
 from advisor.model.advice import Direction, KnobAdvice, keep_setting, raise_setting
 from advisor.model.inputs.policy import Policy
 
 _MEMORY_STEP_BYTES = 64.0 * 1024.0**2
-
-
-def size_burst(qps: float, fanout_pods: float, policy: Policy) -> int:
-    """Return the burst for a QPS: a multiple of it, or the Pods of the largest reconcile if they are more."""
-    return math.ceil(min(max(policy.burst_of_qps * qps, fanout_pods), policy.largest_burst_of_qps * qps))
 
 
 def advise_burst(current: float | None, qps: KnobAdvice, fanout_pods: float, policy: Policy) -> KnobAdvice:

@@ -1,13 +1,26 @@
 """Values of settings by the names that advice has for them."""
 
-from collections.abc import Mapping
+import math
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
-from advisor.analysis.comparing.rollback import rank_value
-from advisor.model.advice import Advice, Direction, Knob
+from advisor.model.advice import Advice, Direction, Knob, keep_setting
+from advisor.model.inputs.change import ChangedSetting
 
 SIZED: Final = ("concurrency", "qps", "burst", "cpu_cores")
 """The settings that loads decide. Memory follows from the number of objects, which each analysis sees anew."""
+
+
+def rank_value(value: float) -> float:
+    """Return a setting's value for comparing: a negative QPS turns the limiter off, and counts as infinite."""
+    return value if value >= 0 else math.inf
+
+
+def list_numbers(settings: Iterable[ChangedSetting]) -> Iterator[tuple[str, float, float]]:
+    """Yield name, old and new value of each changed setting, without the release."""
+    for changed in settings:
+        if not isinstance(changed.before, str) and not isinstance(changed.after, str):
+            yield changed.setting, changed.before, changed.after
 
 
 def is_at_least(values: Mapping[str, float], others: Mapping[str, float]) -> bool:
@@ -51,3 +64,19 @@ def select_open(moves: Mapping[str, Knob], values: Mapping[str, float]) -> dict[
     if reached and all(reached.values()):
         return {}
     return {name: value for name, value in wanted.items() if not reached.get(name)}
+
+
+def get_present_values(advice: Advice) -> dict[str, float]:
+    """Return the known values that an advice starts from."""
+    return {name: knob.current for name, knob in advice.knobs() if knob.current is not None}
+
+
+def keep_settings(values: Mapping[str, float], reason: str) -> Advice:
+    """Return the advice to leave all settings at these values."""
+    return Advice(
+        concurrency=keep_setting(values.get("concurrency"), reason),
+        qps=keep_setting(values.get("qps"), reason),
+        burst=keep_setting(values.get("burst"), reason),
+        cpu_cores=keep_setting(values.get("cpu_cores"), reason),
+        memory_bytes=keep_setting(values.get("memory_bytes"), reason),
+    )

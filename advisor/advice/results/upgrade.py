@@ -9,7 +9,7 @@ import dataclasses
 from msgspec.structs import replace
 
 from advisor.advice.loads.load import Load
-from advisor.advice.patches import Target, render_upgrade_patches
+from advisor.advice.patches import Target
 from advisor.diagnosis.causes import flag_reaches
 from advisor.knowledge.versions import VERSIONS, KubeRayVersion, find_controller, find_qps_upgrade
 from advisor.model.advice import Advice, Direction, KnobAdvice, Upgrade
@@ -44,7 +44,7 @@ def upgrade_for_qps(advice: Advice, target: Target) -> Advice:
         leave_to_upgrade(advice.qps, release.default_qps),
         leave_to_upgrade(advice.burst, release.default_burst),
     )
-    return _add_upgrade(replace(advice, qps=qps, burst=burst), upgrade, target)
+    return _add_upgrade(replace(advice, qps=qps, burst=burst), upgrade)
 
 
 def find_workers_release(load: Load, target: Target) -> Target | None:
@@ -66,9 +66,8 @@ def upgrade_for_workers(advice: Advice, later: Advice, load: Load, target: Targe
         reason=f"{controller} always has one reconcile worker in {target.settings.version}",
         concurrency=later.concurrency.value,
     )
-    return _add_upgrade(advice, upgrade, target)
+    return _add_upgrade(advice, upgrade)
 
 
-def _add_upgrade(advice: Advice, upgrade: Upgrade, target: Target) -> Advice:
-    advice = replace(advice, upgrade=upgrade, actions=(*advice.actions, _CRDS))
-    return replace(advice, patches=render_upgrade_patches(advice, target.placement))
+def _add_upgrade(advice: Advice, upgrade: Upgrade) -> Advice:
+    return replace(advice, upgrade=upgrade, actions=(*advice.actions, _CRDS))

@@ -1,16 +1,17 @@
-"""Finds the problem that began with a change, and advises going back."""
+"""Finds the problem that began with a change."""
 
-import math
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from advisor.advice.patches import profile_patches, render_patches
+from advisor.advice.changes import advise_going_back
+from advisor.advice.patches import Target
+from advisor.advice.values import get_present_values, list_numbers, rank_value
 from advisor.diagnosis.engine import is_cause
 from advisor.knowledge.profile import Profile
-from advisor.knowledge.profiles import GENERIC, get_profile
-from advisor.model.advice import Advice, Direction, KnobAdvice, Patch, keep_setting
+from advisor.knowledge.profiles import GENERIC, KUBERAY, get_profile
+from advisor.model.advice import Patch
 from advisor.model.finding import Finding, Severity, get_highest_severity
 from advisor.model.finding import FindingCode as Code
 from advisor.model.formatting import format_instant
@@ -18,7 +19,6 @@ from advisor.model.inputs.change import RELEASE, CausingChange, ChangedSetting
 from advisor.model.inputs.placement import UNKNOWN_PLACEMENT, Placement
 from advisor.model.reason import State
 from advisor.model.report import Report
-from advisor.report.summary.headline import make_headline
 
 _CRASHES: Final = frozenset({Code.MEMORY_LIMITED, Code.OPERATOR_FAILS})
 _AFTER_LOWERING: Final = {
@@ -45,24 +45,6 @@ class Installation(NamedTuple):
     placement: Placement = UNKNOWN_PLACEMENT
     profile: Profile | None = None
     rolled_out_at: float | None = None  # Unix time of the last process start that came with other settings
-
-
-def rank_value(value: float) -> float:
-    """Return a setting's value for comparing: a negative QPS turns the limiter off, and counts as infinite."""
-    return value if value >= 0 else math.inf
-
-
-def list_numbers(settings: Iterable[ChangedSetting]) -> Iterator[tuple[str, float, float]]:
-    """Yield name, old and new value of each changed setting, without the release."""
-    for changed in settings:
-        if not isinstance(changed.before, str) and not isinstance(changed.after, str):
-            yield changed.setting, changed.before, changed.after
-
-
-def is_only_reduction(settings: Sequence[ChangedSetting]) -> bool:
-    """Whether a change can have done harm only by what it lowered. More CPU or memory beside that does none."""
-    raised = {name for name, before, after in list_numbers(settings) if rank_value(after) > rank_value(before)}
-    return raised.isdisjoint(_AFTER_RAISING) and all(changed.setting != RELEASE for changed in settings)
 
 
 def list_own_problems(report: Report) -> list[Finding]:
@@ -122,67 +104,30 @@ def _list_possible(change: CausingChange, *, ran_well: bool) -> set[Code]:
     return possible
 
 
-def lead_with_change(report: Report, finding: Finding, change: CausingChange, installation: Installation) -> Report:
-    """Return the report with a headline that names the change, and the advice to undo it."""
+def lead_with_change(report: Report, finding: Finding, change: CausingChange) -> Report:
+    """Return the report led by a finding, and by the change with which that began."""
     state = report.state
     if finding is not report.findings[0] and report.episodes:
         state = State(is_ongoing=True, since=format_instant(report.episodes[-1].episode.window.start), until=None)
-    revised = replace(
+    return replace(
         report,
         findings=(finding, *(other for other in report.findings if other is not finding)),
-        advice=advise_going_back(report, change.settings, installation),
-        predictions=(),
         candidates=(),
         ask=(),
         state=state,
         change=change,
     )
-    return replace(revised, verdict=make_headline(revised))
 
 
-def advise_going_back(report: Report, settings: Sequence[ChangedSetting], installation: Installation) -> Advice:
-    """Return the advice that undoes a change and keeps everything else."""
-    knobs = {
-        name: keep_setting(knob.current, "undo the change first, and see what remains")
-        for name, knob in report.advice.knobs()
-    }
-    for name, before, after in list_numbers(settings):
-        knobs[name] = move_setting(after, before, "its value before the change")
-    advice = make_advice(report, knobs, installation)
-    for release in (changed.before for changed in settings if changed.setting == RELEASE):
-        # Another image alone is not enough: roles and arguments differ between releases.
-        text = f"install release {release} again, with its own chart or manifests\n"
-        patch = Patch(
-            kind="words", title="with `helm rollback`, or by reverting the commit", text=text, is_preferred=True
-        )
-        advice = replace(advice, patches=(patch, *advice.patches))
-    return advice
-
-
-def move_setting(current: float | None, value: float, reason: str) -> KnobAdvice:
-    """Return the advice to give a setting a value."""
-    if value == current:
-        return keep_setting(current, reason)
-    is_lower = current is not None and rank_value(value) < rank_value(current)
-    direction = Direction.LOWER if is_lower else Direction.RAISE
-    return KnobAdvice(direction=direction, current=current, value=value, reason=reason)
-
-
-def make_advice(report: Report, knobs: Mapping[str, KnobAdvice], installation: Installation) -> Advice:
-    """Build the advice for these settings, with its patches and without a forecast."""
-    advice = Advice(
-        concurrency=knobs["concurrency"],
-        qps=knobs["qps"],
-        burst=knobs["burst"],
-        cpu_cores=knobs["cpu_cores"],
-        memory_bytes=knobs["memory_bytes"],
-    )
-    args, placement, profile, _ = installation
-    if report.settings.is_kuberay:
-        patches = render_patches(advice, report.settings.version, args, placement)
-    else:
-        profile = profile or get_profile("" if report.profile is None else report.profile.name) or GENERIC
-        subject = report.findings[0].subject
-        is_controller = any(name.startswith(f"controllers.{subject}.") for name in report.figures)
-        patches = profile_patches(advice, profile, args, subject if is_controller else "", placement)
-    return replace(advice, patches=patches)
+def list_patches_back(
+    report: Report, settings: Sequence[ChangedSetting], installation: Installation
+) -> tuple[Patch, ...]:
+    """Return the patches that undo a change."""
+    named = get_profile("" if report.profile is None else report.profile.name)
+    profile = installation.profile or (KUBERAY if report.settings.is_kuberay else named or GENERIC)
+    target = Target(report.settings, profile, installation.args, installation.placement)
+    subject = report.findings[0].subject
+    is_controller = any(name.startswith(f"controllers.{subject}.") for name in report.figures)
+    return advise_going_back(
+        get_present_values(report.advice), settings, target, subject if is_controller else ""
+    ).patches

@@ -1,4 +1,4 @@
-"""Corrects a report's advice and forecast by what earlier changes of the same operator did."""
+"""What earlier changes of an operator's settings mean for the advice and its forecast."""
 
 import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -6,11 +6,21 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from advisor.analysis.comparing.rollback import Installation, list_numbers, make_advice, move_setting, rank_value
-from advisor.model.advice import KnobAdvice, Prediction
+from advisor.advice.patches import Target, add_patches
+from advisor.advice.values import (
+    keep_settings,
+    list_numbers,
+    rank_value,
+)
+from advisor.model.advice import (
+    Advice,
+    Direction,
+    KnobAdvice,
+    Patch,
+    Prediction,
+)
 from advisor.model.formatting import format_change, format_instant
-from advisor.model.inputs.change import ChangedSetting, format_changed
-from advisor.model.report import Report
+from advisor.model.inputs.change import RELEASE, ChangedSetting, format_changed
 from advisor.model.results.comparison import ChangePrediction, Comparison, Outcome, PredictionResult
 from advisor.model.signal import Unit
 
@@ -31,14 +41,69 @@ class MeasuredChange(NamedTuple):
     comparison: Comparison
 
 
-def apply_measured_changes(report: Report, changes: Sequence[MeasuredChange], installation: Installation) -> Report:
-    """Drop advice that did worse before, and calibrate the forecast; `changes` are ordered newest first."""
+class HarmfulChange(NamedTuple):
+    """The last change, if it did harm; ``is_blamed`` means that the ongoing problem began with it."""
+
+    time: float
+    settings: Sequence[ChangedSetting]
+    is_blamed: bool
+
+    def list_lowered(self) -> set[str]:
+        """Return the settings that it lowered; none if it can also have done harm by a release or a higher value."""
+        lowered = {name for name, old, new in list_numbers(self.settings) if rank_value(new) < rank_value(old)}
+        others = {changed.setting for changed in self.settings} - lowered
+        return lowered if others <= {"cpu_cores", "memory_bytes"} else set()
+
+
+class Ceiling(NamedTuple):
+    """The highest value to advise for a setting, and the reason."""
+
+    value: float
+    reason: str
+
+
+def find_ceilings(
+    present: Mapping[str, float], wanted: Mapping[str, float], changes: Sequence[MeasuredChange]
+) -> dict[str, Ceiling]:
+    """Return the values before each change that did worse, and that the wanted values would repeat."""
+    ceilings: dict[str, Ceiling] = {}
     for change in _list_worse(changes):
-        report = _avoid(report, change, installation)
-    factors = {prediction.quantity: _get_factor(prediction, changes) for prediction in report.predictions}
-    factors = {quantity: factor for quantity, factor in factors.items() if factor != 1.0}
-    predictions = tuple(_scale(prediction, factors.get(prediction.quantity)) for prediction in report.predictions)
-    return replace(report, predictions=predictions, calibration=factors)
+        before = get_old_values(change.settings)
+        if before.keys() & wanted.keys() and _repeats({**present, **wanted}, change):
+            reason = f"{format_changed(change.settings)} did worse here on {format_instant(change.time)[:10]}"
+            ceilings |= {name: Ceiling(rank_value(value), reason) for name, value in before.items()}
+    return ceilings
+
+
+def get_old_values(settings: Iterable[ChangedSetting]) -> dict[str, float]:
+    """Return the values before a change."""
+    return {name: before for name, before, _ in list_numbers(settings)}
+
+
+def advise_going_back(
+    present: Mapping[str, float], settings: Sequence[ChangedSetting], target: Target, subject: str
+) -> Advice:
+    """Return the advice that undoes a change and keeps everything else; ``subject`` is as in `add_patches`."""
+    knobs = {}
+    for name, before, after in list_numbers(settings):
+        direction = Direction.LOWER if rank_value(before) < rank_value(after) else Direction.RAISE
+        knobs[name] = KnobAdvice(direction=direction, current=after, value=before, reason="its value before the change")
+    advice = replace(keep_settings(present, "undo the change first, and see what remains"), **knobs)
+    advice = add_patches(advice, target, subject)
+    for release in (changed.before for changed in settings if changed.setting == RELEASE):
+        # Another image alone is not enough: roles and arguments differ between releases.
+        text = f"install release {release} again, with its own chart or manifests\n"
+        patch = Patch(
+            kind="words", title="with `helm rollback`, or by reverting the commit", text=text, is_preferred=True
+        )
+        advice = replace(advice, patches=(patch, *advice.patches))
+    return advice
+
+
+def find_factors(predictions: Iterable[Prediction], changes: Sequence[MeasuredChange]) -> dict[str, float]:
+    """Return by quantity the factor by which measured changes correct the predictions, where they do."""
+    factors = {prediction.quantity: _get_factor(prediction, changes) for prediction in predictions}
+    return {quantity: factor for quantity, factor in factors.items() if factor != 1.0}
 
 
 def _list_worse(changes: Sequence[MeasuredChange]) -> Iterator[MeasuredChange]:
@@ -73,21 +138,6 @@ def _goes_halfway(value: float | None, before: float, after: float) -> bool:
     return wanted >= halfway if new > old else wanted <= halfway
 
 
-def _avoid(report: Report, change: MeasuredChange, installation: Installation) -> Report:
-    """Hold the advice at the values before a change, if it would repeat that change."""
-    knobs: dict[str, KnobAdvice] = dict(report.advice.knobs())
-    before = {name: value for name, value, _ in list_numbers(change.settings)}
-    values = {name: knob.value for name, knob in knobs.items()}
-    is_advised = any(knobs[name].moves for name in before)
-    if not is_advised or not _repeats(values, change):
-        return report
-    reason = f"{format_changed(change.settings)} did worse here on {format_instant(change.time)[:10]}"
-    knobs.update((name, move_setting(knobs[name].current, value, reason)) for name, value in before.items())
-    advice = make_advice(report, knobs, installation)
-    actions = (*report.advice.actions, f"the advice is limited, because {reason}")
-    return replace(report, advice=replace(advice, actions=actions), predictions=())
-
-
 def _get_factor(prediction: Prediction, changes: Iterable[MeasuredChange]) -> float:
     """Return the geometric mean of measured / predicted time. One extra sample of 1 damps single errors."""
     errors = [error for change in changes if (error := _get_log_error(prediction, change)) is not None][:_MAX_SAMPLES]
@@ -108,7 +158,7 @@ def _get_log_error(prediction: Prediction, change: MeasuredChange) -> float | No
     return math.log(min(_MAX_ERROR_FACTOR, max(1.0 / _MAX_ERROR_FACTOR, ratio)))
 
 
-def _scale(prediction: Prediction, factor: float | None) -> Prediction:
+def scale_prediction(prediction: Prediction, factor: float | None) -> Prediction:
     """Multiply a prediction by a factor. A calculated range keeps its upper end, which means "no gain"."""
     if factor is None:
         return prediction

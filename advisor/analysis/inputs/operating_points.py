@@ -3,10 +3,11 @@
 import random
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from advisor.analysis.inputs.loading import LoadedInput, Progress, ignore_progress
 from advisor.errors import NothingToAnalyseError
+from advisor.model.incident import Category, Request
 from advisor.model.inputs.demand_trace import DemandTrace
 from advisor.model.results.comparison import BacktestRow
 from advisor.model.results.whatif import MeasuredValue
@@ -18,6 +19,7 @@ from advisor.simulator.fitting.calibration import calibrate
 from advisor.simulator.fitting.operating_point import OperatingPoint, make_operating_point
 from advisor.simulator.fitting.rebuilt_load import add_polled, rebuild_point
 from advisor.simulator.forecast import Forecast, forecast, make_forecast_task
+from advisor.simulator.workload import Existing, Scaling, Workload
 
 _MAIN = "raycluster"
 _LEAD_SCRAPES = 2
@@ -96,7 +98,9 @@ def _point(name: str, loaded: LoadedInput, within: Window) -> MeasuredPoint | No
     observed = loaded.observed
     if not isinstance(observed, Observations) or not observed.choice.profile.is_kuberay:
         return None
-    if (first := observed.traces.first_demand(within)) is None:
+    repairs = [request for request in observed.requests if _is_repair_in(request, within)]
+    begins = (observed.traces.first_demand(within), *(repair.list_turns(within.end)[0][0] for repair in repairs))
+    if (first := min((begin for begin in begins if begin is not None), default=None)) is None:
         return None
     trace, scrapes = observed.traces.trace(Window(first, within.end)), observed.scrapes
     # Counters start at the scrape before the first object, so that none of its load is missed.
@@ -106,7 +110,25 @@ def _point(name: str, loaded: LoadedInput, within: Window) -> MeasuredPoint | No
     point = make_operating_point(
         name, observed.signals(window), trace, look_on_seconds=_estimate_tail(observed, within, trace)
     )
+    if repairs:
+        workload = _add_repairs(point.workload, repairs, Window(first, within.end))
+        point = replace(point, workload=workload, measured=replace(point.measured, makespan_seconds=None))
     return MeasuredPoint(point, window)
+
+
+def _is_repair_in(request: Request, window: Window) -> bool:
+    turns = request.list_turns(window.end)
+    return request.category is Category.REPAIR and bool(turns) and turns[0][0] in window
+
+
+def _add_repairs(workload: Workload, repairs: Sequence[Request], window: Window) -> Workload:
+    """Add each repair as the scale-up of an empty RayCluster, which takes the same requests."""
+    scalings = tuple(
+        Scaling(repair.list_turns(window.end)[0][0] - window.start, f"repaired/{number}", max(1, repair.pod_count))
+        for number, repair in enumerate(repairs)
+    )
+    existing = (*workload.existing, *(Existing(scaling.key, 0) for scaling in scalings))
+    return replace(workload, existing=existing, scalings=(*workload.scalings, *scalings))
 
 
 def _estimate_tail(observed: Observations, whole: Window, trace: DemandTrace) -> float | None:

@@ -7,8 +7,8 @@ from advisor.advice.loads.capacity import Queue
 from advisor.advice.loads.load import Load
 from advisor.advice.loads.rulings import Effect, Ruling
 from advisor.advice.patches import Target
+from advisor.advice.results.upgrade import find_qps_release
 from advisor.advice.search import SETTINGS, Sizing
-from advisor.advice.upgrade import find_qps_release
 from advisor.diagnosis import causes
 from advisor.model.advice import (
     Advice,
@@ -23,6 +23,8 @@ from advisor.model.advice import (
 from advisor.model.formatting import describe_quantity, format_kind, format_value
 
 API_SERVER_IS_LIMIT = "The API server is the limit: requests take longer the more of them are in flight."
+_NO_LIMIT = -1.0
+"""The value of a limit that is turned off, as in KubeRay's `--qps`. Only stated candidates include it."""
 _NEARLY_REACHED = 1.5
 _MIN_LOSS_FACTOR = 1.05
 _ATTRIBUTES = {"cpu_cores": "cpu_limit_cores", "memory_bytes": "memory_limit_bytes"}
@@ -33,7 +35,8 @@ def make_knob(name: str, ruling: Ruling, load: Load, chosen: Sizing, target: Tar
     """Return the advice on one setting with its reason; ``is_sized``: the values were chosen for this load."""
     current: float | None = getattr(target.settings, _ATTRIBUTES.get(name, name)).value
     if name in SETTINGS and chosen.get(name) != Sizing.from_settings(target.settings).get(name):
-        return raise_setting(current, chosen.get(name), _explain_increase(name, ruling, load, chosen, current))
+        value = chosen.get(name) if chosen.get(name) < math.inf else _NO_LIMIT
+        return raise_setting(current, value, _explain_increase(name, ruling, load, chosen, current))
     if ruling.effect is Effect.UNKNOWN:
         return KnobAdvice(direction=Direction.NO_NUMBER, current=current, value=None, reason=ruling.reason)
     if name == "concurrency" and ruling.may_help and load.can_size:

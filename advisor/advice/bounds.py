@@ -1,0 +1,128 @@
+"""The values that each setting may have, and the search within them."""
+
+import math
+from collections.abc import Mapping, Sequence
+
+from advisor.advice.changes import (
+    Ceiling,
+)
+from advisor.advice.inputs import AdviceInputs
+from advisor.advice.load_model import LoadModel
+from advisor.advice.loads.kept import KeptLoad
+from advisor.advice.loads.load import Load
+from advisor.advice.loads.rulings import Effect
+from advisor.advice.patches import Target
+from advisor.advice.results.upgrade import find_qps_release
+from advisor.advice.search import SETTINGS, Sizing, get_highest, list_values, round_up, search_settings
+from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
+from advisor.model.inputs.policy import Policy
+
+
+def list_forbidden(inputs: AdviceInputs) -> dict[str, Ceiling]:
+    """Return the highest value of each setting of which the findings or a load forbid more."""
+    loads = [known.model for known in inputs.loads]
+    if not any(_supersedes(known, inputs.findings.episode) for known in inputs.loads):
+        loads.append(inputs.findings.episode)
+    ceilings: dict[str, Ceiling] = {}
+    for load in loads:
+        has_more_memory = inputs.present.get("memory_bytes", 0.0) > (load.settings.memory_limit_bytes.value or math.inf)
+        for name in SETTINGS:
+            ruling = load.rulings.get(name)
+            if ruling.effect is Effect.HARMFUL and not (ruling.is_for_memory and has_more_memory):
+                ceiling = Ceiling(Sizing.from_settings(load.settings).get(name), ruling.reason)
+                ceilings[name] = min(ceilings.get(name, ceiling), ceiling)
+    return ceilings
+
+
+def _supersedes(known: KeptLoad, episode: Load) -> bool:
+    """Whether a load shows better than the findings' episode what does harm: it came later, or is its simulation."""
+    is_later = any(seen.is_late and seen.since >= episode.window.end for seen in known.load.occurrences)
+    is_same_time = any(episode.window.overlap(seen.since, seen.until) for seen in known.load.occurrences)
+    return is_later or (is_same_time and episode.queued_seconds > 0.0 and bool(known.model.reproduction))
+
+
+def search_within(
+    models: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], standing: Sizing, inputs: AdviceInputs
+) -> Sizing:
+    """Return the settings for some loads: the present or the standing ones, unless others would gain noticeably."""
+    current, target, policy = inputs.current, inputs.target, inputs.policy
+    values = {name: inputs.candidates.get(name) or _list_values(name, models, target, policy) for name in SETTINGS}
+    for name in values.keys() & ceilings.keys():
+        values[name] = [value for value in values[name] if value <= ceilings[name].value] or [current.get(name)]
+    # A limit that is proven to bind rises in any case, unless a run shows that this would gain nothing.
+    binding = [
+        name
+        for name in ("qps", "cpu_cores")
+        if any(model.simulated is None and model.is_short_of(name, current) for model in models)
+    ]
+    kept = [
+        sizing
+        for sizing in (current, standing)
+        if all(sizing.get(name) >= values[name][0] for name in binding)
+        and all(sizing.get(name) <= max(values[name][-1], current.get(name)) for name in SETTINGS)
+    ]
+    outcomes = [model.get_outcome for model in models] + ([] if inputs.planned is None else [inputs.planned])
+    lacks_workers = _is_short("concurrency", models, current)
+    chosen = search_settings(outcomes, values, policy, kept, lacks_workers=lacks_workers)
+    if chosen in kept or inputs.candidates or target.settings.cpu_limit_cores.known:
+        return chosen
+    # Nothing shows that an unknown CPU limit binds now, so it is set only for what other settings add to its use.
+    unlimited = chosen.with_value("cpu_cores", math.inf)
+    return chosen if unlimited != current and chosen.cpu_cores > values["cpu_cores"][0] else unlimited
+
+
+def raise_to(current: Sizing, values: Mapping[str, float]) -> Sizing:
+    """Return the settings with those of the values that are higher, and with one for an unknown CPU limit."""
+    for name in SETTINGS:
+        is_unknown = name == "cpu_cores" and current.cpu_cores == math.inf
+        if name in values and (is_unknown or values[name] > current.get(name)):
+            current = current.with_value(name, values[name])
+    return current
+
+
+def _list_values(name: str, models: Sequence[LoadModel], target: Target, policy: Policy) -> Sequence[float]:
+    """Return the values of a setting that the loads may need, in rising order."""
+    current = Sizing.from_settings(target.settings)
+    value, short = current.get(name), [model for model in models if model.is_short_of(name, current)]
+    if name == "qps" and (release := find_qps_release(target.settings)) is not None:
+        return (release.default_qps if short else value,)
+    if name == "cpu_cores" and not target.settings.cpu_limit_cores.known:
+        value = _get_least_cpu_limit(models, target, policy)
+    is_behind_unknown_limit = name == "concurrency" and current.qps == math.inf and _is_short("qps", models, current)
+    is_other_step = policy.cautious and not short and not _is_short("concurrency", models, current)
+    if value == math.inf or is_behind_unknown_limit or is_other_step:
+        return (value,)
+    queues = [queue for model in models for queue in model.queues]
+    needed = max((queue.steady_workers for queue in queues), default=0.0) if name == "concurrency" else 0.0
+    is_binding = bool(short) and name != "concurrency"
+    highest = get_highest(name, value, policy, is_late=is_binding or _is_late(models, current), needed=needed)
+    if name == "concurrency":
+        keys = (queue.keys or math.inf for queue in queues if queue.is_short or queue.steady_speedup)
+        return list_values(name, value, min(highest, max(keys, default=math.inf)))
+    # A limit that binds rises with any change, but QPS only as far as a run shows that this is needed.
+    if short and (name == "cpu_cores" or any(model.simulated is None for model in short)):
+        # Without a wait that could be shortened, nothing shows how much is missing.
+        is_sized = any(model.simulated is not None or model.main_queue is not None for model in short)
+        value = min(highest, round_up(name, value * (2.0 if is_sized else policy.largest_step)))
+    return list_values(name, value, highest)
+
+
+def _is_short(name: str, models: Sequence[LoadModel], current: Sizing) -> bool:
+    return any(model.is_short_of(name, current) for model in models)
+
+
+def _is_late(models: Sequence[LoadModel], current: Sizing) -> bool:
+    """Whether a load that lacks something misses the objective by its figures, or these do not show its delay."""
+    # Only a measurement with the present settings takes the advice beyond its usual limits.
+    short = (model for model in models if model.load.can_size and model.measured == current)
+    return any(
+        model.is_late_now or model.main_queue is None or model.calculated.get_outcome(current).strain > 1.0
+        for model in short
+    )
+
+
+def _get_least_cpu_limit(models: Sequence[LoadModel], target: Target, policy: Policy) -> float:
+    """Return what an unknown CPU limit is at least: the default of KubeRay's chart, or what the operator has used."""
+    used = [model.load.rates.cpu_cores or 0.0 for model in models if model.load.rulings.cpu_cores.may_help]
+    cores = max((CHART_CPU_LIMIT_CORES, *used))
+    return cores if target.profile.is_kuberay and any(used) and cores < policy.max_cpu_cores / 2.0 else math.inf

@@ -1,0 +1,79 @@
+"""All that the advice follows from."""
+
+import math
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from advisor.advice.changes import HarmfulChange, MeasuredChange
+from advisor.advice.loads.findings import Findings
+from advisor.advice.loads.kept import KeptLoad
+from advisor.advice.patches import Target
+from advisor.advice.search import SETTINGS, Model, Sizing
+from advisor.knowledge.profiles import KUBERAY
+from advisor.model.advice import (
+    Day,
+)
+from advisor.model.incident import Objective
+from advisor.model.inputs.policy import Policy
+from advisor.model.inputs.settings import Setting, Settings, SettingSource
+from advisor.signals.settings import get_known_values
+
+if TYPE_CHECKING:
+    from advisor.simulator.fitting.calibration import RandomSource
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class AdviceInputs:
+    """The inputs of `advise`."""
+
+    target: Target  # the operator, with the settings that run now
+    findings: Findings
+    objective: Objective
+    policy: Policy
+    random: "RandomSource | None" = None  # without it nothing is simulated
+    loads: Sequence[KeptLoad] = ()  # the hardest first; they may have run with other settings
+    planned: Model | None = None  # a load that is described instead of measured
+    candidates: Mapping[str, Sequence[float]] = field(default_factory=dict)  # the only values to try, in rising order
+    changes: Sequence[MeasuredChange] = ()  # the newest first
+    harmful: HarmfulChange | None = None
+    days: tuple[Day, ...] = ()
+    is_quick: bool = False  # simulate and search nothing, so that nothing slow holds up the report of an incident
+
+    @classmethod
+    def for_planned_load(
+        cls,
+        load: Model,
+        current: Sizing,
+        candidates: Mapping[str, Sequence[float]],
+        objective: Objective,
+        policy: Policy,
+    ) -> "AdviceInputs":
+        """Return the inputs for a load of KubeRay that was not observed, so that no finding forbids anything."""
+        unknown = Setting(None, SettingSource.UNKNOWN)
+        values = (current.get(name) for name in SETTINGS)
+        workers, qps, cores = (
+            Setting(value, SettingSource.STATED) if value < math.inf else unknown for value in values
+        )
+        settings = Settings(
+            version=None, concurrency=workers, qps=qps, burst=unknown, cpu_limit_cores=cores, memory_limit_bytes=unknown
+        )
+        findings = Findings.for_planned_load(settings)
+        return cls(
+            target=Target(settings, KUBERAY),
+            findings=findings,
+            objective=objective,
+            policy=policy,
+            planned=load,
+            candidates=candidates,
+        )
+
+    @property
+    def present(self) -> dict[str, float]:
+        """The known settings that run now."""
+        return get_known_values(self.target.settings)
+
+    @property
+    def current(self) -> Sizing:
+        """Those of them that limit throughput."""
+        return Sizing.from_settings(self.target.settings)

@@ -1,0 +1,198 @@
+"""How one load goes with any settings. What was measured outranks what a model says."""
+
+from functools import cached_property
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from msgspec.structs import replace
+
+from advisor.advice.inputs import AdviceInputs
+from advisor.advice.loads.capacity import CalculatedLoad, Queue
+from advisor.advice.loads.kept import KeptLoad, is_late_with, is_served_with
+from advisor.advice.loads.load import Load
+from advisor.advice.loads.rulings import Effect
+from advisor.advice.search import SETTINGS, Outcome, Sizing, size_burst
+from advisor.advice.values import (
+    is_same,
+)
+from advisor.diagnosis import causes
+from advisor.model.advice import (
+    DelayForecast,
+    Prediction,
+)
+from advisor.model.incident import Category
+
+if TYPE_CHECKING:
+    from advisor.advice.loads.simulated_predictions import SimulatedLoad
+
+DELAY: Final = "delay_seconds_mean"
+QUEUE_WAIT: Final = "queue_wait_seconds_mean"
+_LATE_STRAIN: Final = 1.05
+"""The least strain of a load that was measured to be late."""
+_MIN_LATE_STRAIN: Final = 0.5
+"""A run of a late load with less strain lacks what held its requests up."""
+
+
+class Effects(NamedTuple):
+    """What some settings do to a load, and what the reader has to know about these predictions."""
+
+    predictions: tuple[Prediction, ...]
+    notes: tuple[str, ...]
+    forecast: DelayForecast | None
+
+
+class LoadModel:
+    """How one load goes with any settings: in the simulator where that has reproduced it, else by the laws."""
+
+    def __init__(self, load: Load, inputs: AdviceInputs, kept: KeptLoad | None = None) -> None:
+        self.load, self.kept = load, kept
+        self.measured = Sizing.from_settings(load.settings)
+        target, policy = inputs.target, inputs.policy
+        category = Category.CLEANUP if load.is_cleanup else Category.START
+        objective = replace(inputs.objective, delay_seconds=inputs.objective.get_allowed_seconds(0, category))
+        self.allowed_seconds = objective.get_allowed_seconds(load.pod_count)
+        self._inputs, self._target, self._objective, self._policy = inputs, target, objective, policy
+        self.was_late = kept is not None and kept.load.worst.is_late
+        self.is_late_now = kept is not None and is_late_with(kept.load, inputs.present)
+        self.is_served_now = kept is not None and is_served_with(kept.load, inputs.present)
+        self._is_of_late_run = self.was_late and kept is not None and kept.modelled.is_late
+        self.queues = [queue for queue in load.queues if causes.flag_reaches(target, queue.controller)]
+        self.calculated = CalculatedLoad(self.queues, self.measured, load.delay_seconds, objective, policy)
+
+    @cached_property
+    def simulated(self) -> "SimulatedLoad | None":
+        """The load in the simulator; None if that has not reproduced it."""
+        may_simulate = self._policy.most_simulated_pods and not self._inputs.is_quick
+        if not (
+            self.load.reproduction and may_simulate and self._inputs.random and self._target.settings.concurrency.known
+        ):
+            return None
+        # Imported here: most reports simulate nothing, and are faster without.
+        from advisor.advice.loads.simulated_predictions import Reproduction, SimulatedLoad
+
+        if (reproduction := Reproduction.decode(self.load.reproduction)) is None:
+            return None
+        simulated = SimulatedLoad(reproduction, self._inputs.random, self._objective, self._get_burst)
+        # Only requests show for certain that a load was late.
+        is_proven_late = self._is_of_late_run and self.load.request_count is not None
+        is_refuted = is_proven_late and self._run(simulated, self.measured).strain < _MIN_LATE_STRAIN
+        return None if is_refuted and self.load.can_size else simulated
+
+    @cached_property
+    def misses_objective(self) -> bool:
+        """Whether it is late with the present settings: as measured, and else as predicted."""
+        if self.is_late_now or self.is_served_now:
+            return self.is_late_now
+        return self.get_outcome(self._inputs.current).strain > 1.0
+
+    @cached_property
+    def _strain_factor(self) -> float:
+        """The factor that makes the model late where the load was."""
+        strain = self._get_raw_outcome(self.measured).strain if self._is_of_late_run else _LATE_STRAIN
+        return max(1.0, _LATE_STRAIN / max(strain, _MIN_LATE_STRAIN))
+
+    @property
+    def main_queue(self) -> Queue | None:
+        """The queue that lacked workers most, of those whose workers the setting changes."""
+        return next((queue for queue in self.queues if queue.is_short or queue.steady_speedup), None)
+
+    def is_short_of(self, name: str, current: Sizing) -> bool:
+        """Whether a finding shows that a setting is short, and it has not been raised since."""
+        return self.load.rulings.get(name).effect is Effect.NEEDED and current.get(name) <= self.measured.get(name)
+
+    def get_outcome(self, sizing: Sizing) -> Outcome:
+        """Return how the load goes with some settings."""
+        seconds, strain = self._get_raw_outcome(self._drop_useless(sizing))
+        # No user gains from a clean-up that is quicker than the objective asks.
+        return Outcome(0.0 if self.load.is_cleanup else seconds, self._strain_factor * strain)
+
+    def _get_raw_outcome(self, sizing: Sizing) -> Outcome:
+        return self.calculated.get_outcome(sizing) if self.simulated is None else self._run(self.simulated, sizing)
+
+    def _run(self, simulated: "SimulatedLoad", sizing: Sizing) -> Outcome:
+        others = [queue for queue in self.queues if not simulated.has_controller(queue.controller)]
+        rest = CalculatedLoad(others, self.measured, None, self._objective, self._policy).get_outcome(sizing)
+        seconds, strain = simulated.get_outcome(sizing)
+        return Outcome(seconds + rest.seconds, max(strain, rest.strain))
+
+    def get_delay_seconds(self, sizing: Sizing) -> float:
+        """Return the mean operator delay with some settings."""
+        return (self.simulated or self.calculated).get_delay_seconds(self._drop_useless(sizing))
+
+    def predict(self, current: Sizing, chosen: Sizing) -> Effects:
+        """Return how the load goes with the chosen settings."""
+        sizing = self._drop_useless(chosen)
+        if self.simulated is not None:
+            return self._simulate_effects(self.simulated, current, sizing)
+        predictions, notes = tuple(self.calculated.list_predictions(sizing, self.load.rates)), tuple[str, ...]()
+        if self.load.hides_request_time:
+            from advisor.simulator.fitting.calibration_result import UNKNOWN_REQUEST_SECONDS
+
+            predictions, notes = (), (UNKNOWN_REQUEST_SECONDS,)
+        if self.load.delay_seconds is None and not self.queues:
+            return Effects(predictions, notes, None)
+        seconds = self.get_delay_seconds(chosen)
+        # Formulas do not show the API server's limit, so their range reaches to no gain.
+        low, high = sorted((seconds, self.get_delay_seconds(self.measured)))
+        forecast = DelayForecast(
+            now_seconds=self._get_present_delay(current),
+            seconds=seconds,
+            low_seconds=low,
+            high_seconds=high,
+            meets_objective=self.get_outcome(chosen).strain <= 1.0,
+            is_simulated=False,
+            headroom=self.calculated.estimate_headroom(sizing),
+        )
+        return Effects(predictions, notes, forecast)
+
+    def _simulate_effects(self, simulated: "SimulatedLoad", current: Sizing, sizing: Sizing) -> Effects:
+        from advisor.simulator.fitting.calibration_result import describe_assumed_capacity
+
+        made = simulated.forecast(sizing)
+        predictions = tuple(map(self._start_from_figures, simulated.list_predictions(made, self.load.delay_seconds)))
+        notes = (describe_assumed_capacity(simulated.calibration.world),) if made.assumes_capacity else ()
+        # A load without requests has only the waits of its polls.
+        if (delay := made.estimate(DELAY) or made.estimate(QUEUE_WAIT)) is None:
+            return Effects(predictions, notes, None)
+        forecast = DelayForecast(
+            now_seconds=self._get_present_delay(current),
+            seconds=delay.value,
+            low_seconds=delay.low,
+            high_seconds=delay.high,
+            meets_objective=self._strain_factor * simulated.get_strain(made) <= 1.0,
+            is_simulated=True,
+            headroom=simulated.estimate_headroom(made) / self._strain_factor,
+        )
+        return Effects(predictions, notes, forecast)
+
+    def _get_present_delay(self, current: Sizing) -> float:
+        """Return the mean operator delay with the present settings: as measured, if it was measured with them."""
+        if current != self.measured:
+            occurrences = () if self.kept is None else reversed(self.kept.load.occurrences)
+            delays = (seen.delay_seconds for seen in occurrences if is_same(seen.settings, self._inputs.present))
+            return next(delays, None) or self.get_delay_seconds(current)
+        reproduced = None if self.simulated is None else self.simulated.present_delay_seconds
+        return self.load.delay_seconds or reproduced or self.get_delay_seconds(current)
+
+    def _drop_useless(self, sizing: Sizing) -> Sizing:
+        """Return the settings without the increases from which the findings expect no gain."""
+        for name in SETTINGS:
+            if not self.load.rulings.get(name).may_help:
+                sizing = sizing.with_value(name, min(sizing.get(name), self.measured.get(name)))
+        return sizing
+
+    def _get_burst(self, qps: float) -> int:
+        present = self._target.settings.burst.value or 0.0
+        if qps == self._target.settings.qps.value and present:
+            return int(present)
+        return max(int(present), size_burst(qps, self.load.largest_fanout_pods, self._policy))
+
+    def _start_from_figures(self, prediction: Prediction) -> Prediction:
+        """Use the report's measured wait as a prediction's present value.
+
+        The simulated load includes quiet time, so its own mean is lower than the one that the report shows.
+        """
+        waits = {"limiter_wait_seconds_mean": self.load.rates.limiter_wait_seconds_mean}
+        for queue in self.load.queues:
+            if queue.controller == prediction.controller:
+                waits[QUEUE_WAIT] = queue.wait_seconds_mean
+        return replace(prediction, now=waits.get(prediction.quantity) or prediction.now)

@@ -1,0 +1,66 @@
+"""A load that is kept, and what its occurrences say about some settings."""
+
+from collections.abc import Iterable, Mapping
+
+import msgspec
+
+from advisor.advice.loads.load import Load
+from advisor.advice.search import SETTINGS
+from advisor.advice.values import (
+    is_at_least,
+    is_same,
+)
+from advisor.model.advice import (
+    HardLoad,
+    LoadKind,
+    Occurrence,
+)
+from advisor.signals.settings import get_known_values
+
+
+class KeptLoad(msgspec.Struct, frozen=True, kw_only=True):
+    """A load with the occurrence that stands for it, and the model of that."""
+
+    load: HardLoad
+    modelled: Occurrence
+    model: Load
+
+    @property
+    def name(self) -> str:
+        """What identifies it among the loads of an operator."""
+        return f"{self.load.kind} {self.modelled.since}"
+
+
+def is_late_with(load: HardLoad, values: Mapping[str, float]) -> bool:
+    """Whether a load has missed the objective with these settings."""
+    return any(seen.is_late and is_same(seen.settings, values) for seen in load.occurrences)
+
+
+def is_served_with(load: HardLoad, values: Mapping[str, float]) -> bool:
+    """Whether a load has met the objective with these settings or lower ones, and never missed it with these.
+
+    Meeting it with lower settings was luck, and says nothing, if the load has also missed it with those or higher ones.
+    """
+    late = [seen.settings for seen in load.occurrences if seen.is_late]
+
+    def vouches(settings: Mapping[str, float]) -> bool:
+        was_luck = any(is_at_least(missed, settings) for missed in late)
+        return is_same(values, settings) or (is_at_least(values, settings) and not was_luck)
+
+    has_met = any(vouches(seen.settings) for seen in load.occurrences if not seen.is_late)
+    return has_met and not is_late_with(load, values)
+
+
+def keep_episode(load: Load) -> tuple[KeptLoad, ...]:
+    """Return an episode of which no operator delay is known as a load; none if no higher setting can help it."""
+    if not (load.queued_seconds and any(load.rulings.get(name).may_help for name in SETTINGS)):
+        return ()
+    seen = Occurrence(
+        since=load.window.start, until=load.window.end, settings=get_known_values(load.settings), is_late=False
+    )
+    return (KeptLoad(load=HardLoad(kind=LoadKind.STEADY, size=0.0, occurrences=(seen,)), modelled=seen, model=load),)
+
+
+def is_minor(load: Load, others: Iterable[Load]) -> bool:
+    """Whether another load with the same settings lost more than twice as much time."""
+    return any(other.settings == load.settings and other.queued_seconds > 2.0 * load.queued_seconds for other in others)

@@ -1,0 +1,1 @@
+"""From chosen values to their reasons, predictions and recommendation."""

@@ -1,0 +1,212 @@
+"""Gives chosen values their reasons, predictions and patches."""
+
+import math
+from collections.abc import Mapping, Sequence
+
+import msgspec
+from msgspec.structs import replace
+
+from advisor.advice.changes import (
+    Ceiling,
+    find_ceilings,
+    find_factors,
+    scale_prediction,
+)
+from advisor.advice.inputs import AdviceInputs
+from advisor.advice.load_model import DELAY, QUEUE_WAIT, Effects, LoadModel
+from advisor.advice.loads.load import Load
+from advisor.advice.loads.rulings import Effect
+from advisor.advice.patches import Target, add_patches
+from advisor.advice.results.curve import make_curve
+from advisor.advice.results.explanation import (
+    API_SERVER_IS_LIMIT,
+    describe_next_limit,
+    describe_risk,
+    list_contributions,
+    make_knob,
+)
+from advisor.advice.results.resources import advise_burst, advise_memory, advise_memory_after_kill
+from advisor.advice.results.upgrade import upgrade_for_qps
+from advisor.advice.search import SETTINGS, Sizing
+from advisor.advice.values import (
+    list_moves,
+)
+from advisor.model.advice import (
+    Advice,
+    DelayCurve,
+    DelayForecast,
+    Direction,
+    KnobAdvice,
+    Prediction,
+    keep_setting,
+)
+
+
+class Choice(msgspec.Struct, frozen=True, kw_only=True):
+    """The values for the kept loads, and their forecast. It is stored as JSON, so new fields need a default."""
+
+    basis: str = ""  # a digest of all that it follows from
+    advice: Advice
+    predictions: tuple[Prediction, ...]  # for the load that leads the reasons; empty if nothing changes
+    delays: dict[str, DelayForecast]  # by the name of the load
+    headroom: float | None  # the factor by which the loads can grow until one misses the objective
+    calibration: dict[str, float] = {}
+    curve: DelayCurve | None = None
+    subject: str = ""  # as in `Load`
+    has_reasons: bool = False  # whether a load says why the settings stay; otherwise the findings do
+
+
+def make_choice(
+    models: Sequence[LoadModel],
+    sized: Sequence[LoadModel],
+    chosen: Sizing,
+    ceilings: Mapping[str, Ceiling],
+    inputs: AdviceInputs,
+) -> Choice:
+    """Explain and predict the chosen settings; ``sized`` are the loads that they were chosen for."""
+    current, episode = inputs.current, LoadModel(inputs.findings.episode, inputs)
+    short = (model for model in (*sized, *models) if model.load.can_size or model.was_late)
+    leading = next(iter((*short, *sized, *models)), episode)
+    advice = _make_knobs(
+        leading.load, chosen, ceilings, inputs, is_sized=leading in sized or not leading.load.has_just_begun
+    )
+    chosen = Sizing.after(advice)
+    effects = {model: model.predict(current, chosen) for model in models}
+    predictions, notes, forecast = effects.get(leading, Effects((), (), None))
+    if chosen == current:
+        predictions, notes = (), ()
+    factors = find_factors(predictions, inputs.changes)
+    predictions = tuple(scale_prediction(made, factors.get(made.quantity)) for made in predictions)
+    forecasts = {model: made.forecast for model, made in effects.items() if made.forecast is not None}
+    if forecast is not None and DELAY in factors:
+        delay = next(made for made in predictions if made.quantity == DELAY)
+        forecast = forecasts[leading] = replace(
+            forecast, seconds=delay.then, low_seconds=delay.low, high_seconds=delay.high
+        )
+    advice = replace(_explain(advice, predictions, leading, inputs.target), actions=notes)
+    advice = upgrade_for_qps(advice, inputs.target)
+    return Choice(
+        advice=replace(advice, risk=describe_risk(advice, leading.load, predictions)),
+        predictions=predictions,
+        delays={model.kept.name: made for model, made in forecasts.items() if model.kept is not None},
+        headroom=min((made.headroom for made in forecasts.values() if made.headroom), default=None),
+        calibration=factors,
+        curve=None if forecast is None else make_curve(leading, forecast, chosen, advice, inputs),
+        subject=leading.load.subject,
+        has_reasons=leading is not episode and (leading in sized or leading.load.can_size),
+    )
+
+
+def make_advice(choice: Choice, inputs: AdviceInputs) -> Advice:
+    """Join the choice for the loads with what each analysis sees anew: memory, actions, and a load in progress."""
+    findings, advice, subject = inputs.findings, choice.advice, choice.subject
+    episode = findings.episode
+    if not list_moves(advice):
+        if findings.is_load_open or not (choice.has_reasons and (episode.can_size or episode.queued_seconds)):
+            advice = _make_knobs(episode, inputs.current, _list_unfounded(inputs), inputs, is_sized=False)
+            advice, subject = replace(advice, next_limit=choice.advice.next_limit), episode.subject
+        advice = replace(advice, concurrency=_lower_workers(advice.concurrency, inputs))
+    # A new Pod shows no settings while it waits for the lease.
+    unseen = {name: replace(knob, current=None) for name, knob in advice.knobs() if name not in inputs.present}
+    advice = replace(advice, **unseen)
+    memory = _advise_memory(advice, inputs)
+    advice = replace(advice, memory_bytes=memory, actions=(*findings.actions, *advice.actions))
+    if advice.risk is not None and memory.moves and memory.current is not None:
+        advice = replace(
+            advice, risk=replace(advice.risk, rollback=advice.risk.rollback | {"memory_bytes": memory.current})
+        )
+    if episode.is_at_server_capacity and not advice.changes_settings:
+        advice = replace(advice, is_settled=True, next_limit=API_SERVER_IS_LIMIT)
+    return add_patches(advice, inputs.target, subject)
+
+
+def _list_unfounded(inputs: AdviceInputs) -> dict[str, Ceiling]:
+    """Return the settings that the findings call for, although their waits are no load: those after an outage, say."""
+    episode = inputs.findings.episode
+    if inputs.findings.is_load_open or not episode.can_size:
+        return {}
+    names = (name for name in SETTINGS if episode.rulings.get(name).may_help)
+    return {name: Ceiling(inputs.current.get(name), "no load calls for another value") for name in names}
+
+
+def _make_knobs(
+    load: Load, chosen: Sizing, ceilings: Mapping[str, Ceiling], inputs: AdviceInputs, *, is_sized: bool
+) -> Advice:
+    """Return the advice on the sized settings, with the reasons of one load."""
+    knobs, measured = {}, Sizing.from_settings(load.settings)
+    for name in SETTINGS:
+        now, ruling = inputs.current.get(name), load.rulings.get(name)
+        knobs[name] = knob = make_knob(name, ruling, load, chosen, inputs.target, is_sized=is_sized)
+        if not knob.moves and name in ceilings:
+            knobs[name] = keep_setting(knob.current, ceilings[name].reason)
+        elif not knob.moves and ruling.effect is Effect.NEEDED and measured.get(name) < now and knob.current:
+            knobs[name] = keep_setting(knob.current, f"it has been raised from {measured.get(name):g} since that load")
+    fanout_pods = max((known.model.largest_fanout_pods for known in inputs.loads), default=0.0)
+    cpu = knobs["cpu_cores"]
+    return Advice(
+        concurrency=knobs["concurrency"],
+        qps=knobs["qps"],
+        burst=advise_burst(inputs.present.get("burst"), knobs["qps"], fanout_pods, inputs.policy),
+        cpu_cores=cpu,
+        memory_bytes=keep_setting(None, ""),
+        min_cpu_cores=cpu.value if cpu.moves and cpu.current is None else None,
+    )
+
+
+def _advise_memory(advice: Advice, inputs: AdviceInputs) -> KnobAdvice:
+    episode, limit, target = inputs.findings.episode, inputs.present.get("memory_bytes"), inputs.target
+    if inputs.findings.is_killed_for_memory:
+        killed_at = episode.settings.memory_limit_bytes.value
+        if limit and killed_at and limit > killed_at:
+            return keep_setting(limit, "it has been raised since")
+        return advise_memory_after_kill(limit, inputs.policy, is_kuberay=target.profile.is_kuberay)
+    if not (ruling := episode.rulings.memory_bytes).may_help:
+        return make_knob("memory_bytes", ruling, episode, inputs.current, target, is_sized=False)
+    has_more_workers = advice.concurrency.moves and advice.concurrency.direction is Direction.RAISE
+    return advise_memory(limit, [episode], inputs.policy, has_more_workers=has_more_workers)
+
+
+def _lower_workers(advice: KnobAdvice, inputs: AdviceInputs) -> KnobAdvice:
+    """Return the advice of fewer workers where they did harm, or where no load uses a very large number."""
+    current, policy = advice.current or math.inf, inputs.policy
+    rulings = [load.rulings.concurrency for load in (inputs.findings.episode, *(kept.model for kept in inputs.loads))]
+    for ruling in sorted(rulings, key=lambda ruling: ruling.lower_value or 0.0, reverse=True):
+        if (value := ruling.lower_value) is None or value >= current:
+            continue
+        if ruling.effect is not Effect.HARMFUL:
+            if any(other.lower_value is None for other in rulings):
+                continue
+            if current <= policy.max_workers and not policy.cautious:
+                return keep_setting(advice.current, "idle reconcile workers cost nothing, and a burst needs them")
+        if worse := find_ceilings(inputs.present, {"concurrency": value}, inputs.changes):
+            return keep_setting(advice.current, worse["concurrency"].reason)
+        return KnobAdvice(direction=Direction.LOWER, current=advice.current, value=value, reason=ruling.reason)
+    return advice
+
+
+def _explain(advice: Advice, predictions: Sequence[Prediction], leading: LoadModel, target: Target) -> Advice:
+    """Return the advice with its goal, what each setting contributes to that, and what limits the operator next."""
+    current, chosen, queue = Sizing.from_settings(target.settings), Sizing.after(advice), leading.main_queue
+    by_quantity = {prediction.quantity: prediction for prediction in predictions}
+    if (goal := by_quantity.get(DELAY) or by_quantity.get(QUEUE_WAIT)) is not None:
+
+        def get_seconds(sizing: Sizing) -> float:
+            if leading.simulated is not None or goal.quantity == DELAY:
+                return goal.then + leading.get_delay_seconds(sizing) - leading.get_delay_seconds(chosen)
+            speedups = (leading.calculated.get_speedup(leading.queues[0], values) for values in (chosen, sizing))
+            return goal.then * next(speedups) / next(speedups)
+
+        advice = replace(advice, goal=goal.quantity, contributions=list_contributions(current, chosen, get_seconds))
+    is_open = any(knob.should_change and knob.value is None for _, knob in advice.knobs())
+    if leading.is_late_now:
+        queue = queue or next(iter(leading.queues), None)
+    if queue is None or not (queue.is_short or leading.is_late_now) or is_open or chosen.concurrency == math.inf:
+        return advice
+    if not (advice.changes_settings or leading.load.rulings.concurrency.may_help):
+        return advice
+    writes_per_second = None if leading.simulated is None else leading.simulated.get_capacity_if_reached(chosen)
+    return replace(
+        advice,
+        next_limit=describe_next_limit(queue, leading.load, chosen, target, writes_per_second),
+        is_settled=not advice.changes_settings and current == leading.measured,
+    )

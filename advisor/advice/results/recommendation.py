@@ -1,0 +1,143 @@
+"""States an advice as the standing recommendation: its status, its loads, and why it last changed."""
+
+from collections.abc import Iterator, Mapping
+from typing import Final
+
+from msgspec.structs import replace
+
+from advisor.advice.changes import (
+    HarmfulChange,
+)
+from advisor.advice.inputs import AdviceInputs
+from advisor.advice.loads.kept import is_late_with, is_served_with
+from advisor.advice.loads.naming import describe_occurrence
+from advisor.advice.results.choice import Choice
+from advisor.advice.results.curve import add_measured
+from advisor.advice.values import (
+    get_values,
+    list_moves,
+    select_open,
+)
+from advisor.model.advice import (
+    KEPT_DAYS,
+    Advice,
+    HardLoad,
+    Recommendation,
+    Status,
+)
+from advisor.model.inputs.change import format_changed
+
+_NEVER_MISSED: Final = "No load has missed the objective."
+
+
+def make_recommendation(
+    advice: Advice, choice: Choice, needed: Mapping[str, float], inputs: AdviceInputs
+) -> Recommendation:
+    """Return the recommendation of the values that the loads need."""
+    loads = tuple(_list_loads(choice, inputs))
+    verdicts = {load.meets_objective for load in loads}
+    is_met = False if False in verdicts else True if verdicts == {True} else None
+    status = _get_status(advice, inputs, is_met=is_met)
+    since, why = _explain(advice, inputs)
+    return Recommendation(
+        status=status,
+        advice=advice,
+        needed=dict(needed),
+        since=since,
+        why=why,
+        objective=inputs.objective,
+        meets_objective=None if status is Status.PENDING else is_met,
+        headroom=choice.headroom,
+        loads=loads,
+        days=inputs.days,
+        curve=choice.curve and add_measured(choice.curve, loads[choice.curve.load]),
+        assumes=tuple(
+            name
+            for name, knob in advice.knobs()
+            if name in ("qps", "cpu_cores") and knob.current is None and not knob.moves
+        ),
+    )
+
+
+def recommend_going_back(
+    advice: Advice, change: HarmfulChange, applied: Mapping[str, float], inputs: AdviceInputs
+) -> Recommendation:
+    """Return the recommendation to undo a change. The old values are known to work, so it has no forecast."""
+    return Recommendation(
+        status=Status.CHANGE,
+        advice=advice,
+        needed={**applied, **get_values(list_moves(advice))},
+        since=inputs.findings.window.end,
+        why=f"A change of settings did harm: {format_changed(change.settings)}.",
+        objective=inputs.objective,
+        loads=tuple(known.load for known in inputs.loads),
+        days=inputs.days,
+    )
+
+
+def number_recommendation(new: Recommendation, previous: Recommendation | None, inputs: AdviceInputs) -> Recommendation:
+    """Count a change of the recommendation, or else keep the time and the reason of the last one."""
+    asks = bool(new.needed and list_moves(new.advice))
+    if previous is None:
+        return replace(new, revision=int(asks))
+    is_withdrawn = not asks and bool(select_open(list_moves(previous.advice), inputs.present))
+    if new.needed == previous.needed or not (asks or is_withdrawn):
+        is_first_miss = previous.why == _NEVER_MISSED != new.why
+        dated = new if is_first_miss else previous
+        return replace(new, revision=previous.revision, since=dated.since, why=dated.why)
+    now, revision = inputs.findings.window.end, previous.revision + 1
+    if new.objective != previous.objective:
+        return replace(new, revision=revision, since=now, why="The objective has changed.")
+    if is_withdrawn:
+        return replace(new, revision=revision, since=now, why=_explain_withdrawal(inputs))
+    return replace(new, revision=revision, since=new.since if new.since > previous.since else now)
+
+
+def _list_loads(choice: Choice, inputs: AdviceInputs) -> Iterator[HardLoad]:
+    """Yield the loads with their forecasts. Whether they meet the objective as things are is measured, if possible."""
+    keeps_settings = not list_moves(choice.advice)
+    for known in inputs.loads:
+        load, delay = known.load, choice.delays.get(known.name)
+        if delay is not None:
+            then_seconds = delay.now_seconds if keeps_settings else delay.seconds
+            load = replace(
+                load, now_seconds=delay.now_seconds, then_seconds=then_seconds, meets_objective=delay.meets_objective
+            )
+        if is_served_with(load, inputs.present):
+            load = replace(load, meets_objective=True)
+        elif keeps_settings and is_late_with(load, inputs.present):
+            load = replace(load, meets_objective=False)
+        yield load
+
+
+def _get_status(advice: Advice, inputs: AdviceInputs, *, is_met: bool | None) -> Status:
+    if advice.after_upgrade().changes_settings:
+        return Status.CHANGE
+    if any(knob.should_change for _, knob in advice.knobs()):
+        return Status.PENDING
+    if not inputs.loads:
+        return Status.UNKNOWN
+    return Status.NEAREST if is_met is False else Status.SUFFICES
+
+
+def _explain(advice: Advice, inputs: AdviceInputs) -> tuple[float, str]:
+    """Return the Unix time and the reason from which a recommendation follows."""
+    late = [known for known in inputs.loads if known.load.worst.is_late]
+    if cause := max(late, key=lambda known: known.modelled.until, default=None):
+        return cause.modelled.until, f"A load missed the objective: {describe_occurrence(cause.load, cause.modelled)}."
+    if list_moves(advice) and not all(is_served_with(known.load, inputs.present) for known in inputs.loads):
+        return (
+            inputs.findings.window.end,
+            "With the present settings, a load that has come before would miss the objective.",
+        )
+    return inputs.findings.window.start, _NEVER_MISSED
+
+
+def _explain_withdrawal(inputs: AdviceInputs) -> str:
+    late = next((known.load for known in inputs.loads if known.load.worst.is_late), None)
+    if late is None:
+        return f"No load has missed the objective for {KEPT_DAYS} days."
+    if not is_served_with(late, inputs.present):
+        return "No other values within the limits of the advice would gain noticeably."
+    timely = [seen for seen in late.occurrences if not seen.is_late]
+    return f"Lower settings have met the objective: {describe_occurrence(late, timely[-1])}."

@@ -1,0 +1,110 @@
+"""Measures and diagnoses an observation: the steps of an analysis before the advice."""
+
+import dataclasses
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from advisor.advice.loads.findings import find_decisive
+from advisor.analysis.inputs.loading import LoadedInput, Observation
+from advisor.analysis.options import Options
+from advisor.delay.measure import CALM_SECONDS, Measure
+from advisor.diagnosis.case import Case
+from advisor.diagnosis.engine import Diagnosis
+from advisor.diagnosis.present import Present, diagnose_observation
+from advisor.model.incident import Incident
+from advisor.model.signal import Window
+from advisor.model.signals import Episode, EpisodeKind
+from advisor.signals.facts.facts_signals import FactsObservation
+
+if TYPE_CHECKING:
+    from advisor.simulator.fitting.operating_point import OperatingPoint
+
+_TAIL_SECONDS = 1200.0
+"""A finding that the figures have not shown for this long is over: a failed reconcile is retried within 1000 s."""
+_TAIL_SCRAPES = 10
+_MIN_SAMPLED_SECONDS = 300.0
+"""Of a long incident that is over, the samples must have this much; of a short one, half. It is also the
+usual time between two analyses."""
+_MARGIN_SECONDS = 600.0
+"""Time for new nodes and their image pulls."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Diagnosed:
+    """The operator delay of an observation, the diagnosis of each episode, and what holds at its end."""
+
+    measure: Measure | None
+    diagnoses: Sequence[Diagnosis]
+    verdict: Diagnosis  # the one that the figures are about
+    decisive: Diagnosis  # the one whose findings bound the advice
+    present: Present
+    incidents: tuple[Incident, ...]  # with those that ended just before the observation
+
+
+def diagnose_input(loaded: LoadedInput, options: Options) -> Diagnosed:
+    """Measure the operator delay, and diagnose each episode."""
+    observed = loaded.observed
+    measure = None if isinstance(observed, FactsObservation) else observed.measure_delay(options.objective)
+    earlier, incidents = _divide_incidents(measure, loaded.info.window)
+    cases, tail = _make_cases(observed, loaded.info.window, incidents, options)
+    diagnoses, verdict, present = diagnose_observation(
+        cases, tail, loaded.reasons, loaded.all_clear, measure=measure, incidents=incidents
+    )
+    decisive = find_decisive(diagnoses, verdict, present)
+    return Diagnosed(measure, diagnoses, verdict, decisive, present, (*earlier, *present.incidents))
+
+
+def _divide_incidents(measure: Measure | None, whole: Window) -> tuple[list[Incident], list[Incident]]:
+    """Return the incidents that have just ended before the observation, and those whose cause its samples can show.
+
+    The first are from before a rollout. A service that has announced one needs its end.
+    """
+    earlier, sampled = list[Incident](), list[Incident]()
+    for incident in () if measure is None else measure.find_incidents():
+        sampled_seconds = incident.last_late - whole.start
+        needed_seconds = min(_MIN_SAMPLED_SECONDS, (incident.last_late - incident.since) / 2.0)
+        is_waiting = incident.waiting_count > 0 or incident.last_late >= whole.end
+        goes_on = incident.until is None and (is_waiting or sampled_seconds >= CALM_SECONDS)
+        if goes_on or sampled_seconds >= needed_seconds:
+            sampled.append(incident)
+        elif whole.end - incident.last_late < _MIN_SAMPLED_SECONDS:
+            earlier.append(msgspec.structs.replace(incident, until=incident.last_late))
+    return earlier, sampled
+
+
+def _make_cases(
+    observed: Observation, whole: Window, incidents: Sequence[Incident], options: Options
+) -> tuple[list[Case], Case | None]:
+    """Make a case of each episode, and one of the last episode's tail if that is shorter than the episode."""
+    everything, scrapes = observed.signals(whole), observed.scrapes
+
+    def make_case(episode: Episode) -> Case:
+        signals = everything if episode.window == whole else observed.signals(episode.window)
+        return Case(signals, everything, episode, None if scrapes is None else len(scrapes), options.thresholds)
+
+    if isinstance(observed, FactsObservation):
+        return [make_case(episode) for episode in observed.episodes(options.cut_rules)], None
+    windows = [Window(incident.since, incident.last_late) for incident in incidents]
+    cases = [make_case(episode) for episode in observed.episodes(options.cut_rules, windows)]
+    last = cases[-1].episode
+    start = min(last.window.end - _TAIL_SECONDS, observed.scrapes[-_TAIL_SCRAPES:][0])
+    if start <= last.window.start:
+        return cases, None
+    return cases, make_case(Episode(last.kind, Window(start, last.window.end), last.reason))
+
+
+def list_operating_points(loaded: LoadedInput, episodes: Sequence[Episode], load: Window) -> Iterator["OperatingPoint"]:
+    """Yield the operating points of a load, with the time around it in which its objects come and become ready."""
+    if isinstance(loaded.observed, FactsObservation):
+        return
+    # Imported here: most reports simulate nothing, and are faster without.
+    from advisor.analysis.inputs.operating_points import list_points
+
+    quiet = [episode.window for episode in episodes if episode.kind is EpisodeKind.QUIET]
+    start = next((window.start for window in quiet if window.start <= load.start <= window.end), load.start)
+    end = next((window.end for window in quiet if window.start <= load.end <= window.end), load.end)
+    restarts = (time for time in loaded.observed.starts if time >= load.end)
+    around = Window(max(start, load.start - _MARGIN_SECONDS), min((end, load.end + _MARGIN_SECONDS, *restarts)))
+    yield from (measured.point for measured in list_points(loaded.operator, loaded, around))
