@@ -6,13 +6,13 @@ Positions are percentages, so the picture takes any width and its text keeps its
 from collections.abc import Iterable, Iterator
 from typing import Final
 
+from advisor.advice.loads.naming import format_time, format_values
 from advisor.model.advice import DelayCurve, MeasuredDelay
 from advisor.model.formatting import format_setting, format_value
 from advisor.model.signal import Unit
 from advisor.report.chart_axes import LogScale, log_ticks
 from advisor.report.charts import draw_swatch
 from advisor.report.rendering.markup import Markup, blocks, element, number
-from advisor.report.summary.load_wording import format_time, format_values
 
 SETTING_TITLES: Final = {
     "concurrency": "concurrency",
