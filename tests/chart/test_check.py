@@ -187,6 +187,18 @@ def test_install_line_gives_an_installation_without_failures(install, check, cha
     assert [check["text"].startswith("No ") for check in checks if check["link"] == "scrape"] == [False] * 3
 
 
+@pytest.mark.parametrize(("is_default", "status"), [("true", None), ("false", None), ("true", 403)])
+def test_install_line_keeps_the_history_where_a_claim_will_bind(check, is_default, status):
+    cluster = CheckedCluster([], time.time())
+    metadata = {"name": "standard", "annotations": {"storageclass.kubernetes.io/is-default-class": is_default}}
+    cluster.objects.append({"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": metadata})
+    checks = check(cluster, code=1, refuse=lambda request: status if "storageclasses" in request.path else None)
+    (missing,) = select(checks, "failed")
+    will_bind = is_default == "true" and status is None
+    assert ("persistence.enabled=true" in missing["command"]) is will_bind
+    assert ("StorageClass" in missing["fix"]) is not will_bind
+
+
 def test_install_line_needs_no_monitoring(check):
     unserved = ("/apis/monitoring.",)
     (missing,) = select(check(CheckedCluster([], time.time()), code=1, unserved=unserved), "failed")

@@ -17,9 +17,14 @@ from advisor.model.results.checks import Check, CheckReport, Link, Outcome
 from advisor.sources.kubernetes.api.client import ClientSettings, connect
 from advisor.sources.kubernetes.api.permissions import is_forbidden
 from advisor.sources.kubernetes.api.reader import KubeError
+from advisor.sources.kubernetes.installation.objects import STORAGE_CLASSES, NamedObject
 from advisor.sources.kubernetes.installation.reader import InstallationReader, NotReadError
 from advisor.sources.kubernetes.operators import InstalledOperator, find_operator
 
+_DEFAULT_CLASS: Final = (
+    "storageclass.kubernetes.io/is-default-class",
+    "storageclass.beta.kubernetes.io/is-default-class",
+)
 _RELEASE_CHECKS: Final = (
     ((Link.WATCHER,), pod_checks.check_collector),
     (pod_checks.INPUT_LINKS, pod_checks.check_inputs),
@@ -104,8 +109,21 @@ def _suggest_installation(
         note = "" if monitoring else " No Prometheus looks for monitors in this namespace, so it has no alerts."
     except NotReadError as error:
         note = f" It has no alerts, because the cluster's monitoring is not known. {error.message}"
-    values = {"image.registry": registry or "REGISTRY", **make_operator_values(operator), **monitoring}
+    storage, storage_note = _make_storage_values(reader)
+    values = {"image.registry": registry or "REGISTRY", **make_operator_values(operator), **monitoring, **storage}
     placeholder = "" if registry else ", with the registry of your image for REGISTRY"
-    fix = f"Run this command in a checkout{placeholder}.{note}"
+    fix = f"Run this command in a checkout{placeholder}.{note}{storage_note}"
     command = commands.install(operator.namespace, values)
     return Check(Link.RELEASE, Outcome.FAILED, "kuberay-advisor is not installed.", fix, command)
+
+
+def _make_storage_values(reader: InstallationReader) -> tuple[Values, str]:
+    """Return the values that keep the history, or else a note; without a default class the claim would never bind."""
+    loss = "so the history ends with the service's Pod; persistence.enabled=true keeps it on a volume."
+    try:
+        classes = reader.list_objects(STORAGE_CLASSES, NamedObject)
+    except NotReadError:
+        return {}, f" The StorageClasses cannot be read, {loss}"
+    if any((found.metadata.annotations or {}).get(key) == "true" for found in classes for key in _DEFAULT_CLASS):
+        return {"persistence.enabled": True}, ""
+    return {}, f" There is no default StorageClass, {loss}"

@@ -30,10 +30,11 @@ def import_incidents(history: Connections, writable: Connections, record: Record
         (newest_id,) = source.execute("SELECT coalesce(max(id), 0) FROM reports").fetchone()
         if newest_id <= last_id:
             return
+        (last_incident_id,) = target.execute("SELECT coalesce(max(id), 0) FROM incidents").fetchone()
         for operator_id, operator in source.execute("SELECT id, name FROM operators").fetchall():
             query = "SELECT CAST(verdict AS BLOB) FROM reports WHERE operator_id = ? AND id > ? ORDER BY id"
             for incident in _list_incidents(verdict for (verdict,) in source.execute(query, (operator_id, last_id))):
-                _add(record, operator, incident)
+                _add(record, operator, incident, last_incident_id)
         mark_recorded(target, newest_id)
 
 
@@ -52,15 +53,17 @@ def _list_incidents(verdicts: Iterable[bytes]) -> list[Incident]:
     ]
 
 
-def _add(record: Record, operator: str, incident: Incident) -> None:
-    """Add an incident, or let it continue or end the one that lasted at a rollback."""
+def _add(record: Record, operator: str, incident: Incident, last_id: int) -> None:
+    """Add an incident, or let it continue or end the one that lasted at a rollback; ids up to ``last_id`` are ours."""
     recorded = RecordedIncident(operator=operator, incident=incident, announced_as=incident.cause)
-    for known in record.list_incidents(operator, Window(incident.since, incident.since)):
-        if known.incident.since == incident.since and known.incident.until is not None:
+    for known in record.list_incidents(operator, Window(incident.since, incident.last_late)):
+        if known.id > last_id:
+            continue  # an earlier release told its own incidents apart
+        if known.incident.until is not None:
             return
-        if known.incident.since == incident.since:
-            recorded = replace(known, incident=incident)
-        elif known.incident.until is None:
+        if incident.since <= known.incident.last_late:
+            recorded = replace(known, incident=replace(incident, since=known.incident.since))
+        else:
             closed = replace(known.incident, until=known.incident.last_late, waiting_count=0)
             record.put_incident(replace(known, incident=closed, is_end_observed=False))
     record.put_incident(recorded.fix_if_explained())

@@ -55,7 +55,8 @@ def _explain(recorded: RecordedIncident, report: Report, *, mixes_settings: bool
     if found is not None:
         sees_all = report.source.window.start <= known.since + CALM_SECONDS and not mixes_settings
         is_better = not known.reason and (bool(found.reason) or (found.cause is not None and sees_all))
-        is_renewed = known.until is None and sees_all and bool(found.reason)
+        is_same = (found.cause, found.reason) == (known.cause, known.reason)
+        is_renewed = known.until is None and (is_same or (sees_all and bool(found.reason)))
         if known.cause is None or is_better or is_renewed:
             recorded = replace(recorded, incident=copy_cause(found, known), explanation=_describe(found, report))
     return recorded.fix_if_explained()

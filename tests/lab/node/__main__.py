@@ -18,6 +18,7 @@ from tests.lab.node.deploy import IN_OPERATOR_NAMESPACE, RELEASE, install, push
 from tests.lab.node.images import build_images, list_images
 from tests.lab.node.installation import try_two_commands
 from tests.lab.node.machine import USER, Node, start_node
+from tests.lab.node.outage import try_outage
 from tests.lab.node.programs import build_programs
 from tests.lab.node.replicas import try_handovers, try_saturation
 from tests.lab.node.round_trip import FOLDER
@@ -29,6 +30,7 @@ _INSTALLATION_STEPS: Final = {
     "two-commands": try_two_commands,
     "handovers": try_handovers,
     "saturation": try_saturation,
+    "outage": try_outage,
 }
 
 

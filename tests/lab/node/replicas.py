@@ -19,9 +19,9 @@ from tests.lab.node.stack import query_prometheus
 from tests.lab.processes import wait_until
 from tests.lab.ray_objects import ray_object
 
-_OPERATOR: Final = "deployment/kuberay-operator"
-_OPERATOR_PATH: Final = "operators/kuberay/kuberay-operator"
-_OPERATOR_PODS: Final = "--selector=app.kubernetes.io/component=kuberay-operator"
+OPERATOR: Final = "deployment/kuberay-operator"
+OPERATOR_PATH: Final = "operators/kuberay/kuberay-operator"
+OPERATOR_PODS: Final = "--selector=app.kubernetes.io/component=kuberay-operator"
 _REPORT_SECONDS: Final = 420
 """The service analyses every five minutes, and an analysis may take two."""
 _POLL_SECONDS: Final = 10.0
@@ -37,27 +37,27 @@ _MAX_FACTOR: Final = 2.0
 """Between the values that two real runs of one load are advised."""
 
 
-def _kubectl(node: Node, *words: str) -> str:
+def run_kubectl(node: Node, *words: str) -> str:
     return node.run("kubectl", *words, IN_OPERATOR_NAMESPACE)
 
 
 def _read_leader(node: Node) -> str:
-    holder = _kubectl(node, "get", "lease", LEASE_NAME, "--ignore-not-found", "-o=jsonpath={.spec.holderIdentity}")
+    holder = run_kubectl(node, "get", "lease", LEASE_NAME, "--ignore-not-found", "-o=jsonpath={.spec.holderIdentity}")
     return holder.partition("_")[0]
 
 
-def _start_afresh(node: Node, replicas: int) -> None:
+def start_afresh(node: Node, replicas: int) -> None:
     """Start the operator, the watcher and the service anew, without Ray objects, and wait for the first report."""
-    _kubectl(node, "scale", _OPERATOR, "--replicas=0")
-    _kubectl(node, "delete", "pods", _OPERATOR_PODS)
+    run_kubectl(node, "scale", OPERATOR, "--replicas=0")
+    run_kubectl(node, "delete", "pods", OPERATOR_PODS)
     # Without its lease, the new operator leads immediately.
-    _kubectl(node, "delete", "leases,events", "--all")
+    run_kubectl(node, "delete", "leases,events", "--all")
     node.run("kubectl", "delete", "namespace", NAMESPACE, "--ignore-not-found")
     apply(node, [create_namespace(NAMESPACE)])
-    _kubectl(node, "scale", _OPERATOR, f"--replicas={replicas}")
-    _kubectl(node, "rollout", "status", _OPERATOR)
-    _kubectl(node, "delete", "pods", f"--selector=app.kubernetes.io/instance={RELEASE}")
-    _kubectl(node, "wait", "pods", "--all", "--for=condition=Ready", "--timeout=5m")
+    run_kubectl(node, "scale", OPERATOR, f"--replicas={replicas}")
+    run_kubectl(node, "rollout", "status", OPERATOR)
+    run_kubectl(node, "delete", "pods", f"--selector=app.kubernetes.io/instance={RELEASE}")
+    run_kubectl(node, "wait", "pods", "--all", "--for=condition=Ready", "--timeout=5m")
     _wait_for_report(node, 0.0)
 
 
@@ -74,7 +74,7 @@ def _has_report(node: Node, until: float) -> bool:
     return report is not None and bool(report["source"]["window"]["end"] >= until)
 
 
-def _make_small_cluster(name: str) -> dict[str, Any]:
+def make_small_cluster(name: str) -> dict[str, Any]:
     """Return a RayCluster whose head becomes ready without running Ray."""
     cluster = ray_object("RayCluster", NAMESPACE, name, 0)
     cluster["metadata"]["annotations"] = {"ray.io/overwrite-container-cmd": "true"}
@@ -96,13 +96,13 @@ def _make_gated_cluster(name: str) -> dict[str, Any]:
 
 def try_handovers(node: Node, out: Path, say: Callable[[str], None]) -> list[str]:
     """Delete the leader and then roll out, under a light load; return each sign of trouble."""
-    _start_afresh(node, 2)
+    start_afresh(node, 2)
     begin, polls, states, leaders = time.time(), itertools.count(), [], []
 
     def observe() -> None:
         if (number := next(polls)) % _POLLS_BETWEEN_REQUESTS == 0:
-            apply(node, [_make_small_cluster(f"small-{number}")], NAMESPACE)
-        states.append(get_from_service(node, _OPERATOR_PATH)["platform_state"])
+            apply(node, [make_small_cluster(f"small-{number}")], NAMESPACE)
+        states.append(get_from_service(node, OPERATOR_PATH)["platform_state"])
         leaders.append(_read_leader(node))
 
     def observe_for_a_while() -> None:
@@ -115,9 +115,9 @@ def try_handovers(node: Node, out: Path, say: Callable[[str], None]) -> list[str
         return _has_report(node, end)
 
     observe_for_a_while()
-    _kubectl(node, "delete", "pod", _read_leader(node), "--wait=false")
+    run_kubectl(node, "delete", "pod", _read_leader(node), "--wait=false")
     observe_for_a_while()
-    _kubectl(node, "rollout", "restart", _OPERATOR)
+    run_kubectl(node, "rollout", "restart", OPERATOR)
     observe_for_a_while()
     end = time.time()
     wait_until("a report on the rollout", is_analysed, _REPORT_SECONDS, pause=_POLL_SECONDS)
@@ -129,14 +129,14 @@ def try_handovers(node: Node, out: Path, say: Callable[[str], None]) -> list[str
 
 
 def _list_false_statements(node: Node, begin: float, out: Path) -> Iterator[str]:
-    rows = get_from_service(node, f"{_OPERATOR_PATH}/reports")["reports"]
+    rows = get_from_service(node, f"{OPERATOR_PATH}/reports")["reports"]
     texts = {f"report-{row['id']}.json": json.dumps(get_from_service(node, f"reports/{row['id']}")) for row in rows}
     texts["analyze.txt"] = node.run("kubectl", "kuberay-advisor", "analyze")
     for name, text in texts.items():
         (out / name).write_text(text, encoding="utf-8")
         if _LOST_LEASE.search(text):
             yield f"{name} says that the operator lost its lease"
-    for incident in get_from_service(node, f"{_OPERATOR_PATH}/incidents")["incidents"]:
+    for incident in get_from_service(node, f"{OPERATOR_PATH}/incidents")["incidents"]:
         yield f"the service has an incident: {incident}"
     for series in query_prometheus(node, f'max_over_time(ALERTS{{alertstate="firing"}}[{time.time() - begin:.0f}s])'):
         yield f"{series['metric']['alertname']} has fired"
@@ -146,7 +146,7 @@ def try_saturation(node: Node, out: Path, say: Callable[[str], None]) -> list[st
     """Saturate one of two replicas and then a single one; return how the service's advice differs."""
     reports = []
     for replicas in (2, 1):
-        _start_afresh(node, replicas)
+        start_afresh(node, replicas)
         reports.append(_saturate(node))
         (out / f"replicas-{replicas}.json").write_text(json.dumps(reports[-1], indent=2), encoding="utf-8")
         advice = {name: reports[-1]["advice"][name].get("value") for name in _SETTINGS}

@@ -7,6 +7,7 @@ import pytest
 from tests.lab.node.cases import Case, ExpectedReason, RayObject, check_audit_log, check_report, load_cases
 from tests.lab.node.images import Image
 from tests.lab.node.machine import parse_hierarchies
+from tests.lab.node.outage import compare_record
 from tests.lab.node.ray_manifest import render_ray_object
 from tests.lab.node.replicas import compare_advice
 from tests.lab.processes import LabError, run_command
@@ -131,3 +132,11 @@ def make_advised(cause="workers-saturated", **values):
 )
 def test_other_advice_for_two_replicas_is_a_fault(replicated, alone, fault_count):
     assert len(compare_advice(replicated, alone)) == fault_count
+
+
+def test_record_of_an_outage_must_be_one_incident_of_its_length():
+    incident = {"id": 1, "since": 100.0, "until": 400.0, "ending": "over", "request_count": 6}
+    assert compare_record([incident], incident, 101.0, 402.0) == []
+    assert compare_record([incident], incident, 101.0, 460.0) == ["until is off by -60 s"]
+    assert compare_record([incident | {"id": 2}], incident, 101.0, 402.0) == ["id is 2, not 1"]
+    assert compare_record([incident, incident], incident, 101.0, 402.0) == ["there are 2 incidents"]

@@ -11,6 +11,7 @@ from advisor.sources.kubernetes.kinds import Kind
 ALL_PODS: Final = Kind(name="Pod", group="", plural="pods")
 SERVICES: Final = Kind(name="Service", group="", plural="services")
 LEASES: Final = Kind(name="Lease", group="coordination.k8s.io", plural="leases")
+STORAGE_CLASSES: Final = Kind(name="StorageClass", group="storage.k8s.io", plural="storageclasses")
 NAMESPACES: Final = Kind(name="Namespace", group="", plural="namespaces", is_metadata_only=True)
 
 

@@ -1,0 +1,19 @@
+"""A few seeds of the trial in `disturbances`."""
+
+import pytest
+
+from tests.service.record.disturbances import describe, draw_plan, list_checks, run, run_undisturbed
+
+
+@pytest.mark.parametrize("is_watcher", [True, False])
+def test_undisturbed_run_finds_the_faults_of_the_shift(is_watcher):
+    outcome = run_undisturbed(is_watcher=is_watcher)
+    assert [incident.cause for incident in outcome.incidents] == ["client-throttled", "error-retries"]
+    assert [notice["kind"] for notice in outcome.notices if notice["incident"]] == ["new", "resolved"] * 2
+    assert "client-throttled" in outcome.advice[-1]
+
+
+@pytest.mark.parametrize("seed", range(1, 9))
+def test_disturbed_run_says_the_same(seed):
+    outcome = run(plan := draw_plan(seed))
+    assert [name for name, holds in list_checks(plan, outcome) if not holds] == [], describe(plan, outcome)

@@ -1,0 +1,215 @@
+"""What reports add to recorded incidents, and the notices of those."""
+
+from dataclasses import replace as replace_field
+
+import pytest
+from msgspec.structs import replace
+
+from advisor.analysis.comparing.rollback import Installation
+from advisor.model.finding import FindingCode, Severity
+from advisor.model.formatting import format_instant
+from advisor.model.incident import Incident, RequestCount, RequestKind
+from advisor.model.reason import Owner, State
+from advisor.model.report import Timeline, TimelineSeries
+from advisor.report.summary.headline import make_headline
+from advisor.service.mcp.tools import call_tool
+from advisor.service.record.follower import Entry, MeasuredIncident
+from advisor.service.record.intervals import MAX_INTERVALS
+from advisor.service.state.freshness import Health, get_platform_health
+from advisor.service.state.history import StoreSink, load_sent_notices
+from advisor.service.state.notices import Notifier, NotifyRules
+from advisor.service.state.service_state import Service
+from advisor.service.web.mcp_endpoint import StoredOperators
+from tests.analysis.report_examples import example
+from tests.service.web.running_service import World
+
+BEGIN = example().source.window.start
+
+
+def incident(since=0, last=20, *, is_over=False, count=10, cause=FindingCode.WORKERS_SATURATED):
+    return Incident(
+        since=BEGIN + since,
+        until=BEGIN + last if is_over else None,
+        last_late=BEGIN + last,
+        delay_seconds=40,
+        longest_seconds=50,
+        request_count=count,
+        total_seconds=40 * count,
+        kinds=(RequestCount(RequestKind.RAYJOB, count),),
+        cause=cause,
+    )
+
+
+def make_report(*incidents, code=FindingCode.HEALTHY, severity=Severity.INFO):
+    """A report that leads with the last of some incidents, or else with a finding that lasts."""
+    first, state = (
+        replace(example().findings[0], code=code, severity=severity, until=None),
+        State(is_ongoing=True, since=format_instant(BEGIN), until=None),
+    )
+    for last in incidents[-1:]:
+        code = last.cause or FindingCode.INSUFFICIENT_DATA
+        first = replace(first, code=code, severity=Severity.CRITICAL, until=last.until)
+        until = last.until and format_instant(last.until)
+        state = State(is_ongoing=last.until is None, since=format_instant(last.since), until=until)
+    report = replace(example(), findings=(first,), state=state, incidents=incidents)
+    return replace(report, verdict=make_headline(report))
+
+
+class Watched:
+    """One operator of a service."""
+
+    def __init__(self, rules=None):
+        self.world, self.notices, self.rules, self.time = World(), [], rules or NotifyRules(), BEGIN
+        self.restart()
+
+    def restart(self):
+        notifier = Notifier(self.rules, load_sent_notices(self.world.store))
+        self.sink = StoreSink(self.world.store, notifier, self.notices.extend)
+
+    def analyse(self, *reports, is_measured=True):
+        """Store reports, each with a reading that has found its last incident unless that is known to be over."""
+        for report in reports:
+            self.time += 60
+            over = {known.since for known in self.world.store.list_incidents("eu") if known.until}
+            new = [found for found in report.incidents[-1:] if is_measured and found.since not in over]
+            entry = Entry("eu", None, [MeasuredIncident(replace(found, cause=None)) for found in new])
+            self.sink.report("eu", self.time, report, entry)
+            self.sink.summarise_missed("eu", self.time)
+        return [(notice.kind.value, notice.code.value) for notice in self.notices]
+
+    def list_incidents(self):
+        return self.world.client().get("/api/v1/operators/eu/incidents").json["incidents"]
+
+
+SATURATED = "workers-saturated"
+
+
+def test_incident_has_one_notice_at_its_begin_and_one_with_its_cost_at_its_end():
+    watched, over = Watched(), incident(last=900, is_over=True, count=90)
+    growing = [make_report(incident(last=last, count=last // 10)) for last in (20, 300, 600)]
+    assert watched.analyse(*growing) == [("new", SATURATED)]
+    assert watched.analyse(make_report(over), make_report(over), make_report())[1:] == [("resolved", SATURATED)]
+    assert watched.notices[1].incident == over
+    assert "90 RayJobs waited 40 s" in watched.notices[1].summary
+
+
+def test_cause_that_is_found_later_sends_no_further_notice_but_stands_in_the_history():
+    watched = Watched()
+    reports = make_report(incident(cause=None)), make_report(incident()), make_report(incident(is_over=True))
+    assert watched.analyse(*reports) == [("new", "insufficient-data"), ("resolved", "insufficient-data")]
+    assert [known["cause"] for known in watched.list_incidents()] == [SATURATED]
+
+
+def test_proven_cause_stays_when_its_samples_have_left_the_window():
+    watched = Watched()
+    watched.analyse(make_report(incident()), make_report(incident(last=80, is_over=True, cause=None)))
+    assert [known["cause"] for known in watched.list_incidents()] == [SATURATED]
+    assert "workers were busy" in watched.notices[1].summary
+
+
+def test_state_is_ok_after_an_incident_whose_cause_stays_open():
+    watched = Watched()
+    watched.analyse(make_report(incident(cause=None)), make_report(incident(is_over=True, cause=None)))
+    assert get_platform_health(watched.world.store.status("eu"), is_outdated=False) is Health.OK
+    watched.analyse(make_report(code=FindingCode.INSUFFICIENT_DATA))
+    assert get_platform_health(watched.world.store.status("eu"), is_outdated=False) is Health.UNKNOWN
+
+
+def test_cause_stays_when_a_report_judges_its_time_by_the_settings_after_a_rollout():
+    watched = Watched()
+    watched.analyse(make_report(incident(cause=FindingCode.CLIENT_THROTTLED)))
+    watched.sink.changes.installations["eu"] = Installation(rolled_out_at=example().source.window.end)
+    watched.analyse(make_report(incident(last=80, is_over=True, cause=FindingCode.API_SERVER_SLOW)))
+    assert [known["cause"] for known in watched.list_incidents()] == ["client-throttled"]
+
+
+def test_report_shows_the_begin_and_cost_of_the_record():
+    watched = Watched()
+    watched.analyse(make_report(incident(last=600, count=50)))
+    watched.analyse(make_report(incident(since=300, last=400, is_over=True, count=30)), is_measured=False)
+    verdict = watched.world.store.latest("eu").verdict
+    assert verdict.state == State(is_ongoing=True, since=format_instant(BEGIN), until=None)
+    assert verdict.verdict == make_report(incident(last=600, count=50)).verdict
+
+
+def test_incident_that_is_over_and_explained_is_fixed():
+    watched, slow = Watched(), FindingCode.API_SERVER_SLOW
+    watched.analyse(make_report(incident(cause=slow)), make_report(incident(is_over=True, cause=slow)))
+    record = watched.world.store.record
+    before = record.get_incident(1), record.get_details(1)
+    watched.analyse(replace(make_report(incident(last=25, is_over=True, count=3)), timeline=make_timeline(0, 9.0)))
+    assert (record.get_incident(1), record.get_details(1)) == before
+    assert watched.world.store.latest("eu").verdict.incidents == (before[0].incident,)
+
+
+def make_timeline(start, depth):
+    line = TimelineSeries(controller="raycluster", quantity="depth_peak", unit="count", values=(depth,) * 300)
+    return Timeline(bounds=tuple(BEGIN + start + 10.0 * index for index in range(301)), series=(line,))
+
+
+def test_timeline_of_a_long_incident_joins_those_of_its_reports_with_their_gap():
+    watched = Watched()
+    for start, depth in ((0, 1.0), (4000, 2.0)):
+        watched.analyse(replace(make_report(incident(last=start + 3000)), timeline=make_timeline(start, depth)))
+    timeline = watched.world.store.record.get_details(1).timeline
+    assert (timeline.bounds[0], timeline.bounds[-1]) == (BEGIN, BEGIN + 7000)
+    assert list(dict.fromkeys(timeline.series[0].values)) == [1.0, None, 2.0]
+    assert len(timeline.bounds) < MAX_INTERVALS
+
+
+def test_each_incident_is_announced_whatever_the_cooldown():
+    watched, first = Watched(), incident(is_over=True)
+    reports = [make_report(incident()), make_report(first), make_report(first, incident(since=600, last=620))]
+    assert [kind for kind, _ in watched.analyse(*reports)] == ["new", "resolved", "new"]
+    assert [known["since"] for known in watched.list_incidents()] == [BEGIN + 600, BEGIN]
+
+
+def test_missed_incident_gets_one_notice_unless_the_history_was_empty():
+    over = make_report(incident(last=90, is_over=True))
+    assert Watched().analyse(over) == []
+    assert Watched().analyse(make_report(), over, over, make_report()) == [("past", SATURATED)]
+
+
+def test_restart_of_the_service_neither_repeats_nor_loses_a_notice():
+    watched = Watched()
+    watched.analyse(make_report(incident()))
+    watched.restart()
+    reports = make_report(incident(last=80)), make_report(incident(last=80, is_over=True))
+    assert watched.analyse(*reports) == [("new", SATURATED), ("resolved", SATURATED)]
+
+
+def test_report_without_the_incident_does_not_end_it():
+    watched = Watched()
+    assert watched.analyse(make_report(incident()), make_report()) == [("new", SATURATED)]
+    status = watched.world.client().get("/api/v1/operators/eu").json
+    assert (status["platform_state"], status["incident"]["id"]) == ("critical", 1)
+    assert "ongoing" in status["report"]["verdict"]["verdict"]
+    agent = StoredOperators(Service(watched.world.store, tuple, lambda: watched.time))
+    assert "critical, an incident since" in call_tool(agent, "list_operators", {})
+
+
+def test_report_that_measures_nothing_ends_no_incident():
+    blind = replace(make_report(code=FindingCode.INSUFFICIENT_DATA), delay=None)
+    assert Watched().analyse(make_report(incident()), blind, make_report(incident(last=200))) == [("new", SATURATED)]
+
+
+def test_incident_takes_over_the_notice_of_its_cause():
+    failing = FindingCode.ERROR_RETRIES
+    alone = make_report(code=failing, severity=Severity.CRITICAL)
+    reports = alone, make_report(incident(cause=failing)), make_report(incident(cause=failing, is_over=True)), alone
+    assert Watched().analyse(*reports, make_report()) == [("new", failing), ("resolved", failing)]
+
+
+@pytest.mark.parametrize("changed", [{"severities": ()}, {"owners": (Owner.WORKLOAD,)}])
+def test_incidents_are_critical_and_the_platforms(changed):
+    assert Watched(replace_field(NotifyRules(), **changed)).analyse(make_report(incident())) == []
+
+
+def test_page_and_metrics_show_the_ongoing_incident():
+    watched = Watched()
+    watched.analyse(make_report(incident()))
+    watched.world.now = watched.time
+    client = watched.world.client()
+    assert "/incidents/1" in client.get("/operators/eu").text
+    metric = 'kuberay_advisor_incident_start_timestamp_seconds{cause="workers-saturated",operator="eu"}'
+    assert metric in client.get("/metrics").text

@@ -1,0 +1,151 @@
+"""From a sidecar's answers to incidents and intervals."""
+
+from random import Random
+
+import pytest
+from msgspec.structs import replace
+
+from advisor.delay.measure import measure_requests
+from advisor.model.incident import Blame, Objective, Request, RequestKind
+from advisor.model.signal import Window
+from advisor.service.record.follower import MAX_NAMED_REQUESTS
+from advisor.service.record.values import Ending
+from advisor.service.store.store import Store
+from advisor.sources.recordings.sidecar import RecentRequests
+
+BEGIN = 1_800_000_000.0
+OBJECTIVE = Objective()
+
+
+def make_requests(since, until, count=6, name="late"):
+    """Return requests that wait between two times, in seconds from `BEGIN`."""
+    turns = ((BEGIN + since, BEGIN + until),)
+    return [
+        Request(kind=RequestKind.RAYCLUSTER, subject=f"RayCluster team-{n % 2}/{name}-{n}", key="1", turns=turns)
+        for n in range(count)
+    ]
+
+
+def make_answer(requests, now, since, observed_since=BEGIN):
+    """Return what a sidecar says at a time of requests with one turn."""
+    known = [one for one in requests if one.turns[0][0] <= now and one.turns[0][1] >= max(since, observed_since)]
+    shown = (one if one.turns[0][1] <= now else replace(one, turns=(), waiting_since=one.turns[0][0]) for one in known)
+    return RecentRequests(time=now, observed_since=observed_since, requests=tuple(shown))
+
+
+class Followed:
+    """A record whose follower is loaded anew for each answer, as after a restart of the service."""
+
+    def __init__(self):
+        self.store = Store.open(None, now=BEGIN)
+        self.record = self.store.record
+
+    def read(self, requests, start, end, step=15, started=0, change=lambda request: request):
+        for seconds in range(start, end + 1, step):
+            follower = self.record.load_follower("eu", OBJECTIVE)
+            answer = make_answer(requests, BEGIN + seconds, follower.answered_at, BEGIN + started)
+            self.record.save(follower.add_requests(replace(answer, requests=tuple(map(change, answer.requests)))))
+        return self
+
+    @property
+    def incidents(self):
+        rows = self.record.list_incidents("eu")[::-1]
+        return [(row.incident.since - BEGIN, row.incident.last_late - BEGIN, row.ending) for row in rows]
+
+    def read_delay(self, end):
+        return self.record.read_delay("eu", Window(BEGIN, BEGIN + end), OBJECTIVE)
+
+
+@pytest.mark.parametrize("seed", range(6))
+def test_any_pace_of_reading_gives_the_incidents_and_share_of_one_analysis(seed):
+    random, requests = Random(seed), []
+    outages = [Window(start, start + random.uniform(20, 700)) for start in random.sample(range(100, 2500), 3)]
+    for number in range(300):
+        since = random.uniform(0, 3300)
+        until = max((since, *(outage.end for outage in outages if since in outage))) + random.expovariate(1.0)
+        requests += make_requests(since, until, 1, str(number))
+    followed = Followed().read(requests, 0, 3600, random.choice((30, 120, 900, 3600)))
+    whole = measure_requests(requests, BEGIN, BEGIN + 3600, OBJECTIVE)
+    assert tuple(followed.store.list_incidents("eu")[::-1]) == whole.find_incidents() != ()
+    delay = followed.read_delay(3600).delay
+    assert (delay.request_count, delay.late_count) == (300, whole.delay.late_count)
+    assert delay.median_seconds == pytest.approx(whole.delay.median_seconds, rel=0.045)
+
+
+def at_first_sight(request):
+    turns = tuple((BEGIN + 400, end) for _, end in request.turns)
+    return replace(request, key="2", turns=turns, waiting_since=request.waiting_since and BEGIN + 400)
+
+
+def without_evidence(request):
+    return replace(request, waiting_since=None, held_since=request.waiting_since, blame=Blame.UNEXPLAINED)
+
+
+@pytest.mark.parametrize("change", [lambda request: request, at_first_sight, without_evidence])
+def test_incident_and_its_requests_outlast_a_restart_of_the_watcher(change):
+    requests = make_requests(100, 700)
+    followed = Followed().read(requests, 0, 240).read(requests, 405, 900, started=400, change=change)
+    assert followed.incidents == [(100, 700, Ending.OVER)]
+    assert followed.record.get_incident(1).incident.total_seconds == 6 * 600
+    assert followed.read_delay(900).delay.request_count == 6
+    assert followed.record.get_details(1).delay.gaps[-1] == Window(BEGIN + 240, BEGIN + 400)
+
+
+def test_end_in_a_gap_needs_observed_calm_and_is_called_not_observed():
+    requests = make_requests(100, 300)
+    followed = Followed().read(requests, 0, 240).read(requests, 1005, 1065, started=1000)
+    assert followed.incidents == [(100, 240, Ending.ONGOING)]
+    assert followed.read(requests, 1080, 1080, started=1000).incidents == [(100, 240, Ending.NOT_OBSERVED)]
+
+
+def test_incident_whose_waits_are_taken_back_stays_and_ends():
+    followed = Followed().read(make_requests(100, 900), 0, 240).read([], 255, 330)
+    assert followed.incidents == [(100, 240, Ending.OVER)]
+
+
+def test_few_stuck_requests_do_not_become_an_incident_when_their_neighbours_are_forgotten():
+    usual = [request for time in range(0, 600, 3) for request in make_requests(time, time + 1, 1, str(time))]
+    assert Followed().read([*usual, *make_requests(400, 9000, 2)], 0, 3600, 120).incidents == []
+
+
+def test_long_incident_counts_all_its_requests_and_names_the_longest():
+    requests = [one for time in range(0, 4000, 20) for one in make_requests(time, time + 20 + time / 100, 6, str(time))]
+    record = Followed().read(requests, 0, 4500, 300).record
+    (whole,), recorded = (
+        measure_requests(requests, BEGIN, BEGIN + 4500, OBJECTIVE).find_incidents(),
+        record.get_incident(1),
+    )
+    assert (recorded.incident.request_count, recorded.teams) == (1200, {"team-0": 600, "team-1": 600})
+    assert recorded.incident.total_seconds == pytest.approx(whole.total_seconds)
+    assert recorded.incident.delay_seconds == pytest.approx(whole.delay_seconds, rel=0.05)
+    assert len(record.get_details(1).requests) == MAX_NAMED_REQUESTS
+
+
+def test_requests_that_still_wait_are_in_chart_and_share():
+    history = Followed().read(make_requests(30, 900), 0, 90).read_delay(90)
+    assert history.chart.longest_seconds[2:] == (15, 30, 45, 60)
+    assert (history.delay.request_count, history.delay.met_ratio) == (6, 0.0)
+
+
+def test_clock_that_is_set_back_hides_no_incident():
+    followed = Followed().read(make_requests(9000, 9100), 9000, 9300).read(make_requests(100, 200), 0, 300)
+    assert followed.incidents == [(100, 200, Ending.OVER), (9000, 9100, Ending.OVER)]
+
+
+def test_chart_of_an_incident_outlives_the_fine_intervals_and_goes_with_the_incident():
+    record = Followed().read(make_requests(100, 200), 0, 300).record
+    details = record.get_details(1)
+    record.prune(BEGIN + 1e6, kept_seconds=2e6)
+    assert record.get_details(1) == details
+    assert [day.request_count for day in record.list_days("eu", BEGIN + 1e6)] == [6]
+    record.prune(BEGIN + 3e6, kept_seconds=2e6)
+    assert (record.count_incidents(None), record.list_observed("eu"), record.get_details(1).delay) == (0, [], None)
+
+
+@pytest.mark.parametrize("table", ["incidents", "incident_details", "delays", "requests", "followers"])
+def test_damaged_rows_are_counted_and_the_record_goes_on(table):
+    requests = make_requests(100, 400)
+    followed = Followed().read(requests, 0, 240)
+    followed.store._connections.writer.execute(f"UPDATE {table} SET data = x'00ff'")
+    assert followed.read(requests, 255, 600).incidents == [(100, 400, Ending.OVER)]
+    assert followed.store.unreadable.count_by_operator().total() > 0
