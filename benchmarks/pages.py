@@ -36,7 +36,8 @@ _PATHS = (
 )
 
 
-def _fill(world: World, days: float) -> None:
+def fill_history(world: World, days: float) -> None:
+    """Write some full days of one operator."""
     window, store = Window(NOW - days * DAY, NOW), world.store
     begins = range(int(window.start + HOUR), int(NOW - HOUR), int(6 * HOUR))
     outages = [Window(begin, begin + 480.0) for begin in begins]
@@ -67,7 +68,7 @@ def main(days: float, file: Path) -> None:
     with Store.open(file, now=NOW) as store:
         world = World(store=store, kind="sidecar", now=NOW + 5.0)
         if not store.operators():
-            _fill(world, days)
+            fill_history(world, days)
         client, baseline_ms = world.client(), 0.0
         for path in _PATHS:
             answer = client.get(path)

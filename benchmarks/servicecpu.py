@@ -1,7 +1,7 @@
 """CPU time that the service spends on one operator, at its default intervals.
 
-``python -m benchmarks.servicecpu [SHIFT [SOURCE]]``. Without a folder of a shift, it watches a simulated hour with a
-sweep every 12 minutes. Time is virtual; scrapes, checks and analyses are real, and each analysis has its own process.
+``python -m benchmarks.servicecpu [SHIFT [SOURCE]]``. Without a folder of a shift, it watches a calm simulated hour,
+and one with a sweep every 12 minutes. Time is virtual; scrapes, checks and the analyses' processes are real.
 The baseline is the same run in which every analysis searches for settings, as one of `analyze` does.
 """
 
@@ -83,12 +83,12 @@ class _Meter:
         )
 
 
-def _watch_simulated(meter: _Meter) -> None:
+def _watch_simulated(meter: _Meter, *, has_sweeps: bool = True) -> None:
     with open_platform(has_sidecar=True, rates=Rates(), run=meter.run) as platform:
         sweeps = (
             job for begin in range(_SWEEP_SECONDS // 2, _HOUR_SECONDS, _SWEEP_SECONDS) for job in make_sweep(begin, 60)
         )
-        platform.plan(Workload(arrivals=tuple(sweeps)))
+        platform.plan(Workload(arrivals=tuple(sweeps) if has_sweeps else ()))
 
         def list_steps() -> Iterator[float]:
             while platform.seconds < _HOUR_SECONDS:
@@ -126,6 +126,9 @@ def _watch_shift(meter: _Meter, folder: Path, source: str) -> None:
 
 def main() -> None:
     """Print the millicores of the service and of the baseline, and their ratio."""
+    if not sys.argv[1:]:
+        _watch_simulated(calm := _Meter(always_searches=False), has_sweeps=False)
+        print(f"{'a calm operator':28}{calm.describe()}", flush=True)
     ours, baseline = _Meter(always_searches=False), _Meter(always_searches=True)
     for name, meter in (("the service", ours), ("a search in every analysis", baseline)):
         if sys.argv[1:]:

@@ -15,6 +15,7 @@ import tempfile
 import threading
 import time as clock
 from collections import defaultdict
+from collections.abc import Callable
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from urllib.parse import quote
@@ -135,7 +136,8 @@ def pages(lot: random.Random) -> tuple[str, str]:
 class Readers:
     """All readers and their measured times."""
 
-    def __init__(self, port: int) -> None:
+    def __init__(self, port: int, draw: Callable[[random.Random], tuple[str, str]] = pages) -> None:
+        self._draw = draw
         self._port = port
         self.taken: dict[str, list[float]] = defaultdict(list)
         self.errors = 0
@@ -147,7 +149,7 @@ class Readers:
         stream, sink = await asyncio.open_connection("127.0.0.1", self._port)
         due = clock.monotonic()
         while due < until:
-            title, address = pages(lot)
+            title, address = self._draw(lot)
             begin = clock.monotonic()
             sink.write(f"GET {address} HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n".encode())
             head = await stream.readuntil(b"\r\n\r\n")

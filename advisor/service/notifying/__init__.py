@@ -1,1 +1,1 @@
-"""Notices: what needs one, the outbox, and delivery to webhooks."""
+"""Delivery of notices from the outbox to webhooks."""

@@ -13,7 +13,7 @@ from advisor.service.record.values import DeliveryState
 from advisor.service.state.notices import Notice, NoticeKind
 from advisor.service.state.service_state import DeliveryFigures
 from advisor.service.store.errors import StoreReadError, StoreWriteError
-from advisor.service.store.outbox import OutboxRow
+from advisor.service.store.recorded.outbox import OutboxRow
 from advisor.service.store.store import Store
 from advisor.sources.net.backoff import double_pause
 from advisor.sources.text.json_text import decode_json

@@ -18,29 +18,25 @@ from advisor.report.summary.headline import get_leading_incident, make_headline
 from advisor.report.summary.incident_wording import describe_incident
 from advisor.report.summary.next_step import is_command, list_steps, make_sentence
 from advisor.service.record.intervals import MAX_INTERVALS
-from advisor.service.record.tables import Record, copy_cause, get_chart_window
 from advisor.service.record.values import Explanation, RecordedIncident
 
+_CHART_MARGIN_SECONDS: Final = 120.0
 _CHARTED: Final = ("depth_peak", "busy_workers_mean", "max_concurrent_reconciles")
 
 _Column = tuple[Window, Mapping[tuple[str, str, str], float]]
 """One interval of a timeline, with its values by controller, quantity and unit."""
 
 
-def explain_incidents(record: Record, operator: str, report: Report, *, mixes_settings: bool = False) -> Report:
-    """Give a report's causes and charts to the incidents that are not fixed; return it with the record's incidents.
+def copy_cause(explained: Incident, measured: Incident) -> Incident:
+    """Return the figures of one incident with the cause of another."""
+    return replace(
+        measured, cause=explained.cause, reason=explained.reason, findings=explained.findings, holders=explained.holders
+    )
 
-    A report that ``mixes_settings`` judges the time before a rollout by the new ones, so the known causes stay.
-    """
-    start = min((report.source.window.start, *(incident.since for incident in report.incidents)))
-    incidents = []
-    for recorded in reversed(record.list_incidents(operator, Window(start, report.data_until), limit=-1)):
-        explained = recorded if recorded.is_fixed else _explain(recorded, report, mixes_settings=mixes_settings)
-        if not recorded.is_fixed:
-            timeline = record.get_details(recorded.id).timeline
-            record.put_incident(explained, _join_timelines(timeline, report.timeline, recorded.incident))
-        incidents.append(explained.incident)
-    return _show_recorded(report, incidents)
+
+def get_chart_window(incident: Incident) -> Window:
+    """Return the time that an incident's charts show."""
+    return Window(incident.since - _CHART_MARGIN_SECONDS, incident.last_late + _CHART_MARGIN_SECONDS)
 
 
 def _find_overlapping(incident: Incident, others: Iterable[Incident]) -> Incident | None:
@@ -49,8 +45,11 @@ def _find_overlapping(incident: Incident, others: Iterable[Incident]) -> Inciden
     return max((other for other, seconds in shared.items() if seconds > 0.0), key=shared.__getitem__, default=None)
 
 
-def _explain(recorded: RecordedIncident, report: Report, *, mixes_settings: bool) -> RecordedIncident:
-    """Take the report's cause, unless the known one rests on better evidence: a statement, or the whole time."""
+def explain_incident(recorded: RecordedIncident, report: Report, *, mixes_settings: bool) -> RecordedIncident:
+    """Take the report's cause, unless the known one rests on better evidence: a statement, or the whole time.
+
+    A report that ``mixes_settings`` judges the time before a rollout by the new ones.
+    """
     known, found = recorded.incident, _find_overlapping(recorded.incident, report.incidents)
     if found is not None:
         sees_all = report.source.window.start <= known.since + CALM_SECONDS and not mixes_settings
@@ -77,7 +76,7 @@ def _describe(incident: Incident, report: Report) -> Explanation:
     return Explanation(finding=finding, quote=quote, next_step=next_step, command=next(filter(is_command, steps), ""))
 
 
-def _show_recorded(report: Report, recorded: Sequence[Incident]) -> Report:
+def show_recorded(report: Report, recorded: Sequence[Incident]) -> Report:
     """Return a report in which an incident has the times, figures and cause that it has everywhere else."""
     if not recorded:
         return report
@@ -106,7 +105,7 @@ def _show_recorded(report: Report, recorded: Sequence[Incident]) -> Report:
     return replace(report, verdict=make_headline(report))
 
 
-def _join_timelines(earlier: Timeline | None, later: Timeline | None, incident: Incident) -> Timeline | None:
+def join_timelines(earlier: Timeline | None, later: Timeline | None, incident: Incident) -> Timeline | None:
     """Return the timeline of an incident: a report's, and before that what earlier reports had."""
     window = get_chart_window(incident)
     new = [column for column in _list_columns(later) if window.overlap(column[0].start, column[0].end)]

@@ -27,16 +27,15 @@ from advisor.model.results.fleet import FleetFailure, FleetVerdict
 from advisor.model.signal import Window
 from advisor.report.rendering.json_report import render_json
 from advisor.report.rendering.markup import printable
-from advisor.service.notifying.incident_notices import describe_turn, summarise_missed
-from advisor.service.record.explaining import explain_incidents
 from advisor.service.record.follower import Entry
-from advisor.service.record.tables import SavedIncident
 from advisor.service.state.change_log import Change, ChangeLog, find_last_with_settings, shows_settings
 from advisor.service.state.freshness import Health, Outdated
+from advisor.service.state.incident_notices import describe_turn, summarise_missed
 from advisor.service.state.notice_wording import describe_verdict
 from advisor.service.state.notices import Notice, Notifier, SentNotice, is_notice_key
 from advisor.service.state.service_state import read_recommendation
 from advisor.service.store.errors import StoreReadError, StoreWriteError
+from advisor.service.store.recorded.tables import SavedIncident
 from advisor.service.store.store import Store
 from advisor.sources.metrics.exposition_parser import Exposition
 from advisor.sources.text.masking import mask_result
@@ -141,7 +140,7 @@ class StoreSink:
         def add() -> list[Notice]:
             saved = self._store.record.save(entry)
             if past is not None:
-                explain_incidents(self._store.record, entry.operator, past)
+                self._store.record.explain(entry.operator, past)
             return self._announce(saved, time, None)
 
         return self._commit(entry.operator, add, is_durable=bool(entry.incidents))
@@ -178,7 +177,7 @@ class StoreSink:
     def _add_report(self, operator: str, time: float, report: Report, entry: Entry | None) -> list[Notice]:
         record, mixes_settings = self._store.record, self.changes.mixes_settings(operator, report)
         saved = [] if entry is None else record.save(entry)
-        report = explain_incidents(record, operator, report, mixes_settings=mixes_settings)
+        report = record.explain(operator, report, mixes_settings=mixes_settings)
         previous = self._get_published(operator)
         report, decided = self._keep(operator, time, report)
         notifier = self._notifier

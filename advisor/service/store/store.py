@@ -19,8 +19,6 @@ from advisor.model.incident import Incident
 from advisor.model.inputs.source_data import Series
 from advisor.model.results.fleet import FleetFailure, FleetVerdict
 from advisor.model.signal import Window
-from advisor.service.record.earlier_releases import import_incidents, mark_recorded
-from advisor.service.record.tables import Record
 from advisor.service.record.values import RecordedIncident
 from advisor.service.store import compression
 from advisor.service.store import reports as tables
@@ -28,7 +26,9 @@ from advisor.service.store.connections import Connections
 from advisor.service.store.database import copy_record, open_database
 from advisor.service.store.errors import StoreReadError, UnreadableRows
 from advisor.service.store.load_parts import LoadParts
-from advisor.service.store.outbox import Outbox
+from advisor.service.store.recorded.earlier_releases import import_incidents, mark_recorded
+from advisor.service.store.recorded.outbox import Outbox
+from advisor.service.store.recorded.tables import Record
 from advisor.service.store.records import ChangeRow, OperatorStatus, RecentVerdict, ReportRow, WhatIfSnapshotRow
 from advisor.service.store.reports import RowFilter
 from advisor.service.store.retention import Retention, get_trusted_time

@@ -23,6 +23,7 @@ from advisor.service.record.windows import join_windows, list_gaps
 from advisor.service.state.freshness import Health
 from tests.service.record.recording import NAME, Crash, Process, limit_files, open_receiver
 from tests.service.record.replayed_shift import END, START, STEP_SECONDS, ShiftTarget, Source, analyse
+from tests.simulation_cache import CALLERS, simulate_once
 
 _FIRST, _LAST = START + 120, END - 120
 """The service has its first report before the disturbances, and time to recover after them."""
@@ -107,7 +108,7 @@ def run(plan: Plan) -> Outcome:
 
 def _step(process: Process, source: Source, now: int, outcome: Outcome) -> bool:
     """Let the service act, and return whether it has survived."""
-    target = ShiftTarget(source.make_spec(now), process.make_context(partial(analyse, source, now)), source=source)
+    target = ShiftTarget(source.make_spec(), process.make_context(partial(analyse, source, now)), source=source)
     process.analysis_due = min(process.analysis_due, END)
     try:
         process.act(target, now)
@@ -197,6 +198,8 @@ def describe(plan: Plan, outcome: Outcome) -> str:
 def main() -> int:
     """Print the runs that break a property, and how often each held; return 1 if any did not."""
     logging.disable(logging.WARNING)
+    for caller in CALLERS:
+        caller.simulate = simulate_once
     first, count = map(int, sys.argv[1:])
     totals, crash_count, failed_count = Counter(), 0, 0
     for seed in range(first, first + count):

@@ -27,7 +27,6 @@ from advisor.sources.recordings.sidecar import RecentRequests, parse_sidecar_url
 from advisor.sources.specs import PrometheusSpec, SidecarSpec
 from tests.lab.shift.driver import read_shift
 from tests.lab.shift.exports import thin_scrapes
-from tests.lab.shift.infrastructure import list_args
 from tests.lab.shift.replayed_sidecar import ReplayedSidecar, parse_scrape
 from tests.service.record.recording import NAME, limit_files
 from tests.support import ROOT
@@ -103,12 +102,15 @@ class Source:
     gaps: tuple[Window, ...] = ()
     stalls: tuple[Window, ...] = ()  # of the watches; a Prometheus does not answer
 
-    def make_spec(self, now: float) -> OperatorSpec:
-        settings = [settings for since, settings in SHIFT.settings if since <= now][-1]
+    def make_spec(self) -> OperatorSpec:
+        """No series shows the QPS, so that of the throttled time is stated throughout, and gets a recommendation."""
+        _, settings = SHIFT.settings[1]
         live = {"sidecar": SidecarSpec(url=_UNUSED_URL, interval="15s")}
         if not self.is_watcher:
             live = {"prometheus": PrometheusSpec(url=_UNUSED_URL, last="1h")}
-        return OperatorSpec(name=NAME, version=settings.release, args=tuple(list_args(settings)), **live)
+        return OperatorSpec(
+            name=NAME, version=settings.release, args=(f"--qps={settings.qps}", f"--burst={settings.burst}"), **live
+        )
 
     def read_requests(self, now: int, since: float) -> RecentRequests | None:
         self._refuse_if_down(now)

@@ -166,7 +166,7 @@ def test_each_incident_is_announced_whatever_the_cooldown():
 
 def test_missed_incident_gets_one_notice_unless_the_history_was_empty():
     over = make_report(incident(last=90, is_over=True))
-    assert Watched().analyse(over) == []
+    assert Watched().analyse(make_report(incident(is_over=True))) == []
     assert Watched().analyse(make_report(), over, over, make_report()) == [("past", SATURATED)]
 
 

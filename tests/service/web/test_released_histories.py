@@ -1,11 +1,14 @@
 """Histories that earlier releases wrote."""
 
+import json
+import lzma
 import shutil
 from pathlib import Path
 
 from advisor.service.state.history import load_sent_notices
 from advisor.service.store.store import Store
 from tests.service.web.running_service import NOW, World
+from tests.support import ROOT
 
 PAGES = ("operators", "changes", "keys", "priorities", "data")
 
@@ -23,3 +26,23 @@ def test_every_row_of_an_earlier_history_is_read(all_shared: Path, tmp_path: Pat
                 assert client.get(path).status_code == 200, (history, path)
             assert load_sent_notices(store).keys() == store.get_sent_notices().keys()
             assert not store.unreadable.count_by_operator(), history
+
+
+def select_known(value, known):
+    """Return a JSON value without the keys that an earlier one lacks."""
+    if isinstance(known, dict) and isinstance(value, dict):
+        return {key: select_known(value[key], part) for key, part in known.items()}
+    if isinstance(known, list):
+        return [select_known(*pair) for pair in zip(value, known, strict=True)]
+    return value
+
+
+def test_history_of_a_shift_keeps_its_incidents_recommendation_and_verdict(tmp_path: Path) -> None:
+    """The last release without a record wrote both files."""
+    folder, path = ROOT / "tests" / "data" / "shift-history", tmp_path / "history.db"
+    path.write_bytes(lzma.decompress((folder / "history.db.xz").read_bytes()))
+    for _ in range(2):
+        with Store.open(path, now=NOW) as store:
+            client = World(store=store, now=store.latest("sidecar").time).client()
+            for route, answer in json.loads(lzma.decompress((folder / "answers.json.xz").read_bytes())).items():
+                assert select_known(client.get(route).json, answer) == answer, route

@@ -6,7 +6,7 @@ from advisor.model.advice import DAY_SECONDS
 from advisor.model.formatting import format_age
 from advisor.model.signal import Window
 from advisor.report.rendering.markup import Markup, element, join
-from advisor.service.record.tables import Record
+from advisor.service.store.recorded.tables import Record
 
 _HEIGHT_PERCENT: Final = {"unknown": 14, "ok": 36, "critical": 100}
 _MIN_INCIDENT_PERCENT: Final = 2.5

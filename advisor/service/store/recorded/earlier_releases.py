@@ -8,9 +8,9 @@ from msgspec.structs import replace
 
 from advisor.model.incident import Incident
 from advisor.model.signal import Window
-from advisor.service.record.tables import Record
 from advisor.service.record.values import RecordedIncident
 from advisor.service.store.connections import Connections
+from advisor.service.store.recorded.tables import Record
 from advisor.sources.text.json_text import decode_json
 
 

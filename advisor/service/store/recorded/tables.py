@@ -11,9 +11,16 @@ from msgspec.structs import replace
 
 from advisor.model.advice import DAY_SECONDS, KEPT_SECONDS, Day
 from advisor.model.formatting import format_instant
-from advisor.model.incident import Delay, Incident, Objective
-from advisor.model.report import Timeline
+from advisor.model.incident import Delay, Objective
+from advisor.model.report import Report, Timeline
 from advisor.model.signal import Window
+from advisor.service.record.explaining import (
+    copy_cause,
+    explain_incident,
+    get_chart_window,
+    join_timelines,
+    show_recorded,
+)
 from advisor.service.record.follower import Entry, Follower, MeasuredIncident, Progress
 from advisor.service.record.intervals import (
     MAX_INTERVALS,
@@ -33,7 +40,8 @@ from advisor.service.store import compression
 from advisor.service.store.connections import Connections
 from advisor.service.store.errors import UnreadableRows
 
-_CHART_MARGIN_SECONDS: Final = 120.0
+_PENDING_SECONDS: Final = 120.0
+"""A reading and the sample that it finds may each be a minute old, which is no gap."""
 _ALWAYS: Final = Window(-math.inf, math.inf)
 _PACKED: Final = ("followers", "incident_details")
 _MAX_ID: Final = 2**63 - 1
@@ -108,7 +116,7 @@ class Record:
         starts = list_starts(window, choose_step_seconds(newest - window.start))
         by_start = self._read_intervals(operator, starts)
         gaps = list_gaps(observed, window)
-        if observed and gaps and gaps[-1].end == newest and gaps[-1].seconds < _CHART_MARGIN_SECONDS:
+        if observed and gaps and gaps[-1].end == newest and gaps[-1].seconds < _PENDING_SECONDS:
             gaps.pop()  # the time since the last reading
         return make_history(make_chart(starts, by_start, gaps), by_start.values(), objective)
 
@@ -155,6 +163,18 @@ class Record:
             for row in entry.intervals:
                 self._add_interval(connection, operator, row)
             return [self._save_incident(operator, measured) for measured in entry.incidents]
+
+    def explain(self, operator: str, report: Report, *, mixes_settings: bool = False) -> Report:
+        """Give a report's causes and charts to the incidents that are not fixed; return it with those of its time."""
+        start = min((report.source.window.start, *(incident.since for incident in report.incidents)))
+        incidents = []
+        for known in reversed(self.list_incidents(operator, Window(start, report.data_until), limit=-1)):
+            recorded = known
+            if not known.is_fixed:
+                timeline = join_timelines(self._read_details(known).timeline, report.timeline, known.incident)
+                recorded = self.put_incident(explain_incident(known, report, mixes_settings=mixes_settings), timeline)
+            incidents.append(recorded.incident)
+        return show_recorded(report, incidents)
 
     def put_incident(self, recorded: RecordedIncident, timeline: Timeline | None = None) -> RecordedIncident:
         """Add an incident or replace the one with its id, and return it with that id."""
@@ -259,18 +279,6 @@ class Record:
         except (msgspec.MsgspecError, zlib.error, TypeError, UnicodeDecodeError) as error:
             self._unreadable.add(table, row_id, error)
             return None
-
-
-def copy_cause(explained: Incident, measured: Incident) -> Incident:
-    """Return the figures of one incident with the cause of another."""
-    return replace(
-        measured, cause=explained.cause, reason=explained.reason, findings=explained.findings, holders=explained.holders
-    )
-
-
-def get_chart_window(incident: Incident) -> Window:
-    """Return the time that an incident's charts show."""
-    return Window(incident.since - _CHART_MARGIN_SECONDS, incident.last_late + _CHART_MARGIN_SECONDS)
 
 
 def _pack(value: object) -> bytes:

@@ -1,0 +1,1 @@
+"""The tables of the record and of the outbox, which earlier releases ignore."""
