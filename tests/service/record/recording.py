@@ -125,6 +125,7 @@ class Process:
             get_settings=SampleHistory(self.store).get_settings,
             installations=self.sink.changes.installations,
             standings=self._standings,
+            get_changes=self.sink.changes.recall,
         )
 
     def act(self, target: OperatorTarget, now: float, analysis_seconds: float = 300.0) -> None:

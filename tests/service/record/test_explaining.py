@@ -5,7 +5,7 @@ from dataclasses import replace as replace_field
 import pytest
 from msgspec.structs import replace
 
-from advisor.analysis.comparing.rollback import Installation
+from advisor.analysis.comparing.blame import Installation
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.formatting import format_instant
 from advisor.model.incident import Incident, RequestCount, RequestKind
