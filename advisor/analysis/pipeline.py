@@ -15,6 +15,7 @@ from advisor.advice.values import keep_settings
 from advisor.analysis.diagnosing import Diagnosed, diagnose_input, list_operating_points
 from advisor.analysis.inputs.loading import LoadedInput, Observation, Progress, Source, ignore_progress, load_source
 from advisor.analysis.options import Options, with_setting
+from advisor.model.advice import Day
 from advisor.model.incident import LoadDelay
 from advisor.model.report import EpisodeReport, ProfileUsed, Report
 from advisor.model.signals import Episode
@@ -37,6 +38,7 @@ class Past:
     standing: "Standing | None"  # None if no loads are kept from one analysis to the next
     changes: "ChangeHistory"
     is_quick: bool = False  # take no new load and simulate nothing, so that nothing slow holds up the report
+    days: tuple[Day, ...] = ()  # from its record
 
 
 def analyse(source: Source, options: Options, progress: Progress = ignore_progress) -> Report:
@@ -121,6 +123,7 @@ def _add_loads(
     """Add the hardest loads of this observation and of earlier ones."""
     # Imported here: facts have no loads over time, and their reports are faster without.
     from advisor.analysis.standing.collecting import Standing, collect_loads
+    from advisor.analysis.standing.days import list_days
     from advisor.analysis.standing.sightings import LoadFinder
 
     kept, is_quick = (None, False) if past is None else (past.standing, past.is_quick)
@@ -130,10 +133,10 @@ def _add_loads(
     finder = LoadFinder(loaded, diagnosed, options, is_last=kept is None)
     if not is_quick:
         standing = collect_loads(standing, finder, loaded, options)
-    if diagnosed.measure is not None:
-        standing = replace(standing, days=standing.days.add_settled(diagnosed.measure, loaded.info.window.start))
     findings = dataclasses.replace(inputs.findings, is_load_open=finder.has_open_load(standing.seen))
-    days = standing.days.list_days(diagnosed.measure, loaded.info.window.start)
+    days = () if past is None else past.days
+    if not days and diagnosed.measure is not None:
+        days = list_days(diagnosed.measure, loaded.info.window.start)
     return standing, dataclasses.replace(inputs, findings=findings, loads=standing.loads, days=days, is_quick=is_quick)
 
 

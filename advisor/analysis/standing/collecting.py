@@ -11,7 +11,6 @@ from advisor.advice.values import is_at_least
 from advisor.analysis.inputs.loading import LoadedInput
 from advisor.analysis.options import Options
 from advisor.analysis.standing import hardest
-from advisor.analysis.standing.days import DayCounts
 from advisor.analysis.standing.sightings import LoadFinder, Seen
 from advisor.model.advice import Knob, Recommendation
 from advisor.model.incident import Objective
@@ -25,7 +24,6 @@ class Standing(msgspec.Struct, frozen=True, kw_only=True):
 
     loads: tuple[KeptLoad, ...] = ()  # the hardest first
     seen: Seen = Seen()
-    days: DayCounts = DayCounts()
     objective: Objective | None = None  # by which the loads are judged
     stated: dict[str, float] = {}  # the settings of the last analysis that no series shows
     needed: dict[str, Knob] = {}

@@ -55,7 +55,9 @@ def explain_incident(recorded: RecordedIncident, report: Report, *, mixes_settin
         sees_all = report.source.window.start <= known.since + CALM_SECONDS and not mixes_settings
         is_better = not known.reason and (bool(found.reason) or (found.cause is not None and sees_all))
         is_same = (found.cause, found.reason) == (known.cause, known.reason)
-        is_renewed = known.until is None and (is_same or (sees_all and bool(found.reason)))
+        # A reason that only awaits its retry says that the cause is gone, and no longer what it was.
+        is_named = any(reason.meaning == found.reason and not reason.retry_by for reason in report.reasons)
+        is_renewed = known.until is None and (is_same or (sees_all and is_named))
         if known.cause is None or is_better or is_renewed:
             recorded = replace(recorded, incident=copy_cause(found, known), explanation=_describe(found, report))
     return recorded.fix_if_explained()

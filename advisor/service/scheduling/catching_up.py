@@ -43,14 +43,16 @@ def fill_gaps(target: OperatorTarget, store: Store, sink: StoreSink, stop: threa
 def _read_gap(target: OperatorTarget, gap: Window, stop: threading.Event) -> Iterator[list[Entry]]:
     """Yield the entries of a gap, in lists that divide no incident."""
     follower = Follower(target.name, target.context.options.objective, Progress(estimated_until=gap.start))
-    entries, start = list[Entry](), gap.start
+    entries, start, clock = list[Entry](), gap.start, target.context.clock
     while start < gap.end - CALM_SECONDS:
         if stop.is_set():
             return
         first = follower.needs_metrics_from if follower.ongoing is not None else start - CONTEXT_SECONDS
         start = min(start + PART_SECONDS, gap.end)
+        began = clock.monotonic()
         # A little more, for the calm time that ends an incident.
         estimate = target.estimate(Window(first, min(target.data_until, start + MIN_OBSERVED_SECONDS)))
+        clock.pause(stop, clock.monotonic() - began)  # leaves half of the time to pages, and to the store's other users
         entry = None if estimate is None else follower.add_estimate(*estimate, until=gap.end)
         if entry is not None and (observed := clip_windows(entry.observed, gap.start, gap.end)):
             entries.append(replace(entry, observed=observed))

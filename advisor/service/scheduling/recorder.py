@@ -12,7 +12,7 @@ from typing import Final
 from advisor.analysis.inputs.recent_delay import Estimate
 from advisor.delay.measure import CALM_SECONDS
 from advisor.errors import AdvisorError
-from advisor.model.incident import Objective
+from advisor.model.incident import Incident, Objective
 from advisor.model.report import Report
 from advisor.model.signal import Window
 from advisor.service.background import run_in_background
@@ -41,7 +41,7 @@ class _Watch:
     estimated_at: float = -math.inf
     heard_at: float = 0.0  # when the source last had anything new
     patience_seconds: float = CALM_SECONDS
-    was_silent: bool = False
+    is_silent: bool = False  # the last reading had nothing new
     catch_up_at: float | None = 0.0  # None while no gap is known
     reading: Reading | None = None
 
@@ -127,37 +127,49 @@ class Recorder:
             slots.release()
 
     def _read(self, target: OperatorTarget, watch: _Watch, stop: threading.Event) -> None:
-        now, objective, record = target.context.clock.wall(), target.context.options.objective, self._store.record
-        # Until its entry is stored, the follower is ahead of the record.
-        follower, watch.follower = watch.follower, None
-        if follower is None or watch.losses != self._store.losses:
-            follower, watch.losses = record.load_follower(target.name, objective), self._store.losses
-        follower.objective, known, observed_until = objective, follower.ongoing, follower.observed_until
-        analysed = watch.reports.pop() if watch.reports else None
-        if analysed is not None and analysed[0] < watch.analysed_at <= now:
-            analysed = None
-            self._hurry(target.name)
+        name, now, follower = target.name, target.context.clock.wall(), self._take_follower(target, watch)
+        known, analysed = follower.ongoing, self._take_report(name, watch, now)
+        watch.heard_at = watch.heard_at or follower.observed_until
         entry = self._ask(target, watch, follower)
-        is_heard = entry is not None
+        was_silent, watch.is_silent = watch.is_silent, entry is None
+        has_turned = entry is not None and _has_turned(known, entry)
         if entry is None and follower.has_lost_trace(now):
             entry = follower.give_up()
-        begins = [(found.incident.since, found.incident.until) for found in entry.incidents] if entry else []
-        has_turned = is_heard and begins != ([] if known is None else [(known.since, None)])
-        if has_turned and (analysed is None or bool(analysed[1].ongoing_incident) != bool(follower.ongoing)):
+        needs_report = has_turned and (analysed is None or bool(analysed[1].ongoing_incident) != bool(follower.ongoing))
+        if needs_report:
             analysed = self._analyse(target, watch, stop) or analysed
-        if self._store_reading(target.name, now, entry, analysed):
-            watch.follower = follower
-            watch.heard_at = now if is_heard else watch.heard_at
+        if self._store_reading(name, now, entry, analysed):
+            watch.follower, watch.heard_at = follower, watch.heard_at if watch.is_silent else now
+        # Otherwise the summary waits for the incidents in the gaps.
         if has_turned and (watch.catch_up_at is None or target.spec.prometheus is None):
-            self._sink.summarise_missed(target.name, now)
-        # A load is sized when it is over. And the pauses between failed analyses have grown.
-        is_back = is_heard and watch.was_silent and self._sink.has_failed(target.name)
-        if is_back or (has_turned and follower.ongoing is None and watch.analysed_at >= now):
-            self._hurry(target.name)
-        heard_at, watch.was_silent = watch.heard_at or observed_until, not is_heard
-        delay = record.read_share(target.name, Window(now - target.context.last_seconds, now), objective)
-        is_blind = 0.0 < heard_at < now - watch.patience_seconds
-        watch.reading = Reading(is_blind=is_blind, has_incident=follower.ongoing is not None, delay=delay)
+            self._sink.summarise_missed(name, now)
+        if needs_report and follower.ongoing is None:
+            self._hurry(name)  # a load is sized when it is over
+        elif was_silent and not watch.is_silent and self._sink.has_failed(name):
+            self._hurry(name)  # the pauses between failed analyses have grown
+        watch.reading = Reading(
+            is_blind=0.0 < watch.heard_at < now - watch.patience_seconds,
+            has_incident=follower.ongoing is not None,
+            delay=self._store.record.read_share(
+                name, Window(now - target.context.last_seconds, now), follower.objective
+            ),
+        )
+
+    def _take_follower(self, target: OperatorTarget, watch: _Watch) -> Follower:
+        """Take the follower away until its next entry is stored, since it is ahead of the record meanwhile."""
+        follower, watch.follower, objective = watch.follower, None, target.context.options.objective
+        if follower is None or watch.losses != self._store.losses:
+            follower, watch.losses = self._store.record.load_follower(target.name, objective), self._store.losses
+        follower.objective = objective
+        return follower
+
+    def _take_report(self, name: str, watch: _Watch, now: float) -> tuple[float, Report] | None:
+        """Return the report that waits, unless an incident has begun or ended since its data was read."""
+        analysed = watch.reports.pop() if watch.reports else None
+        if analysed is not None and analysed[0] < watch.analysed_at <= now:
+            self._hurry(name)
+            return None
+        return analysed
 
     def _store_reading(self, name: str, now: float, entry: Entry | None, analysed: tuple[float, Report] | None) -> bool:
         if analysed is not None:
@@ -207,3 +219,8 @@ class Recorder:
         except Exception as error:  # noqa: BLE001 - the regular analysis reports it
             _LOG.debug("%s: its incident was not analysed: %s", target.name, error)
             return None
+
+
+def _has_turned(ongoing: Incident | None, entry: Entry) -> bool:
+    """Whether an entry does anything else than continue the incident that lasted."""
+    return any(ongoing is None or found.incident.until is not None for found in entry.incidents)

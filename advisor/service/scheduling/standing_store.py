@@ -9,6 +9,9 @@ import msgspec
 from advisor.advice.loads.kept import KeptLoad
 from advisor.analysis.standing.collecting import Standing
 from advisor.analysis.standing.hardest import join_loads
+from advisor.model.advice import KEPT_SECONDS, Day
+from advisor.model.formatting import format_instant
+from advisor.service.state.service_state import read_recommendation
 from advisor.service.store.errors import StoreReadError, StoreWriteError
 from advisor.service.store.store import Store
 
@@ -42,6 +45,16 @@ class StandingStore:
         with self._lock:
             self._added[operator] = join_loads(self._added.get(operator, ()), past.loads)
             self._write(operator, _add_loads(self._read(operator), past.loads))
+
+    def list_days(self, operator: str, now: float) -> tuple[Day, ...]:
+        """Return the days of the record, after those that an earlier release has left in its last report."""
+        try:
+            recorded, last = self._store.record.list_days(operator, now), read_recommendation(self._store, operator)
+        except StoreReadError:
+            return ()
+        oldest = format_instant(now - KEPT_SECONDS).partition("T")[0]
+        days = {day.day: day for day in (*(() if last is None else last.days), *recorded) if day.day >= oldest}
+        return tuple(days[name] for name in sorted(days))
 
     def _read(self, operator: str) -> Standing:
         if (unwritten := self._unwritten.get(operator)) is not None:

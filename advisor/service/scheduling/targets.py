@@ -27,6 +27,7 @@ from advisor.analysis.pipeline import Past, follow_operator
 from advisor.analysis.standing.collecting import Standing
 from advisor.analysis.whatif.scenario import encode_snapshot, take_snapshot
 from advisor.errors import AdvisorError, InputNotFoundError, NothingToAnalyseError
+from advisor.model.advice import Day
 from advisor.model.report import Report
 from advisor.model.signal import Window
 from advisor.report.report_wording import format_utc
@@ -77,6 +78,7 @@ class AnalysisTask:
     standing: Standing | None = None  # None if no loads are kept from one analysis to the next
     is_quick: bool = False
     changes: ChangeHistory = field(default_factory=ChangeHistory)
+    days: tuple[Day, ...] = ()
 
 
 class AnalysisResult(NamedTuple):
@@ -103,7 +105,7 @@ def _analyse(whole: LoadedInput, task: AnalysisTask) -> AnalysisResult:
     # The configured name is unique; the name in the source often is not.
     spec, whole = task.spec, replace(whole, operator=task.spec.name)
     loaded = start_at_last_rollout(whole, task.settings, task.options.thresholds.fewest_scrapes)
-    past = Past(whole, task.standing, task.changes, task.is_quick)
+    past = Past(whole, task.standing, task.changes, task.is_quick, task.days)
     report, standing = follow_operator(loaded, task.options, past)
     if task.standing is None:  # nothing stands, so there is only the advice of this report
         report = msgspec.structs.replace(report, recommendation=None)
@@ -264,6 +266,8 @@ class OperatorTarget:
         standing = None if context.standings is None else context.standings.get(self.name)
         settings, changes = context.get_settings(self.name), context.get_changes(self.name, now)
         task = AnalysisTask(self.spec, now, context.options, settings, has_store, standing, context.is_quick, changes)
+        if context.standings is not None:
+            task = replace(task, days=context.standings.list_days(self.name, now))
         if self.history is None:
             result = context.run(task, context.timeout_seconds, stop)
         else:

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.analysis.standing.days import DayCounts
+from advisor.analysis.standing.days import list_days
 from advisor.delay.measure import LateWait, Measure, measure_requests
 from advisor.model.advice import DAY_SECONDS, KEPT_DAYS, Day
 from advisor.model.incident import Delay, DelayOrigin, Objective, Request, RequestKind
@@ -14,25 +14,21 @@ MIDNIGHT = 20_000 * DAY_SECONDS
 
 
 @given(st.lists(st.tuples(st.integers(-1500, 1500), st.sampled_from([1.0, 30.0])), min_size=1, max_size=40))
-def test_overlapping_analyses_count_each_request_once_on_its_day(drawn):
+def test_each_request_counts_on_its_day(drawn):
     requests = [
         Request(kind=RequestKind.RAYJOB, subject="", turns=((MIDNIGHT + begin, MIDNIGHT + begin + seconds),))
         for begin, seconds in drawn
     ]
-    counts = DayCounts()
-    for now in range(round(MIDNIGHT) - 1500, round(MIDNIGHT) + 2400, 300):
-        seen = [request for request in requests if now - 900 <= request.turns[0][0] <= now]
-        if measure := measure_requests(seen, now - 900, now, Objective()):
-            counts = counts.add_settled(measure, now - 900)
+    measure = measure_requests(requests, MIDNIGHT - 1500, MIDNIGHT + 2400, Objective())
     by_day = ([seconds for begin, seconds in drawn if (begin >= 0) == is_second] for is_second in (False, True))
     expected = [(len(day), pytest.approx(day.count(1.0) / len(day), abs=1e-4)) for day in by_day if day]
-    assert [(day.request_count, day.met_ratio) for day in counts.list_days(None, 0.0)] == expected
+    assert [(day.request_count, day.met_ratio) for day in list_days(measure, MIDNIGHT - 1500)] == expected
 
 
 def list_days_from_metrics(late, *observed):
     delay = Delay(objective=Objective(), origin=DelayOrigin.METRICS, met_ratio=1.0)
     measure = Measure(delay, observed[-1].end, late, lambda _start, _end: 0.0, has_enough_data=True, observed=observed)
-    return DayCounts().list_days(measure, observed[0].start)
+    return list_days(measure, observed[0].start)
 
 
 def test_metrics_give_a_share_of_the_time_for_the_last_days():

@@ -140,7 +140,9 @@ def list_checks(plan: Plan, outcome: Outcome) -> Iterator[tuple[str, bool]]:
     for incident in outcome.incidents:
         kinds = [kind for kind, about in notices if _list_same(about, [incident])]
         right = (["new"],) if incident.until is None else (["new", "resolved"], ["past"], *[[]] * has_summary)
-        yield "one begin and one end", kinds in right
+        # A service that restarts on a full disk cannot know what it has sent, and calls the end `past`.
+        has_forgotten = any(lost.overlap(full.start, full.end) for lost in outcome.forgotten for full in plan.full_disk)
+        yield "one begin and one end", kinds in right or (has_forgotten and kinds == ["new", "past"])
     yield "no begin without its incident", all(_list_same(about, outcome.incidents) for _, about in notices)
     # An analysis needs the time before the load too, and sizes it some minutes after its end.
     if not any(gap.start < expected.incidents[0].until + 300 for gap in unseen):

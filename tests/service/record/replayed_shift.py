@@ -8,7 +8,7 @@ from array import array
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from contextlib import closing, nullcontext
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache
 from typing import Final
 
@@ -143,7 +143,7 @@ def analyse(source: Source, now: int, task: targets.AnalysisTask, _seconds: floa
     """Analyse the samples that a source has; runs share the analyses that have the same inputs."""
     window = Window(START, now) if source.is_watcher else get_time_range(task.spec.prometheus, task.now)
     samples = source.read_samples(now, window)
-    if (key := (samples, hash(repr(task)))) not in _RESULTS:
+    if (key := (samples, hash(repr(replace(task, days=()))))) not in _RESULTS:
         with limit_files(is_full=False):
             _RESULTS[key] = targets._analyse(load_source(samples, overrides=task.spec.to_source().overrides), task)
     return _RESULTS[key]

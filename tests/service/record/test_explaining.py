@@ -22,6 +22,7 @@ from advisor.service.state.service_state import Service
 from advisor.service.web.mcp_endpoint import StoredOperators
 from tests.analysis.report_examples import example
 from tests.service.web.running_service import World
+from tests.service.web.test_owners import blocked
 
 BEGIN = example().source.window.start
 
@@ -140,6 +141,18 @@ def test_incident_that_is_over_and_explained_is_fixed():
     watched.analyse(replace(make_report(incident(last=25, is_over=True, count=3)), timeline=make_timeline(0, 9.0)))
     assert (record.get_incident(1), record.get_details(1)) == before
     assert watched.world.store.latest("eu").verdict.incidents == (before[0].incident,)
+
+
+@pytest.mark.parametrize(("retry_by", "kept"), [(None, "second"), (format_instant(BEGIN + 900), "first")])
+def test_stated_cause_gives_way_to_another_but_not_to_the_back_off_after_it(retry_by, kept):
+    watched, stated = Watched(), blocked("dead-webhook")
+    for reason in (
+        replace(stated, summary="1 RayCluster waits: first"),
+        replace(stated, summary="1 RayCluster waits: second", retry_by=retry_by),
+    ):
+        watched.analyse(replace(make_report(replace(incident(), reason=reason.meaning)), reasons=(reason,)))
+    recorded = watched.world.store.record.get_incident(1)
+    assert (recorded.incident.reason, recorded.explanation.quote) == (kept, stated.message)
 
 
 def make_timeline(start, depth):

@@ -20,6 +20,7 @@ BEGIN = 1_790_000_000
 MINUTES = 1000
 NIGHTS = {
     "gap": {"backlog": [(30, 60)], "gap": [(40, 46)]},
+    "backlog": {"backlog": [(30, 40)]},
     "twice": {"vanished": [(30, 42), (70, 82)]},
     "down": {"down": [(30, 210)]},
     "removed": {"vanished": [(30, MINUTES)]},
@@ -43,6 +44,10 @@ def format_samples():
                     f"process_start_time_seconds{{{target}}}": BEGIN - 9000,
                     f"controller_runtime_max_concurrent_reconciles{{{queue}}}": 1,
                     f"controller_runtime_active_workers{{{queue}}}": int(is_busy),
+                    f'controller_runtime_reconcile_total{{{queue},result="success"}}': done,
+                    f"controller_runtime_reconcile_errors_total{{{queue}}}": 0,
+                    f'rest_client_requests_total{{{target},code="201",method="POST"}}': 30 * busy,
+                    f"process_cpu_seconds_total{{{target}}}": 0.01 * done,
                     f"workqueue_depth{{{queue}}}": 40 * is_busy,
                     f"workqueue_adds_total{{{queue}}}": done + 40 * bool(busy),
                     f"workqueue_queue_duration_seconds_count{{{queue}}}": done,
@@ -70,12 +75,13 @@ class Night:
 
     def watch(self, cluster, minutes):
         """Run a new process at some minutes, and return its state at each."""
-        spec, states = OperatorSpec(name=NAME, prometheus=PrometheusSpec(url=self._url, last="1h", cluster=cluster)), {}
+        store, states = PrometheusSpec(url=self._url, last="1h", cluster=cluster), {}
+        spec = OperatorSpec(name=NAME, prometheus=store, version="1.8.0", args=("--qps=100", "--burst=200"))
         with closing(Process(self._folder, BEGIN + 60 * minutes[0])) as process:
             for minute in minutes:
                 process.act(OperatorTarget(spec, process.make_context(options=UNSIMULATED)), BEGIN + 60 * minute, 1800)
                 states[minute] = process.health
-            self.incidents = process.incidents
+            self.incidents, self.recommendation = process.incidents, process.service.recommendation(NAME)
             self.history = process.store.record.read_delay(NAME, Window(BEGIN, process.clock.now), Objective())
         return states
 
@@ -136,3 +142,11 @@ def test_missed_incidents_are_recorded_with_one_summary(night, has_history, kind
     assert night.receiver.incident_kinds == kinds
     assert all(row.is_fixed for row in night.incidents)
     assert night.history.delay.met_ratio == pytest.approx(1 - 23 / 610, abs=0.004)
+
+
+def test_wiped_history_gets_its_recommendation_back(night, tmp_path):
+    night.watch("backlog", [28, 35, 45, 50])
+    needed = night.recommendation.needed
+    (tmp_path / "history.db").unlink()
+    night.watch("backlog", [900, 901])
+    assert night.recommendation.needed == needed != {}, night.incidents

@@ -266,6 +266,17 @@ def test_discovery_adds_and_removes_targets() -> None:
     assert imposter.begins == 0
 
 
+def test_operator_with_an_incident_stays_when_a_search_no_longer_finds_it() -> None:
+    down, other = FakeTarget("store/down", succeed), FakeTarget("store/other", succeed)
+    store = FakeDiscovery("store", [down])
+    with run_scheduler(store) as (scheduler, _):
+        scheduler.has_incident = lambda name: name == down.name
+        until(lambda: down.begins)
+        store.targets = [other]
+        until(lambda: other.begins)
+        assert down in scheduler.list_targets()
+
+
 def test_thread_start_failure_is_retried(monkeypatch: pytest.MonkeyPatch) -> None:
     start = threading.Thread.start
     refused = [0]

@@ -103,6 +103,14 @@ def test_broken_image_leaves_the_platform_ok() -> None:
     assert "/objects?operator=one&namespace=team-a" in seen.hrefs()
 
 
+@pytest.mark.parametrize("case", ["oom-killed-operator", "dead-webhook"])
+def test_cooldown_hides_no_new_outage(case: str) -> None:
+    outage, calm = replace(analyse(case), incidents=()), analyse("healthy-job")
+    notifier = Notifier(NotifyRules())
+    notices = [notifier.report("one", 60.0 * minute, report) for minute, report in enumerate((outage, calm, outage))]
+    assert [notice.kind for (notice,) in notices] == ["new", "resolved", "new"]
+
+
 def test_history_names_the_reason() -> None:
     report = analyse("unschedulable", missing_nodes(1))
     text = page(Service(report, report).world, "/reports/latest/one").text

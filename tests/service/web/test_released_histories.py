@@ -5,6 +5,7 @@ import lzma
 import shutil
 from pathlib import Path
 
+from advisor.service.scheduling.standing_store import StandingStore
 from advisor.service.state.history import load_sent_notices
 from advisor.service.store.store import Store
 from tests.service.web.running_service import NOW, World
@@ -46,3 +47,6 @@ def test_history_of_a_shift_keeps_its_incidents_recommendation_and_verdict(tmp_p
             client = World(store=store, now=store.latest("sidecar").time).client()
             for route, answer in json.loads(lzma.decompress((folder / "answers.json.xz").read_bytes())).items():
                 assert select_known(client.get(route).json, answer) == answer, route
+            days = json.loads(client.get("/api/v1/operators/sidecar/recommendation").text)["days"]
+            kept = StandingStore(store).list_days("sidecar", store.latest("sidecar").time)
+            assert [day.request_count for day in kept] == [day["request_count"] for day in days] != []
