@@ -129,6 +129,7 @@ def _join_key(pasts: Mapping[int, KeyPast], bounds: Sequence[float], whole: floa
             dict.fromkeys(writer for index in sorted(pasts, reverse=True) for writer in pasts[index].writers)
         ),
         hot_seconds=sum(past.hot_seconds for past in pasts.values()),
+        loop=next((pasts[index].loop for index in sorted(pasts, reverse=True) if pasts[index].loop), ""),
         hot_since=hot_since,
         hot_throughout=is_hot_throughout,
         shares=_spread(pasts, count, lambda past: past.busy_share),

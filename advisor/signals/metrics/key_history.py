@@ -29,6 +29,7 @@ class HotSpell:
     since: float | None = None  # first scrape of the present hot period; None if it is not hot at the last scrape
     is_throughout: bool = False  # whether it was hot since the first scrape
     writers: tuple[str, ...] = ()  # known clients that wrote most to it, the latest first
+    loop: str = ""  # the step and the driver of its latest loop
 
 
 def _get_key(series: Series) -> Key:
@@ -43,12 +44,17 @@ class HotSpells:
         self._usual_pause = get_usual_pause(scrapes)
         self._times: dict[Key, set[float]] = {}
         self._writers: dict[Key, dict[str, float]] = {}
+        self._loops: dict[Key, tuple[float, str]] = {}
         for series in hot_series:
             key = _get_key(series)
             hot = [time for time, value in zip(series.times, series.values, strict=True) if value > 0]
             if not hot:
                 continue
             self._times.setdefault(key, set()).update(hot)
+            if step := series.labels.get("step"):
+                driver = series.labels.get("driver")
+                loop = hot[-1], f"{step}, driven by {driver}" if driver else step
+                self._loops[key] = max(loop, self._loops.get(key, loop))
             writer = series.labels.get("writer", "")
             if writer:
                 writers = self._writers.setdefault(key, {})
@@ -69,7 +75,7 @@ class HotSpells:
             since, throughout = times[first], places[first] == 0
         last = self._writers.get(key, {})
         writers = tuple(sorted(last, key=lambda writer: (-last[writer], writer)))
-        return HotSpell(seconds, since, throughout, writers)
+        return HotSpell(seconds, since, throughout, writers, self._loops.get(key, (0.0, ""))[1])
 
     def _get_observed_seconds(self, place: int) -> float:
         """Return the time from one scrape to the next, without a gap."""
@@ -176,6 +182,9 @@ class _History:
         # The curves of each counter.
         self._keys: dict[Key, list[list[Curve]]] = defaultdict(lambda: [[] for _ in _COUNTERS])
         self._rests: dict[str, list[list[Curve]]] = defaultdict(lambda: [[] for _ in _COUNTERS])
+        # A slow loop need not be among the top keys.
+        self._looping = set(map(_get_key, store.get(names.LOOP_STEPS)))
+        self._keys.update({key: [[] for _ in _COUNTERS] for key in self._looping})
         for place, metric in enumerate(_COUNTERS):
             for keys, rests in _group_series(store.get(metric)):
                 for series in keys:
@@ -190,10 +199,10 @@ class _History:
         rests = {controller: _count(curves, window) for controller, curves in self._rests.items()}
         whole = _Counted.sum((*counted.values(), *rests.values())).busy
         ranked = sorted(counted, key=lambda key: (-counted[key].busy, -counted[key].reconciles, key))
-        loaded = [key for key in ranked if counted[key].is_any]
+        loaded = [key for key in ranked if counted[key].is_any or key in self._looping]
         listed = loaded[:most]
         intervals = Intervals.cut(self.scrapes, _MAX_INTERVALS)
-        spells = HotSpells(self._store.get(names.HOT_KEY), self.scrapes)
+        spells = HotSpells((*self._store.get(names.HOT_KEY), *self._store.get(names.LOOP_STEPS)), self.scrapes)
         all_busy = [curve for curves in (*self._keys.values(), *self._rests.values()) for curve in curves[0]]
         totals = intervals.count(all_busy)
         seconds = [None if interval is None else interval.seconds for interval in intervals.windows]
@@ -206,6 +215,7 @@ class _History:
                 **key._asdict(),
                 **counted[key].as_fields(whole),
                 writers=spell.writers,
+                loop=spell.loop,
                 hot_seconds=spell.seconds,
                 hot_since=spell.since,
                 hot_throughout=spell.is_throughout,

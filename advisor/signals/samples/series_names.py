@@ -175,6 +175,7 @@ KEY_CONFLICTS: Final = "kuberay_advisor_key_conflicts_total"
 KEY_BUSY_ERROR: Final = "kuberay_advisor_key_busy_error_seconds"
 NAMESPACE_BUSY: Final = "kuberay_advisor_namespace_busy_seconds_total"
 UNATTRIBUTED: Final = "kuberay_advisor_unattributed_reconcile_seconds"
+LOOP_STEPS: Final = "kuberay_advisor_loop_steps_per_second"
 HOT_KEY: Final = "kuberay_advisor_hot_key"
 
 LOG_LAG: Final = "kuberay_advisor_sidecar_log_lag_seconds"
@@ -187,7 +188,7 @@ PRIORITY_NAMES: Final = frozenset(
 """Series for the history of priorities."""
 KEY_NAMES: Final = frozenset(
     {KEY_BUSY, KEY_RECONCILES, KEY_ERRORS, KEY_CONFLICTS, KEY_BUSY_ERROR, UNATTRIBUTED, HOT_KEY, LOG_LAG}
-    | {NAMESPACE_BUSY, SERIES_DROPPED}
+    | {LOOP_STEPS, NAMESPACE_BUSY, SERIES_DROPPED}
 )
 """Series for the history of keys."""
 

@@ -1,0 +1,201 @@
+"""After each report of the demo's story, pages, API, metrics and notices state the same facts."""
+
+import html
+import re
+import threading
+from dataclasses import dataclass
+from typing import Any, Final
+
+import httpx
+import pytest
+from prometheus_client.parser import text_string_to_metric_families
+from prometheus_client.samples import Sample
+
+from advisor.cli.serving.live_demo import MAIN, LiveDemo
+from advisor.model.formatting import format_age, format_instant, format_setting
+from advisor.service.demo.demo_operator import WatchIntervals
+from advisor.service.demo.story import Story
+from tests.service.web.test_pages import ParsedPage
+from tests.service.web.test_webhook import Hook, statuses
+from tests.sources.servers import serve_in_thread
+from tests.support import HANG_SECONDS, until
+
+pytestmark = pytest.mark.slow
+_TITLES: Final = {"concurrency": "concurrency", "qps": "QPS", "burst": "burst"}
+_FLAGS: Final = {"concurrency": "--reconcile-concurrency", "qps": "--qps", "burst": "--burst"}
+_EFFECTS: Final = {"better": "helped", "worse": "made it worse", None: "awaits"}
+
+
+@dataclass(frozen=True)
+class Moment:
+    """What all channels say about the main operator at one time; `notices` are all that were sent so far."""
+
+    pages: dict[str, str]
+    api: dict[str, Any]
+    samples: list[Sample]
+    notices: list[dict[str, Any]]
+
+    @property
+    def incidents(self) -> list[dict[str, Any]]:
+        return self.api["incidents"]["incidents"]
+
+    def read(self, page: str, section: str = "") -> ParsedPage:
+        """Return a section of a page, or its header."""
+        pattern = f'<section id="{section}".*?</section>' if section else "<header.*?</header>"
+        return ParsedPage(re.search(pattern, self.pages[page], re.DOTALL)[0])
+
+    def get_figure(self, page: str, tile: str) -> str:
+        return html.unescape(re.search(f'id="{tile}".*?class="figure[^>]*>([^<]*)', self.pages[page], re.DOTALL)[1])
+
+    def get_series(self, name: str, label: str) -> dict[str, float]:
+        own = (sample for sample in self.samples if sample.name == f"kuberay_advisor_{name}")
+        return {sample.labels[label]: sample.value for sample in own}
+
+
+def _look(client: httpx.Client, hook: Hook) -> Moment:
+    until(lambda: re.search(r"notices_pending\S+ 0\.0", client.get("/metrics").text))
+    parts = ("", "incidents", "recommendation", "changes", "keys", "priorities")
+    api = {part: client.get(f"/api/v1/operators/{MAIN}/{part}".rstrip("/")).json() for part in parts}
+    paths = {"list": "/", "incidents": f"/incidents?operator={MAIN}", "overview": f"/operators/{MAIN}?window=1h"}
+    paths |= {page: f"/{page}/{MAIN}" for page in ("advisory", "queues")}
+    paths |= {f"incident {known['id']}": f"/incidents/{known['id']}" for known in api["incidents"]["incidents"]}
+    families = text_string_to_metric_families(client.get("/metrics").text)
+    return Moment(
+        {name: client.get(path).raise_for_status().text for name, path in paths.items()},
+        api,
+        [sample for family in families for sample in family.samples],
+        [notice for _, _, body in hook.received for notice in body["notices"]],
+    )
+
+
+@pytest.fixture(scope="module")
+def moments(tmp_path_factory: pytest.TempPathFactory) -> list[Moment]:
+    hook, stop, seen, story = Hook(statuses(200)), threading.Event(), list[Moment](), Story()
+    url_file = tmp_path_factory.mktemp("demo") / "webhook"
+    url_file.write_text(hook.url)
+    live = LiveDemo(0, story, WatchIntervals(), {"notify.webhook_url_file": str(url_file)})
+
+    def look(operator: str) -> None:
+        if operator == MAIN and live.seconds < story.seconds:
+            seen.append(_look(client, hook))
+        else:
+            stop.set()
+
+    with (
+        serve_in_thread(hook, hook.released),
+        httpx.Client(base_url=live.address, trust_env=False, timeout=HANG_SECONDS) as client,
+    ):
+        try:
+            live.begin(stop, on_report=look)
+        finally:
+            live.end()
+    return seen
+
+
+def test_state_and_its_headline(moments: list[Moment]) -> None:
+    for moment in moments:
+        state, ongoing = moment.api[""]["platform_state"], moment.api[""]["incident"]
+        header, row = moment.read("overview"), moment.read("list", "operators").rows[1]
+        badge, _, headline = header.text.partition("\n")[0].partition(" ")
+        assert badge.lower() == row[1].lower() == state
+        assert moment.get_series("platform_state", "state")[state] == 1.0
+        assert row[2].startswith(headline.removesuffix(", but was late earlier"))
+        assert ("keeps up" in headline) == (state == "ok")
+        begins = moment.get_series("incident_start_timestamp_seconds", "cause")
+        assert begins == ({} if ongoing is None else {ongoing["cause"] or "open": ongoing["since"]})
+        if ongoing is not None:
+            assert state == "critical"
+            assert f"{format_age(ongoing['delay_seconds'])} for the operator" in headline
+    assert {"ok", "critical"} <= {moment.api[""]["platform_state"] for moment in moments}
+
+
+def test_share_in_time(moments: list[Moment]) -> None:
+    for moment in moments:
+        shown = float(moment.get_figure("overview", "share").removesuffix("%"))
+        assert shown == pytest.approx(100.0 * moment.get_series("objective_met_ratio", "origin")["requests"], abs=0.1)
+        days = moment.read("advisory", "days").rows[1:]
+        if len(days) == 1:  # but for a demo that runs over midnight
+            assert days[0][1] == moment.get_figure("overview", "share")
+
+
+def test_begin_length_cause_and_requests_of_each_incident(moments: list[Moment]) -> None:
+    for moment in moments:
+        rows = moment.read("incidents", "incidents").rows[1:]
+        assert moment.read("overview", "incidents").rows[1:] == rows[:4]
+        for incident, (number, _, length, cause, waited) in zip(moment.incidents, rows, strict=True):
+            page = f"incident {incident['id']}"
+            assert int(number) == incident["id"]
+            assert f'datetime="{format_instant(incident["since"])}"' in moment.pages[page]
+            assert length == moment.get_figure(page, "length")
+            assert length.removesuffix(" so far") == format_age(incident["last_late"] - incident["since"])
+            assert cause.lower() in moment.read(page).text.lower()
+            assert (incident["cause"] or "not proven") in moment.read(page, "cause").text
+            assert waited.startswith(f"{incident['request_count']} ")
+            assert sum(int(row[1]) for row in moment.read(page, "teams").rows[1:]) == incident["request_count"]
+    causes = [incident["cause"] for incident in reversed(moments[-1].incidents)]
+    assert causes == ["workers-saturated", "client-throttled", "api-server-slow"]
+
+
+def test_notices_of_each_incident(moments: list[Moment]) -> None:
+    for moment in moments:
+        for incident in moment.incidents:
+            page = f"incident {incident['id']}"
+            sent = [notice for notice in moment.notices if notice["incident_id"] == incident["id"]]
+            assert [notice["kind"] for notice in sent] == ["new", "resolved"][: 1 if incident["until"] is None else 2]
+            assert moment.get_figure(page, "notices") == f"{len(sent)} delivered"
+            assert all(notice["link"].endswith(f"/incidents/{incident['id']}") for notice in sent)
+            for end in sent[1:]:
+                for fact in ("since", "until", "cause", "request_count", "delay_seconds"):
+                    assert end["incident"][fact] == incident[fact]
+                assert f"for {moment.get_figure(page, 'length')} (over)" in end["summary"]
+
+
+def test_recommended_values(moments: list[Moment]) -> None:
+    known = 0
+    for moment in moments:
+        advice, summary = moment.api["recommendation"]["advice"], moment.get_figure("overview", "advice")
+        assert summary in moment.read("advisory").text
+        new, known = moment.notices[known:], len(moment.notices)
+        steps = " ".join((moment.read("overview").text, *(notice["next_step"] for notice in new)))
+        for name, title in _TITLES.items():
+            value = format_setting(name, advice[name]["value"])
+            is_changed = advice[name]["value"] not in (None, advice[name]["current"])
+            assert (f"{title} to {value}" in summary) == is_changed
+            assert moment.get_series("recommended", "setting").get(name) == advice[name]["value"]
+            assert set(re.findall(rf"{_FLAGS[name]}(?: from \d+)? to (\d+)", steps)) <= {value}
+            assert all(notice["recommended"][name] == advice[name]["value"] for notice in new if notice["recommended"])
+    assert any(notice["recommended"] for notice in moments[-1].notices)
+
+
+def test_verdicts_on_changes(moments: list[Moment]) -> None:
+    for moment in moments:
+        outcomes = [change["outcome"] for change in moment.api["changes"]["changes"]]
+        effects = [row[2].removeprefix("It ") for row in moment.read("advisory", "earlier").rows[1:]]
+        assert all(effect.startswith(_EFFECTS[outcome]) for effect, outcome in zip(effects, outcomes, strict=True))
+        assert all(effect in moment.read("overview", "advice").text for effect in effects[:1])
+    sent = [notice["outcome"] for notice in reversed(moments[-1].notices) if notice["outcome"]]
+    assert sent == outcomes == ["better", "worse", "better"]
+
+
+def test_blocked_objects(moments: list[Moment]) -> None:
+    for moment in moments:
+        blocked = [[group["namespace"], f"{group['count']} blocked"] for group in moment.api[""]["blocked"]]
+        shown = [row[:2] for row in moment.read("overview", "blocked").rows if row[1].endswith("blocked")]
+        assert shown == blocked[: max(1, len(shown))]
+        counted = (sample.value for sample in moment.samples if sample.name.endswith("namespace_blocked_objects"))
+        assert sum(counted) == sum(group["count"] for group in moment.api[""]["blocked"])
+    assert blocked[0][0] == "research"
+
+
+def test_hot_key_teams_and_priorities(moments: list[Moment]) -> None:
+    for moment in moments[1:]:  # a history needs two scrapes
+        history = moment.api["keys"]["history"]
+        shown = {row[0]: int(row[2].removesuffix("%")) for row in moment.read("queues", "teams").rows[1:]}
+        assert sum(shown.values()) == 100
+        for team in history["namespaces"]:
+            assert shown.get(team["namespace"], 0) == pytest.approx(100.0 * team["busy_share"], abs=1.0)
+        assert ("hot key" in moment.read("queues").text) == any(key["hot_since"] for key in history["keys"])
+    assert "cost-exporter" in moment.read("queues", "keys").rows[1][3]
+    queue = moment.api["priorities"]["history"]["controllers"][0]
+    peaks = [float(row[3]) for row in moment.read("queues", "priorities").rows[1:]]
+    assert peaks == [past["depth_peak"] for past in (*queue["priorities"], queue)]
