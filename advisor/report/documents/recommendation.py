@@ -1,6 +1,6 @@
 """The advisory report: the standing recommendation with the days and the loads behind it."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import Final
 
@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from advisor.advice.loads import naming
 from advisor.model.advice import Advice, Day, HardLoad, Occurrence, Recommendation, Status
 from advisor.model.formatting import UNKNOWN, format_kind, format_value
+from advisor.model.incident import Objective
 from advisor.model.signal import Unit
 from advisor.report import report_wording as wording
 from advisor.report.delay_curve import draw_delay_curve
@@ -54,7 +55,7 @@ def make_recommendation_blocks(recommendation: Recommendation, *, has_patch: boo
         yield Heading(
             "The objective, day by day", f"{format_share(objective.ratio)} of the requests within {limit}; UTC"
         )
-        yield make_day_table(recommendation)
+        yield make_day_table(recommendation.days, objective)
 
 
 def list_curve_blocks(recommendation: Recommendation) -> Iterator[Block]:
@@ -129,9 +130,9 @@ def _make_busiest_row(load: HardLoad) -> Row:
     return capitalise(naming.name_load(load)), ", ".join(namespaces), ", ".join(keys)
 
 
-def make_day_table(recommendation: Recommendation) -> Table:
+def make_day_table(days: Sequence[Day], objective: Objective) -> Table:
     """Build the share in time of each day in UTC, the latest first."""
-    rows = [_make_day_row(day, recommendation.objective.ratio) for day in reversed(recommendation.days)]
+    rows = [_make_day_row(day, objective.ratio) for day in reversed(days)]
     return Table("The objective, day by day", ("day", "in time", "of", "objective"), rows, (1,))
 
 

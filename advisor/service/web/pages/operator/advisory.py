@@ -33,7 +33,7 @@ _SUMMARIES: Final = {
     Status.SUFFICES: "Keep the settings",
     Status.NEAREST: "Keep the settings: no others do better",
     Status.PENDING: "No values yet: a load is being measured",
-    Status.UNKNOWN: "Keep the settings: no load was seen yet",
+    Status.UNKNOWN: "Keep the settings: no load calls for others",
 }
 
 
@@ -71,6 +71,9 @@ def make_view(service: Service, name: str) -> View:
         return View(
             title=title, headline=headline, sections=[Section(document.TITLE, [text], document.SECTION)], operator=name
         )
+    # A recommendation of an earlier release has days that the record lacks.
+    known = (*recommendation.days, *service.store.record.list_days(name, service.clock()))
+    days = sorted({day.day: day for day in known}.values(), key=lambda day: day.day)
     standing = Paragraph(load_wording.describe_standing(recommendation), is_note=True)
     sections = [
         *_list_tiles(recommendation),
@@ -78,7 +81,7 @@ def make_view(service: Service, name: str) -> View:
         Section("Settings", list(_list_settings(name, recommendation.advice)), "settings", "third"),
         Section("What earlier changes did", [_list_changes(service, name)], "earlier"),
         Section("The loads behind it", [*document.list_load_blocks(recommendation), standing], "loads"),
-        Section("The objective, day by day", [document.make_day_table(recommendation)], "days"),
+        Section("The objective, day by day", [document.make_day_table(days, recommendation.objective)], "days"),
     ]
     context = (name, ", as of ", make_minute_span(status.report.time))
     text_line, (tone, badge) = summarise_recommendation(recommendation), _BADGES[recommendation.status]

@@ -239,6 +239,8 @@ def _advise(recorded: RecordedIncident, changes: Sequence[Change]) -> Iterator[B
         yield Paragraph(("The next change was ", *_describe_change(later[-1], name)))
         yield Fold("The advice at that time", step)
     else:
+        is_past = step and recorded.ending is not Ending.ONGOING
+        yield Paragraph("The advice at that time was:" if is_past else "", is_note=True)
         yield from step
     yield Paragraph((Span("Advisory", href=url_for("pages.advisory", name=name)), " has the settings to run now."))
 
