@@ -74,7 +74,7 @@ def draw_chart(chart: Chart, name: str) -> Markup:
     """Draw a chart; ``name`` is an id that is unique on the page."""
     begin, end = chart.bounds[0], chart.bounds[-1]
     known = [value for line in chart.lines for value in line.values if value is not None]
-    ticks = log_ticks(known) if chart.is_logarithmic else value_ticks(max(known, default=0.0), chart.unit)
+    ticks = log_ticks([1.0, *known]) if chart.is_logarithmic else value_ticks(max(known, default=0.0), chart.unit)
     across, bottom = Scale(begin, end, _LEFT, chart.width - _RIGHT_MARGIN), chart.height - _BOTTOM_MARGIN
     up = (LogScale if chart.is_logarithmic else Scale)(ticks[0][0], ticks[-1][0], bottom, _TOP + _HEADROOM)
     return element(

@@ -52,7 +52,7 @@ def draw_delay_curve(curve: DelayCurve, title: str) -> Markup:
     objective = _percent(up(curve.allowed_seconds))
     parts = [
         *_draw_axes(curve, ticks, across, up),
-        element("svg", *paths, viewBox="0 0 100 100", preserveAspectRatio="none"),
+        element("svg", *paths, viewBox="0 0 100 100", preserveAspectRatio="none", aria_hidden="true"),
         element("line", class_="line limit", x2="100%", y1=objective, y2=objective),
         element("text", "objective", x="100%", y=objective, dy=-6, text_anchor="end"),
         *_draw_points(curve, measured, across, up),
@@ -80,7 +80,7 @@ def _draw_axes(
         if value > 0.0 and all(abs(across(value) - other) >= _LABEL_PERCENT for other in taken):
             taken.append(across(value))
             yield element("text", f"{value:g}", class_="tick time", x=_percent(taken[-1]), y="100%", dy=18)
-    yield element("text", SETTING_TITLES[curve.setting], class_="tick time", x="50%", y="100%", dy=36)
+    yield element("text", _name(curve), class_="tick time", x="50%", y="100%", dy=36)
 
 
 def _draw_points(curve: DelayCurve, measured: list[MeasuredDelay], across: LogScale, up: LogScale) -> Iterator[Markup]:
@@ -112,7 +112,11 @@ def _draw_point(place: tuple[float, float], style: str, label: str, title: str, 
 
 def _describe(curve: DelayCurve) -> str:
     points = (f"{_format(point.seconds)} with {format_setting(curve.setting, point.value)}" for point in curve.points)
-    return f"Predicted operator delay by {SETTING_TITLES[curve.setting]}: {', '.join(points)}."
+    return f"Predicted operator delay by {_name(curve)}: {', '.join(points)}."
+
+
+def _name(curve: DelayCurve) -> str:
+    return SETTING_TITLES.get(curve.setting, curve.setting)
 
 
 def _format(seconds: float) -> str:

@@ -1,7 +1,7 @@
 """After a real shift, each usual question is answered on the first screen, within two clicks from the start page.
 
-In that shift a rollout lowers the rate limit before a sweep, and later a webhook is down. It has no hot key, so a
-second operator has the recording of a real one.
+In that shift a rollout lowers the rate limit before a sweep, and later a webhook is down. It has no hot key, and no
+load that needs other settings or comes again. So further operators have real recordings of those.
 """
 
 import re
@@ -11,12 +11,16 @@ from typing import Final
 import pytest
 from playwright.sync_api import Browser, Page
 
+from advisor.analysis import Options, analyse
 from advisor.service.state.history import SampleHistory
 from advisor.service.store.store import Store
+from advisor.sources.recordings.recording import RecordingSource
+from tests.analysis.report_examples import EXAMPLE, after_ten, shift_report
 from tests.browser.chromium import Watch, open_page, save_screenshot, serve_app
 from tests.lab.shift.driver import read_shift
 from tests.lab.shift.replay import replay
 from tests.service.web.running_service import World
+from tests.service.web.setting_changes import Watched
 from tests.service.web.sidecar_history import replay_samples
 from tests.support import ROOT
 
@@ -27,10 +31,15 @@ _QUESTIONS: Final = {
     "is-it-fine-now": (("sidecar",), {"h1": "OK The operator keeps up now"}),
     "what-happened-and-to-whom": (
         ("sidecar", "webhook"),
-        {"#cause": "failed calling webhook", "#length": r"\d (s|min)", "#waited": r"\d+ .* of \d teams"},
+        {"#cause": "failed calling webhook", "#length": r"\d (s|min)", "#waited": r"\d+ .*of \d teams"},
     ),
-    "what-to-set-and-why": (("sidecar", "Advisory"), {"h1": "Set|Keep", "#recommendation": "predicted mean.*measured"}),
-    "did-the-change-help": (("sidecar", "Advisory"), {"#earlier": "qps 100 . 2.*made it worse"}),
+    "what-to-set-after-the-shift": (("sidecar", "Advisory"), {"h1": "[Ss]et", "#recommendation": "load"}),
+    "what-to-set-and-why": (
+        ("burst", "Advisory"),
+        {"h1": "Set concurrency", "#recommendation": "predicted mean.*measured", "#settings": "reconcileConcurrency"},
+    ),
+    "did-the-rollout-help": (("sidecar", "Advisory"), {"#earlier": "qps 100 . 2.*no comparable load"}),
+    "did-the-change-help": (("tuned",), {"#advice": r"last change helped: \d"}),
     "which-key-is-hot": (("hot", "Queues"), {"h1": "team-b/rc-001", "#keys": "Hot key since"}),
     "how-long-does-each-priority-wait": (("sidecar", "Queues"), {"#priorities": r"normal.*\d m?s.*low.*\d m?s"}),
     "which-team-causes-the-load": (("sidecar", "Queues"), {"#teams tbody tr:first-child": r"\d\d%"}),
@@ -46,6 +55,11 @@ def page(browser: Browser, tmp_path_factory: pytest.TempPathFactory) -> Iterator
         scrapes = list(replay_samples(_HOT_KEY))
         for time, exposition in scrapes:
             SampleHistory(store).keep("hot", shift.end + time - scrapes[-1][0], exposition)
+        before = analyse(RecordingSource(EXAMPLE), Options())
+        Watched("burst", store).sees(shift.end, shift_report(before, shift.end - 60.0))
+        tuned = Watched("tuned", store)
+        for age_seconds, report in ((3000.0, before), (1500.0, after_ten()), (0.0, after_ten())):
+            tuned.sees(shift.end - age_seconds, shift_report(report, shift.end - age_seconds - 60.0))
         app, laptop = World(store=store, now=shift.end, kind="sidecar").app(), {"width": 1440, "height": 900}
         with serve_app(app) as address, open_page(browser, Watch(), base_url=address, viewport=laptop) as opened:
             yield opened
@@ -56,8 +70,10 @@ def test_question_is_answered_within_two_clicks(page: Page, question: str) -> No
     links, answers = _QUESTIONS[question]
     page.goto("/")
     for link in links:
+        found = page.get_by_role("link", name=re.compile(rf"\b{link}\b"))
+        assert found.count(), link
         with page.expect_navigation():
-            page.get_by_role("link", name=re.compile(rf"\b{link}\b")).first.click()
+            found.first.click()
     save_screenshot(page, question)
     for selector, pattern in answers.items():
         part = page.locator(selector)

@@ -46,8 +46,8 @@ def make_report_document(report: Report) -> model.Document:
     ]
     sections = [
         Section(Span("Summary", views=View.HTML), list(make_entries(report)), "advice"),
-        make_recommendation_section(report.recommendation),
         Section("Charts", list(make_chart_blocks(report)), "timeline", views=View.HTML),
+        make_recommendation_section(report.recommendation),
         *(Section(title, list(blocks), name, detail=detail) for name, title, detail, blocks in details),
         Section("What is missing", list(_make_missing(report)), "missing"),
         Section("Figures", [_make_figures(report)], "figures"),

@@ -69,7 +69,9 @@ def _skip_link(text: str, sections: Sequence[Section]) -> Markup:
 
 
 def _section_links(sections: Sequence[Section]) -> Markup:
-    links = [element("a", section.title, href=f"#{section.name}") for section in sections]
+    """Link the sections that are not folded; the others are single lines at the end."""
+    unfolded = (section for section in sections if not section.content.startswith("<details"))
+    links = [element("a", section.title, href=f"#{section.name}") for section in unfolded]
     parts = element("span", "kuberay-advisor", class_="brand"), element("div", blocks(links), class_="tabs")
     return element("nav", blocks(parts), class_="bar", aria_label="Sections")
 

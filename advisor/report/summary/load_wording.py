@@ -21,7 +21,7 @@ def describe_status(recommendation: Recommendation) -> str:
             changes = format_setting_changes(advice)
             steps = [*([advice.upgrade.summary] if advice.upgrade else []), *([f"set {changes}"] if changes else [])]
             step = ", and ".join(steps) or "go back to the earlier release"
-            if not recommendation.needed and recommendation.meets_objective and not advice.memory_bytes.moves:
+            if is_offer(recommendation):
                 return f"No load has missed the objective. You may {step}."
             effects = {
                 True: f" That meets the objective on {loads}{condition}.",
@@ -41,6 +41,12 @@ def describe_status(recommendation: Recommendation) -> str:
             return f"A setting is too low, and has no value yet: {reason}."
         case Status.UNKNOWN:
             return "Change nothing: no load that settings decide has been seen so far."
+
+
+def is_offer(recommendation: Recommendation) -> bool:
+    """Whether it proposes other values, although no load has missed the objective."""
+    is_needed = recommendation.needed or not recommendation.meets_objective or recommendation.advice.memory_bytes.moves
+    return recommendation.status is Status.CHANGE and not is_needed
 
 
 def describe_assumed(recommendation: Recommendation | None) -> str:

@@ -18,14 +18,15 @@ import msgspec
 from advisor.model.advice import KEPT_SECONDS
 from advisor.model.inputs.source_data import Series, SeriesStore
 from advisor.model.report import Timeline
-from advisor.model.results.load_history import KeyHistory, PriorityHistory
+from advisor.model.results.load_history import KeyHistory, KeyPast, PriorityHistory
 from advisor.model.signal import Window
 from advisor.service.store.errors import StoreReadError, StoreWriteError
 from advisor.service.store.retention import DAY, HOUR, TIERS
 from advisor.service.store.store import Store
 from advisor.signals.metrics.joined_history import join_key_histories, join_priority_histories
 from advisor.signals.metrics.key_history import MAX_LISTED_KEYS, make_key_history
-from advisor.signals.metrics.priority_history import make_priority_history, read_timeline_queues
+from advisor.signals.metrics.priority_history import make_priority_history
+from advisor.signals.metrics.timeline_queues import clip_timeline, read_timeline_queues
 from advisor.signals.samples.series_names import KEY_NAMES, PRIORITY_NAMES, SELECTION
 
 Key = TypeVar("Key", bound=Hashable)
@@ -101,12 +102,18 @@ class LoadHistory:
     def __init__(self, store: Store, clock: Callable[[], float]) -> None:
         self._store = store
         self._clock = clock
-        self._cache: TtlCache[tuple[str, float], _Load] = TtlCache(clock)
+        self._cache: TtlCache[tuple[str, float, bool], _Load] = TtlCache(clock)
         self._summarised: dict[str, float] = {}
 
     def keys(self, operator: str, seconds: float) -> KeyHistory | None:
         """Return the history of keys over a time range; None without samples."""
         return self._get(operator, seconds).keys
+
+    def list_hot_keys(self, operator: str, seconds: float) -> list[KeyPast]:
+        """Return the keys that were hot in a time range, first those that still are, without reading the queues."""
+        history = self._get(operator, seconds, has_queues=False).keys
+        hot = (key for key in (() if history is None else history.keys) if key.was_hot)
+        return sorted(hot, key=lambda key: key.hot_since is None)
 
     def priorities(self, operator: str, seconds: float) -> PriorityHistory | None:
         """Return the history of queues over a time range; None without data."""
@@ -124,13 +131,13 @@ class LoadHistory:
         self._store.load_parts.prune(_SHORT_PART_SECONDS, now - DAY)
         self._store.load_parts.prune(_LONG_PART_SECONDS, now - KEPT_SECONDS)
 
-    def _get(self, operator: str, seconds: float) -> _Load:
+    def _get(self, operator: str, seconds: float, *, has_queues: bool = True) -> _Load:
         def make() -> tuple[_Load, float]:
             now = self._clock()
-            load = _Reader(self._store, operator).read(Window(now - seconds, now))
+            load = _Reader(self._store, operator).read(Window(now - seconds, now), has_queues=has_queues)
             return load, _get_cache_seconds(load.priorities or load.keys)
 
-        return self._cache.get((operator, seconds), make)
+        return self._cache.get((operator, seconds, has_queues), make)
 
 
 class _Reader:
@@ -146,16 +153,17 @@ class _Reader:
         if self._reports and self._reports[-1][0] > self.span.end + HOUR:
             self.span = Window(self._reports[0][0] - HOUR, self._reports[-1][0])
 
-    def read(self, window: Window) -> _Load:
+    def read(self, window: Window, *, has_queues: bool) -> _Load:
         """Return the load in a window; the longer its data, the longer its intervals."""
         seconds = window.overlap(self.span.start, self.span.end)
         if seconds <= HOUR:
-            return self._compute(window, 0.0)
+            return self._compute(window, 0.0, has_queues=has_queues)
         parts, since = list[_Load](), window.start
         for length in (_LONG_PART_SECONDS, _SHORT_PART_SECONDS) if seconds > DAY else (_SHORT_PART_SECONDS,):
             parts += self.list_parts(length, since, window.end)
             since = min(window.end, self.span.end) // length * length
-        return _join([*parts, self._compute(Window(since, window.end), _LOOK_BACK_SECONDS)], MAX_LISTED_KEYS)
+        parts.append(self._compute(Window(since, window.end), _LOOK_BACK_SECONDS, has_queues=has_queues))
+        return _join(parts if has_queues else [_Load(part.keys) for part in parts], MAX_LISTED_KEYS)
 
     def list_parts(self, length: int, since: float, until: float) -> list[_Load]:
         """Return the whole parts between two Unix times; those that are not stored yet are computed."""
@@ -170,28 +178,29 @@ class _Reader:
             self._store.load_parts.add(self._operator, length, start, msgspec.json.encode(part))
         return part
 
-    def _compute(self, window: Window, look_back_seconds: float) -> _Load:
+    def _compute(self, window: Window, look_back_seconds: float, *, has_queues: bool = True) -> _Load:
         if self._sampled is None or not window.overlap(self._sampled.start, self._sampled.end):
-            histories = [] if self.span is self._sampled else list(self._read_timelines(window))[::-1]
-            return _Load(priorities=histories[0] if len(histories) == 1 else join_priority_histories(histories))
+            timelines = [] if self.span is self._sampled else list(self._read_timelines(window))
+            return _Load(priorities=read_timeline_queues(timelines[::-1]))
         wider = Window(window.start - look_back_seconds, window.end)
         keys = _trim(self._store.series(self._operator, wider, KEY_NAMES), window.start)
+        if not has_queues:
+            return _Load(make_key_history(keys))
         queues = _trim(self._store.series(self._operator, wider, _QUEUE_NAMES), window.start)
         peaks = SeriesStore(self._store.peaks(self._operator, window, _QUEUE_NAMES))
         return _Load(make_key_history(keys), make_priority_history(queues, peaks))
 
-    def _read_timelines(self, window: Window) -> Iterator[PriorityHistory]:
-        """Yield the queues of the fewest reports that cover a window, the newest first."""
+    def _read_timelines(self, window: Window) -> Iterator[Timeline]:
+        """Yield the timelines of the fewest reports that cover a window, the newest first."""
         end, index = window.end, len(self._reports)
-        while end > window.start + _MAX_SECONDS or end == window.end:
+        while end > window.start:
             index = min(index - 1, bisect_left(self._reports, (end, 0)))
             if index < 0 or self._reports[index][0] < window.start:
                 return
             timeline = self._read_timeline(self._reports[index][1])
-            history = None if timeline is None else read_timeline_queues(timeline, Window(window.start, end))
-            if history is not None:
-                yield history
-                end = history.window.start
+            if timeline is not None and (part := clip_timeline(timeline, Window(window.start, end))) is not None:
+                yield part
+                end = part.bounds[0]
 
     def _read_timeline(self, report_id: int) -> Timeline | None:
         try:

@@ -4,19 +4,16 @@ The label ``quality`` of a sidecar's series can change without a reset, so serie
 """
 
 import math
-from bisect import bisect_right
 from collections.abc import Iterable, Sequence
-from itertools import pairwise
 
 import msgspec
 
 from advisor.model.inputs.source_data import Series, SeriesStore
-from advisor.model.report import Timeline
 from advisor.model.results.load_history import Buckets, ControllerPriorities, PriorityHistory, PriorityPast, QueueWork
 from advisor.model.signal import Quality, Window, divide
 from advisor.signals.metrics.controllers import ControllerSeries, controller_series
 from advisor.signals.samples import series_names as names
-from advisor.signals.samples.binned_series import BinnedSeries, Intervals, Values, round_value
+from advisor.signals.samples.binned_series import BinnedSeries, Intervals, round_value
 from advisor.signals.samples.curves import Curve, Gauge, combine_gauges, increase, sum_gauges
 from advisor.signals.samples.instances import Histogram, Instances, find_quantile
 
@@ -365,50 +362,3 @@ def make_priority_history(store: SeriesStore, peaks: SeriesStore | None = None) 
         return None
     bounds = tuple(round(time, 3) for time in over.intervals.bounds)
     return PriorityHistory(window=over.window, scrapes=len(scrapes), bounds=bounds, controllers=tuple(queues))
-
-
-def read_timeline_queues(timeline: Timeline, window: Window) -> PriorityHistory | None:
-    """Return the queues in those intervals of a report's timeline that end in a window; None without any."""
-    first = max(0, bisect_right(timeline.bounds, window.start) - 1)
-    bounds = timeline.bounds[first : bisect_right(timeline.bounds, window.end)]
-    controllers = sorted({series.controller for series in timeline.series} - {""})
-    if len(bounds) < _MIN_SCRAPES or not controllers:
-        return None
-    # Each report has its own bounds, so those of neighbouring windows would overlap or leave gaps.
-    bounds = (max(bounds[0], window.start), *bounds[1:-1], min(timeline.bounds[-1], window.end))
-    lengths = [end - start for start, end in pairwise(bounds)]
-    queues = tuple(_read_timeline_queue(timeline, name, first, lengths) for name in controllers)
-    return PriorityHistory(window=Window(bounds[0], bounds[-1]), scrapes=len(bounds), bounds=bounds, controllers=queues)
-
-
-def _read_timeline_queue(
-    timeline: Timeline, controller: str, first: int, lengths: Sequence[float]
-) -> ControllerPriorities:
-    def read(quantity: str) -> Values:
-        series = timeline.find(quantity, controller)
-        return (None,) * len(lengths) if series is None else series.values[first : first + len(lengths)]
-
-    def weigh(values: Values, weights: Sequence[float]) -> float | None:
-        known = [value * weight for value, weight in zip(values, weights, strict=True) if value is not None]
-        return sum(known) if known else None
-
-    rates, waits, depths = read("reconciles_per_second"), read("queue_wait_seconds_mean"), read("depth_peak")
-    counts = [(rate or 0.0) * length for rate, length in zip(rates, lengths, strict=True)]
-    actives, reconciles = read("busy_workers_mean"), weigh(rates, lengths)
-    return ControllerPriorities(
-        controller=controller,
-        origin="operator",
-        wait_seconds_mean=divide(weigh(waits, counts), reconciles),
-        served=reconciles,
-        waits=waits,
-        priorities=(),
-        depth_peak=max((depth for depth in depths if depth is not None), default=None),
-        depths=depths,
-        limits=read("max_concurrent_reconciles"),
-        work=QueueWork(
-            reconciles=reconciles,
-            errors=weigh(read("errors_per_second"), lengths),
-            active_mean=divide(weigh(actives, lengths), sum(lengths)),
-            actives=actives,
-        ),
-    )

@@ -171,10 +171,13 @@ class TestAdvisory:
     def test_cost_is_the_added_cpu(self, current: float | None, cost: str) -> None:
         assert cost in self.show(advice=replace(report().advice, cpu_cores=raise_setting(current, 0.5, ""))).text
 
+    def test_values_that_no_load_needs_are_optional(self) -> None:
+        assert "optional You may set concurrency to 4" in self.show(meets_objective=True).text
+
     def test_upgrade_comes_first(self) -> None:
         advice = replace(report().advice, upgrade=Upgrade(release="1.5", reason="it has --qps"))
         assert "Upgrade to KubeRay 1.5 and set" in self.show(advice=advice).text
 
-    @pytest.mark.parametrize("status", sorted(set(Status) - {Status.CHANGE}))
+    @pytest.mark.parametrize("status", [Status.SUFFICES, Status.NEAREST, Status.UNKNOWN])
     def test_no_change_has_no_cost_and_no_load_no_chart(self, status: Status) -> None:
         assert self.show(status=status, loads=(), curve=None).text == Mentions("nothing is to be changed ... no chart")

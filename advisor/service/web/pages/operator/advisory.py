@@ -21,7 +21,7 @@ from advisor.service.web.pages.components import format_seconds, make_tile, use_
 from advisor.service.web.pages.parts.present_state import list_doubts
 from advisor.service.web.request_args import get_status_or_empty
 
-_MAX_CHANGES: Final = 5
+_MAX_CHANGES: Final = 3
 _BADGES: Final = {
     Status.CHANGE: ("warning", "change"),
     Status.SUFFICES: ("info", "keep"),
@@ -32,7 +32,7 @@ _BADGES: Final = {
 _SUMMARIES: Final = {
     Status.SUFFICES: "Keep the settings",
     Status.NEAREST: "Keep the settings: no others do better",
-    Status.PENDING: "No values yet: a load is being measured",
+    Status.PENDING: "A setting is too low; its value follows",
     Status.UNKNOWN: "Keep the settings: no load calls for others",
 }
 
@@ -51,7 +51,8 @@ def summarise_recommendation(recommendation: Recommendation | None) -> str:
     ]
     steps = [] if advice.upgrade is None else [f"upgrade to KubeRay {advice.upgrade.release}"]
     steps += [f"set {', '.join(values)}"] if values else []
-    return capitalise(" and ".join(steps) or "go back to the earlier release")
+    step = " and ".join(steps) or "go back to the earlier release"
+    return f"You may {step}" if load_wording.is_offer(recommendation) else capitalise(step)
 
 
 def _format_advised(advice: Advice, name: str, knob: Knob) -> str:
@@ -84,15 +85,19 @@ def make_view(service: Service, name: str) -> View:
         Section("The objective, day by day", [document.make_day_table(days, recommendation.objective)], "days"),
     ]
     context = (name, ", as of ", make_minute_span(status.report.time))
-    text_line, (tone, badge) = summarise_recommendation(recommendation), _BADGES[recommendation.status]
-    headline = Headline(text_line, tone, badge, [context], blocks=[make_export_menu(), *doubts])
+    tone, badge = ("", "optional") if load_wording.is_offer(recommendation) else _BADGES[recommendation.status]
+    headline = Headline(
+        summarise_recommendation(recommendation), tone, badge, [context], blocks=[make_export_menu(), *doubts]
+    )
     return View(title=title, headline=headline, sections=sections, data=recommendation, operator=name)
 
 
 def _list_tiles(recommendation: Recommendation) -> Iterator[Section]:
     yield make_tile("effect", "Delay of the hardest load", *_describe_effect(recommendation))
     if recommendation.status is not Status.CHANGE:
-        yield make_tile("cost", "Cost", "None", "nothing is to be changed")
+        is_pending = recommendation.status is Status.PENDING
+        cost = (UNKNOWN, "it follows with the values") if is_pending else ("None", "nothing is to be changed")
+        yield make_tile("cost", "Cost", *cost)
         yield make_tile("risk", "Risk", "Larger loads", "the recommendation covers only the loads that were seen")
         return
     yield make_tile("cost", "Cost", *_describe_cost(recommendation.advice))
@@ -137,7 +142,7 @@ def _explain(recommendation: Recommendation) -> Iterator[Block]:
     yield Paragraph(use_arrows(" ".join(filter(None, sentences))))
     yield from document.list_curve_blocks(recommendation)
     if recommendation.curve is None:
-        yield Paragraph("There is no chart, since no load has a predicted delay.", style="empty")
+        yield Paragraph("There is no chart, since no delay was predicted for other values.", style="empty")
 
 
 def _list_settings(name: str, advice: Advice) -> Iterator[Block]:

@@ -140,7 +140,9 @@ def make_view(service: Service, number: int) -> View:
         *_list_tiles(recorded, deliveries),
         Section("Over time", [_draw(service, recorded, details, changes)], "charts", "two-thirds plots stacked"),
         Section("Cause", cause, "cause", "third"),
-        Section("Who waited", list(_list_requests(recorded, details.requests)), "requests", "two-thirds"),
+        Section(
+            "Who waited", list(_list_requests(recorded, details.requests)), "requests", "two-thirds" if teams else ""
+        ),
         Section("Teams", [Table("Teams", ("namespace", "late requests"), teams[:_MAX_TEAMS], (1,))], "teams", "third"),
         Section("Before it", list(_describe_before(service, recorded, changes)), "before", "lesser"),
         Section("Notices sent", [_list_deliveries(deliveries)], "deliveries", "greater"),
@@ -177,7 +179,7 @@ def _list_tiles(recorded: RecordedIncident, deliveries: Sequence[Delivery]) -> I
     states = [sent.state for sent in deliveries]
     counts = ", ".join(f"{states.count(state)} {state}" for state in DeliveryState if state in states)
     receivers = ", ".join(dict.fromkeys(sent.receiver for sent in deliveries))
-    yield make_tile("notices", "Notices", counts or "None", receivers and f"to {receivers}", "quarter")
+    yield make_tile("notices", "Notices", counts or "None", f"to {receivers}" if receivers else "on record", "quarter")
 
 
 def _draw(service: Service, recorded: RecordedIncident, details: IncidentDetails, changes: Sequence[Change]) -> Block:

@@ -122,7 +122,7 @@ def _describe_settings(status: OperatorStatus) -> str:
     verdict = status.report.verdict
     known = ((name, knob.current) for name, knob in verdict.knobs() if knob.current is not None)
     parts = [f"{SETTING_TITLES[name]} {format_setting(name, value)}" for name, value in known if name != "memory_bytes"]
-    return " \N{MIDDLE DOT} ".join([verdict.version, *parts] if verdict.version else parts)
+    return " \N{MIDDLE DOT} ".join([f"v{verdict.version}", *parts] if verdict.version else parts)
 
 
 def _make_share_tile(delay: Delay | None, words: str) -> Section:
@@ -172,8 +172,8 @@ def _list_problems(
 ) -> Iterator[Block]:
     """Yield the objects that are blocked now, and the keys that were hot in the time range."""
     name, row = status.operator, None if outdated else status.report
-    history = service.loads.keys(name, span.seconds) if service.kind(name) == "sidecar" and not outdated else None
-    hot = sorted((key for key in history.keys if key.was_hot), key=lambda key: key.hot_since is None) if history else []
+    has_objects = service.kind(name) == "sidecar"
+    hot = service.loads.list_hot_keys(name, span.seconds) if has_objects and not outdated else []
     keys: list[Row] = [
         (Span(key.namespace, "name"), link_key(key, name, span, key.name), describe_driver(key))
         for key in hot[:_MAX_HOT_KEYS]
@@ -186,6 +186,5 @@ def _list_problems(
     elif row is None:
         yield Paragraph("Blocked objects are not known without a current report.", style="empty")
     elif not blocked and not keys:
-        has_objects = service.kind(name) == "sidecar"
         text = "No object is known to be blocked." if has_objects else "Metrics show no objects. A watcher names them."
         yield Paragraph(text, style="empty")
