@@ -12,9 +12,9 @@ from advisor.model.formatting import UNKNOWN, format_kind, format_value
 from advisor.model.incident import Objective
 from advisor.model.signal import Unit
 from advisor.report import report_wording as wording
-from advisor.report.delay_curve import draw_delay_curve
 from advisor.report.document_model import Block, Chart, Code, Heading, Line, Paragraph, Row, Section, Span, Table, View
 from advisor.report.summary import load_wording
+from advisor.report.summary.delay_curve import draw_delay_curve
 from advisor.report.summary.entries import choose_patches, make_patch_code
 from advisor.report.summary.headline import capitalise
 from advisor.report.summary.incident_wording import format_share

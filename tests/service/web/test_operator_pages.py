@@ -100,6 +100,7 @@ class TestIncidents:
 
     def test_changes_before_and_after_it_and_its_notices_are_named(self) -> None:
         world = make_world(PAST)
+        explain_incidents(world.store, "one", quote="")
         world.store.add_change("one", PAST.start - 300.0, "qps", 100.0, 5.0)
         world.store.add_change("one", PAST.end + 300.0, "qps", 5.0, 50.0)
         for kind in ("new", "resolved"):

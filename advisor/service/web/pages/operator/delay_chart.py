@@ -39,5 +39,6 @@ def mark_changes(operator: str, changes: Iterable[Change], window: Window) -> It
     """Mark the changes in a window, each named by its first setting."""
     for change in changes:
         if change.since in window:
-            label = use_arrows(change.description.partition(", ")[0])
+            first, _, others = change.description.partition(", ")
+            label = use_arrows(first) + (others and ", \N{HORIZONTAL ELLIPSIS}")
             yield Mark(change.since, change.since, "change", label, url_for("pages.changes", name=operator))

@@ -237,7 +237,8 @@ def _advise(recorded: RecordedIncident, changes: Sequence[Change]) -> Iterator[B
     explanation, name = recorded.explanation, recorded.operator
     step = make_step_blocks(NextStep(explanation.next_step, explanation.command)) if explanation.next_step else []
     later = [change for change in changes if change.since > recorded.incident.since]
-    if later and recorded.ending is not Ending.ONGOING:
+    # A cause with a quote is a stated failure, which no setting mends.
+    if later and recorded.ending is not Ending.ONGOING and not explanation.quote:
         yield Paragraph(("The next change was ", *_describe_change(later[-1], name)))
         yield Fold("The advice at that time", step)
     else:

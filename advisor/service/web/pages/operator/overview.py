@@ -12,8 +12,8 @@ from advisor.model.formatting import UNKNOWN, format_age, format_setting
 from advisor.model.incident import Delay, DelayOrigin
 from advisor.model.report import Report
 from advisor.model.signal import Window
-from advisor.report.delay_curve import SETTING_TITLES
 from advisor.report.document_model import Block, Entry, Headline, Paragraph, Row, Section, Span, Table
+from advisor.report.summary.delay_curve import SETTING_TITLES
 from advisor.report.summary.entries import make_step_blocks
 from advisor.report.summary.incident_wording import format_share
 from advisor.service.record.values import DelayHistory, RecordedIncident

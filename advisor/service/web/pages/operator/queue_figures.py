@@ -33,6 +33,7 @@ _QUALITIES: Final = {
     Quality.ESTIMATED: "Depths and waits are estimated, from the queue as the sidecar reconstructs it.",
     Quality.LOWER_BOUND: "The figures are lower bounds: events that the log does not show are missing.",
 }
+_FIRST_BUCKET_SECONDS: Final = 0.001
 _DEPTH_FIGURE: Final = ".depth_by_priority."
 _Figures = PriorityPast | ControllerPriorities
 
@@ -94,6 +95,8 @@ def _make_row(name: str, past: _Figures) -> Row:
 
 def _format_percentile(seconds: float | None) -> str:
     """Give one digit, since it is interpolated in a wide bucket."""
+    if seconds is not None and seconds < _FIRST_BUCKET_SECONDS:
+        return f"< {format_seconds(_FIRST_BUCKET_SECONDS)}"
     return format_seconds(None) if seconds is None else f"\N{ALMOST EQUAL TO} {format_seconds(float(f'{seconds:.1g}'))}"
 
 
