@@ -35,6 +35,8 @@ _OPERATOR: Final = "manager"
 _OTHER_CLIENT: Final = "cost-exporter"
 _POD_STEPS: Final = {"scheduled": 0.1, "sandbox": 0.2, "started": 0.8, "ready": 1.0}
 """Share of its start after which a simulated Pod has reached each step."""
+_WORK_STATES: Final = {"Running": "RUNNING", "Complete": "SUCCEEDED"}
+"""Ray's status of a job, by that of its RayJob."""
 _REFUSAL: Final = Statement(
     source=StatementSource.CONDITION,
     about="ReplicaFailure",
@@ -81,7 +83,7 @@ class DemoSidecar:
         if log:
             self._data.add_log_batch(LogBatch(condense_records(self._log.records(map(str.encode, log)))))
         for line in map(self._lines.decode, objects):
-            change = self._objects.add(_add_refusal(self._statuses.add_status(line)))
+            change = self._objects.add(_add_refusal(_add_work_state(self._statuses.add_status(line))))
             if change is not None:
                 self._data.add_change(line.t, self._writers.add_writer(line.t, change))
                 self._embedded.add_change(line.t, change)
@@ -111,6 +113,15 @@ def _add_refusal(change: ObjectChange) -> ObjectChange:
     if change.kind != "RayCluster" or change.namespace != FULL_NAMESPACE:
         return change
     return msgspec.structs.replace(change, statements=(_REFUSAL,))
+
+
+def _add_work_state(change: ObjectChange) -> ObjectChange:
+    """Add Ray's status of a job or an application, which the simulator lacks; without it, they would seem blocked."""
+    state = "RUNNING" if change.kind == "RayService" else _WORK_STATES.get(change.state or "")
+    if state is None or change.details is None:
+        return change
+    details = msgspec.structs.replace(change.details, work_state=state)
+    return msgspec.structs.replace(change, details=details, ready=True)
 
 
 def _make_ready(start: PodStart, time: float) -> PodStart:

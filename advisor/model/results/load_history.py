@@ -1,4 +1,7 @@
-"""Load over time: by key, by namespace and by priority."""
+"""Load over time: by key, by namespace and by priority.
+
+A long history is joined from thousands of these values. They form no cycles, so the garbage collector skips them.
+"""
 
 from typing import Literal
 
@@ -7,7 +10,7 @@ import msgspec
 from advisor.model.signal import Quality, Window
 
 
-class KeyPast(msgspec.Struct, frozen=True, kw_only=True):
+class KeyPast(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """One key over a period.
 
     ``busy_share`` is its share of the busy worker time in the log, null without any; ``shares`` the same for each
@@ -39,7 +42,7 @@ class KeyPast(msgspec.Struct, frozen=True, kw_only=True):
         return self.hot_seconds > 0.0 or self.hot_since is not None
 
 
-class OtherPast(msgspec.Struct, frozen=True, kw_only=True):
+class OtherPast(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """Sum of all keys of a controller without series of their own.
 
     ``largest_busy_seconds`` is the upper bound for each of them since the sidecar started. ``unattributed_seconds`` is
@@ -56,7 +59,7 @@ class OtherPast(msgspec.Struct, frozen=True, kw_only=True):
     unattributed_seconds: float | None
 
 
-class NamespacePast(msgspec.Struct, frozen=True, kw_only=True):
+class NamespacePast(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """One namespace. The busy time is that of all its keys, if the sidecar counts it; the rest is of its top keys."""
 
     namespace: str
@@ -68,7 +71,7 @@ class NamespacePast(msgspec.Struct, frozen=True, kw_only=True):
     conflicts: float
 
 
-class KeyHistory(msgspec.Struct, frozen=True, kw_only=True):
+class KeyHistory(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """Load by key and namespace, the largest first.
 
     ``window`` is from the first to the last scrape. ``bounds`` are Unix seconds; interval i of ``shares`` and ``rates``
@@ -89,14 +92,14 @@ class KeyHistory(msgspec.Struct, frozen=True, kw_only=True):
     series_dropped: float | None
 
 
-class Buckets(msgspec.Struct, frozen=True):
+class Buckets(msgspec.Struct, frozen=True, gc=False):
     """A histogram: the number of observations up to each bound, and last the number of all."""
 
     bounds_seconds: tuple[float, ...]
     counts: tuple[float, ...]
 
 
-class QueueWork(msgspec.Struct, frozen=True, kw_only=True):
+class QueueWork(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """What the workers did for a queue, or for one of its priorities; null or empty where it is unknown."""
 
     reconciles: float | None = None
@@ -108,7 +111,7 @@ class QueueWork(msgspec.Struct, frozen=True, kw_only=True):
     p95_waits: tuple[float | None, ...] = ()
 
 
-class PriorityPast(msgspec.Struct, frozen=True, kw_only=True):
+class PriorityPast(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """One priority of one controller's queue; "" is the classic queue, which has none.
 
     Null is unknown: for a queue with several priorities the operator exposes only the depth. ``now`` is the last
@@ -138,7 +141,7 @@ class PriorityPast(msgspec.Struct, frozen=True, kw_only=True):
     work: QueueWork = QueueWork()
 
 
-class ControllerPriorities(msgspec.Struct, frozen=True, kw_only=True):
+class ControllerPriorities(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """The queue of one controller: its priorities, the highest first, and the mean wait.
 
     ``origin`` is the source of the figures: the operator, or the sidecar's model of its queue. An operator in
@@ -157,7 +160,7 @@ class ControllerPriorities(msgspec.Struct, frozen=True, kw_only=True):
     work: QueueWork = QueueWork()
 
 
-class PriorityHistory(msgspec.Struct, frozen=True, kw_only=True):
+class PriorityHistory(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """Queues of all controllers that had a key, by name.
 
     ``window`` is from the first to the last scrape. ``bounds`` are Unix seconds; interval i is between bounds i and

@@ -58,17 +58,26 @@ def encode(block: Block) -> bytes:
     return head + zlib.compress(flags + places + planes, _LEVEL)
 
 
+def decode_scrape(data: bytes) -> tuple[float, ...] | None:
+    """Return the time and then the values of a single scrape; None for any other block, and for a damaged one."""
+    try:
+        form, _, columns, _ = _HEAD.unpack_from(data)
+        return (
+            struct.unpack(f"<{1 + columns}d", zlib.decompress(data[_HEAD.size :])) if form == _SINGLE_SCRAPE else None
+        )
+    except (struct.error, zlib.error):
+        return None
+
+
 def decode(data: bytes, places: Container[int] | None = None) -> Block:
     """Decode a block, with `places` only those columns; a ValueError if it is damaged."""
+    if (scrape := decode_scrape(data)) is not None:
+        wanted = [(value,) if places is None or index in places else () for index, value in enumerate(scrape[1:])]
+        return Block(scrape[:1], wanted, {})
     try:
         form, rows, columns, peaks = _HEAD.unpack_from(data)
-        body = zlib.decompress(data[_HEAD.size :])
-        if form == _SINGLE_SCRAPE:
-            time, *values = struct.unpack(f"<{1 + columns}d", body)
-            wanted = [(value,) if places is None or index in places else () for index, value in enumerate(values)]
-            return Block((time,), wanted, {})
         if form == _COLUMNS:
-            return _decode_columns(body, (rows, columns, peaks), places)
+            return _decode_columns(zlib.decompress(data[_HEAD.size :]), (rows, columns, peaks), places)
     except (struct.error, zlib.error) as error:
         raise ValueError("a block of samples is damaged") from error
     raise ValueError("a block of samples is damaged, or of a newer program")

@@ -9,12 +9,12 @@ from array import array
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from itertools import chain, pairwise
+from itertools import pairwise
 
 from advisor.knowledge import find_metric
 from advisor.model.inputs.source_data import Series
 from advisor.model.signal import Window
-from advisor.service.store.compression import Block, decode, encode
+from advisor.service.store.compression import Block, decode, decode_scrape, encode
 from advisor.service.store.connections import Connections
 from advisor.service.store.errors import StoreReadError, UnreadableRows
 from advisor.service.store.retention import TIERS
@@ -257,17 +257,17 @@ class Samples:
         stored_blocks, shapes = self._select(within, operator_id, len(TIERS) - 1, window.start, window.end)
         places = {columns_id: wanted(shape) for columns_id, shape in shapes.items()}
         requested = {columns_id: frozenset(indices) for columns_id, indices in places.items()}
-        single: dict[int, list[Block]] = {}
+        single: dict[int, list[tuple[float, ...]]] = {}
         for row, columns_id, data in stored_blocks:
-            block = self._decoded(row, data, requested[columns_id]) if requested.get(columns_id) else None
-            if block is None:
+            if not requested.get(columns_id):
                 continue
-            if len(block.times) > 1 or block.peaks:
+            if (scrape := decode_scrape(data)) is not None:
+                single.setdefault(columns_id, []).append(scrape)
+            elif (block := self._decoded(row, data, requested[columns_id])) is not None:
                 yield shapes[columns_id], block, places[columns_id]
-            else:
-                single.setdefault(columns_id, []).append(block)
-        for columns_id, blocks in single.items():
-            yield shapes[columns_id], _join_blocks(blocks), places[columns_id]
+        for columns_id, scrapes in single.items():
+            times, *columns = zip(*scrapes, strict=True)
+            yield shapes[columns_id], Block(times, columns, {}), places[columns_id]
 
     def _columns_id(self, connection: sqlite3.Connection, identities: tuple[Identity, ...]) -> int:
         known = self._ids.get(identities)
@@ -325,12 +325,6 @@ def _read_shape(data: bytes | None) -> Shape:
     except (ValueError, zlib.error) as error:
         raise StoreReadError("the names of series are damaged or missing") from error
     return Shape(tuple((name, tuple((key, value) for key, value in labels)) for name, labels in parsed))
-
-
-def _join_blocks(blocks: Sequence[Block]) -> Block:
-    """Join single scrapes of one shape into one block."""
-    values = [list(chain.from_iterable(column)) for column in zip(*(block.columns for block in blocks), strict=True)]
-    return Block([block.times[0] for block in blocks], values, {})
 
 
 class _Assembly:

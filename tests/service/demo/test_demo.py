@@ -63,6 +63,7 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
         until(lambda: "are live" in log.read_text())
         for path in ("/", "/operators/kuberay", "/operators/kuberay-staging", "/data"):
             assert get(port, path)[0] == 200
+        assert "Ray has not reported" not in get(port, "/objects?state=blocked")[1].partition("<tbody>")[2]
         assert "at least" not in get(port, "/objects")[1].lower()
         assert "check the source" not in get(port, "/")[1]
         overview = get(port, "/operators/kuberay")[1]
