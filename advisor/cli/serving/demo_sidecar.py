@@ -118,7 +118,7 @@ def _add_refusal(change: ObjectChange) -> ObjectChange:
 def _add_work_state(change: ObjectChange) -> ObjectChange:
     """Add Ray's status of a job or an application, which the simulator lacks; without it, they would seem blocked."""
     state = "RUNNING" if change.kind == "RayService" else _WORK_STATES.get(change.state or "")
-    if state is None or change.details is None:
+    if state is None or not change.details:
         return change
     details = msgspec.structs.replace(change.details, work_state=state)
     return msgspec.structs.replace(change, details=details, ready=True)

@@ -69,6 +69,11 @@ class TestOverview:
         (chart,) = read_charts(page(make_world(ONGOING), "/operators/one?window=1h"))
         assert max(filter(None, chart["lines"][0]["values"])) == pytest.approx(285.0, rel=0.1)
 
+    def test_incident_that_waits_for_its_calm_does_not_grow(self) -> None:
+        seen = page(make_world(Window(NOW - 140.0, NOW - 50.0)), "/operators/one")
+        assert "No late request waits at the moment" in seen.text
+        assert int(seen.rows[1][2].removesuffix(" s so far")) == pytest.approx(90, abs=3)
+
     def test_time_that_was_not_observed_is_marked(self) -> None:
         world = make_world(observed=Window(NOW - 7200.0, NOW - 5000.0))
         add_requests(world.store, "one", Window(NOW - 2000.0, NOW))

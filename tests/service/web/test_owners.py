@@ -172,6 +172,9 @@ def test_teams_problem_does_not_hide_the_platforms_of_the_same_finding() -> None
     assert platform.summary == Mentions("no node fits")
     assert json.loads(make_slack_body(service.notices))["text"] == Mentions("Owner: ... team-a ... Owner: the platform")
     assert page(service.world, "/").text == Mentions("1 critical ... no node fits")
+    headline = page(service.world, "/operators/one").text.partition("Requests in time")[0]
+    assert headline == Mentions("critical ... no node fits")
+    assert "cannot be pulled" not in headline
 
 
 @pytest.mark.parametrize("owner", Owner)

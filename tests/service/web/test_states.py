@@ -85,6 +85,12 @@ def test_burst_is_notified_when_it_begins_and_ends(past_burst):
     assert new.link == resolved.link == "https://advisor.example/incidents/1"
 
 
+def test_overview_from_metrics_has_a_range_and_a_share_of_the_time(past_burst):
+    text = page(past_burst[0], "/operators/prod/eu").text
+    assert all(part in text for part in ("Time without delays", "at its worst", "from metrics: at most"))
+    assert "median" not in text
+
+
 def test_list_has_the_burst_above_the_observed_time(past_burst):
     seen = page(past_burst[0], "/")
     bars = [found["class"] for tag, found in seen.elements if tag == "rect"]
