@@ -47,6 +47,7 @@ class Progress(msgspec.Struct, kw_only=True, omit_defaults=True):
 
     observed: list[Window] = []  # the last hours
     answered_at: float = 0.0  # the time of a sidecar's last list of requests
+    watched_since: float = 0.0  # its `observed_since`
     estimated_until: float = 0.0  # up to here, estimates are settled or not needed
     estimated_waits: list[LateWait] = []  # after that
     estimated_intervals: list[IntervalRow] = []  # likewise
@@ -125,12 +126,13 @@ class Follower:
         if self._is_set_back(now):
             return self._start_again()
         before = progress.answered_at
-        for request in self._requests.add_answer(recent, before):
+        for request in self._requests.add_answer(recent, before, progress.watched_since):
             counter.add_request(request, now, self.objective)
         for request in self._requests.list_open():
             counter.add_waiting(request, Window(before, now))
         intervals = [*counter.list_rows(), *self._settle_estimates()]
-        progress.answered_at, progress.estimated_until, progress.vanished_at = now, now, None
+        progress.answered_at, progress.watched_since = now, recent.observed_since
+        progress.estimated_until, progress.vanished_at = now, None
         waits = self._settle_requests(before - _SETTLING_SECONDS)
         self._requests.forget(now - CONTEXT_SECONDS)
         observed = [Window(min(now, max(before, recent.observed_since)), now)]

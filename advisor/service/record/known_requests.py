@@ -79,21 +79,31 @@ class KnownRequests:
         self._numbers = count(max(stored, default=0) + 1)
         self._changes: dict[int, KnownRequest | None] = {}
 
-    def add_answer(self, recent: RecentRequests, seen_at: float) -> list[Request]:
-        """Take a sidecar's answer after that of ``seen_at``, and return the requests that it no longer has."""
-        is_restart = recent.observed_since > seen_at
+    def add_answer(self, recent: RecentRequests, seen_at: float, watched_since: float) -> list[Request]:
+        """Take a sidecar's answer, and return the requests that it no longer has.
+
+        ``seen_at`` and ``watched_since`` are the `time` and `observed_since` of the answer before.
+        """
+
+        def is_restart(known: KnownRequest) -> bool:
+            """In a rolling update there is no gap, but the new watcher has not seen the request's begin."""
+            begin = min((seen_at, *(start for start, _ in known.request.list_turns(seen_at))))
+            return recent.observed_since != watched_since and recent.observed_since > begin
+
         missing = {number: known for number, known in self._known.items() if known.is_open}
+        restarted = {number for number, known in missing.items() if is_restart(known)}
         by_topic: dict[object, list[int]] = {}
         for number, known in missing.items():
             by_topic.setdefault(_get_topic(known.reported), []).append(number)
         for request in recent.requests:
             numbers = (number for number in by_topic.get(_get_topic(request), ()) if number in missing)
-            if same := [number for number in numbers if missing[number].is_continued_by(request, is_restart)]:
-                self._set(same[-1], missing.pop(same[-1]).update(request, seen_at, recent.time, is_restart=is_restart))
+            if same := [number for number in numbers if missing[number].is_continued_by(request, number in restarted)]:
+                known = missing.pop(same[-1])
+                self._set(same[-1], known.update(request, seen_at, recent.time, is_restart=same[-1] in restarted))
             else:
                 self._set(next(self._numbers), KnownRequest(request))
         for number, known in missing.items():
-            self._set(number, known.close(seen_at, is_restart=is_restart))
+            self._set(number, known.close(seen_at, is_restart=number in restarted))
         return [self._known[number].request for number in missing]
 
     def list_open(self) -> list[Request]:

@@ -91,6 +91,14 @@ def test_incident_and_its_requests_outlast_a_restart_of_the_watcher(change):
     assert followed.record.get_details(1).delay.gaps[-1] == Window(BEGIN + 240, BEGIN + 400)
 
 
+@pytest.mark.parametrize("change", [at_first_sight, without_evidence])
+def test_requests_outlast_a_rolling_update_of_the_watcher(change):
+    requests = make_requests(100, 700)
+    followed = Followed().read(requests, 0, 420).read(requests, 435, 900, started=400, change=change)
+    assert followed.incidents == [(100, 700, Ending.OVER)]
+    assert followed.record.get_incident(1).incident.total_seconds == 6 * 600
+
+
 def test_end_in_a_gap_needs_observed_calm_and_is_called_not_observed():
     requests = make_requests(100, 300)
     followed = Followed().read(requests, 0, 240).read(requests, 1005, 1065, started=1000)
