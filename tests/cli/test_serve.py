@@ -77,7 +77,7 @@ def test_service_outlasts_an_unreachable_operator_and_reloads_only_valid_setting
         config.write_text(f'[[operators]]\nname = "second"\n{source}')
         process.send_signal(signal.SIGHUP)
         until(lambda: "second" in get(port, "/data")[1])
-        assert "first" not in get(port, "/data")[1]
+        assert "first" not in get(port, "/data")[1].split("<main")[1]  # the navigation lists all stored operators
         config.write_text("[nothing]\n")
         process.send_signal(signal.SIGHUP)
         until(lambda: "cannot reload" in log.read_text())
