@@ -1,9 +1,11 @@
 """Reports with simulated advice on real loads, compared with reports that simulate nothing.
 
 ``python -m benchmarks.advice [RUNS [RECORDING ...]]``. Each report is a whole command in its own process, with the
-interpreter's start. The times are CPU time, so that a busy machine changes them little.
+interpreter's start. The times are CPU time, so that a busy machine changes them little. If `ADVISOR_BASELINE` names
+a checkout of another commit, its reports are measured in the same run.
 """
 
+import os
 import resource
 import shutil
 import statistics
@@ -17,15 +19,16 @@ RUNS: Final = 5
 _TESTS: Final = Path(__file__).parents[1] / "tests"
 _BURST: Final = _TESTS / "data" / "forecasts" / "sizing-1000x3"
 _SWEEPS: Final = _TESTS / "shared" / "field" / "standing"
+_HEALTHY: Final = _TESTS / "shared" / "recordings" / "healthy-steady"
 _PROGRAM: Final = "import sys; from advisor.cli import main; sys.exit(main())"
 _WITHOUT_SIMULATION: Final = ("--set", "policy.most_simulated_pods=0")
 
 
-def measure(recording: Path, *options: str) -> float:
+def measure(recording: Path, *options: str, checkout: Path = _TESTS.parent) -> float:
     """Return the CPU seconds of one report."""
     before = resource.getrusage(resource.RUSAGE_CHILDREN)
-    command = [sys.executable, "-c", _PROGRAM, "analyze", "--recording", str(recording), *options]
-    subprocess.run(command, stdout=subprocess.DEVNULL, check=True)
+    command = [sys.executable, "-c", _PROGRAM, "analyze", "--recording", str(recording.resolve()), *options]
+    subprocess.run(command, stdout=subprocess.DEVNULL, check=True, cwd=checkout)
     after = resource.getrusage(resource.RUSAGE_CHILDREN)
     return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
 
@@ -38,11 +41,14 @@ def main() -> None:
         if not recordings:
             metrics = Path(folder) / f"{_BURST.name}-metrics"
             shutil.copytree(_BURST, metrics, ignore=shutil.ignore_patterns("objects.*"))
-            recordings = [_BURST, metrics, *(path.parent for path in sorted(_SWEEPS.glob("*/setup.json")))]
+            recordings = [_HEALTHY, _BURST, metrics, *(path.parent for path in sorted(_SWEEPS.glob("*/setup.json")))]
         for path in recordings:
             pairs = [(measure(path), measure(path, *_WITHOUT_SIMULATION)) for _ in range(runs)]
             seconds, plain_seconds = map(statistics.median, zip(*pairs, strict=True))
             print(f"{path.name:24} {seconds:5.2f} s, {seconds / plain_seconds:.1f} times a report without simulation")
+            if baseline := os.environ.get("ADVISOR_BASELINE"):
+                ratio = statistics.median(measure(path) / measure(path, checkout=Path(baseline)) for _ in range(runs))
+                print(f"{'':24} {ratio:5.2f} times the baseline")
 
 
 if __name__ == "__main__":

@@ -96,15 +96,22 @@ def _make_cases(
 
 
 def list_operating_points(loaded: LoadedInput, episodes: Sequence[Episode], load: Window) -> Iterator["OperatingPoint"]:
-    """Yield the operating points of a load, with the time around it in which its objects come and become ready."""
+    """Yield the operating points of a load; for a second fit, those of the episode that has most of it."""
     if isinstance(loaded.observed, FactsObservation):
         return
     # Imported here: most reports simulate nothing, and are faster without.
     from advisor.analysis.inputs.operating_points import list_points
 
+    enclosing = max((episode.window for episode in episodes), key=lambda window: window.overlap(load.start, load.end))
+    near = Window(max(enclosing.start, load.start - _MARGIN_SECONDS), min(enclosing.end, load.end + _MARGIN_SECONDS))
+    for around in dict.fromkeys(_add_quiet_time(window, episodes, loaded.observed.starts) for window in (load, near)):
+        yield from (measured.point for measured in list_points(loaded.operator, loaded, around))
+
+
+def _add_quiet_time(load: Window, episodes: Sequence[Episode], starts: Sequence[float]) -> Window:
+    """Return a load with the quiet time around it, in which its objects come and become ready."""
     quiet = [episode.window for episode in episodes if episode.kind is EpisodeKind.QUIET]
     start = next((window.start for window in quiet if window.start <= load.start <= window.end), load.start)
     end = next((window.end for window in quiet if window.start <= load.end <= window.end), load.end)
-    restarts = (time for time in loaded.observed.starts if time >= load.end)
-    around = Window(max(start, load.start - _MARGIN_SECONDS), min((end, load.end + _MARGIN_SECONDS, *restarts)))
-    yield from (measured.point for measured in list_points(loaded.operator, loaded, around))
+    restarts = (time for time in starts if time >= load.end)
+    return Window(max(start, load.start - _MARGIN_SECONDS), min((end, load.end + _MARGIN_SECONDS, *restarts)))

@@ -91,3 +91,4 @@ class WorldParameters:
     certificate_seconds: float = 1.0  # time from the request for a certificate until cert-manager writes its Secret
     faults: Faults = field(default_factory=Faults)
     counts_arrivals: bool = False  # whether the write that creates an object for a user occupies the queue
+    poll_timer_share: float = 1.0  # of the pause between two polls of a RayJob; less in a reduced run

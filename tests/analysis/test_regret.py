@@ -26,8 +26,7 @@ from benchmarks.regret.trial import Outcome, run_trial
 from benchmarks.regret.world import LEVELS, World
 
 KNOWN_MISSES = {
-    # From this evidence the report calls each of these short loads healthy, and changes nothing.
-    ("1-trickle", "metrics alone"),
+    # From this evidence the report calls each of these short loads healthy, and changes nothing or too little.
     ("3-scale-ups", "every 30 s"),
     ("5-jobs", "every 30 s"),
     ("6-services", "every 30 s"),

@@ -16,7 +16,7 @@ from benchmarks.regret.loads import SMALL, draw_load
 from tests.lab.binaries import KUBERAY_RELEASES, BuildError, KubeRayRelease, build, toolbox
 from tests.lab.laboratory import Laboratory, laboratory
 from tests.lab.notices import check_notices
-from tests.lab.one_step import SEEDS, follow_advice, format_results, run_for_service
+from tests.lab.one_step import SEEDS, follow_advice, format_results, run_with_prometheus
 from tests.lab.processes import LabError
 from tests.lab.prometheus import start_prometheus
 from tests.lab.reporting import rewrite, tables
@@ -191,7 +191,7 @@ def one_step(seeds: tuple[int, ...], out: Path) -> None:
     with laboratory(toolbox(), _say) as lab:
         for load in (draw_load(seed, SMALL) for seed in seeds or SEEDS):
             _say(load.name)
-            records = (partial(run_scenario, lab), partial(run_for_service, lab))
+            records = (partial(run_scenario, lab), partial(run_with_prometheus, lab))
             results.append(follow_advice(load, out / "one-step" / load.name, *records))
     click.echo(format_results(results))
     if not seeds:

@@ -1,21 +1,22 @@
 """One step of advice for drawn loads, beside ten workers and generous settings."""
 
 import contextlib
-import json
 import shlex
 import shutil
 import statistics
+import subprocess
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
-import httpx
 import msgspec
 from msgspec.structs import replace
 
 from advisor import Options, RecordingSource, analyse
+from advisor.analysis import load_source
 from advisor.model.advice import Prediction
+from advisor.model.incident import Category
 from advisor.model.report import Report
 from benchmarks.regret.loads import DrawnLoad
 from benchmarks.regret.scoring import is_close
@@ -23,13 +24,11 @@ from tests.lab.binaries import Toolbox
 from tests.lab.drawn_scenario import make_scenario
 from tests.lab.laboratory import Laboratory
 from tests.lab.operator import Operator
-from tests.lab.processes import Process, wait_until
 from tests.lab.prometheus import run_prometheus
 from tests.lab.reporting import row, table
 from tests.lab.runner import PROGRAM, run_scenario
 from tests.lab.scenario import OperatorSettings, Scenario
 from tests.lab.trials import Record, apply_advice, measure_once
-from tests.ports import free_ports
 
 SEEDS: Final = range(2400, 2412)
 """One load of each shape."""
@@ -37,7 +36,7 @@ EVIDENCE: Final = ("everything", "metrics alone", "Prometheus")
 """What the advisor gets, by the seed in turn."""
 _GENEROUS: Final = {"concurrency": 20, "qps": 300.0, "burst": 600, "cpu_limit_cores": 1.0}
 _SCRAPE_SECONDS: Final = 30.0
-_REPORT: Final = "service-report.json"
+_REPORT: Final = "prometheus-report.json"
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,6 +53,8 @@ class Result:
     generous_seconds: float
     forecast: Prediction | None
     measured_seconds: float | None  # of the forecast's quantity
+    delay: Prediction | None = None  # the forecast of the mean operator delay
+    delay_seconds: float | None = None  # from the object changes of the advised run
 
     @property
     def best_seconds(self) -> float:
@@ -61,7 +62,7 @@ class Result:
         return min(self.before_seconds, self.after_seconds, self.ten_workers_seconds, self.generous_seconds)
 
 
-def follow_advice(load: DrawnLoad, out: Path, record: Record, record_for_service: Record) -> Result:
+def follow_advice(load: DrawnLoad, out: Path, record: Record, record_with_prometheus: Record) -> Result:
     """Run a load with its own, the advised and two other settings, reusing the runs in ``out``."""
     scenario, evidence = make_scenario(load), EVIDENCE[load.seed % len(EVIDENCE)]
     start = scenario.operator
@@ -71,7 +72,7 @@ def follow_advice(load: DrawnLoad, out: Path, record: Record, record_for_service
 
     def measure(settings: OperatorSettings) -> dict[str, Any]:
         is_watched = settings == start and evidence == "Prometheus"
-        run = record_for_service if is_watched else record
+        run = record_with_prometheus if is_watched else record
         return measure_once(replace(scenario, operator=settings), get_folder(settings), run)
 
     measure(start)
@@ -83,7 +84,20 @@ def follow_advice(load: DrawnLoad, out: Path, record: Record, record_for_service
     waits = [_get_wait_seconds(measure(settings), load.polled) for settings in tried]
     figures = measure(advised)
     figures = figures.get(forecast.controller, figures) if forecast else {}
-    return Result(load.name, evidence, start, advised, *waits, forecast, forecast and figures.get(forecast.quantity))
+    seconds = forecast and figures.get(forecast.quantity)
+    delay = next(
+        (made for made in report.predictions if made.quantity == "delay_seconds_mean" and made.simulated), None
+    )
+    return Result(
+        load.name, evidence, start, advised, *waits, forecast, seconds, delay, _measure_delay(get_folder(advised))
+    )
+
+
+def _measure_delay(folder: Path) -> float | None:
+    loaded = load_source(RecordingSource(folder))
+    starts = (request for request in loaded.observed.requests if request.category is Category.START)
+    delays = [request.get_delay_seconds(loaded.info.window.end) for request in starts]
+    return statistics.fmean(delays) if delays else None
 
 
 def _get_report(folder: Path, evidence: str) -> Report:
@@ -103,8 +117,8 @@ def _get_wait_seconds(measured: dict[str, Any], polled: Sequence[str]) -> float:
     return seconds / max(1, new + scaled) + max(polls, default=0.0)
 
 
-def run_for_service(lab: Laboratory, scenario: Scenario, out: Path) -> None:
-    """Run a scenario that a Prometheus scrapes every 30 s, and keep the service's report beside its recording."""
+def run_with_prometheus(lab: Laboratory, scenario: Scenario, out: Path) -> None:
+    """Run a scenario that a Prometheus scrapes every 30 s, and keep the report from that beside its recording."""
     reports: list[bytes] = []
     scenario = replace(scenario, before_seconds=2.2 * _SCRAPE_SECONDS, after_seconds=_SCRAPE_SECONDS + 2.0)
     run_scenario(lab, scenario, out, lambda operator: _watch(lab, scenario, operator, reports.append))
@@ -120,24 +134,11 @@ def _watch(lab: Laboratory, scenario: Scenario, operator: Operator, keep: Callab
     store, processes = run_prometheus(lab, tools, jobs, f"{_SCRAPE_SECONDS:g}s"), lab.plane.processes
     try:
         yield
-        config, (port,) = lab.folder / "advisor.toml", free_ports(1)
-        stated = f"version = {json.dumps(scenario.operator.release)}\nargs = {json.dumps(shlex.join(operator.args))}"
-        config.write_text(f'[[operators]]\nname = "lab"\n{stated}\nprometheus = {{ url = "{store}" }}\n')
-        history = lab.folder / f"history-{port}.db"
-        command = (*PROGRAM, "serve", "--config", config, "--listen-port", str(port), "--store-path", history)
-        processes.start(Process("service", command, lab.folder / "service.log"))
-        url = f"http://127.0.0.1:{port}/api/v1/reports/1"
-        wait_until("the service's report", lambda: _is_there(url), 60.0)
-        keep(httpx.get(url).content)
-        processes.stop("service")
+        stated = ("--version", scenario.operator.release, f"--args={shlex.join(operator.args)}")
+        command = (*PROGRAM, "analyze", "--prometheus", store, *stated, "--output", "json")
+        keep(subprocess.run(command, capture_output=True, check=True, timeout=300).stdout)
     finally:
         processes.stop("prometheus")
-
-
-def _is_there(url: str) -> bool:
-    with contextlib.suppress(httpx.TransportError):
-        return httpx.get(url).is_success
-    return False
 
 
 def _describe(settings: OperatorSettings) -> str:
@@ -156,6 +157,9 @@ def format_results(results: Sequence[Result]) -> str:
         error = statistics.median(abs(made.then - seconds) / max(seconds, 0.2) for made, seconds in pairs)
         inside = sum(made.low <= seconds <= made.high for made, seconds in pairs)
         lines.append(f"Forecasts: median error {error * 100:.0f} %; {inside} of {len(pairs)} lie in their interval.")
+    if delays := [(item.delay, item.delay_seconds) for item in results if item.delay and item.delay_seconds]:
+        above, below = sum(real > made.high for made, real in delays), sum(real < made.low for made, real in delays)
+        lines.append(f"Of {len(delays)} mean operator delays, {above} lie above their interval and {below} below.")
     return "\n".join([*lines, ""])
 
 

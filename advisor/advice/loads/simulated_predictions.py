@@ -119,14 +119,17 @@ def _make_reproduction(point: OperatingPoint, calibration: Calibration, now: Run
 def rate_run(result: RunResult, objective: Objective) -> Outcome:
     """Return the outcome of a run of a whole load."""
     pod_counts = [request.pod_count for request in result.user_requests]
-    return _rate(result, result.delay_seconds, pod_counts, objective)
+    return _rate(_get_poll_wait_seconds(result), result.delay_seconds, pod_counts, objective)
+
+
+def _get_poll_wait_seconds(result: RunResult) -> float:
+    return max(map(result.get_queue_wait_seconds, _POLLING))
 
 
 def _rate(
-    result: RunResult, delays: Sequence[float], pod_counts: Sequence[int], objective: Objective, ratio: float = 1.0
+    poll_seconds: float, delays: Sequence[float], pod_counts: Sequence[int], objective: Objective, ratio: float = 1.0
 ) -> Outcome:
     """Return the outcome of a run; its mean delay is that of the slowest ``ratio`` of the requests."""
-    poll_seconds = max(map(result.get_queue_wait_seconds, _POLLING))
     if not delays:
         return Outcome(poll_seconds, poll_seconds / objective.delay_seconds)
     strains = sorted(
@@ -165,7 +168,8 @@ class SimulatedLoad:
         result = self._run(sizing)
         pod_counts = [self._pod_counts.get(request.subject, request.pod_count) for request in result.user_requests]
         delays = self._reduced.list_delay_seconds(result)
-        return _rate(result, delays, pod_counts, self._objective, self._held_up_ratio)
+        poll_seconds = self._reduced.poll_factor * _get_poll_wait_seconds(result)
+        return _rate(poll_seconds, delays, pod_counts, self._objective, self._held_up_ratio)
 
     def get_delay_seconds(self, sizing: Sizing) -> float:
         """Return the mean operator delay with other settings; without requests, the queue wait of a poll."""
@@ -290,8 +294,8 @@ class SimulatedLoad:
     def _limited_world(self) -> WorldParameters:
         """That world with the measured CPU time, which a calibration without a CPU limit has not fitted."""
         world = spread_cpu(self._world)
-        usual = simulate(self.point.as_measured().workload, self.point.settings, world, self._random(1))
-        return scale_cpu(world, (self.point.measured.cpu_seconds or 0.0) / usual.cpu_seconds)
+        usual_seconds = self._reduced.estimate_cpu_seconds(self.point.as_measured(), world)
+        return scale_cpu(world, (self.point.measured.cpu_seconds or 0.0) / usual_seconds)
 
     def _is_limit_new(self, sizing: Sizing) -> bool:
         return self.point.settings.cpu_limit_cores is None and sizing.cpu_cores < math.inf

@@ -59,7 +59,7 @@ _SATURATED_WRITES: Final = 2.0
 where etcd commits in batches."""
 
 
-def calibrate(points: Sequence[OperatingPoint], random: RandomSource) -> Calibration:
+def calibrate(points: Sequence[OperatingPoint], random: RandomSource, *, poll_timer_share: float = 1.0) -> Calibration:
     """Fit the parameters to one or more operating points of one operator.
 
     Points with the same load and different settings give the best result. All runs use the same seed, so that they
@@ -71,9 +71,9 @@ def calibrate(points: Sequence[OperatingPoint], random: RandomSource) -> Calibra
     if not points:
         raise ValueError("a calibration needs at least one operating point")
     points = [point.as_measured() for point in points]
-    fit = _Fit(FirstEstimate(points), random)
+    fit = _Fit(FirstEstimate(points), random, poll_timer_share)
     if fit.is_queueing_unexplained():
-        fit = _Fit(FirstEstimate(points, trusts_queueing=False), random)
+        fit = _Fit(FirstEstimate(points, trusts_queueing=False), random, poll_timer_share)
     fit.run()
     return _make_calibration(fit.first, fit.world)
 
@@ -81,9 +81,9 @@ def calibrate(points: Sequence[OperatingPoint], random: RandomSource) -> Calibra
 class _Fit:
     """Changes ``world`` step by step."""
 
-    def __init__(self, first: FirstEstimate, random: RandomSource) -> None:
+    def __init__(self, first: FirstEstimate, random: RandomSource, poll_timer_share: float) -> None:
         self.first = first
-        self.world = first.make_world()
+        self.world = replace(first.make_world(), poll_timer_share=poll_timer_share)
         self._low = first.low
         self._high = first.high
         self._random = random

@@ -1,7 +1,8 @@
 """A calibrated load that is quick to run many times.
 
 A large load runs in an n-th of the time, with every n-th of its small clusters and an n-th of the Pods of its large
-ones. Rates and so all limits stay the same, and every backlog lasts an n-th as long.
+ones. Rates and so all limits stay the same, and every backlog lasts an n-th as long. A sweep of RayJobs also has
+an n-th of the running jobs, and polls n times as often.
 """
 
 from dataclasses import replace
@@ -29,6 +30,10 @@ FIXED_WRITES: Final = 4
 """Writes of a new cluster besides its worker Pods: Service, head Pod and two statuses."""
 _BURST_PAUSE_SECONDS: Final = 5.0
 """A script that submits objects one by one is faster."""
+_MIN_JOBS: Final = 20
+_MAX_POLL_FACTOR: Final = 3
+_QUICK_POLL_SECONDS: Final = 0.25
+"""A reduced run keeps the rate of polls only while a poll is short beside its pause, which is at least a second."""
 _POLL_SECONDS: Final = 12.0
 """Time for a few polls of each object."""
 _STEADY_SECONDS: Final = 60.0
@@ -41,7 +46,8 @@ class ReducedLoad:
     """The calibration of an operating point, and runs of its load."""
 
     def __init__(self, point: OperatingPoint, random: RandomSource, calibration: Calibration | None = None) -> None:
-        self.factor = _choose_factor(point.workload)  # by which runs are shorter than the load
+        self.poll_factor = _choose_poll_factor(point)
+        self.factor = max(self.poll_factor, _choose_factor(point.workload))  # by which runs are shorter than the load
         self._random = random
         sizes = list_sizes(point.workload)
         small_writes = sum(size + FIXED_WRITES for size in sizes if not _is_large(size, self.factor))
@@ -55,10 +61,12 @@ class ReducedLoad:
         self, workload: Workload, settings: OperatorSettings, world: WorldParameters
     ) -> tuple[Workload, OperatorSettings, WorldParameters]:
         """Return the inputs of a reduced run, which ends once all is ready and polled a few times."""
-        reduced = _reduce_workload(workload, self.factor)
+        reduced = self._reduce_workload(workload)
         is_polled = any(kind != "RayCluster" for kind in _list_kinds(workload))
         if reduced.arrivals or reduced.scalings:
-            reduced = replace(reduced, duration_seconds=None, tail_seconds=_POLL_SECONDS if is_polled else 0.0)
+            reduced = replace(
+                reduced, duration_seconds=None, tail_seconds=_POLL_SECONDS / self.poll_factor if is_polled else 0.0
+            )
         else:
             reduced = replace(reduced, duration_seconds=min(reduced.duration_seconds or 0.0, _STEADY_SECONDS))
         return reduced, _reduce_settings(settings, self.factor), self._reduce_world(world)
@@ -74,13 +82,23 @@ class ReducedLoad:
         result = simulate(reduced.workload, reduced.settings, world, self._random(1))
         return self.factor**2 * result.waiting_key_seconds("raycluster")
 
+    def estimate_cpu_seconds(self, point: OperatingPoint, world: WorldParameters) -> float:
+        """Return the CPU time that the point takes in a world."""
+        reduced = self._reduce_point(point)
+        result = simulate(reduced.workload, reduced.settings, self._reduce_world(world), self._random(1))
+        return self.factor * result.cpu_seconds
+
     def _calibrate(self, point: OperatingPoint) -> Calibration:
-        fitted = calibrate([self._reduce_point(point)], self._random)
+        fitted = calibrate([self._reduce_point(point)], self._random, poll_timer_share=1.0 / self.poll_factor)
         start_seconds = fitted.world.pod_start_seconds * self._start_factor
-        return replace(fitted, world=replace(fitted.world, pod_start_seconds=start_seconds))
+        return replace(fitted, world=replace(fitted.world, pod_start_seconds=start_seconds, poll_timer_share=1.0))
 
     def _reduce_world(self, world: WorldParameters) -> WorldParameters:
-        return replace(world, pod_start_seconds=world.pod_start_seconds / self._start_factor)
+        start_seconds = world.pod_start_seconds / self._start_factor
+        return replace(world, pod_start_seconds=start_seconds, poll_timer_share=1.0 / self.poll_factor)
+
+    def _reduce_workload(self, workload: Workload) -> Workload:
+        return _reduce_jobs(_reduce_workload(workload, self.factor), self.poll_factor)
 
     def _reduce_point(self, point: OperatingPoint) -> OperatingPoint:
         measured, factor = point.measured, self.factor
@@ -91,7 +109,7 @@ class ReducedLoad:
             pod_running_seconds=divide(measured.pod_running_seconds, self._start_factor),
             **{name: divide(getattr(measured, name), factor) for name in totals},  # type: ignore[arg-type]
         )
-        workload, settings = _reduce_workload(point.workload, factor), _reduce_settings(point.settings, factor)
+        workload, settings = self._reduce_workload(point.workload), _reduce_settings(point.settings, factor)
         return replace(point, workload=workload, settings=settings, measured=measured)
 
 
@@ -127,10 +145,34 @@ def _list_kinds(workload: Workload) -> set[str]:
     return {item.kind for item in workload.existing} | {item.kind for item in workload.arrivals}
 
 
+def _choose_poll_factor(point: OperatingPoint) -> int:
+    """Return the n for a sweep of RayJobs whose Pods take long to start, so that a run would mostly poll; else 1."""
+    measured, arrivals = point.measured, point.workload.arrivals
+    job_count = sum(arrival.kind == "RayJob" for arrival in arrivals)
+    is_sweep = job_count >= (1.0 - _MINOR_SHARE) * len(arrivals) and _choose_factor(point.workload) == 1
+    has_quick_polls = measured.polling is not None and measured.polling.reconcile_seconds_mean < _QUICK_POLL_SECONDS
+    if not (is_sweep and has_quick_polls and (measured.pod_running_seconds or 0.0) > _POLL_SECONDS):
+        return 1
+    return max(1, min(_MAX_POLL_FACTOR, job_count // _MIN_JOBS))
+
+
+def _reduce_jobs(workload: Workload, factor: int) -> Workload:
+    """Keep every n-th of the running RayJobs, and let all run for an n-th of their time."""
+    if factor == 1:
+        return workload
+    running = [item for item in workload.existing if item.kind == "RayJob"][factor // 2 :: factor]
+    others = (item for item in workload.existing if item.kind != "RayJob")
+    return replace(
+        workload,
+        existing=(*others, *(replace(item, run_seconds=divide(item.run_seconds, factor)) for item in running)),
+        arrivals=tuple(replace(item, run_seconds=item.run_seconds / factor) for item in workload.arrivals),
+    )
+
+
 def _choose_factor(workload: Workload) -> int:
     """Return the largest n that leaves a load with the same behaviour.
 
-    A sweep of RayJobs or RayServices stays whole: their number decides how often the operator polls. A few of them
+    A sweep of RayJobs or RayServices gets 1: their number decides how often the operator polls. A few of them
     beside a large load are a steady stream, of which a shorter run has fewer.
     """
     sizes = list_sizes(workload)

@@ -217,9 +217,6 @@ class Owners(Generic[_T]):
             self.wake(owner)
 
 
-_POLL_JOB = ReconcileOutcome(requeue_after_ns=to_ns(RAYJOB_POLL_SECONDS))
-
-
 class Phase(IntEnum):
     """Job deployment status."""
 
@@ -272,6 +269,8 @@ class RayJobs(Owners[JobState]):
     def __init__(self, world: OwnersWorld) -> None:
         super().__init__(world)
         self._post_job = world.client.request("POST", "Job")
+        pause_seconds = RAYJOB_POLL_SECONDS * world.parameters.poll_timer_share
+        self._poll_again = ReconcileOutcome(requeue_after_ns=to_ns(pause_seconds))
 
     def arrive(self, arrival: Arrival) -> None:
         """Create a RayJob for a user."""
@@ -303,7 +302,7 @@ class RayJobs(Owners[JobState]):
                 # This stops the job; the finalizer is removed even if the call fails.
                 nanoseconds, _ = self.dashboard.call()
                 yield nanoseconds
-            return _POLL_JOB if (yield from self.release(job, version)) else FAILED
+            return self._poll_again if (yield from self.release(job, version)) else FAILED
         if state.phase is Phase.COMPLETE:
             is_left = job.is_shut_down and job.seen_cluster is not None
             return FAILED if is_left and not (yield from self.delete_cluster(job)) else GONE
@@ -320,7 +319,7 @@ class RayJobs(Owners[JobState]):
             return FAILED
         if state.phase is Phase.INITIALIZING and wanted.phase is Phase.RUNNING:
             self.clusters.requests.finish_start((self.kind, key))
-        return _POLL_JOB
+        return self._poll_again
 
     def _initialize(self, job: Job, state: JobState) -> _Step:
         """Create the cluster and, once it is ready, the job; return the next state, None on a failure."""

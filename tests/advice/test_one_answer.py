@@ -1,0 +1,118 @@
+"""Drawn loads on a simulated operator: commands and lengths of data agree with each other and with the measure."""
+
+import json
+from random import Random
+
+import pytest
+from click.testing import CliRunner
+
+from advisor.analysis import Options, load_source
+from advisor.analysis.comparing.change_history import ChangeHistory
+from advisor.analysis.comparing.delays import judge_delays
+from advisor.analysis.inputs.simulated_operator import RecordingPlan, record_simulation
+from advisor.analysis.pipeline import Past, follow_operator, make_report
+from advisor.analysis.standing.collecting import Standing
+from advisor.cli.forecasting.whatif import whatif
+from advisor.model.advice import LoadKind, Status
+from advisor.model.finding import FindingCode, Severity
+from advisor.model.results.comparison import Trend
+from advisor.report.summary import make_summary
+from advisor.simulator.parameters import OperatorSettings, WorldParameters
+from advisor.simulator.workload import Arrival, Existing, Restart, Scaling, Workload
+from advisor.sources.files.workload_file import WorkloadFile
+from advisor.sources.recordings.recording import RecordingSource
+from tests.diagnosis.advising import get_changes
+
+WORLD = WorldParameters(request_seconds=dict.fromkeys(("POST", "PUT", "PATCH", "DELETE"), 0.08), pod_start_seconds=2.0)
+SEEDS = [*range(3), *(pytest.param(seed, marks=pytest.mark.release) for seed in range(3, 12))]
+TEN = tuple(Existing(f"team/serve-{number}", 1) for number in range(10))
+
+
+def record(folder, settings, seconds, *, has_objects=True, **parts):
+    workload = Workload(**parts, duration_seconds=seconds)
+    record_simulation(WorkloadFile(workload, WORLD, settings, 1), folder, RecordingPlan(15.0))
+    for path in () if has_objects else (*folder.glob("objects.*"), *folder.glob("operator.*")):
+        path.unlink()
+    return load_source(RecordingSource(folder))
+
+
+def sweep(at_seconds, count, workers=2, kind="RayCluster"):
+    return tuple(Arrival(at_seconds + n / 10.0, f"team/new-{at_seconds}-{n}", workers, kind=kind) for n in range(count))
+
+
+def scale(at_seconds, workers):
+    return tuple(Scaling(at_seconds, cluster.key, workers) for cluster in TEN)
+
+
+def draw(seed):
+    random = Random(seed)
+    qps = random.choice([5, 100, 100])
+    settings = OperatorSettings(concurrency=random.choice([1, 1, 4]), qps=float(qps), burst=2 * qps)
+    return settings, random.randint(20, 60), random.randint(1, 3)
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_commands_and_lengths_give_the_same_values(seed, tmp_path):
+    settings, *shape = draw(seed)
+    short = record(tmp_path / "short", settings, 360.0, arrivals=sweep(125, *shape))
+    long = record(tmp_path / "long", settings, 3900.0, arrivals=sweep(1925, *shape))
+    followed, _ = follow_operator(short, Options(), Past(short, Standing(), ChangeHistory()))
+    values = get_changes(followed.advice)
+    for report in (followed, make_report(short, Options()), make_report(long, Options())):
+        assert get_changes(report.advice) == values
+        assert (report.findings[0].severity is Severity.INFO) == report.delay.is_met
+        assert bool(report.recommendation.needed) != report.delay.is_met
+
+    options = ["--recording", str(tmp_path / "short"), "--draws=0", "--workers=1", "--output=json"]
+    grid = json.loads(CliRunner().invoke(whatif, options).stdout)
+    for name in ("concurrency", "qps", "burst"):
+        assert grid["cells"][grid["smallest"]][name] == values.get(name, getattr(settings, name))
+
+
+def test_advice_starts_from_the_settings_that_run_now(tmp_path):
+    applied = (Restart(300.0, 5.0, OperatorSettings(concurrency=32)),)
+    report = make_report(
+        record(tmp_path / "a", OperatorSettings(), 420.0, arrivals=sweep(65, 60), restarts=applied), Options()
+    )
+    assert (report.advice.concurrency.current, report.recommendation.status) == (32, Status.SUFFICES)
+    assert "has been given --reconcile-concurrency 32" in make_summary(report).next_step
+
+
+def test_workers_that_the_advice_gives_are_no_finding(tmp_path):
+    calm = tuple(arrival for minute in range(1, 30) for arrival in sweep(20 * minute, 1))
+    for workers in (32, 64):
+        loaded = record(tmp_path / str(workers), OperatorSettings(concurrency=workers), 660.0, arrivals=calm)
+        assert (make_report(loaded, Options()).findings[0].code is FindingCode.OVER_PROVISIONED) == (workers == 64)
+
+
+def test_late_burst_outranks_the_model_of_a_timely_one(tmp_path):
+    lowered, arrivals = (Restart(300.0, 5.0, OperatorSettings()),), sweep(65, 60) + sweep(605, 66)
+    loaded = record(tmp_path / "a", OperatorSettings(concurrency=8), 840.0, arrivals=arrivals, restarts=lowered)
+    standing = make_report(loaded, Options()).recommendation
+    assert standing.needed["concurrency"] >= 8
+    assert standing.loads[0].now_seconds == pytest.approx(standing.loads[0].worst.delay_seconds, rel=0.25)
+    assert [(seen.value, seen.is_late) for seen in standing.curve.measured] == [(8, False), (1, True)]
+
+
+def test_scale_up_gets_one_qps_from_each_source_and_its_scale_down_no_more(tmp_path):
+    settings, advised = OperatorSettings(concurrency=8, qps=5.0, burst=10), []
+    jobs = tuple(job for number in range(5) for job in sweep(130 + 12 * number, 1, 1, "RayJob"))
+    for has_objects in (True, False):
+        for down in ((), scale(605, 1)):
+            parts = {"existing": TEN, "arrivals": jobs, "scalings": scale(125, 40) + down}
+            report = make_report(
+                record(tmp_path / str(len(advised)), settings, 900.0, has_objects=has_objects, **parts), Options()
+            )
+            assert {load.kind for load in report.recommendation.loads if load.worst.is_late} == {LoadKind.PODS}
+            advised.append(report.advice.qps.value)
+    assert len(set(advised)) == 1, advised
+
+
+def test_metrics_show_what_a_change_did_to_a_scale_up(tmp_path):
+    def list_delays(workers):
+        settings, parts = OperatorSettings(concurrency=workers), {"existing": TEN, "scalings": scale(125, 50)}
+        return make_report(
+            record(tmp_path / str(workers), settings, 420.0, has_objects=False, **parts), Options()
+        ).load_delays
+
+    assert judge_delays(list_delays(1), list_delays(16), Options().comparison).deciding.trend is Trend.BETTER
