@@ -21,19 +21,23 @@ WORKERS = st.sampled_from([1.0, 2.0, 8.0, 32.0])
 QPS = st.sampled_from([20.0, 100.0, -1.0])
 
 
+def make_settings(values):
+    return settings(**{name.replace("_", "_limit_"): value for name, value in values.items()})
+
+
 def make_late(shape, values):
     wait_seconds, objects = shape
     busy = saturated(
         workers=values["concurrency"], queue_wait_seconds_mean=wait_seconds, oldest_wait_seconds_peak=2 * wait_seconds
     )
     return load_of(
-        busy, loaded_client(), demand(objects={"raycluster": signal("objects", objects)}), settings(**values)
+        busy, loaded_client(), demand(objects={"raycluster": signal("objects", objects)}), make_settings(values)
     )
 
 
 def decide(loads, values=None, earlier=None, **given):
     previous = earlier and Previous(earlier.recommendation, earlier.needed, earlier.choice)
-    return advise(make_inputs(loads, values and settings(**values), is_late=True, **given), previous)
+    return advise(make_inputs(loads, values and make_settings(values), is_late=True, **given), previous)
 
 
 @given(SHAPES, WORKERS, QPS)

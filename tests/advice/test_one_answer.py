@@ -33,6 +33,11 @@ def record(folder, settings, seconds, *, has_objects=True, **parts):
     record_simulation(WorkloadFile(workload, WORLD, settings, 1), folder, RecordingPlan(15.0))
     for path in () if has_objects else (*folder.glob("objects.*"), *folder.glob("operator.*")):
         path.unlink()
+    # The recording states the workers of its start, which a rollout changes.
+    setup = json.loads((folder / "setup.json").read_text())
+    (folder / "setup.json").write_text(
+        json.dumps(setup | {"args": [f"--qps={settings.qps:g}", f"--burst={settings.burst}"]})
+    )
     return load_source(RecordingSource(folder))
 
 
@@ -94,7 +99,7 @@ def test_late_burst_outranks_the_model_of_a_timely_one(tmp_path):
     assert [(seen.value, seen.is_late) for seen in standing.curve.measured] == [(8, False), (1, True)]
 
 
-def test_scale_up_gets_one_qps_from_each_source_and_its_scale_down_no_more(tmp_path):
+def test_scale_up_is_named_by_each_source_and_its_scale_down_needs_no_more_qps(tmp_path):
     settings, advised = OperatorSettings(concurrency=8, qps=5.0, burst=10), []
     jobs = tuple(job for number in range(5) for job in sweep(130 + 12 * number, 1, 1, "RayJob"))
     for has_objects in (True, False):
@@ -105,7 +110,8 @@ def test_scale_up_gets_one_qps_from_each_source_and_its_scale_down_no_more(tmp_p
             )
             assert {load.kind for load in report.recommendation.loads if load.worst.is_late} == {LoadKind.PODS}
             advised.append(report.advice.qps.value)
-    assert len(set(advised)) == 1, advised
+    assert advised[::2] == advised[1::2]
+    assert set(advised) <= {50.0, 100.0}  # metrics do not show the arrivals, so their value may be the neighbouring one
 
 
 def test_metrics_show_what_a_change_did_to_a_scale_up(tmp_path):

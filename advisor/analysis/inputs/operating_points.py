@@ -65,7 +65,10 @@ def list_points(name: str, loaded: LoadedInput, within: Window) -> Iterator[Meas
         yield recorded
     activity = observed.activity.read(select_scrapes(scrapes, part))
     if activity is not None:
-        calm_seconds = observed.activity.measure_calm_ready_seconds(observed.scrapes)
+        # Later starts count only if there are no earlier ones, so that a longer observation gives the same model.
+        until_end = observed.scrapes[: bisect_right(observed.scrapes, part.end)]
+        calm_seconds = observed.activity.measure_calm_ready_seconds(until_end)
+        calm_seconds = calm_seconds or observed.activity.measure_calm_ready_seconds(observed.scrapes)
         if rebuilt := rebuild_point(name, observed.signals(part), activity, calm_seconds, random.Random):
             yield MeasuredPoint(rebuilt, part)
 

@@ -177,7 +177,9 @@ class LoadFinder:
         """Return the episode that has all the work of a window and little else; without one, the window."""
         busy = [episode.window for episode in self._episodes if episode.kind is not EpisodeKind.QUIET]
         shared = [other for other in busy if other.overlap(window.start, window.end)]
-        return shared[0] if len(shared) == 1 and abs(shared[0].seconds - window.seconds) <= CALM_SECONDS else window
+        if len(shared) != 1 or any(start in shared[0] for start in self._observed.starts):
+            return window
+        return shared[0] if abs(shared[0].seconds - window.seconds) <= CALM_SECONDS else window
 
     def _find_ordinary(self, since: float) -> list[Window]:
         """Return the five minutes with most creations that are apart from all bursts, troubles and gaps, if any are."""

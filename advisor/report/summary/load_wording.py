@@ -62,7 +62,7 @@ def describe_headroom(recommendation: Recommendation) -> str:
         return ""
     settings = "These settings" if recommendation.status is Status.CHANGE else "The present settings"
     if factor <= 1.0:
-        return f"{settings} leave no room for larger loads."
+        return f"{settings} may leave no room for larger loads, by the slow end of the forecast."
     return f"{settings} will bear about {factor:.2g} times these loads{describe_assumed(recommendation)}."
 
 
