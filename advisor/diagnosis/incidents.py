@@ -167,10 +167,10 @@ def rate_by_objective(diagnosis: Diagnosis, measure: "Measure", incidents: Seque
         return replace(diagnosis, findings=(cause, *others))
     if not (measure.delay.is_met or incidents):
         return replace(diagnosis, findings=_warn_of_miss(findings, diagnosis, measure))
-    is_met = measure.has_enough_data and not any(
-        _overlaps(explained.incident, diagnosis.case.episode.window) for explained in incidents
-    )
-    if not is_met:
+    shared = [known.incident for known in incidents if _overlaps(known.incident, diagnosis.case.episode.window)]
+    if shared:  # such as the catch-up after an outage, whose waits end with that incident
+        return replace(diagnosis, findings=tuple(_end_with(shared[-1], finding) for finding in findings))
+    if not measure.has_enough_data:
         return replace(diagnosis, findings=tuple(findings))
     if diagnosis.is_undecided and diagnosis.case.shows_delay:
         return Diagnosis(diagnosis.case, (_make_all_clear(), *findings[1:]))

@@ -6,13 +6,14 @@ import pytest
 
 from advisor.analysis import Options, analyse
 from advisor.analysis.inputs.simulated_operator import RecordingPlan, record_simulation
-from advisor.model.finding import FindingCode
+from advisor.model.finding import FindingCode, Severity
 from advisor.model.inputs.source_data import Selection, Series, SeriesStore
 from advisor.model.report import Report
 from advisor.simulator.parameters import OperatorSettings, QueueKind, WorldParameters
 from advisor.simulator.workload import Arrival, Existing, Restart, Workload
 from advisor.sources.files.workload_file import WorkloadFile
 from advisor.sources.recordings.recording import RecordingSource
+from tests.support import UNSIMULATED
 
 START = RecordingPlan().start
 
@@ -79,3 +80,20 @@ def test_repeated_restarts_are_a_warning_while_they_go_on(
     record_simulation(file, tmp_path, RecordingPlan(interval_seconds=15.0))
     first = analyse(RecordingSource(tmp_path), Options()).findings[0]
     assert (first.title == "The operator keeps restarting" and first.until is None) == goes_on
+
+
+def test_catching_up_after_an_outage_ends_with_its_incident(tmp_path: Path) -> None:
+    arrivals = tuple(Arrival(60.0 + 2.0 * number, f"team/c{number}", 4) for number in range(230))
+    workload = Workload(arrivals=arrivals, restarts=(Restart(60.0, 300.0),), duration_seconds=520.0)
+    file = WorkloadFile(workload, WorldParameters(), OperatorSettings(), 1)
+    record_simulation(file, tmp_path, RecordingPlan(interval_seconds=30.0))
+    report = analyse(RecordingSource(tmp_path), UNSIMULATED)
+    (incident,) = report.incidents
+    later = [
+        finding
+        for episode in report.episodes
+        if episode.episode.window.start > incident.since
+        for finding in episode.findings
+    ]
+    assert incident.until is not None
+    assert {finding.until for finding in later if finding.severity is Severity.WARNING} == {incident.until}
