@@ -19,7 +19,8 @@ _PAGE = Page(
         "restart or an outage all of them call the API server at the same time."
     ),
     condition=(
-        "Over the whole observation no key waited for a worker and only a small part of many workers was ever busy."
+        "Over the whole observation no key waited for a worker and only a small part of many workers was ever busy. "
+        "A number that the advice gives is never reported: up to `policy.max_workers`, or what a load needed."
     ),
     refuted_by="A backlog, or a peak of busy workers near the number configured.",
     what_to_do=(
