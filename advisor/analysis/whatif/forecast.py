@@ -135,6 +135,8 @@ def _result(
     places = {id(cell): index for index, cell in enumerate(grid.cells)}
     chosen = _choose(scenario, request, grid)
     best = ((quantity, grid.best(quantity)) for quantity in _MINIMISED)
+    advised = scenario.advised
+    advice = [f"the advice for this operator: {advised.step}"] if advised is not None and advised.values else []
     return WhatIf(
         load=_load(scenario.name, scenario.workload),
         points=tuple(PointSummary(name=point.name, **_get_axes(point.settings)) for point in scenario.points),
@@ -149,7 +151,7 @@ def _result(
         draws=request.draws,
         seed=request.seed,
         cells_wanted=grid.wanted,
-        notes=(*scenario.notes, *_notes(scenario, request, grid, cpu_scale)),
+        notes=(*advice, *scenario.notes, *_notes(scenario, request, grid, cpu_scale)),
         advised=scenario.advised,
     )
 
@@ -255,8 +257,6 @@ def _notes(scenario: Scenario, request: ForecastRequest, grid: Grid, cpu_scale: 
             f"the model explains {1.0 / cpu_scale:.0%} of the measured CPU time, so a CPU limit slows the operator "
             "more than shown; a forecast that needs more CPU than its limit counts as a guess"
         )
-    if scenario.advised is not None and scenario.advised.values:
-        yield f"the advice for this operator: {scenario.advised.step}"
     yield from _note_mismatches(scenario, grid)
     undone = sum(not cell.is_complete for cell in grid.cells)
     if undone:
