@@ -115,7 +115,8 @@ def measure(pods: int, size: int) -> Cost:
             kubeconfig = write_kubeconfig(Path(folder, "kubeconfig"), server)
             options = ("--operator-metrics", metrics, "--kubeconfig", str(kubeconfig), "--log-file", str(log))
             with sidecar(*options, "--scrape-interval", "5s", "--memory-limit", "1024") as (address, process):
-                until(lambda: time.sleep(3.0) or value(address, "kuberay_advisor_waiting_requests") is not None)
+                time.sleep(5.0)  # or the polls would add to the cost of the start
+                until(lambda: value(address, "kuberay_advisor_waiting_requests") is not None)
                 time.sleep(5.0)
                 start_seconds = _read_cpu_seconds(process.pid)
                 ordinary, loss = (_run_phase(address, process.pid, act) for act in (platform.live, lose_and_repair))
