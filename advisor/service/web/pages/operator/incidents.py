@@ -79,7 +79,7 @@ def make_list_view(service: Service) -> View:
     return View(
         title=f"Incidents of {name}" if name else "Incidents",
         headline=Headline(f"{count:,} incident{'' if count == 1 else 's'} on record", blocks=[make_export_menu()]),
-        sections=[Section("Newest first", content, "incidents")],
+        sections=[Section("Newest first" if count else "Nothing to show", content, "incidents")],
         data={
             "count": count,
             "page": page.number,
