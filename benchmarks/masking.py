@@ -27,6 +27,7 @@ _BEGINNINGS: Final = (
     *("", "env_vars:", "env_vars:\n ", "env: {", "env: [", "token=", 'token="', "token ", "--token", "a login", "://"),
     *("name: A", '{"', "echo ", "redis-cli", "-----BEGIN PRIVATE KEY-----", "{AB ", "password: |\n "),
     *("unmarshal RuntimeEnvYAML: ", "export", "auth:\n "),
+    *("curl -u", "auth=(", "/api/webhooks/", "token\n A [type=a, input_value="),
 )
 _REPEATED: Final = (
     *(

@@ -8,6 +8,7 @@ import msgspec
 
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.causes import write_seconds
+from advisor.diagnosis.causes.loops import LOOP_TITLE, find_delaying_loop
 from advisor.diagnosis.engine import Diagnosis, get_role, is_cause, rule_for
 from advisor.diagnosis.findings import insufficient_data
 from advisor.diagnosis.rule import Role
@@ -82,6 +83,7 @@ def _explain(incident: Incident, diagnoses: Sequence[Diagnosis], reasons: Sequen
     if earlier and causes and causes[0].code is FindingCode.WORKERS_SATURATED:
         causes = [*_find_slower_server(diagnosis, earlier[-1]), *causes]
     reason = next((reason for reason in reasons if _stops_requests(reason, incident)), None)
+    reason = reason or find_delaying_loop(incident, causes, reasons, diagnosis.case.thresholds.hot_key_share)
     if reason is not None:
         code = get_finding_code(reason)
         finding = make_stated_finding(reason, next((found for found in causes if found.code is code), None))
@@ -239,6 +241,8 @@ def _make_all_clear() -> Finding:
 
 def get_finding_code(reason: Reason) -> FindingCode:
     """Return the finding under which a reason is reported."""
+    if reason.loops:
+        return FindingCode.HOT_KEY
     if not reason.is_operator:
         return PAGES[reason.kind].finding
     return FindingCode.MEMORY_LIMITED if reason.kind is ReasonKind.OPERATOR_OOM_KILLED else FindingCode.OPERATOR_FAILS
@@ -251,7 +255,7 @@ def make_stated_finding(reason: Reason, computed: Finding | None, severity: Seve
         code=code,
         severity=severity,
         confidence=Confidence.MEDIUM if reason.is_vague else Confidence.HIGH,
-        title=rule_for(code).title,
+        title=LOOP_TITLE if reason.loops else rule_for(code).title,
         summary=f"{reason.summary}.",
         evidence=computed.evidence if computed is not None and computed.until is None else (),
         next_steps=(reason.fix, reason.next_step),

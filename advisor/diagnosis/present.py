@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from advisor.diagnosis.case import Case
+from advisor.diagnosis.causes.loops import name_driver
 from advisor.diagnosis.engine import (
     Diagnosis,
     diagnose,
@@ -68,7 +69,7 @@ def diagnose_observation(
     The objective decides the severities of what holds. The diagnoses keep their own, since other settings can also
     shorten waits that meet it.
     """
-    diagnoses = [diagnose(case) for case in cases]
+    diagnoses = [_name_drivers(diagnose(case), reasons) for case in cases]
     explained, reasons = explain_incidents(incidents, diagnoses, reasons)
 
     def rate(diagnosis: Diagnosis) -> Diagnosis:
@@ -87,6 +88,8 @@ def diagnose_observation(
     else:
         present = judge_present(verdict, last, last if tail is None else rate(diagnose(tail)), reasons)
         present = _date_by_incident(present, explained)
+        if any(known.diagnosis is diagnoses[index] and known.reason and known.reason.loops for known in explained):
+            present = replace(present, overrules=True)  # more workers would only make the next loop faster
     return (
         diagnoses,
         diagnoses[index],
@@ -99,6 +102,10 @@ def diagnose_observation(
             by_episode=tuple(diagnosis.findings for diagnosis in rated),
         ),
     )
+
+
+def _name_drivers(diagnosis: Diagnosis, reasons: Sequence[Reason]) -> Diagnosis:
+    return replace(diagnosis, findings=tuple(name_driver(finding, reasons) for finding in diagnosis.findings))
 
 
 def _choose_verdict(diagnoses: Sequence[Diagnosis], incidents: Sequence[Explained]) -> int:

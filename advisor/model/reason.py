@@ -157,6 +157,7 @@ class Loop(msgspec.Struct, frozen=True, kw_only=True):
     per_second: float
     requests_per_second: float  # its creations and deletions, without the writes of statuses and Events
     driver: str  # in a few words: a Pod's stated reason, a finalizer, or a field and its writers; "" if unknown
+    is_lower_bound: bool = False  # counted from Events, which Kubernetes merges and drops
     busy_share: float | None = None  # of the operator's reconcile time; needs the log
     request_share: float | None = None  # of the operator's API requests; needs its metrics
 
@@ -170,7 +171,7 @@ class Loop(msgspec.Struct, frozen=True, kw_only=True):
         """The step and its rate."""
         per_minute = 60.0 * self.per_second
         rate = f"{per_minute:,.0f} times a minute" if per_minute >= 2.0 else f"{60.0 * per_minute:.0f} times an hour"
-        return f"the operator {self.action} again and again, {rate}"
+        return f"the operator {self.action} again and again, {'at least ' * self.is_lower_bound}{rate}"
 
     @property
     def cost_text(self) -> str:
@@ -215,8 +216,8 @@ class Reason(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def meaning(self) -> str:
-        """Its summary without the number of its objects, which varies."""
-        return self.summary if self.is_operator else self.summary.partition(": ")[2]
+        """Its summary without the number of its objects, which varies; a loop keeps its object's name."""
+        return self.summary if self.is_operator or self.loops else self.summary.partition(": ")[2]
 
     @property
     def is_vague(self) -> bool:

@@ -75,14 +75,15 @@ def explain(hold: Hold, top: ObjectId, log_place: str = "") -> Explanation:
     meaning = _fill((wording.meaning for wording in wordings), values)
     fix = _fill((wording.fix for wording in wordings), values)
     commands = [command for wording in wordings for command in wording.commands]
-    if hold.lost_pods:
-        pods, seconds = "head Pods" if hold.role == "head" else "worker Pods", (hold.statement.at or 0.0) - hold.first
-        meaning = f"{meaning}, again and again ({hold.lost_pods} {pods} in {format_age(seconds)})"
-        commands = [_LOOP_COMMAND]
-    if page.needs_new_pod and not pattern.fix and _may_be_kuberays(hold, top):
+    gets_new_pods = hold.loop is not None and top.kind == "RayCluster"
+    if page.needs_new_pod and not pattern.fix and not gets_new_pods and _may_be_kuberays(hold, top):
         fix = f"{fix} {_NEW_PODS.get(top.kind, _NEW_PODS[''])}".rstrip()
     if _is_failed_ray_pod(hold):
         fix = f"{fix} {_FAILED_POD}"
+    if (loop := hold.loop) is not None:
+        extent = f"{loop.count:,}{hold.role and f' {hold.role} Pods'} in {format_age(loop.last - loop.since)}"
+        commands = [_LOOP_COMMAND] if hold.role and hold.match.stage is not Stage.REQUEST else commands
+        return Explanation(f"{meaning}; {loop.text}, {extent}", fix, format_command(commands, values), Owner.WORKLOAD)
     owner = Owner.PLATFORM if top.kind == OPERATOR_KIND else pattern.owner or page.owner
     return Explanation(meaning, fix, format_command(commands, values), owner)
 

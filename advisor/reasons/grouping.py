@@ -2,14 +2,14 @@
 
 import re
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import Final, Self
 
 from msgspec import structs
 
 from advisor.model.formatting import format_instant
-from advisor.model.reason import OPERATOR_KIND, ObjectId, Reason, ReasonKind, StatementSource
+from advisor.model.reason import OPERATOR_KIND, Loop, ObjectId, Reason, ReasonKind, StatementSource
 from advisor.reasons.component import Stage
 from advisor.reasons.explanation import explain
 from advisor.reasons.holds import Hold
@@ -38,20 +38,22 @@ class Blocked:
     count: int
     is_ongoing: bool
     is_usual: bool = False
+    loops: tuple[Loop, ...] = ()
 
     @classmethod
     def from_holds(cls, top: ObjectId, holds: Sequence[Hold], now: float, *, is_ongoing: bool) -> Self:
         """Join holds of one kind. An error may be in the log, an Event and a condition, but is counted once."""
-        best = min(holds, key=lambda hold: rank_hold(hold, now))
+        best = min(holds, key=lambda hold: (hold.loop is None, rank_hold(hold, now)))
         counts: Counter[StatementSource] = Counter()
         for hold in holds:
-            counts[hold.statement.source] += hold.lost_pods or max(1, hold.statement.count)
+            counts[hold.statement.source] += hold.loop.count if hold.loop else max(1, hold.statement.count)
         first, last = min(hold.first for hold in holds), max(hold.get_last(now) for hold in holds)
-        return cls(top, best, min(first, last), last, max(counts.values()), is_ongoing)
+        loops = tuple(hold.loop for hold in holds if hold.loop)
+        return cls(top, best, min(first, last), last, max(counts.values()), is_ongoing, loops=loops)
 
     def join(self, other: Self) -> Self:
-        """Return both occurrences as one; the ongoing or else the later one gives the message."""
-        lead = max(self, other, key=lambda blocked: (blocked.is_ongoing, blocked.last))
+        """Return both occurrences as one; the ongoing one, a loop or else the later one gives the message."""
+        lead = max(self, other, key=lambda blocked: (blocked.is_ongoing, bool(blocked.loops), blocked.last))
         if lead.is_ongoing:
             return lead
         # Restarts and Events are counted by Kubernetes since their first occurrence.
@@ -62,6 +64,8 @@ class Blocked:
     @property
     def pattern(self) -> object:
         """What equal statements about different objects have in common."""
+        if (loop := self.hold.loop) is not None:
+            return loop.action, loop.driver
         if self.hold.match.values:
             name, value = self.hold.match.values[0]
             return name, self.hold.match.pattern.meaning, "" if name == "lost_pod" else value
@@ -71,7 +75,7 @@ class Blocked:
         text = statement.message if statement.source is StatementSource.CONTAINER_LOG else text
         for name in sorted({self.hold.subject.name, self.top.name, self.top.namespace}, key=len, reverse=True):
             text = re.sub(rf"\b{re.escape(name)}\b[\w-]*", "", text) if name and name in text else text
-        return _VARYING.sub("", text), statement.exit_code, bool(self.hold.lost_pods), self.hold.match.pattern.meaning
+        return _VARYING.sub("", text), statement.exit_code, self.hold.match.pattern.meaning
 
 
 def group_reasons(found: Iterable[Blocked]) -> tuple[Reason, ...]:
@@ -84,6 +88,14 @@ def group_reasons(found: Iterable[Blocked]) -> tuple[Reason, ...]:
     for (top, kind), blocked in sorted(joined.items(), key=lambda item: (item[1].first, item[0])):
         groups.setdefault((blocked.is_ongoing, top.kind == OPERATOR_KIND, kind, blocked.pattern), []).append(blocked)
     return tuple(sorted(map(_make_reason, groups.values()), key=rank_reason)[:_MAX_REASONS])
+
+
+def add_loop_costs(reason: Reason, measure: Callable[[Loop], Loop]) -> Reason:
+    """Return a reason whose loops have their shares of the operator's work; its summary has those of the first."""
+    loops = tuple(map(measure, reason.loops))
+    cost = loops[0].cost_text if loops else ""
+    who = "that" if len(loops) == 1 else "the first"
+    return structs.replace(reason, loops=loops, summary=reason.summary + (cost and f"; {who} is {cost}"))
 
 
 def _make_reason(group: Sequence[Blocked]) -> Reason:
@@ -116,6 +128,7 @@ def _make_reason(group: Sequence[Blocked]) -> Reason:
         is_usual=all(blocked.is_usual for blocked in group),
         owner=explanation.owner,
         namespaces=dict(namespaces.most_common(_MAX_NAMESPACES)),
+        loops=tuple(loop for blocked in group[:_MAX_OBJECTS] for loop in blocked.loops),
     )
     return structs.replace(reason, owner=get_owner(reason))
 
@@ -123,6 +136,8 @@ def _make_reason(group: Sequence[Blocked]) -> Reason:
 def _get_predicate(blocked: Blocked, *, is_several: bool) -> str:
     stage = blocked.hold.match.stage
     is_one_line = blocked.hold.statement.source is StatementSource.LOG and blocked.count == 1
+    if blocked.loops:
+        return (" never settle" if is_several else " never settles") if blocked.is_ongoing else " did not settle"
     if stage is Stage.CHANGE or (stage is Stage.UNKNOWN and is_one_line):
         return ""
     if blocked.hold.match.has_failed:

@@ -8,7 +8,7 @@ from typing import Final
 from msgspec import structs
 
 from advisor.model.inputs.source_data import ObjectChange
-from advisor.model.reason import OPERATOR_KIND, ObjectId, ReasonKind, Statement, StatementSource
+from advisor.model.reason import OPERATOR_KIND, Loop, ObjectId, ReasonKind, Statement, StatementSource
 from advisor.model.start import USUAL_NODE_SECONDS
 from advisor.reasons.component import Stage
 from advisor.reasons.components import kubelet, kueue, node_autoscalers
@@ -57,7 +57,7 @@ class Hold:
     first: float
     expires: float = math.inf
     role: str = ""  # of a Pod: "head", "worker" or "submitter"
-    lost_pods: int = 0  # if it stands for Pods that are replaced again and again
+    loop: Loop | None = None  # if the statement drives one
     retry_by: float | None = None  # the latest time of the operator's next retry, if the cause is gone
 
     @property
@@ -68,12 +68,13 @@ class Hold:
     @property
     def usual_seconds(self) -> float:
         """For how long healthy starts show it."""
-        return 0.0 if self.lost_pods else self.match.usual_seconds
+        return self.match.usual_seconds
 
     @property
     def is_queueing(self) -> bool:
         """Whether a Ray object waits for quota or for room in a pool."""
-        return self.subject.kind != OPERATOR_KIND and is_queueing(self.match.kind, self.match.pattern.owner)
+        may_queue = self.subject.kind != OPERATOR_KIND and self.loop is None
+        return may_queue and is_queueing(self.match.kind, self.match.pattern.owner)
 
     @property
     def lasting_seconds(self) -> float:

@@ -36,7 +36,7 @@ from advisor.reasons.holds import (
 )
 from advisor.reasons.matching import match_statement
 from advisor.reasons.ranking import rank_hold
-from advisor.reasons.sequences.replacements import Replacements
+from advisor.reasons.sequences.loops import Loops
 from advisor.reasons.sequences.retries import Retries
 
 _OPERATOR: Final = ObjectId(OPERATOR_KIND, "", "")
@@ -101,7 +101,7 @@ class Judge:
         self._failures: dict[tuple[str, str, str], _Failure] = {}
         self._deleted: dict[ObjectId, float] = {}  # Ray objects that are gone, and since when
         self._logged: dict[ReasonKind, Hold] = {}
-        self._replacements = Replacements()
+        self.loops = Loops()
         self._retries = Retries()
         self._past: dict[tuple[ObjectId, ReasonKind], Blocked] = {}
 
@@ -109,12 +109,12 @@ class Judge:
         """Add one change of an object; its statements hold up ``fallback`` if it belongs to no Ray object."""
         subject = get_id(change)
         self._retries.add(change)
+        self.loops.add_change(change)
         held = self._follow(subject, change) or fallback
         if held is None:
             return
         _, before = self._holds.pop(subject, (held, ()))
         holds = () if change.event == "DELETED" else tuple(list_holds(change, self._container))
-        self._replacements.add(change, holds)
         if before:
             began = {hold.match.kind: hold.first for hold in before if hold.expires > change.t}
             holds = tuple(
@@ -170,6 +170,8 @@ class Judge:
 
     def add_record(self, record: LogRecord) -> None:
         """Add one record of the operator's log."""
+        if record.subject is Subject.POD_DELETED and record.detail:
+            self.loops.deletions.add_deletion(_get_subject(record), record)
         if record.subject is Subject.FAILURE or record.subject is Subject.LEADER_LOST:
             self._add_operator_failure(record)
         elif record.subject is Subject.ERROR and record.name:
@@ -191,15 +193,15 @@ class Judge:
     def add_error(self, record: LogRecord) -> None:
         """Add an error of a reconcile, whose object may be unknown."""
         key = (record.controller, record.namespace, record.name)
-        subject = ObjectId(_KIND_BY_CONTROLLER.get(record.controller, record.controller), record.namespace, record.name)
+        subject = _get_subject(record)
         if record.time >= self._deleted.get(subject, math.inf) - _RECONCILE_SECONDS:
             return  # its last reconcile lost the race with its deletion, and the next one logs nothing
+        self.loops.add_error(subject, record)
         before = self._failures.get(key)
         hold = _make_log_hold(subject, record, None if before is None else before.hold)
         if before is not None and (hold is None or hold.match.kind is not before.hold.match.kind):
             self._end_failure(key, record.time)
         if hold is not None:
-            self._replacements.add_logged(hold)
             self._failures[key] = _Failure(hold, record.reconcile_id)
 
     def _add_operator_start(self, record: LogRecord) -> None:
@@ -251,7 +253,7 @@ class Judge:
     ) -> list[tuple[ObjectId, Hold, bool]]:
         """Return each hold that was not withdrawn, with the object that it holds up, and whether it still applies."""
         stated = list(self._list_stated(now, get_usual))
-        retried = self._retries.mark((hold for _, hold, applies in stated if applies), now)
+        retried = self._retries.mark((hold for _, hold, applies in stated if applies and not hold.loop), now)
         return [(held, retried.get(hold, hold), applies) for held, hold, applies in stated] if retried else stated
 
     def _list_stated(self, now: float, get_usual: _UsualSeconds) -> Iterator[tuple[ObjectId, Hold, bool]]:
@@ -266,7 +268,7 @@ class Judge:
                 if not _is_outdated(hold, known) and not _awaits_replica(hold, self._get_top(held), owner):
                     is_finished = owner.state in FINISHED_STATES and hold.subject.kind != "RayJob"
                     yield held, _mark_final_exit(hold, owner), now < hold.expires and not is_finished
-        for hold in self._replacements.list_holds():
+        for hold in self.loops.list_holds(now):
             owner = self._objects.get(self._get_top(hold.subject), _RayObject())
             yield hold.subject, hold, now < hold.expires and owner.state not in FINISHED_STATES
         for failure in self._failures.values():
@@ -358,7 +360,7 @@ class Judge:
     def forget_before(self, time: float) -> None:
         """Drop what has been over since before a time, so that memory stays bounded."""
         self._past = {key: blocked for key, blocked in self._past.items() if blocked.last >= time}
-        self._replacements.forget_before(time)
+        self.loops.forget_before(time)
         self._retries.forget_before(time)
         oldest = time - RETRY_SECONDS
         self._failures = {
@@ -371,6 +373,10 @@ class Judge:
         self._objects = {
             key: known for key, known in self._objects.items() if known.generation or known.progress >= time
         }
+
+
+def _get_subject(record: LogRecord) -> ObjectId:
+    return ObjectId(_KIND_BY_CONTROLLER.get(record.controller, record.controller), record.namespace, record.name)
 
 
 def _make_log_hold(subject: ObjectId, record: LogRecord, before: Hold | None) -> Hold | None:

@@ -28,6 +28,8 @@ def is_queueing(kind: ReasonKind, owner: Owner | None) -> bool:
 
 def get_owner(reason: Reason) -> Owner:
     """Return who can fix a reason, also one of a report that was stored without that."""
+    if reason.loops:  # until it makes others late, which is an incident
+        return Owner.WORKLOAD
     namespaces = reason.namespaces or {
         name.partition(" ")[2].partition("/")[0] for name in reason.objects if "/" in name
     }

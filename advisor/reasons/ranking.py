@@ -22,11 +22,10 @@ def find_best_hold(holds: Iterable[Hold], now: float) -> Hold | None:
 def rank_hold(hold: Hold, now: float) -> tuple[object, ...]:
     """Return the key that puts causes before symptoms, then the stage closest to the cause, the head, the latest."""
     match = hold.match
-    is_symptom = match.is_symptom and not hold.lost_pods
     return (
-        is_symptom,
+        match.is_symptom,
         match.stage,
-        not hold.lost_pods,
+        hold.loop is None,
         match.rank,
         hold.role != "head",
         -hold.get_last(now),
@@ -60,4 +59,13 @@ def rank_reason(reason: Reason, *, are_objects_linked: bool = True) -> tuple[obj
     page = PAGES[reason.kind]
     follows = page.is_consequence and not are_objects_linked
     order = (not reason.is_ongoing, not reason.is_operator, reason.is_usual, reason.is_vague, rate_reason(reason).rank)
-    return *order, follows, page.stage if follows else 0, -reason.object_count, page.is_consequence, page.stage
+    is_loop = are_objects_linked and any(loop.driver for loop in reason.loops)  # it also costs the operator
+    return (
+        *order,
+        not is_loop,
+        follows,
+        page.stage if follows else 0,
+        -reason.object_count,
+        page.is_consequence,
+        page.stage,
+    )

@@ -11,7 +11,11 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from operator import attrgetter
 
+from msgspec import structs
+
 from advisor.model.inputs.source_data import LogRecord, Series, Subject
+from advisor.model.reason import Loop
+from advisor.sidecar.keys.shared_history import SharedHistory
 from advisor.sidecar.views import PeaksView
 from advisor.sources.metrics.exposition_parser import Exposition, Sample
 
@@ -54,7 +58,8 @@ class RecordRing:
 
     def __init__(self, most: int = 20_000) -> None:
         self._most = most
-        self._kept: deque[LogRecord] = deque()
+        self._kept = SharedHistory[LogRecord](attrgetter("controller", "namespace", "name"), lambda _: 1)
+        self._deletions: dict[_Key, LogRecord] = {}  # the first of each running reconcile, which counts the others
         self._limit = most
         self._lasts: dict[_Key, LogRecord] = {}
         self._identities: dict[_Key, str] = {}
@@ -68,6 +73,11 @@ class RecordRing:
             self._limit = max(1, round(self._most * share))
             self._shrink()
 
+    def set_loops(self, loops: Iterable[Loop]) -> None:
+        """Name the present loops, whose records are dropped first."""
+        with self._lock:
+            self._kept.set_loops({(loop.kind.lower(), loop.namespace, loop.name): loop.subject for loop in loops})
+
     def add(self, records: Iterable[LogRecord]) -> None:
         """Add records in the order of the log."""
         with self._lock:
@@ -78,7 +88,8 @@ class RecordRing:
     def records(self) -> list[LogRecord]:
         """Return the records by time; those of each key are in log order."""
         with self._lock:
-            records = (*self._old_errors.values(), *self._kept, *self._lasts.values(), *self._failures)
+            pending = (*self._deletions.values(), *self._lasts.values())
+            records = (*self._old_errors.values(), *self._kept, *pending, *self._failures)
         return sorted(records, key=attrgetter("time"))
 
     def _add(self, record: LogRecord) -> None:
@@ -96,21 +107,30 @@ class RecordRing:
         if not is_new and record.subject is Subject.LINE:
             self._lasts[key] = record
             return
-        last = self._lasts.pop(key, None)
-        if last is not None:
-            self._kept.append(last)
+        is_deletion = record.subject is Subject.POD_DELETED and bool(record.detail)
+        if is_deletion and not is_new and (first := self._deletions.get(key)):
+            self._deletions[key] = structs.replace(first, count=(first.count or 1) + 1)
+            self._lasts[key] = structs.replace(record, subject=Subject.LINE, detail="")
+            return
+        for pending in (self._deletions, self._lasts):
+            if key in pending:
+                self._kept.append(pending.pop(key))
         # Moved to the end, as the first keys are dropped first.
         self._identities.pop(key, None)
         self._identities[key] = record.reconcile_id
-        self._kept.append(record)
+        if is_deletion:
+            self._deletions[key] = record
+        else:
+            self._kept.append(record)
 
     def _shrink(self) -> None:
-        while len(self._kept) > self._limit:
-            self._keep_error(self._kept.popleft())
+        for dropped, _ in self._kept.shrink(self._limit):
+            self._keep_error(dropped)
         while len(self._identities) > self._limit:
             key = next(iter(self._identities))
             del self._identities[key]
             self._lasts.pop(key, None)
+            self._deletions.pop(key, None)
 
     def _keep_error(self, dropped: LogRecord) -> None:
         """Keep a dropped error until a later reconcile of its key is dropped."""

@@ -77,6 +77,7 @@ class Sidecar:
         life.on_share.append(self._data.resize)
         life.on_tick.append(self._data.observer.advance)
         life.on_tick.append(self._note_blindness)
+        life.on_tick.append(self._data.mark_loops)
         life.on_jump.append(lambda _jump: self._data.reset_clock(life.clock.wall()))
         server = Server(settings.host, settings.port, self._make_served_data())
         parts = (self._log, self._object_watcher, self._reason_watcher, self._scraper, server)

@@ -15,6 +15,7 @@ from advisor.model.incident import LoadDelay, Objective, Request
 from advisor.model.inputs.change import list_changed_values
 from advisor.model.inputs.settings import Setting, Settings
 from advisor.model.inputs.source_data import PROGRAM_SERIES, SeriesStore, Setup
+from advisor.model.reason import Loop
 from advisor.model.report import Timeline
 from advisor.model.signal import Quality, Signal, Unit, Window
 from advisor.model.signals import UNSTATED, Episode, EpisodeKind, KeyLoad
@@ -62,6 +63,7 @@ from advisor.signals.settings import (
 _OPERATOR_LABELS = frozenset({"container", "job", "namespace", "pod", "service"})
 _MAX_STARTS = 20
 _MAX_KEYS = 20
+_LOOP_SHARE_SECONDS = 300.0
 _FASTEST_POLL_PER_SECOND = 0.5
 """KubeRay polls a RayService every 2 s."""
 
@@ -346,6 +348,16 @@ class Observations:
             restart_times=tuple(time for time in self._instances.list_restarts(self.all_rollouts) if time in window),
         )
         return measured if self.stated is None else fill_gaps(measured, self.stated, "", [])
+
+    def measure_loop(self, loop: Loop) -> Loop:
+        """Return a loop with its shares of the operator's work during its last minutes."""
+        window = Window(max(loop.since, loop.last - _LOOP_SHARE_SECONDS), loop.last)
+        all_per_second = self._client.signals(window, limiter_off=False).requests_per_second.value
+        return msgspec.structs.replace(
+            loop,
+            busy_share=self._digest.measure_share(Key(loop.kind.lower(), loop.namespace, loop.name), window),
+            request_share=min(1.0, loop.requests_per_second / all_per_second) if all_per_second else None,
+        )
 
     def _describe_key(self, key: KeyLoad, window: Window) -> KeyLoad:
         """Add who writes to a key's object, and for a busy key when its load began and ended."""

@@ -61,9 +61,11 @@ def test_ring_keeps_the_newest_relevant_changes() -> None:
     for number in range(5):
         ring.add(float(number), Change(ChangeType.CREATE, None, POD))
         ring.add(float(number), Change(ChangeType.CREATE, None, service))
-    assert [(change.t, change.kind) for change in ring.changes()] == [(2.0, "Pod"), (3.0, "Pod"), (4.0, "Pod")]
+    before, *changes = ring.changes()
+    assert (before.t, before.event) == (1.0, "EXISTING")
+    assert [(change.t, change.kind) for change in changes] == [(2.0, "Pod"), (3.0, "Pod"), (4.0, "Pod")]
     ring.add(9.0, Change(ChangeType.UPDATE, None, None))
     ring.resize(0.4)
-    assert [change.t for change in ring.changes()] == [4.0]
+    assert [change.t for change in ring.changes()] == [3.0, 4.0]
     ring.add(10.0, Change(ChangeType.CREATE, None, POD))
-    assert [change.t for change in ring.changes()] == [10.0]
+    assert [change.t for change in ring.changes()] == [4.0, 10.0]

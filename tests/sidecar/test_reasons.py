@@ -51,12 +51,17 @@ def test_unchanged_object_outlasts_ring_until_deleted():
     ring.add(1.0, Change(ChangeType.CREATE, None, POD))
     for seconds in (2.0, 3.0, 4.0):
         ring.add(seconds, Change(ChangeType.UPDATE, other, other))
-    expected = [(1.0, "EXISTING", "stuck"), (3.0, "MODIFIED", "other"), (4.0, "MODIFIED", "other")]
+    expected = [
+        (1.0, "EXISTING", "stuck"),
+        (2.0, "EXISTING", "other"),
+        (3.0, "MODIFIED", "other"),
+        (4.0, "MODIFIED", "other"),
+    ]
     assert [(change.t, change.event, change.name) for change in ring.changes()] == expected
     ring.add(5.0, Change(ChangeType.DELETE, POD, None))
     for seconds in (6.0, 7.0):
         ring.add(seconds, Change(ChangeType.UPDATE, other, other))
-    assert [change.name for change in ring.changes()] == ["other", "other"]
+    assert [change.name for change in ring.changes()] == ["other"] * 3
 
 
 def test_long_messages_shorten_history():
@@ -64,7 +69,7 @@ def test_long_messages_shorten_history():
     stuck = replace(POD, statements=(Statement(source=StatementSource.CONTAINER, message="x" * 4000),))
     for seconds in range(100):
         ring.add(float(seconds), Change(ChangeType.UPDATE, stuck, stuck))
-    assert [change.t for change in ring.changes()] == [97.0, 98.0, 99.0]
+    assert [change.t for change in ring.changes() if change.event != "EXISTING"] == [97.0, 98.0, 99.0]
 
 
 def test_event_is_served_from_the_time_it_began():

@@ -121,6 +121,7 @@ def load_source(
     # Imported here: facts need none of it, and load faster without.
     from advisor.reasons.chains.marking import ChainCollector, list_unmet_demand
     from advisor.reasons.explanation import reword_for_other_operator
+    from advisor.reasons.grouping import add_loop_costs
     from advisor.reasons.matching import is_refused
     from advisor.signals.demand import TraceBuilder
     from advisor.signals.objects.bug_signs import list_log_signs, list_object_signs
@@ -174,6 +175,7 @@ def load_source(
     end = max(whole.end, setup.end or 0.0)
     chains = collector.list_chains(judge, end)
     reasons = judge.list_reasons(whole.start, end, derived=list_unmet_demand(chains, end))
+    reasons = tuple(add_loop_costs(reason, observed.measure_loop) for reason in reasons)
     if not observed.choice.profile.is_kuberay:
         reasons = tuple(map(reword_for_other_operator, reasons))
     placement = _make_placement(setup)

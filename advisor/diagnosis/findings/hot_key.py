@@ -20,7 +20,8 @@ _PAGE = Page(
     meaning=(
         "One object causes most of the work: a very large cluster that is scaled, or an object that another client "
         "writes to all the time. Its reconciles run one after another, whatever the number of workers. If its key "
-        "waits, it waits for its own running reconcile."
+        "waits, it waits for its own running reconcile. A [loop](../loops.md), in which the operator repeats a step "
+        "without progress, is reported here too, however little time it takes."
     ),
     condition=(
         "One key has most of the busy time that the log shows while no other key waits for a worker; or, without a "
@@ -30,7 +31,8 @@ _PAGE = Page(
     ),
     refuted_by="Other keys waiting for a worker so long that it is noticed, or many keys that each come seldom.",
     what_to_do=(
-        "Find who writes to the object (managedFields name the writer) and make it write less often, split a very "
+        "For a loop, remove the driver that the report quotes. Otherwise "
+        "find who writes to the object (managedFields name the writer) and make it write less often, split a very "
         "large worker group, or let it pass: others are not held up while workers are idle."
     ),
     what_not_to_do="Do not raise concurrency: it cannot speed up one key.",

@@ -126,7 +126,7 @@ class Subject(enum.StrEnum):
     ERROR = "error"
     CONFLICT = "conflict"
     POD_CREATED = "pod_created"
-    POD_DELETED = "pod_deleted"
+    POD_DELETED = "pod_deleted"  # or an old RayCluster; the detail is Kind/name where the deletion may repeat
     THROTTLED = "throttled"
     EXPECTATION = "expectation"
     LAST_LINE = "last_line"
@@ -154,6 +154,7 @@ class LogRecord(msgspec.Struct, frozen=True, kw_only=True):
     delay_seconds: float | None = None
     detail: str = ""
     exact: bool = False  # whether the line is one of the verbose exact start and end markers
+    count: int | msgspec.UnsetType = msgspec.UNSET  # deletions of its reconcile, if it stands for all of them
 
 
 class RayDetails(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):

@@ -157,7 +157,7 @@ def _list_steps_by_pods(
     heads, workers = ([pod for pod in pods if pod.node_type == role] for role in ("head", "worker"))
     wanted = get_details(cluster).workers
     wanted = (cluster.desired or 0) if wanted is None else wanted
-    loops = {hold.role: hold for hold in snapshot.list_holds(cluster) if hold.lost_pods}
+    loops = {hold.role: hold for hold in snapshot.list_holds(cluster) if hold.loop}
     if "head" in loops:
         yield _make_loop_step(LinkKind.HEAD, loops["head"])
     elif len(heads) > 1:

@@ -20,6 +20,7 @@ from advisor.reasons.chains.observations import (
     list_unjudged_warnings,
 )
 from advisor.reasons.chains.owner_steps import list_steps
+from advisor.reasons.chains.repetitions import add_repeated_steps
 from advisor.reasons.chains.running_steps import add_running_steps
 from advisor.reasons.chains.snapshot import Snapshot
 from advisor.reasons.chains.start_times import split_start
@@ -49,7 +50,7 @@ def make_chain(snapshot: Snapshot, top: ObjectChange) -> Chain:
     """Return the chain of one Ray object."""
     now = snapshot.now
     listed = (*_list_spec_steps(snapshot, top), *add_running_steps(snapshot, top, list_steps(snapshot, top)))
-    steps = [judged for step in listed for judged in _judge(step, now)]
+    steps = [judged for step in add_repeated_steps(snapshot, top, listed) for judged in _judge(step, now)]
     marked = _mark(steps, now)
     state = _get_state(top, steps, marked)
     return Chain(
@@ -156,7 +157,7 @@ def _mark(steps: Sequence[Step], now: float) -> Step | None:
 
     def rank(step: Step) -> tuple[bool, bool]:
         hold = find_best_hold(step.holds, now)
-        has_cause = hold is not None and hold.is_unusual(now) and (bool(hold.lost_pods) or not hold.match.is_symptom)
+        has_cause = hold is not None and hold.is_unusual(now) and not hold.match.is_symptom
         has_cause |= step.reason is not None and step.state is LinkState.BLOCKED
         return not has_cause, step.state is not LinkState.FAILED
 

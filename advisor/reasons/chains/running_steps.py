@@ -17,9 +17,6 @@ from advisor.reasons.holds import FINISHED_STATES, get_id
 
 _ENDED_JOB_STATES: Final = ("SUCCEEDED", "FAILED", "STOPPED")
 _EXIT_USUAL_SECONDS: Final = 60.0
-_MIN_REPLACEMENTS: Final = 4
-_REPLACEMENT_SECONDS: Final = 900.0
-"""RayClusters that follow each other more slowly than this may be ordinary releases."""
 
 
 def add_running_steps(snapshot: Snapshot, top: ObjectChange, steps: Sequence[Step]) -> list[Step]:
@@ -27,7 +24,7 @@ def add_running_steps(snapshot: Snapshot, top: ObjectChange, steps: Sequence[Ste
     cluster = snapshot.get_cluster(top)
     if top.state in FINISHED_STATES:
         return [*_add_submitter_error(snapshot, top, steps), *_list_kept_cluster(snapshot, top, cluster)]
-    steps = [*_list_replacements(snapshot, top), *steps]
+    steps = list(steps)
     place = next(
         (n for n, step in enumerate(steps, 1) if (step.kind, step.state) == (LinkKind.HEAD, LinkState.DONE)), 0
     )
@@ -106,17 +103,3 @@ def _find_ending_step(snapshot: Snapshot, job: ObjectChange, cluster: ObjectChan
         "keeps it running; KubeRay 1.4 and later wait for five minutes at most.",
         command=format_kubectl("describe", get_id(submitters[-1] if submitters else job)),
     )
-
-
-def _list_replacements(snapshot: Snapshot, service: ObjectChange) -> list[Step]:
-    """Return a step for a RayService that creates one RayCluster after another."""
-    stated = get_ray_statement(service, RayReason.REPLACED)
-    if stated is None or stated.since is None or stated.at is None or stated.count < _MIN_REPLACEMENTS:
-        return []
-    pause = (stated.at - stated.since) / (stated.count - 1)
-    if pause > _REPLACEMENT_SECONDS or snapshot.now - stated.at > max(2.0 * pause, _EXIT_USUAL_SECONDS):
-        return []
-    detail = f"replaced again and again: {stated.count} RayClusters in {format_age(snapshot.now - stated.since)}"
-    fix = "Each change of rayClusterConfig starts a new one. Find out what writes it, such as a GitOps tool."
-    command = format_kubectl("get", get_id(service), "--output=yaml --show-managed-fields")
-    return [Step(LinkKind.CLUSTER, LinkState.BLOCKED, detail, message=stated.message, fix=fix, command=command)]

@@ -1,6 +1,7 @@
 """The objects at one time, with their relations and what is stated about each."""
 
 from collections.abc import Collection, Iterable, Sequence
+from dataclasses import replace
 from typing import Final
 
 from advisor.model.inputs.source_data import ObjectChange, RayDetails
@@ -14,7 +15,7 @@ from advisor.model.reason import (
     StatementSource,
 )
 from advisor.reasons.component import ONLY_IF_PASTED
-from advisor.reasons.holds import Hold, get_id, get_owner_id
+from advisor.reasons.holds import HEAD_CONDITION, Hold, get_id, get_owner_id
 from advisor.reasons.judge import Judge
 
 _NO_DETAILS: Final = RayDetails()
@@ -38,6 +39,7 @@ class Snapshot:
     ) -> None:
         self.now = now
         self.unread = unread
+        self._lost_pods = tracker.loops.pods
         self.operator_holds: list[Hold] = []
         self._ray_objects: dict[ObjectId, ObjectChange] = {}
         self._children: dict[tuple[ObjectId, str], list[ObjectChange]] = {}
@@ -52,6 +54,9 @@ class Snapshot:
         for hold in tracker.list_current_holds(now):
             if hold.subject.kind == OPERATOR_KIND:
                 self.operator_holds.append(hold)
+            elif hold.loop is not None:
+                first = self._date_back(hold.subject, hold.role, hold.first)
+                self._holds.setdefault(hold.subject, []).append(replace(hold, first=first))
             elif not _is_state(hold):
                 self._holds.setdefault(hold.subject, []).append(hold)
 
@@ -67,7 +72,7 @@ class Snapshot:
         """Return the RayCluster that an object is, that its status names, or else the newest one that it owns."""
         if owner.kind == "RayCluster":
             return get_id(owner)
-        owned = self._children.get((get_id(owner), "RayCluster"))
+        owned = self.get_clusters(owner)
         name = get_details(owner).cluster or (owned[-1].name if owned else "")
         return ObjectId("RayCluster", owner.namespace, name) if name else None
 
@@ -75,6 +80,26 @@ class Snapshot:
         """Return the RayCluster of `get_cluster_id`, if it exists."""
         wanted = self.get_cluster_id(owner)
         return None if wanted is None else self.get_object(wanted)
+
+    def get_clusters(self, owner: ObjectChange) -> Sequence[ObjectChange]:
+        """Return the RayClusters that an object owns, the oldest first."""
+        return self._children.get((get_id(owner), "RayCluster"), ())
+
+    def get_first_due(self, pod: ObjectChange) -> float | None:
+        """Return since when a Pod has been waited for: one that replaces a failed Pod continues its wait."""
+        if pod.created_at is None or not pod.cluster or pod.node_type not in ("head", "worker"):
+            return pod.created_at
+        cluster = ObjectId("RayCluster", pod.namespace, pod.cluster)
+        lost_at = self._lost_pods.find_first_loss(cluster, pod.node_type, pod.created_at)
+        return (
+            pod.created_at if lost_at is None else self._date_back(cluster, pod.node_type, min(pod.created_at, lost_at))
+        )
+
+    def _date_back(self, cluster: ObjectId, role: str, time: float) -> float:
+        """Return an earlier time if the RayCluster has lacked a ready head since then; Events reach less far back."""
+        statements = self.get_statements(cluster) if role == "head" else ()
+        unready = (stated.since for stated in statements if stated.about == HEAD_CONDITION and stated.since)
+        return min((time, *unready))
 
     def get_workload(self, owner: ObjectChange) -> ObjectChange | None:
         """Return an object's newest Workload."""

@@ -112,7 +112,9 @@ def find_unknown_step(snapshot: Snapshot, *objects: ObjectChange) -> Step | None
 def list_explaining_holds(snapshot: Snapshot, change: ObjectChange) -> list[Hold]:
     """Return the holds of a Ray object that may explain a missing step: known ones, apart from its queue's."""
     holds = snapshot.list_holds(change)
-    return [hold for hold in holds if hold.match.is_known and not hold.lost_pods and not _is_about_queue(hold)]
+    drivers = {hold.match.kind for hold in holds if hold.loop and hold.role}  # shown with the Pods that they cost
+    holds = [hold for hold in holds if not hold.loop and hold.match.kind not in drivers]
+    return [hold for hold in holds if hold.match.is_known and not _is_about_queue(hold)]
 
 
 def _is_about_queue(hold: Hold) -> bool:
@@ -123,7 +125,16 @@ def make_pod_step(snapshot: Snapshot, kind: LinkKind, detail: str, pod: ObjectCh
     """Return the step of a Pod that is not ready; its wait is usual only if nothing shows or may hide a fault."""
     subject, holds = get_id(pod), snapshot.list_holds(pod)
     command = format_kubectl("describe", subject)
-    step = Step(kind, LinkState.WAITING, detail, subject, holds, pod.created_at, START_USUAL_SECONDS, command=command)
+    step = Step(
+        kind,
+        LinkState.WAITING,
+        detail,
+        subject,
+        holds,
+        snapshot.get_first_due(pod),
+        START_USUAL_SECONDS,
+        command=command,
+    )
     if ended := next((statement for statement in pod.statements if statement.exit_code is not None), None):
         options = f"--container={ended.about} {'--previous' if ended.count else '--tail=50'}"
         fix, command = "A container has ended: read its log.", format_kubectl("logs", subject, options)

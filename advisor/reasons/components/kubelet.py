@@ -250,14 +250,17 @@ _PATTERNS: Final = {
             Kind.EVICTED,
             r"in response to imminent node shutdown|rejected as the node is shutting down",
             detail=4,
+            is_node_loss=True,
             meaning="a Pod's node was shut down",
             fix="If it was a spot node, keep the head on nodes that are not reclaimed.",
             owner=Owner.PLATFORM,
         ),
+        Pattern(Kind.EVICTED, on="(?:status|event) (?:Evicted|Preempting)", is_fallback=True),
         Pattern(
             Kind.EVICTED,
-            on="(?:status|event) (?:Evicted|Preempting|Terminated|NodeLost|NodeShutdown|Shutdown)",
+            on="(?:status|event) (?:Terminated|NodeLost|NodeShutdown|Shutdown)",
             is_fallback=True,
+            is_node_loss=True,
         ),
     ),
     "kubernetes/kubernetes pkg/kubelet/{lifecycle/predicate.go,cm/admission,cm/devicemanager}": (

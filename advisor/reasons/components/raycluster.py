@@ -47,7 +47,7 @@ _make_wait: Final = partial(Pattern, Kind.CLUSTER_NOT_READY, usual_seconds=600.0
 _make_head_wait: Final = partial(Pattern, Kind.WAITS_FOR_HEAD, usual_seconds=120.0, is_symptom=True)
 _make_suspension: Final = partial(Pattern, Kind.QUEUED, usual_seconds=ONLY_IF_PASTED)
 _make_loss: Final = partial(Pattern, detail=0, usual_seconds=math.inf, is_routine=True)
-"""One replaced Pod is no reason; `replacements` counts them."""
+"""One replaced Pod is no reason; `sequences.lost_pods` counts them."""
 _DELETED: Final = r"Deleted (?:head|worker) Pod [^\s/]+/(?P<lost_pod>[^\s;]+); Pod status: "
 
 _KINDS: Final = {
@@ -128,6 +128,13 @@ _PATTERNS: Final = {
             on="HeadPodReady .*",
             is_quotable=False,
             meaning="the head Pod's status says more",
+        ),
+        _make_loss(
+            Kind.OTHER,
+            r"Deleted worker Pod [^\s/]+/(?P<lost_pod>\S+) for group \S+: cleanup of incomplete",
+            on="event .*",
+            meaning="a replica lacks one of its hosts, so KubeRay deletes the others",
+            fix="The RayCluster's Events say why a host is refused or lost.",
         ),
         _make_loss(Kind.CONTAINER_OOM_KILLED, rf"{_DELETED}.*OOMKilled", on="event .*"),
         *(

@@ -158,6 +158,7 @@ _PATTERNS: Final = {
             Kind.EVICTED,
             r"Marking for deletion Pod|deleting due to NoExecute taint|PodGC: node no longer exists",
             detail=3,
+            is_node_loss=True,
             meaning="a Pod's node is gone, not ready, or tainted",
             fix="Check the node. If it was a spot node, keep the head on nodes that are not reclaimed.",
             owner=Owner.PLATFORM,

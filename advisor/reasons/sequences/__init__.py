@@ -1,1 +1,1 @@
-"""What only a sequence of statements shows: Pods that are replaced, and causes that are gone."""
+"""What only a sequence of statements shows: loops and their drivers, and causes that are gone."""

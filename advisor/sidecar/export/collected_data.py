@@ -25,6 +25,9 @@ from advisor.sources.kubernetes.objects.warning_events import WarningEvents
 from advisor.sources.kubernetes.ray_log_watch import RayLogWatch
 from advisor.sources.metrics.exposition_parser import Exposition
 
+_MARK_SECONDS = 5.0
+_MAX_MARKED_LOOPS = 50
+
 
 class CollectedData:
     """Thread-safe data of one operator, from its scrapes, its log and its objects.
@@ -56,6 +59,7 @@ class CollectedData:
         self._blocked = BlockedObjects()
         self.blind_times = blind = BlindTimes()
         self.requests = RequestMeter(objective or Objective(), lambda: () if blind.is_blind else synced_kinds())
+        self._marked_at = 0.0
         # An Event and a change of one object come in two threads, and the later version has to be counted last.
         self._change_lock = threading.Lock()
         self.events = WarningEvents(self._add_event)
@@ -96,6 +100,14 @@ class CollectedData:
         with self._change_lock:
             self._objects.add(time, change)
             self._judge(time, change)
+
+    def mark_loops(self, now: float) -> None:
+        """Keep the loops of a Unix time from filling the histories; it acts only every few seconds."""
+        if abs(now - self._marked_at) >= _MARK_SECONDS:
+            self._marked_at = now
+            loops = self._blocked.list_loops(now)[:_MAX_MARKED_LOOPS]
+            self._records.set_loops(loops)
+            self._objects.set_loops(loops)
 
     def _add_event(self, time: float, kind: str, key: str) -> None:
         with self._change_lock:

@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from advisor.model.inputs.source_data import LogRecord, ObjectChange
-from advisor.model.reason import ReasonKind
+from advisor.model.reason import Loop, ReasonKind
 from advisor.reasons.judge import Judge
 
 _FORGET_SECONDS: Final = 60.0
@@ -44,6 +44,12 @@ class BlockedObjects:
             if not 0.0 <= now - self._counted_at < reuse_seconds:
                 self._counts, self._counted_at = self._tracker.count_blocked(now), now
             return self._counts
+
+    def list_loops(self, now: float) -> list[Loop]:
+        """Return the loops that last, those with most API requests first."""
+        with self._lock:
+            loops = [hold.loop for hold in self._tracker.loops.list_holds(now) if hold.loop and now < hold.expires]
+        return sorted(loops, key=lambda loop: -loop.requests_per_second)
 
     def _forget(self, now: float) -> None:
         if abs(now - self._forgotten_at) >= _FORGET_SECONDS:

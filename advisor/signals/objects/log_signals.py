@@ -205,6 +205,14 @@ class LogDigest:
                 best, most = Window(begins[row], end), surplus
         return best
 
+    def measure_share(self, key: Key, window: Window) -> float | None:
+        """Return a key's share of the busy time, from its first line on; None if it has no time in the window."""
+        if key not in self._index or (start := max(window.start, self._begins[self._index[key]][0])) >= window.end:
+            return None
+        totals = self.totals(Window(start, window.end))
+        busy_seconds = sum(total.busy_seconds for total in totals.values())
+        return totals[key].busy_seconds / busy_seconds if key in totals and busy_seconds else None
+
     def reaches(self, window: Window) -> bool:
         """Whether the log begins before the end of the window; an idle operator writes no lines."""
         return self._begin <= window.end

@@ -21,6 +21,7 @@ from advisor.reasons.chains.snapshot import Snapshot
 from advisor.reasons.chains.step import ANALYZE_COMMAND
 from advisor.reasons.judge import Judge
 from advisor.reasons.sequences.retries import is_outage
+from advisor.reasons.sequences.undone_writes import SCALE_DOWN_PREFIX
 from advisor.signals.objects.bug_signs import find_known_bugs, list_object_signs
 from advisor.simulator.queueing.informer import Change, ChangeType
 from advisor.sources.kubernetes.api.client import ClientSettings, KubeClient, connect
@@ -42,7 +43,7 @@ from advisor.sources.kubernetes.kinds import (
 from advisor.sources.kubernetes.objects.decoding import ObjectDecoder
 from advisor.sources.kubernetes.objects.image_pulls import ImagePulls
 from advisor.sources.kubernetes.objects.pod_settings import PodSettings, read_pod_settings
-from advisor.sources.kubernetes.objects.warning_events import WarningEvents, list_claim_events
+from advisor.sources.kubernetes.objects.warning_events import WarningEvents, group_cluster_events, list_claim_events
 from advisor.sources.kubernetes.ray_snapshot import RaySnapshot
 
 _TIMEOUT_SECONDS: Final = 10.0
@@ -51,6 +52,7 @@ _MAX_EVENT_PODS: Final = 4
 """Pods whose Events are requested by name, where a namespace has more than a page of Events."""
 _NAME: Final = re.compile(r"[a-z0-9](?:[a-z0-9.-]{0,251}[a-z0-9])?")
 _KIND_BY_WORD: Final = {word: kind for kind in sorted(RAY_KINDS) for word in (kind.lower(), KINDS[kind].plural)}
+_OF_SERVICE: Final = "ray.io/originated-from-crd=RayService,ray.io/originated-from-cr-name={}"
 _WORKLOAD_LABEL: Final = "kueue.x-k8s.io/job-uid"
 
 
@@ -130,6 +132,7 @@ class _Reader:
         workloads = self._pool.submit(self._fetch_workloads, objects)
         event_requests = [self._complete_events(request, objects) for request in events]
         warnings, *pulls = (self._collect(requests) for requests in event_requests)
+        warnings += self._collect(self._start_loop_events(objects, warnings, is_cut=events[0].result().is_cut))
         objects = [*(self._add_settings(obj, warnings) for obj in ray.collect(warnings)), *self._collect([workloads])]
         now = self._client.now()
         snapshot = _make_snapshot(objects, warnings, pulls[0] if pulls else [], now, self._unread)
@@ -159,6 +162,8 @@ class _Reader:
             if _NAME.fullmatch(cluster):
                 requests.append(self._start(PODS.select(f"{CLUSTER_LABEL}={cluster}")))
                 requests += [] if top.kind == "RayCluster" else [self._start(KINDS["RayCluster"], name=cluster)]
+            if top.kind == "RayService":  # it may also have old RayClusters
+                requests.append(self._start(KINDS["RayCluster"].select(_OF_SERVICE.format(top.name))))
             if _has_submitter(top):
                 requests.append(self._start(select_submitters(top.name)))
         others = self._collect(requests)
@@ -197,6 +202,18 @@ class _Reader:
         names = {obj.name for obj in (*(obj for obj in objects if obj.kind in RAY_KINDS), *pods[:_MAX_EVENT_PODS])}
         selectors = (f"{kind.field_selector},involvedObject.name={name}" for name in sorted(names))
         return [first, *(self._start(replace(kind, field_selector=selector)) for selector in selectors)]
+
+    def _start_loop_events(
+        self, objects: Sequence[ObservedObject], events: Sequence[ObservedObject], *, is_cut: bool
+    ) -> list[Future[_Result]]:
+        """Request what else shows a loop, if Events suggest one: the Warnings of deleted Pods, and scale-ups."""
+        selectors = set()
+        for name, stated in group_cluster_events(objects, events).items():
+            if is_cut and any("; Pod status: " in event.message for event in stated):
+                selectors.add("type=Warning")
+            if sum(event.message.startswith(SCALE_DOWN_PREFIX) for event in stated) > 2:
+                selectors.add(f"reason=CreatedWorkerPod,involvedObject.name={name}")
+        return [self._start(replace(WARNING_EVENTS, field_selector=selector)) for selector in sorted(selectors)]
 
     def _fetch_workloads(self, objects: Sequence[ObservedObject]) -> _Result:
         """List the Workloads of objects that may be in a queue, in the version that Kueue serves."""
@@ -297,8 +314,12 @@ def _make_snapshot(
     unique = {(obj.kind, obj.name): obj for obj in objects}
     ordered = sorted(unique.values(), key=lambda obj: (obj.kind not in RAY_KINDS, obj.kind == "RayCluster"))
     changes = list(_list_changes(ordered, now, pulls, warnings))
+    past = group_cluster_events(ordered, warning_events)
     for change in changes:
         tracker.add_change(change)
+        if change.kind == "RayCluster" and change.name in past:
+            pods = None if PODS.name in unread else [pod for pod in changes if pod.cluster == change.name]
+            tracker.loops.add_events(change, past[change.name], pods)
     return Snapshot(changes, tracker, now, unread)
 
 

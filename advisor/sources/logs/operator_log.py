@@ -46,6 +46,8 @@ from advisor.sources.text.masking import mask_secrets
 BACKOFF = "requeue"
 """Detail of an end after which the key is requeued with backoff."""
 ERROR_LEVELS = ("error", "dpanic", "panic", "fatal")
+DELETION_MESSAGES = {"Deleting pod": ("Pod", "name"), "reconcileRayCluster": ("RayCluster", "delete Ray cluster")}
+"""Deletions that KubeRay sends whether or not it has done so before, with the kind and the field of the name."""
 
 _FRONT = re.compile(
     rb'\{"level":"(?P<level>[^"\\]*)","ts":"(?P<ts>[^"\\]*)","logger":"(?P<logger>[^"\\]*)","msg":"(?P<msg>[^"\\]*)",'
@@ -64,6 +66,7 @@ _POD_DELETED_MESSAGES = ("Randomly deleting Pod", "Deleted worker Pod for RayClu
 _THROTTLES = tuple((throttle, re.compile(throttle.pattern)) for throttle in THROTTLE_MESSAGES)
 _THROTTLE_PREFIXES = tuple(throttle.prefix for throttle in THROTTLE_MESSAGES)
 _SURROGATES = re.compile("[\ud800-\udfff]")
+_MAX_NAME_CHARACTERS = 253
 _SHOWN_CHARACTERS = 80
 _CACHE_SIZE, _HEAD_CACHE_SIZE = 4096, 16
 """Cache sizes for owners and messages, and for the text before the time; a log has few at a time."""
@@ -150,7 +153,7 @@ def _meaning_by_message(level: bytes, message: bytes) -> _Meaning | None:
     if text in (ERROR_MESSAGE, REQUEUE_MESSAGE, WORKERS_STARTED_MESSAGE) or text.startswith(_THROTTLE_PREFIXES):
         return None
     lowered = text.lower()
-    if lowered.startswith(_RENEW_FAILED):
+    if lowered.startswith(_RENEW_FAILED) or text in DELETION_MESSAGES:
         return None
     return _Meaning(Subject.LEADER_ACQUIRED) if lowered.startswith(_LEASE_ACQUIRED) else _MEANINGS.get(text, _PLAIN)
 
@@ -179,7 +182,13 @@ def _meaning_by_fields(message: str, fields: dict[str, Any]) -> _Meaning:
     if error == LEADER_LOST_TEXT or message.lower().startswith(_RENEW_FAILED):
         is_orderly = _ORDERLY_STOP.search(f"{message} {error} {as_text(fields.get('err'))}")
         return _PLAIN if is_orderly else _Meaning(Subject.LEADER_LOST)
-    return _expectation(as_text(fields.get(EXPECTATION_FIELD)), fields)
+    return _deletion(message, fields) or _expectation(as_text(fields.get(EXPECTATION_FIELD)), fields)
+
+
+def _deletion(message: str, fields: dict[str, Any]) -> _Meaning | None:
+    kind, field = DELETION_MESSAGES.get(message, ("", ""))
+    name = kind and as_text(fields.get(field))[:_MAX_NAME_CHARACTERS]
+    return _Meaning(Subject.POD_DELETED, detail=f"{kind}/{name}") if name else None
 
 
 def _expectation(expectation: str, fields: dict[str, Any]) -> _Meaning:

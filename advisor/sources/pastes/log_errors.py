@@ -10,7 +10,7 @@ from msgspec import structs
 
 from advisor.knowledge.logs import ERROR_MESSAGE, RECONCILE_ID_FIELD
 from advisor.model.inputs.source_data import LogRecord, Subject
-from advisor.model.reason import ReasonKind, Statement, StatementSource
+from advisor.model.reason import ObjectId, ReasonKind, Statement, StatementSource
 from advisor.reasons.holds import RETRY_SECONDS
 from advisor.reasons.judge import Judge
 from advisor.reasons.matching import Match, explain_harmless, list_explained_kinds, match_statement
@@ -171,6 +171,8 @@ class LogErrors:
         self._count_harmless(meaning, record.detail)
         if has_failed and key.name:
             self._extend_run(key, record, meaning)
+        if has_failed and key.name and key.controller == "raycluster":
+            self._tracker.loops.add_error(ObjectId("RayCluster", key.namespace, key.name), record)
         if _DELETED.search(record.detail):
             self._states.forget(record)
 

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from advisor.errors import InputFormatError
+from advisor.knowledge.logs import is_control_flow_error
 from advisor.model.formatting import format_age, format_names, format_value
 from advisor.model.inputs.facts import Facts, ProcessFacts
 from advisor.model.inputs.ray_state import RayReason
@@ -155,11 +156,12 @@ class PasteReader:
         self._reasons += add_logged_times(reasons, is_dated=errors.has_dates)
         self._log_lines += errors.entries
         is_held = any(reason.is_ongoing for reason in reasons)  # then a routine line may be the reason by now
+        has_loop = any(reason.loops for reason in reasons)
         explaining = {statement.text for statement in errors.explaining.values()}
         harmless = (
             _Harmless(path.name, meaning, text, count, text in explaining)
             for meaning, (text, count) in errors.harmless.items()
-            if meaning not in errors.lasting
+            if meaning not in errors.lasting and not (has_loop and is_control_flow_error(text))
         )
         self._harmless += [lines for lines in harmless if not (is_held and lines.meaning == ROUTINE)]
         self._explaining += errors.explaining.values()

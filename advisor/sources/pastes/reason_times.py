@@ -32,6 +32,8 @@ def _format_date(instant: str) -> str:
 
 
 def _describe_logged(reason: Reason, *, is_dated: bool) -> str:
+    if reason.loops and is_dated:  # its summary has the count
+        return f"{'' if reason.is_ongoing else 'over; '}last at {_format_date(reason.last_seen)}"
     seconds = _to_seconds(reason.last_seen) - _to_seconds(reason.first_seen)
     often = (
         "once" if reason.count == 1 else f"{reason.count:,} times" + (f" in {format_age(seconds)}" if seconds else "")

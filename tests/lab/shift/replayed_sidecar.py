@@ -150,6 +150,7 @@ class ReplayedSidecar:
         self._read_lines()
         self._now = until
         self._data.observer.advance(until)
+        self._data.mark_loops(until)
         self._embedded.advance(until)
 
     def count_reconciles(self) -> Counter[str]:

@@ -16,6 +16,9 @@ from advisor.sources.kubernetes.objects.event_receiver import EventReceiver
 _MAX_OBJECTS: Final = 10_000
 _MAX_STATEMENTS: Final = 4
 """Of each type, Warning and Normal, for one object."""
+_MAX_SIBLINGS: Final = 1000
+"""Pods of one group. A loop makes new ones without end, which must not displace the Events of other objects."""
+_MAX_PREFIX_CHARACTERS: Final = 50
 _POD_GROUP: Final = "PodGroup"
 _SUFFIX: Final = re.compile(r"(?:-raycluster)?-[a-z0-9]{5}$")
 _HEAD: Final = re.compile(r"(.+)-head-[a-z0-9]{5}")
@@ -37,6 +40,7 @@ class WarningEvents(EventReceiver):
         self._on_event = on_event
         self._lock = threading.Lock()
         self._statements: dict[tuple[str, str], tuple[Statement, ...]] = {}
+        self._siblings: dict[str, list[str]] = {}  # the keys of Pods without and with their suffix, the oldest first
 
     def get_statements(self, observed: ObservedObject) -> tuple[Statement, ...]:
         """Return the Events of an object, without those of an earlier object with the same name."""
@@ -78,9 +82,48 @@ class WarningEvents(EventReceiver):
             if len(alike) >= _MAX_STATEMENTS:
                 others.remove(alike[0])
             self._statements[subject] = (*others, statement)
+            if subject[0] == "Pod" and not known:
+                siblings = self._siblings.setdefault(_SUFFIX.sub("", subject[1]), [])
+                siblings.append(subject[1])
+                if len(siblings) > _MAX_SIBLINGS:
+                    self._drop("Pod", siblings[0])
             if len(self._statements) > 2 * _MAX_OBJECTS:  # a Pod's Event has two subjects
-                del self._statements[next(iter(self._statements))]
+                self._drop(*next(iter(self._statements)))
         return statement not in known
+
+    def _drop(self, kind: str, key: str) -> None:
+        del self._statements[kind, key]
+        if kind == "Pod":
+            group = _SUFFIX.sub("", key)
+            self._siblings[group].remove(key)
+            if not self._siblings[group]:
+                del self._siblings[group]
+
+
+def group_cluster_events(
+    objects: Collection[ObservedObject], events: Iterable[ObservedObject]
+) -> dict[str, list[Statement]]:
+    """Return all Events of each RayCluster of one namespace and of its Pods that are gone, in order, by its name."""
+    clusters = {obj.name: obj for obj in objects if obj.kind == "RayCluster"}
+    by_prefix = {prefix: cluster for cluster in clusters.values() for prefix in _list_pod_prefixes(cluster)}
+    existing = {obj.name for obj in objects if obj.kind == "Pod"}
+    grouped: dict[str, list[Statement]] = {}
+    for event in sorted(events, key=lambda event: event.statements[0].at or 0.0):
+        (involved,), (statement,) = event.owners, event.statements
+        cluster = clusters.get(involved.name) if involved.kind == "RayCluster" else None
+        if involved.kind == "Pod" and involved.name not in existing:
+            cluster = by_prefix.get(_SUFFIX.sub("", involved.name))
+            statement = structs.replace(statement, subject=f"Pod/{involved.name}")
+        if cluster is not None and (statement.at or 0.0) >= (cluster.created or 0.0):
+            grouped.setdefault(cluster.name, []).append(statement)
+    return grouped
+
+
+def _list_pod_prefixes(cluster: ObservedObject) -> Iterator[str]:
+    """Yield how the names of a RayCluster's Pods begin (ray-project/kuberay, utils.PodName)."""
+    yield f"{cluster.name[:_MAX_PREFIX_CHARACTERS]}-head"
+    for group in cluster.details.scaling.groups[1:] if cluster.details and cluster.details.scaling else ():
+        yield f"{cluster.name}-{group.name}"[:_MAX_PREFIX_CHARACTERS].lower() + "-worker"
 
 
 def list_claim_events(

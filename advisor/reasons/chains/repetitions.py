@@ -1,0 +1,70 @@
+"""The links of what the operator repeats, other than the replacement of Pods."""
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from advisor.model.chain import LinkKind, LinkState
+from advisor.model.inputs.source_data import ObjectChange
+from advisor.model.reason import Owner, StatementSource
+from advisor.reasons.chains.snapshot import Snapshot, get_details
+from advisor.reasons.chains.step import Step, format_kubectl
+from advisor.reasons.holds import FINISHED_STATES, get_id
+from advisor.reasons.sequences.deletions import REDIS_CLEANUP_SECONDS, REDIS_FINALIZER, USUAL_DELETION_SECONDS
+from advisor.reasons.sequences.drivers import OLD_CLUSTERS, OLD_NAMES
+
+_MANY_NAMES: Final = 10
+"""Ray's autoscaler leaves the few names of its last scale-down until its next write."""
+
+
+def add_repeated_steps(snapshot: Snapshot, top: ObjectChange, steps: Sequence[Step]) -> list[Step]:
+    """Return the steps of an object with its loops. Without a log, only the state shows repeated deletions."""
+    if top.state in FINISHED_STATES or steps[-1].kind is LinkKind.OBJECT:
+        return list(steps)
+    cluster = snapshot.get_cluster(top)
+    holds = snapshot.list_holds(top) + (snapshot.list_holds(cluster) if cluster and cluster is not top else [])
+    before, after = list[Step](), list[Step]()
+    for hold in holds:
+        if hold.loop is not None and not hold.role:
+            is_cleanup = hold.match.pattern.meaning in (OLD_CLUSTERS.meaning, OLD_NAMES.meaning)
+            kind = LinkKind.CLEANUP if is_cleanup else LinkKind.OBJECT
+            step = Step(kind, LinkState.WAITING, "never settles", hold.subject, [hold])
+            (after if is_cleanup else before).append(step)
+    after = after or [*_list_old_clusters(snapshot, top), *(_list_old_names(snapshot, cluster) if cluster else ())]
+    return [*before, *steps, *after]
+
+
+def _list_old_clusters(snapshot: Snapshot, service: ObjectChange) -> Iterator[Step]:
+    """Yield a step if a RayService has RayClusters whose deletion takes longer than usual."""
+    held = [
+        (cluster, stated)
+        for cluster in (snapshot.get_clusters(service) if service.kind == "RayService" else ())
+        for stated in cluster.statements
+        if stated.source is StatementSource.FINALIZER and cluster is not snapshot.get_cluster(service)
+        if snapshot.now - (stated.since or snapshot.now)
+        > (REDIS_CLEANUP_SECONDS if stated.message == REDIS_FINALIZER else USUAL_DELETION_SECONDS)
+    ]
+    for cluster, stated in held[:1]:
+        yield Step(
+            LinkKind.CLEANUP,
+            LinkState.BLOCKED,
+            f"{OLD_CLUSTERS.meaning} ({len(held)}), so each reconcile deletes them again",
+            get_id(cluster),
+            since=stated.since,
+            message=stated.text,
+            fix=OLD_CLUSTERS.fix,
+            command=format_kubectl("describe", get_id(cluster)),
+            owner=Owner.WORKLOAD,
+            reason=OLD_CLUSTERS.kind,
+        )
+
+
+def _list_old_names(snapshot: Snapshot, cluster: ObjectChange) -> Iterator[Step]:
+    """Yield a remark on many old names in workersToDelete; they block nothing, and how often they cost is unknown."""
+    scaling, subject = get_details(cluster).scaling, get_id(cluster)
+    names = {name for group in (scaling.groups if scaling else ()) for name in group.to_delete}
+    count = len(names.difference(pod.name for pod in snapshot.get_pods(subject)))
+    if count >= _MANY_NAMES and "Pod" not in snapshot.unread:
+        detail = (
+            f"workersToDelete names at least {count} Pods that are gone, so each reconcile deletes them again: empty it"
+        )
+        yield Step(LinkKind.CLEANUP, LinkState.DONE, detail, subject)

@@ -1,0 +1,75 @@
+"""Objects that the operator deletes in one reconcile after another, as its log shows."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from advisor.delay.loops import Correction, LoopFinder, Repeat, Run
+from advisor.model.inputs.source_data import LogRecord, ObjectChange
+from advisor.model.reason import ObjectId, StatementSource
+from advisor.reasons.holds import get_id
+from advisor.reasons.sequences.drivers import OLD_CLUSTERS, OLD_NAMES, Driver, make_driver
+
+USUAL_DELETION_SECONDS: Final = 90.0
+"""Three times a Pod's default grace period, during which its deletion is repeated as a matter of course."""
+REDIS_FINALIZER: Final = "ray.io/gcs-ft-redis-cleanup-finalizer"
+REDIS_CLEANUP_SECONDS: Final = 300.0
+"""The deadline of the Job for which that finalizer waits."""
+_CORRECTIONS: Final = {
+    kind: Correction(step, action, 3, 75.0, USUAL_DELETION_SECONDS, min_count=30)
+    for kind, step, action in (
+        ("RayCluster", "delete-pods", "deletes the same Pods"),
+        ("RayService", "delete-cluster", "deletes the same RayClusters"),
+    )
+}
+
+
+class RepeatedDeletions:
+    """Follows the deletions of each key. One of something new is progress."""
+
+    def __init__(self) -> None:
+        self._finder = LoopFinder[LogRecord]()  # with the first deletion of the latest reconcile
+        self._finalizers: dict[ObjectId, str] = {}  # of the RayClusters and Pods that are being deleted
+
+    def add_deletion(self, key: ObjectId, record: LogRecord) -> None:
+        """Add a logged deletion."""
+        if (correction := _CORRECTIONS.get(key.kind)) is None:
+            return
+        run = self._finder.get_run(key, correction, record.time)
+        first = run.evidence if run and run.evidence.reconcile_id == record.reconcile_id else record
+        # A RayService lists its RayClusters in any order, so another name says nothing there.
+        if run and first.detail != run.evidence.detail and key.kind == "RayCluster":
+            self._finder.note_progress(key, correction)
+        count = record.count or 1
+        self._finder.add(key, correction, Repeat(record.time, count, count), first)
+
+    def add_error(self, key: ObjectId, record: LogRecord) -> None:
+        """Add a failed reconcile: a deletion that may have failed is rightly tried again."""
+        correction = _CORRECTIONS.get(key.kind)
+        run = correction and self._finder.get_run(key, correction, record.time)
+        if run and run.evidence.reconcile_id == record.reconcile_id:
+            self._finder.note_progress(key, run.correction)
+
+    def add_change(self, change: ObjectChange) -> None:
+        """Add a change of a Ray object or a Pod."""
+        if change.event == "DELETED":
+            self._finder.end(get_id(change), change.t)
+            self._finalizers.pop(get_id(change), None)
+        elif change.statements and change.statements[0].source is StatementSource.FINALIZER:
+            self._finalizers[get_id(change)] = change.statements[0].message
+
+    def list_loops(self) -> Iterator[tuple[Run[LogRecord], Driver]]:
+        """Yield each loop with its driver; not while a worker drains, or KubeRay cleans Redis up."""
+        for run in self._finder.list_loops():
+            kind, _, name = run.evidence.detail.partition("/")
+            finalizers = self._finalizers.get(ObjectId(kind, run.key.namespace, name))
+            message = f"each reconcile deletes {kind} {name} again"
+            if kind == "Pod":
+                if finalizers is None:
+                    yield run, make_driver(OLD_NAMES, message, "workersToDelete")
+            elif finalizers != REDIS_FINALIZER or run.last - run.since > REDIS_CLEANUP_SECONDS:
+                message += f"; it waits for the finalizer {finalizers}" if finalizers else ""
+                yield run, make_driver(OLD_CLUSTERS, message, f"finalizer {finalizers or ''}".rstrip())
+
+    def forget_before(self, time: float) -> None:
+        """Drop the deletions that no later one can continue."""
+        self._finder.forget_before(time)
