@@ -33,7 +33,7 @@ class Picture(NamedTuple):
 
 SHOWN: Final = {
     "page-fleet.png": Picture("/", 1440, 520),
-    "page-overview.png": Picture("/operators/kuberay", 1440, 820),
+    "page-overview.png": Picture("/operators/kuberay", 1440, 860),
     "page-incident.png": Picture("/incidents/2", 1440, 900),
     "page-queues.png": Picture("/queues/kuberay", 1440, 900),
     "page-advisory.png": Picture("/advisory/kuberay-staging", 1440, 900),

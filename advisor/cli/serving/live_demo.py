@@ -242,8 +242,9 @@ class LiveDemo:
         # Garbage collection would take a tenth of the time and free little.
         gc.disable()
         try:
-            for operator, start in self._starts.items():
-                replay_history(operator, service, self._intervals, start, time.time, stop)
+            # On a slow machine, the main operator's report goes out of date while the other one is replayed.
+            for operator in (*self._operators, self._main):
+                replay_history(operator, service, self._intervals, self._starts[operator], time.time, stop)
         finally:
             gc.enable()
         if stop.is_set():

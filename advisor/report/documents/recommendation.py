@@ -65,7 +65,15 @@ def list_curve_blocks(recommendation: Recommendation) -> Iterator[Block]:
             naming.name_load(recommendation.loads[curve.load]),
             naming.format_values(curve.others),
         )
-        yield Chart(partial(draw_delay_curve, curve, f"Operator delay of {load}{others and f', with {others}'}"))
+        is_from_metrics = any(day.request_count is None for day in recommendation.days)
+        yield Chart(
+            partial(
+                draw_delay_curve,
+                curve,
+                f"Operator delay of {load}{others and f', with {others}'}",
+                is_from_metrics=is_from_metrics,
+            )
+        )
 
 
 def list_load_blocks(recommendation: Recommendation) -> Iterator[Block]:

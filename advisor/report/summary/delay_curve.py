@@ -27,7 +27,7 @@ _LABEL_PERCENT: Final = 8.0
 """Least distance between two labels of the horizontal axis."""
 
 
-def draw_delay_curve(curve: DelayCurve, title: str) -> Markup:
+def draw_delay_curve(curve: DelayCurve, title: str, *, is_from_metrics: bool) -> Markup:
     """Draw the prediction with its interval, the objective, the measured delays and the recommended value."""
     # A QPS below zero turns the limiter off, and has no place on the axis.
     points = [point for point in curve.points if point.value > 0.0]
@@ -55,7 +55,7 @@ def draw_delay_curve(curve: DelayCurve, title: str) -> Markup:
         element("svg", *paths, viewBox="0 0 100 100", preserveAspectRatio="none", aria_hidden="true"),
         element("line", class_="line limit", x2="100%", y1=objective, y2=objective),
         element("text", "objective", x="100%", y=objective, dy=-6, text_anchor="end"),
-        *_draw_points(curve, measured, across, up),
+        *_draw_points(curve, measured, across, up, "at least " if is_from_metrics else ""),
     ]
     interval = "80% interval" if curve.is_simulated else "calculated range"
     names = (("first", "predicted mean"), ("interval", interval))
@@ -83,7 +83,9 @@ def _draw_axes(
     yield element("text", _name(curve), class_="tick time", x="50%", y="100%", dy=36)
 
 
-def _draw_points(curve: DelayCurve, measured: list[MeasuredDelay], across: LogScale, up: LogScale) -> Iterator[Markup]:
+def _draw_points(
+    curve: DelayCurve, measured: list[MeasuredDelay], across: LogScale, up: LogScale, bound: str
+) -> Iterator[Markup]:
     """Draw all points; of those measured with one value, the latest has the label."""
     latest = {seen.value: seen for seen in sorted(measured, key=lambda seen: seen.time)}
     chosen = next((point for point in curve.points if 0.0 < point.value == curve.recommended), None)
@@ -93,7 +95,7 @@ def _draw_points(curve: DelayCurve, measured: list[MeasuredDelay], across: LogSc
         label = f"{word}: {_format(chosen.seconds)}"
         yield _draw_point((across(chosen.value), up(chosen.seconds)), "chosen", label, label, is_below=is_below)
     for seen in measured:
-        label = f"measured: {_format(seen.seconds)}"
+        label = f"measured: {bound}{_format(seen.seconds)}"
         yield _draw_point(
             (across(seen.value), up(seen.seconds)),
             "late" if seen.is_late else "timely",

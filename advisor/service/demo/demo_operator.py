@@ -202,9 +202,9 @@ def replay_history(
     until: Callable[[], float],
     stop: threading.Event,
 ) -> None:
-    """Replay an operator's history until it reaches `until()`, which may advance, or is stopped."""
+    """Replay an operator's history from where it stands until `until()`, which may advance, or until it is stopped."""
     scrapes_per_analysis = round(intervals.analysis_seconds / intervals.scrape_seconds)
-    for step in count():
+    for step in count(round(operator.seconds / intervals.scrape_seconds) + 1 if operator.seconds else 0):
         time = start + step * intervals.scrape_seconds
         if stop.is_set() or time > until():
             return

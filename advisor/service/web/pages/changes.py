@@ -82,7 +82,7 @@ def make_view(service: Service, name: str) -> View:
     overview = Table("All changes", heads, rows, (4, 6)) if changes else Paragraph(_NOTHING, style="empty")
     sections = [Section("All changes", [overview], "changes")]
     for change in changes[:_MAX_DETAILED]:
-        title = f"{change.description}, {format_utc(change.time, '%Y-%m-%d %H:%M')}"
+        title = f"{change.description}, {format_utc(change.since, '%Y-%m-%d %H:%M')}"
         sections.append(Section(title, list(_describe(change, now)), f"change-{change.id}"))
     data = {"operator": name, "changes": [make_change_values(change) for change in changes]}
     headline = Headline("Changes of settings", context=[name], blocks=[about])
@@ -92,7 +92,7 @@ def make_view(service: Service, name: str) -> View:
 def _make_row(change: Change, *, is_linked: bool) -> Row:
     wait = get_wait(change)
     return (
-        make_time_span(change.time),
+        make_time_span(change.since),
         Span(change.description, link=f"change-{change.id}" if is_linked else ""),
         make_verdict_span(change),
         wait.title,
