@@ -11,6 +11,7 @@ from advisor.advice.loads.findings import Findings
 from advisor.model.advice import Status
 from advisor.model.finding import FindingCode
 from advisor.model.inputs.change import ChangedSetting
+from advisor.model.signal import Window
 from advisor.report.summary.load_wording import describe_headroom, describe_status
 from tests.advice.test_chooser import burst, load_of
 from tests.diagnosis.advising import get_changes, make_inputs
@@ -142,3 +143,14 @@ def test_it_stands_if_it_already_raises_what_was_lowered(beside):
     first = decide([burst()])
     later = decide([burst()], None, first, harmful=blame(("concurrency", 48, 1), *beside))
     assert later.recommendation == first.recommendation
+
+
+def test_values_for_an_old_load_date_from_their_choice_and_give_way_to_going_back():
+    load, lowered = burst(), {"concurrency": 16.0, "qps": 5.0, "burst": 10.0}
+    first = decide([load])
+    first = first._replace(recommendation=replace(first.recommendation, since=WINDOW.start))
+    later = Findings(window=Window(WINDOW.start, WINDOW.end + 120.0), episode=load)
+    predicted = decide([load], lowered, first, findings=later)
+    assert "would miss" in predicted.recommendation.why
+    back = decide([load], lowered, predicted, findings=later, harmful=blame(("qps", 150, 5)))
+    assert get_changes(back.advice) == {"qps": 150}

@@ -27,6 +27,7 @@ from advisor.model.advice import (
 )
 from advisor.model.inputs.change import format_changed
 
+_WOULD_MISS: Final = "With the present settings, a load that has come before would miss the objective."
 _NEVER_MISSED: Final = "No load has missed the objective."
 
 
@@ -90,7 +91,8 @@ def number_recommendation(new: Recommendation, previous: Recommendation | None, 
         return replace(new, revision=revision, since=now, why="The objective has changed.")
     if is_withdrawn:
         return replace(new, revision=revision, since=now, why=_explain_withdrawal(inputs))
-    return replace(new, revision=revision, since=new.since if new.since > previous.since else now)
+    is_predicted = inputs.harmful is None and not any(is_late_with(load, inputs.present) for load in new.loads)
+    return replace(new, revision=revision, since=now, why=_WOULD_MISS if is_predicted else new.why)
 
 
 def _list_loads(choice: Choice, inputs: AdviceInputs) -> Iterator[HardLoad]:
@@ -128,7 +130,7 @@ def _explain(advice: Advice, inputs: AdviceInputs) -> tuple[float, str]:
     if list_moves(advice) and not all(is_served_with(known.load, inputs.present) for known in inputs.loads):
         return (
             inputs.findings.window.end,
-            "With the present settings, a load that has come before would miss the objective.",
+            _WOULD_MISS,
         )
     return inputs.findings.window.start, _NEVER_MISSED
 
