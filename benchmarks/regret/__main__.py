@@ -15,7 +15,7 @@ from benchmarks.regret.table import format_tables
 from benchmarks.regret.trial import Outcome, run_trial
 from benchmarks.regret.world import LEVELS
 
-PUBLISHED_SEEDS: Final = range(22575, 22635)
+PUBLISHED_SEEDS: Final = range(75030, 75047)
 """The advice was developed with seeds below 100, and with 8415 to 8474."""
 _ROOT: Final = Path(__file__).parents[2]
 _DOCUMENT: Final = _ROOT / "docs" / "validation" / "regret.md"
