@@ -183,7 +183,7 @@ def test_every_channel_gives_the_same_values(published: Published) -> None:
     tools = [call(published.world, tool) for tool in ("diagnose", "list_operators")]
     for text in (*pages, *tools, client.get("/").text, notice.next_step):
         plain = html.unescape(re.sub(r"<[^>]*>|\\", "", text))
-        assert set(re.findall(r"(?:concurrency (?:from )?1|workers) (?:->|to) (\d+)", plain)) == {
+        assert set(re.findall(r"(?i)concurrency (?:from )?(?:1 )?(?:->|→|to) (\d+)", plain)) == {
             f"{values['concurrency']:g}"
         }
     assert notice.patch == format_patches(standing.advice.patches)
