@@ -98,6 +98,7 @@ class Process:
         )
 
     def close(self) -> None:
+        vars(self.store._connections).pop("_commit", None)  # it ends anyway, and needs no crash
         self.store.close()
 
     def crash_when(self, is_due) -> None:
@@ -110,7 +111,6 @@ class Process:
             for step in (lambda: None, lambda: commit(writer)):
                 step()
                 if statements and is_due(statements):
-                    connections._commit = commit
                     raise Crash
 
         connections._commit = commit_or_crash
