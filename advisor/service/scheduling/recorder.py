@@ -132,6 +132,8 @@ class Recorder:
         watch.heard_at = watch.heard_at or follower.observed_until
         entry = self._ask(target, watch, follower)
         was_silent, watch.is_silent = watch.is_silent, entry is None
+        if was_silent and entry is not None and watch.catch_up_at is not None:
+            watch.catch_up_at = now  # the source is back, so the pause after its failure is over
         has_turned = entry is not None and _has_turned(known, entry)
         if entry is None and follower.has_lost_trace(now):
             entry = follower.give_up()
