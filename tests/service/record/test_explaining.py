@@ -170,6 +170,12 @@ def test_timeline_of_a_long_incident_joins_those_of_its_reports_with_their_gap()
     assert len(timeline.bounds) < MAX_INTERVALS
 
 
+def test_second_cause_within_an_incident_gets_no_notice_of_its_own():
+    watched, part = Watched(), incident(last=300, is_over=True, cause=FindingCode.API_SERVER_SLOW)
+    sent = watched.analyse(make_report(incident()), make_report(incident(last=900, is_over=True)))
+    assert watched.analyse(make_report(part), is_measured=False) == sent
+
+
 def test_each_incident_is_announced_whatever_the_cooldown():
     watched, first = Watched(), incident(is_over=True)
     reports = [make_report(incident()), make_report(first), make_report(first, incident(since=600, last=620))]
