@@ -3,14 +3,24 @@
 import math
 from bisect import bisect_left, bisect_right
 from collections import Counter
-from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
 from itertools import accumulate
 from operator import attrgetter
 from typing import Final, NamedTuple
 
 from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
-from advisor.model.incident import Delay, DelayOrigin, Incident, Objective, Request, RequestCount, RequestKind
+from advisor.model.incident import (
+    Category,
+    CategoryShare,
+    Delay,
+    DelayOrigin,
+    Incident,
+    Objective,
+    Request,
+    RequestCount,
+    RequestKind,
+)
 from advisor.model.signal import Window
 
 CALM_SECONDS: Final = 80.0
@@ -44,6 +54,11 @@ class LateWait(NamedTuple):
     request: Request | None = None
 
     @property
+    def category(self) -> Category:
+        """Its request's category; metrics stand for starts."""
+        return Category.START if self.request is None else self.request.category
+
+    @property
     def late_at(self) -> float:
         """When it became late."""
         return min(self.until, self.since + self.allowed_seconds)
@@ -61,6 +76,7 @@ class Measure:
     calm_seconds: float = CALM_SECONDS
     observed: Sequence[Window] = ()  # the times that have data, in order; none if there is no gap
     vanished_at: float | None = None  # the last trace of an operator that counts as down only because it is missing
+    begins: Mapping[Category, Sequence[float]] = field(default_factory=dict)  # of the requests, in order
 
     def find_incidents(self) -> tuple[Incident, ...]:
         """Return the incidents in order of time, without their causes."""
@@ -87,13 +103,18 @@ class Measure:
 
     def select_counting(self) -> list[LateWait]:
         """Return the waits that became late while more were late than the objective allows, or shortly before."""
-        late = sorted(self.late, key=attrgetter("late_at"))
+        counting = (wait for category in Category for wait in self._select_counting(category))
+        return sorted(counting, key=attrgetter("late_at"))
+
+    def _select_counting(self, category: Category) -> list[LateWait]:
+        late = sorted((wait for wait in self.late if wait.category is category), key=attrgetter("late_at"))
         times, totals = [wait.late_at for wait in late], [0.0, *accumulate(wait.weight for wait in late)]
 
         def is_missed(time: float) -> bool:
             start = time - _RECENT_SECONDS
             late_count = totals[bisect_right(times, time)] - totals[bisect_left(times, start)]
-            return late_count > (1.0 - self.delay.objective.ratio) * self.count_requests(start, time)
+            others = (_count_between(begins, start, time) for other, begins in self.begins.items() if other != category)
+            return late_count > (1.0 - self.delay.objective.ratio) * (self.count_requests(start, time) - sum(others))
 
         misses = [*filter(is_missed, times), math.inf]
         return [wait for wait in late if misses[bisect_left(misses, wait.late_at)] - wait.late_at < self.calm_seconds]
@@ -106,10 +127,11 @@ class Measure:
         low = middle.seconds if middle.bounds is None else middle.bounds[0]
         high = max((wait.bounds[1] for wait in group if wait.bounds is not None), default=None)
         requests = [wait.request for wait in by_delay if wait.request is not None]
-        kinds = Counter[RequestKind]()
+        quotes = [request.quote for request in requests if request.quote and request.held_since is None]
+        kinds = Counter[tuple[RequestKind, Category]]()
         for wait in by_delay:
             if wait.request is not None:
-                kinds[wait.request.kind] += round(wait.weight)
+                kinds[wait.request.kind, wait.category] += round(wait.weight)
         return Incident(
             since=round(min(wait.since for wait in group), 3),
             until=round(until, 3) if self.has_ended(until, self.now) else None,
@@ -120,8 +142,10 @@ class Measure:
             request_count=kinds.total() or None,
             total_seconds=round(sum(wait.weight * wait.seconds for wait in group), 3) if requests else None,
             waiting_count=sum(wait.is_waiting for wait in group if wait.request is not None),
-            kinds=tuple(RequestCount(*pair) for pair in kinds.most_common()),
+            kinds=tuple(RequestCount(kind, count, category) for (kind, category), count in kinds.most_common()),
             objects=tuple(dict.fromkeys(request.subject for request in requests))[:_MAX_NAMED],
+            quote=quotes[0] if 2 * len(quotes) > len(requests) else "",
+            is_lower_bound=middle.request is not None and middle.request.is_lower_bound,
         )
 
 
@@ -149,32 +173,47 @@ def measure_requests(requests: Iterable[Request], start: float, now: float, obje
     recent = [request for request, (_, end) in turns if end >= start]
     if not recent:
         return None
-    served: dict[RequestKind, list[float]] = {}
+    begins: dict[Category, list[float]] = {}
+    served: dict[tuple[RequestKind, Category], list[float]] = {}
     for request, (since, _) in sorted(turns, key=lambda pair: pair[1]):
+        begins.setdefault(request.category, []).append(since)
         if request.turns and not objective.is_late(request, now):
-            served.setdefault(request.kind, []).append(since)
+            served.setdefault((request.kind, request.category), []).append(since)
     late = [
-        _make_wait(request, now, objective, served.get(request.kind, ()))
+        _make_wait(request, now, objective, served.get((request.kind, request.category), ()))
         for request, _ in turns
         if objective.is_late(request, now)
     ]
-    late_count = sum(objective.is_late(request, now) for request in recent)
-    delay = Delay(
-        objective=objective,
-        origin=DelayOrigin.REQUESTS,
-        met_ratio=1.0 - late_count / len(recent),
-        request_count=len(recent),
-        late_count=late_count,
-        median_seconds=round(sorted(request.get_delay_seconds(now) for request in recent)[len(recent) // 2], 3),
-    )
-    begins = sorted(since for _, (since, _) in turns)
     return Measure(
-        delay,
+        _summarise(recent, now, objective),
         now,
         late,
-        lambda low, high: bisect_right(begins, high) - bisect_left(begins, low),
+        lambda low, high: sum(_count_between(times, low, high) for times in begins.values()),
         has_enough_data=len(recent) >= _MIN_LASTING_COUNT and now - start >= MIN_OBSERVED_SECONDS,
+        begins=begins,
     )
+
+
+def _summarise(requests: Sequence[Request], now: float, objective: Objective) -> Delay:
+    counts = Counter(request.category for request in requests)
+    late_counts = Counter(request.category for request in requests if objective.is_late(request, now))
+    return Delay(
+        objective=objective,
+        origin=DelayOrigin.REQUESTS,
+        met_ratio=1.0 - late_counts.total() / len(requests),
+        request_count=len(requests),
+        late_count=late_counts.total(),
+        median_seconds=round(sorted(request.get_delay_seconds(now) for request in requests)[len(requests) // 2], 3),
+        categories=tuple(
+            CategoryShare(category=category, request_count=counts[category], late_count=late_counts[category])
+            for category in Category
+            if counts[category]
+        ),
+    )
+
+
+def _count_between(times: Sequence[float], low: float, high: float) -> int:
+    return bisect_right(times, high) - bisect_left(times, low)
 
 
 def _get_longest_turn(request: Request, now: float) -> tuple[float, float]:

@@ -15,11 +15,12 @@ from advisor.diagnosis.rule import Role
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
 from advisor.model.formatting import format_instant, format_kind
 from advisor.model.incident import DelayOrigin, Incident
-from advisor.model.reason import Owner, Reason, ReasonKind
+from advisor.model.reason import Owner, Reason, ReasonKind, Statement, StatementSource
 from advisor.model.signal import Window, divide
 from advisor.model.signals import EpisodeKind
 from advisor.reasons.component import Stage
 from advisor.reasons.kinds import PAGES, get_owner
+from advisor.reasons.matching import find_fault
 
 if TYPE_CHECKING:
     from advisor.delay.measure import Measure
@@ -50,6 +51,11 @@ def explain_incidents(
     """Return the incidents with their causes, and the reasons, of which one may have ended with its incident."""
     explained, reasons = list[Explained](), list(reasons)
     for incident in incidents:
+        # Whatever stops the requests of an incident is the platform's, also a policy that refuses them.
+        reasons = [
+            msgspec.structs.replace(reason, owner=Owner.PLATFORM) if _is_quoted(reason, incident) else reason
+            for reason in reasons
+        ]
         explained.append(known := _explain(_close_if_idle(incident, diagnoses), diagnoses, reasons))
         if known.reason is not None and _has_recovered(known, diagnoses[-1].case):
             over = msgspec.structs.replace(known.reason, is_ongoing=False, last_seen=format_instant(incident.last_late))
@@ -133,8 +139,22 @@ def _can_delay_requests(finding: Finding) -> bool:
 def _stops_requests(reason: Reason, incident: Incident) -> bool:
     """Whether a reason stopped the operator, or its writes, in most of an incident's time."""
     stops_writes = PAGES[reason.kind].stage is Stage.REQUEST and get_owner(reason) is Owner.PLATFORM
-    if not (reason.is_operator or stops_writes):
+    return (reason.is_operator or stops_writes or _is_quoted(reason, incident)) and _covers(reason, incident)
+
+
+def _is_quoted(reason: Reason, incident: Incident) -> bool:
+    """Whether a reason is the error that most late requests of an incident had."""
+    if not incident.quote or not _covers(reason, incident):
         return False
+    own, quoted = (
+        find_fault(Statement(source=StatementSource.LOG, message=text)) for text in (reason.message, incident.quote)
+    )
+    if own is None or quoted is None:
+        return incident.quote in reason.message
+    return (own.blame, own.policy) == (quoted.blame, quoted.policy)
+
+
+def _covers(reason: Reason, incident: Incident) -> bool:
     middle = format_instant((incident.since + incident.last_late) / 2.0)
     return reason.first_seen <= middle and (reason.is_ongoing or reason.last_seen >= middle)
 

@@ -107,6 +107,12 @@ SAME_LEASE_LOSS_SECONDS: Final = 10.0
 """One loss of the lease is logged with both texts. The next one takes at least the default renew deadline."""
 CONFLICT_TEXT: Final = "the object has been modified; please apply your changes to the latest version and try again"
 ALREADY_EXISTS_TEXT: Final = "already exists"
+_SERVER_ERROR: Final = re.compile(
+    r"internal (?:server )?error|an error on the server|too many requests|service unavailable|bad gateway|etcdserver: "
+    r"|gateway time-?out|timeout: |deadline exceeded|could not be completed at this time|status code (?:5\d\d|429)",
+    re.IGNORECASE,
+)
+"""The texts of 5xx, 429 and timeouts (kubernetes/apimachinery, pkg/api/errors), and HTTP's, as a proxy sends them."""
 
 
 # Verbosity 5; written only to standard output.
@@ -200,3 +206,8 @@ def is_control_flow_error(text: str) -> bool:
 def is_conflict(text: str) -> bool:
     """Whether an error text reports a write with an old resourceVersion."""
     return CONFLICT_TEXT in text
+
+
+def is_server_error(text: str) -> bool:
+    """Whether an error text reports that the API server failed, was overloaded, or did not answer in time."""
+    return _SERVER_ERROR.search(text) is not None

@@ -63,6 +63,7 @@ class Request(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     blame: Blame = Blame.OPERATOR  # of the present or last wait
     quote: str = ""  # the evidence for that
     held_since: float | None = None
+    terminating_pod: str = ""  # if that is what holds it
 
     @property
     def identity(self) -> str:
@@ -178,6 +179,8 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     reason: str = ""  # what the stated reason of that cause means
     findings: tuple[FindingCode, ...] = ()  # the other findings of its time, which follow from the cause
     holders: tuple[str, ...] = ()  # the few objects that occupy the workers, if there are such
+    quote: str = ""  # the error of the request that waited longest, if most of them had one
+    is_lower_bound: bool = False  # the median request already waited when it was first seen
 
 
 class LoadDelay(msgspec.Struct, frozen=True, kw_only=True):

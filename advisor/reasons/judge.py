@@ -229,7 +229,7 @@ class Judge:
 
     def _close(self, held: ObjectId, holds: Iterable[Hold], time: float) -> None:
         for hold in holds:
-            if _precedes_start(hold) and (top := self._objects.get(self._get_top(held))) is not None:
+            if _precedes_start(hold) and (top := self._objects.get(self.get_top(held))) is not None:
                 top.released = max(top.released, time)
             if (blocked := self._make_past(held, hold, time)) is not None:
                 known = self._past.get((held, hold.match.kind))
@@ -241,9 +241,9 @@ class Judge:
         is_indirect = hold.match.is_symptom or hold.statement.about == HEAD_CONDITION
         if is_indirect or max(0.0, last - hold.first) < _PAST_FACTOR * hold.lasting_seconds:
             return None
-        return Blocked.from_holds(self._get_top(held), [hold], time, is_ongoing=False)
+        return Blocked.from_holds(self.get_top(held), [hold], time, is_ongoing=False)
 
-    def _get_top(self, held: ObjectId) -> ObjectId:
+    def get_top(self, held: ObjectId) -> ObjectId:
         """Return the object that a user created: a RayCluster's owner, if it has one."""
         known = self._objects.get(held)
         return held if known is None or known.owner is None else known.owner
@@ -260,16 +260,16 @@ class Judge:
         explained: set[Hold] = set()
         for held, holds in self._holds.values():
             known = self._objects.get(held, _RayObject())
-            owner = self._objects.get(self._get_top(held), known)
+            owner = self._objects.get(self.get_top(held), known)
             for hold in _choose_for_pod(holds, now, get_usual):
                 if hold.match.kind is ReasonKind.OPERATOR_CRASHES and (cause := self._find_crash_cause(hold)):
                     explained.add(cause)
                     hold = _explain(hold, cause)  # noqa: PLW2901 - the same crash, with its cause
-                if not _is_outdated(hold, known) and not _awaits_replica(hold, self._get_top(held), owner):
+                if not _is_outdated(hold, known) and not _awaits_replica(hold, self.get_top(held), owner):
                     is_finished = owner.state in FINISHED_STATES and hold.subject.kind != "RayJob"
                     yield held, _mark_final_exit(hold, owner), now < hold.expires and not is_finished
         for hold in self.loops.list_holds(now):
-            owner = self._objects.get(self._get_top(hold.subject), _RayObject())
+            owner = self._objects.get(self.get_top(hold.subject), _RayObject())
             yield hold.subject, hold, now < hold.expires and owner.state not in FINISHED_STATES
         for failure in self._failures.values():
             yield failure.hold.subject, failure.hold, self._still_fails(failure, now)
@@ -297,12 +297,12 @@ class Judge:
         current: dict[ObjectId, dict[ReasonKind, list[Hold]]] = {}
         expired = []
         holds_now = self._list_holds(now, get_usual)
-        waiting = {self._get_top(held) for held, hold, applies in holds_now if applies and _precedes_start(hold)}
+        waiting = {self.get_top(held) for held, hold, applies in holds_now if applies and _precedes_start(hold)}
         for held, hold, applies in holds_now:
             if not applies:
                 expired.append(self._make_past(held, hold, now))
             elif hold.has_lasted(get_usual(hold), now) and not self._is_usual_start(held, hold, waiting, now):
-                current.setdefault(self._get_top(held), {}).setdefault(hold.match.kind, []).append(hold)
+                current.setdefault(self.get_top(held), {}).setdefault(hold.match.kind, []).append(hold)
         for top, by_kind in current.items():
             candidates = [_make_ongoing(top, holds, now, get_usual) for holds in by_kind.values()]
             causes = [blocked for blocked in candidates if not blocked.hold.match.is_symptom]
@@ -314,7 +314,7 @@ class Judge:
 
         That time begins when the object no longer waits for quota, for a node, or for a request to be accepted.
         """
-        top = self._get_top(held)
+        top = self.get_top(held)
         if hold.match.kind is not ReasonKind.CLUSTER_NOT_READY or not hold.match.is_symptom or top not in self._objects:
             return False
         released = self._objects[top].released
@@ -351,7 +351,7 @@ class Judge:
         ``derived`` is what follows from several statements together, as chains find it.
         """
         # The log may have been read before the changes that name a RayCluster's owner.
-        past = (replace(blocked, top=self._get_top(blocked.top)) for blocked in self._past.values())
+        past = (replace(blocked, top=self.get_top(blocked.top)) for blocked in self._past.values())
         candidates = (*derived, *self._list_blocked(end, get_usual), *past)
         return group_reasons(
             blocked for blocked in candidates if blocked.is_ongoing or blocked.last >= start - _PAST_SECONDS

@@ -18,8 +18,10 @@ from collections.abc import Iterable, Iterator, Mapping
 from functools import lru_cache
 from typing import Final, NamedTuple
 
-from advisor.model.inputs.source_data import ObjectChange
-from advisor.model.reason import Owner, ReasonKind, Statement, StatementSource
+from advisor.delay.blame import Verdict
+from advisor.knowledge.logs import is_server_error
+from advisor.model.incident import Blame
+from advisor.model.reason import ReasonKind, Statement, StatementSource
 from advisor.reasons.component import Component, Pattern, Stage
 from advisor.reasons.components import COMPONENTS
 from advisor.reasons.kinds import PAGES
@@ -33,6 +35,7 @@ _USERS_KEYS: Final = tuple(
     f"{source} " for source in (StatementSource.CONTAINER_LOG, StatementSource.RAY, StatementSource.SPEC)
 )
 """Sources of text that users control, and that could therefore match any pattern."""
+_STOP_WRITES: Final = (ReasonKind.WEBHOOK_UNREACHABLE, ReasonKind.CLIENT_LIMITED)
 _UNKNOWN: Final = Pattern(ReasonKind.OTHER, detail=0, usual_seconds=30.0, is_symptom=True)
 
 
@@ -127,13 +130,18 @@ def match_statement(statement: Statement) -> Match | None:
     return None if match is not None and statement.is_normal and not match.is_known else match
 
 
-def is_refused(change: ObjectChange) -> bool:
-    """Whether a Ray object states that its quota, an admission check or its spec keeps the operator from going on."""
-    matches = filter(None, map(match_statement, change.statements))
-    return any(
-        match.stage is Stage.REQUEST and (match.pattern.owner or PAGES[match.kind].owner) is Owner.WORKLOAD
-        for match in matches
-    )
+def find_fault(statement: Statement) -> Verdict | None:
+    """Return whose fault the failure of a reconcile is; None if the statement does not say."""
+    match = match_statement(statement)
+    if match is None:
+        return None
+    verdict = Verdict(Blame.TEAM, statement.text, first_at=statement.since, last_at=statement.at)
+    is_failing_server = match.is_vague and is_server_error(statement.text)
+    if match.stops_operator or match.kind in _STOP_WRITES or is_failing_server:
+        return verdict._replace(blame=Blame.OPERATOR)
+    if match.kind is ReasonKind.ADMISSION_DENIED:
+        return verdict._replace(policy=next((name for _, name in match.values), ""))
+    return None if match.is_vague else verdict
 
 
 def explain_harmless(statement: Statement) -> str | None:

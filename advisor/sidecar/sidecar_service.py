@@ -1,7 +1,5 @@
 """Creates and connects the sidecar's components."""
 
-import math
-import time
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterable
 from dataclasses import replace
@@ -166,14 +164,8 @@ def _make_object_watcher(settings: Settings, data: CollectedData) -> ObjectWatch
         return None
     embedded = EmbeddedSettings(workers=settings.reconcile_concurrency, namespaces=settings.namespaces)
     return ObjectWatcher(
-        partial(make_client, settings), embedded, data.add_change, data.key_state, partial(_list_waits, data)
+        partial(make_client, settings), embedded, data.add_change, data.key_state, data.requests.list_waiting
     )
-
-
-def _list_waits(data: CollectedData) -> list[tuple[float, str]]:
-    recent = data.requests.list_recent(time.time(), math.inf)
-    requests = () if recent is None else recent.requests
-    return [(since, request.subject) for request in requests if (since := request.waiting_since or request.held_since)]
 
 
 def _make_reason_watcher(settings: Settings, data: CollectedData, log: OperatorLog | None) -> ReasonWatcher | None:

@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING, Protocol, TypeAlias
 
 import msgspec
 
+from advisor.delay.evidence import ReconcileLog
 from advisor.errors import NothingToAnalyseError
 from advisor.knowledge.profile import Profile
 from advisor.knowledge.profiles import GENERIC, get_profile
 from advisor.knowledge.recognition import ProfileChoice, SeenOperator, describe_other_program
 from advisor.model.chain import Chain
 from advisor.model.formatting import format_clock, format_instant
-from advisor.model.incident import Request
 from advisor.model.inputs.facts import Facts
 from advisor.model.inputs.placement import UNKNOWN_PLACEMENT, Placement
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, ReadNote, Selection, SeriesStore, Setup
@@ -119,40 +119,38 @@ def load_source(
         NothingToAnalyseError: it has fewer than two scrapes of any operator series.
     """
     # Imported here: facts need none of it, and load faster without.
-    from advisor.reasons.chains.marking import ChainCollector, list_unmet_demand
+    from advisor.delay.blame import Evidence
+    from advisor.delay.recorded import RecordedRequests
+    from advisor.reasons.chains.marking import ChainCollector, list_held_requests, list_unmet_demand
     from advisor.reasons.explanation import reword_for_other_operator
     from advisor.reasons.grouping import add_loop_costs
-    from advisor.reasons.matching import is_refused
+    from advisor.reasons.matching import find_fault
     from advisor.signals.demand import TraceBuilder
     from advisor.signals.objects.bug_signs import list_log_signs, list_object_signs
     from advisor.signals.objects.object_timeline import ObjectTimeline
     from advisor.signals.observations import Observations
-    from advisor.signals.requests.tracker import RequestTracker
 
     chosen = None if overrides is None else select_profile(overrides.profile)
     progress("reading metrics")
     store = source.series(selection)
     progress("reading the log")
     setup = source.setup()
-    digest, judge, other_time = _read_log(source, setup, store)
+    digest, judge, reconciles, other_time = _read_log(source, setup, store)
+    stated = overrides or Setup()
+    setup = _apply_overrides(setup, select_gap_fillers(setup, stated) if store.get(OPERATOR_INFO) else stated)
     progress("reading object changes")
     timeline, traces, collector = ObjectTimeline(), TraceBuilder(), ChainCollector()
-    tracker, requests = RequestTracker(is_refused), list[Request]()
+    requests = RecordedRequests(Evidence(find_fault, reconciles), store, setup)
     for change in source.changes():
-        requests += tracker.add(change)
+        requests.add(change)
         judge.add_change(change)
         collector.add(change)
         if change.kind not in (OPERATOR_KIND, WORKLOAD_KIND):  # no load of the operator
             timeline.add(change)
             traces.add(change)
     progress("computing signals")
-    stated = overrides or Setup()
-    setup = _apply_overrides(setup, select_gap_fillers(setup, stated) if store.get(OPERATOR_INFO) else stated)
     chosen = chosen or stated_profile("the recording says so", setup.profile)
     observed = Observations(store, digest, timeline, setup, traces if timeline.changes else None, chosen=chosen)
-    if tracker.follows_all_kinds:
-        unfinished = tuple(tracker.list_open())
-        observed.requests, observed.unfinished_requests = (*requests, *unfinished), frozenset(unfinished)
     reject_other_program(observed.seen, store.origin)
     whole = observed.whole()
     if whole is None:
@@ -173,8 +171,11 @@ def load_source(
     name, starts = observed.choice.program or name_of(observed.choice.profile), observed.slowest_starts()
     # The scrapes end early where the operator has crashed.
     end = max(whole.end, setup.end or 0.0)
+    finished, unfinished = requests.finish(end)
+    observed.requests, observed.unfinished_requests = (*finished, *unfinished), frozenset(unfinished)
     chains = collector.list_chains(judge, end)
-    reasons = judge.list_reasons(whole.start, end, derived=list_unmet_demand(chains, end))
+    derived = (*list_unmet_demand(chains, end), *list_held_requests(unfinished, judge, end))
+    reasons = judge.list_reasons(whole.start, end, derived=derived)
     reasons = tuple(add_loop_costs(reason, observed.measure_loop) for reason in reasons)
     if not observed.choice.profile.is_kuberay:
         reasons = tuple(map(reword_for_other_operator, reasons))
@@ -205,17 +206,20 @@ def _make_placement(setup: Setup) -> Placement:
     )
 
 
-def _read_log(source: Source, setup: Setup, store: SeriesStore) -> "tuple[LogDigest, Judge, tuple[ReadNote, ...]]":
+def _read_log(
+    source: Source, setup: Setup, store: SeriesStore
+) -> "tuple[LogDigest, Judge, ReconcileLog, tuple[ReadNote, ...]]":
     """Read the log; drop it with a note if it does not overlap the samples in time."""
     from advisor.reasons.judge import Judge
     from advisor.signals.objects.log_signals import LogDigest
 
-    digest, judge = LogDigest(), Judge(setup.container)
+    digest, judge, reconciles = LogDigest(), Judge(setup.container), ReconcileLog()
     for record in source.log():
         digest.add(record)
         judge.add_record(record)
+        reconciles.add(record)
     notes = () if setup.has_live_log else tuple(_list_other_time(store, digest))
-    return (LogDigest(), Judge(setup.container), notes) if notes else (digest, judge, ())
+    return (LogDigest(), Judge(setup.container), ReconcileLog(), notes) if notes else (digest, judge, reconciles, ())
 
 
 def reject_other_program(seen: SeenOperator, where: str) -> None:

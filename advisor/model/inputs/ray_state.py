@@ -44,6 +44,7 @@ class NodeGroup(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     pods: int = 1
     max_pods: int | None = 1  # None without a limit
     to_delete: tuple[str, ...] = ()  # Pods that the autoscaler has asked the operator to remove
+    is_suspended: bool = False
 
 
 class Scaling(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):

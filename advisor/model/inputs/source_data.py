@@ -14,7 +14,7 @@ import msgspec
 
 from advisor.model.inputs.placement import Installer
 from advisor.model.inputs.ray_state import Scaling
-from advisor.model.reason import Statement
+from advisor.model.reason import ObjectId, Statement, StatementSource
 from advisor.model.signal import Window
 from advisor.model.start import PodStart
 
@@ -157,6 +157,23 @@ class LogRecord(msgspec.Struct, frozen=True, kw_only=True):
     count: int | msgspec.UnsetType = msgspec.UNSET  # deletions of its reconcile, if it stands for all of them
 
 
+class DeletionPolicy(enum.StrEnum):
+    """What KubeRay deletes of a RayJob that has finished."""
+
+    WORKERS = "DeleteWorkers"
+    CLUSTER = "DeleteCluster"
+    SELF = "DeleteSelf"
+    SHUTDOWN = "Shutdown"  # spec.shutdownAfterJobFinishes: one of the last two, by the operator's environment
+
+
+class JobPlan(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """What a RayJob's spec asks of KubeRay in its present state; times are Unix seconds."""
+
+    deadline_at: float | None = None
+    has_job_id: bool = False  # its user has submitted the job for which it waits
+    deletions: tuple[tuple[DeletionPolicy, float], ...] = ()
+
+
 class RayDetails(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """What a Ray object or a Workload says about the steps of its start; times are Unix seconds.
 
@@ -188,6 +205,9 @@ class RayDetails(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     traffic_percent: int | None = None  # that the new RayCluster has in an incremental upgrade
     traffic_due_at: float | None = None  # when the next share of the traffic may move
     unknown: tuple[str, ...] = ()  # spec fields, conditions and states that this program does not know
+    spec_written_at: float | None = None  # the last write that may have changed the spec
+    spec_written_by: str = ""  # as ``written_by``
+    plan: JobPlan | None = None  # of a RayJob; older recordings lack it
 
 
 class ObjectChange(msgspec.Struct, frozen=True, kw_only=True):
@@ -215,6 +235,20 @@ class ObjectChange(msgspec.Struct, frozen=True, kw_only=True):
     statements: tuple[Statement, ...] = ()
     """Everything that is stated about the object at this time, its Warning Events included."""
     details: RayDetails | msgspec.UnsetType = msgspec.UNSET
+    group: str | msgspec.UnsetType = msgspec.UNSET
+    """The group of a RayCluster's Pod."""
+    ended_at: float | msgspec.UnsetType = msgspec.UNSET
+    """Unix time at which Ray's container in a Pod has ended for good."""
+
+    @property
+    def id(self) -> ObjectId:
+        """Its kind, namespace and name."""
+        return ObjectId(self.kind, self.namespace, self.name)
+
+    @property
+    def deletion(self) -> Statement | None:
+        """The statement that it is being deleted, whose message names its finalizers."""
+        return next((stated for stated in self.statements if stated.source is StatementSource.FINALIZER), None)
 
 
 class Setup(msgspec.Struct, frozen=True, kw_only=True):
@@ -239,6 +273,7 @@ class Setup(msgspec.Struct, frozen=True, kw_only=True):
     container_index: int | None = None
     command_length: int | None = None  # words of ``args`` that are the container's ``command``
     has_sidecar: bool | None = None  # True if the advisor's sidecar was seen in its Pod
+    switches: dict[str, bool] | None = None  # the environment variables that decide a step, as far as they are known
     unwatched: tuple[tuple[float, float], ...] = ()  # start and end of the times in which a sidecar saw no requests
 
     @property

@@ -9,9 +9,19 @@ from typing import Final
 
 from advisor.model.chain import Cause, Chain, ChainState, Link, LinkKind, LinkState
 from advisor.model.formatting import format_age, format_instant
+from advisor.model.incident import Blame, Request
 from advisor.model.inputs.ray_state import RayReason
 from advisor.model.inputs.source_data import ObjectChange
-from advisor.model.reason import RAY_KINDS, WORKLOAD_KIND, ObjectId, ReasonKind, SpecCheck, Statement, StatementSource
+from advisor.model.reason import (
+    RAY_KINDS,
+    WORKLOAD_KIND,
+    ObjectId,
+    Owner,
+    ReasonKind,
+    SpecCheck,
+    Statement,
+    StatementSource,
+)
 from advisor.reasons.chains.observations import (
     get_log_place,
     leaves_cause_open,
@@ -43,6 +53,21 @@ _DERIVED: Final = Pattern(
     commands=("kubectl describe {kind} {name} --namespace {namespace}",),
 )
 """A chain's words come as values, since users' text must not become a template."""
+_TERMINATING: Final = Pattern(
+    ReasonKind.FINALIZER_STAYS,
+    meaning="KubeRay does not scale a group until its old Pod is gone",
+    fix="Check the Pod's grace period, preStop hook and finalizers, and that its node is up.",
+    commands=("kubectl describe pod {pod} --namespace {namespace}",),
+    owner=Owner.WORKLOAD,
+)
+_UNEXPLAINED: Final = Pattern(
+    ReasonKind.OTHER,
+    meaning="the wait is unexplained: the operator keeps up, but does not take the next step",
+    fix="Read the object's Events and the operator's log, and look for fields that are new in your KubeRay.",
+    owner=Owner.WORKLOAD,
+)
+_HELD_SECONDS: Final = 90.0
+"""A Pod's default grace period, and a minute."""
 _LOOP_FIX: Final = "Its log shows what it waits for. Check that this exists, and that the Pod can reach it."
 
 
@@ -82,6 +107,28 @@ def list_unmet_demand(chains: Iterable[Chain], now: float) -> Iterator[Blocked]:
             match = Match(cause.reason, _DERIVED, values=(("meaning", cause.summary), ("fix", cause.fix)))
             statement = Statement(source=StatementSource.RAY, message=cause.message)
             yield Blocked(top, Hold(top, statement, match, first), first, now, 1, is_ongoing=True)
+
+
+def list_held_requests(requests: Iterable[Request], judge: Judge, now: float) -> Iterator[Blocked]:
+    """Yield the objects that wait for a terminating Pod, or for no known reason; nothing is stated about those."""
+    stated = {judge.get_top(hold.subject) for hold in judge.list_current_holds(now) if not hold.match.is_symptom}
+    for request in requests:
+        if (first := request.held_since) is None or now - first < _HELD_SECONDS:
+            continue
+        kind, _, key = request.subject.partition(" ")
+        namespace, _, name = key.partition("/")
+        top = judge.get_top(ObjectId(kind, namespace, name))
+        if request.terminating_pod:
+            subject, match = (
+                ObjectId("Pod", namespace, request.terminating_pod),
+                Match(ReasonKind.FINALIZER_STAYS, _TERMINATING),
+            )
+        elif request.blame is Blame.UNEXPLAINED and not request.quote and top not in stated:
+            subject, match = top, Match(ReasonKind.OTHER, _UNEXPLAINED)
+        else:
+            continue
+        statement = Statement(source=StatementSource.STATUS, message=request.quote or f"next step: {request.step}")
+        yield Blocked(top, Hold(subject, statement, match, first), first, now, 1, is_ongoing=True)
 
 
 class ChainCollector:

@@ -83,6 +83,12 @@ _PATTERNS: Final = {
             fix="Create that RayCluster, or submit the RayJob again with the name of one that exists.",
         ),
         Pattern(
+            Kind.INVALID_SPEC,
+            r"dashboard port is not found",
+            meaning="the head's container lists ports, and none is named dashboard",
+            fix="Add the port 8265 with the name dashboard to the head's container, or list no ports.",
+        ),
+        Pattern(
             Kind.CLUSTER_NOT_READY,
             r"^(?:Wait for the RayCluster\.Status\.State|waiting for the cluster to be ready)",
             on="log ",

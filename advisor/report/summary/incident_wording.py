@@ -4,7 +4,7 @@ from typing import Final
 
 from advisor.diagnosis.engine import rule_for
 from advisor.model.formatting import format_age, format_clock, format_instant, format_value
-from advisor.model.incident import Delay, DelayOrigin, Incident, RequestKind
+from advisor.model.incident import Category, Delay, DelayOrigin, Incident, RequestKind
 from advisor.model.signal import Unit
 
 _NOUNS: Final = {
@@ -37,17 +37,19 @@ def name_late_kinds(incident: Incident) -> str:
     """Count its late requests, as in "60 RayJobs and 2 scale-ups"; "" from metrics."""
     if len(incident.kinds) > 2:
         return _count(incident.request_count or 0, "request")
-    return " and ".join(_count(late.count, _NOUNS[late.kind]) for late in incident.kinds)
+    return " and ".join(count_requests(late.count, late.kind, late.category) for late in incident.kinds)
 
 
-def count_requests(count: int, kind: RequestKind) -> str:
+def count_requests(count: int, kind: RequestKind, category: Category = Category.START) -> str:
     """Count requests of one kind, as in "60 RayJobs"."""
-    return _count(count, _NOUNS[kind])
+    return _count(count, _NOUNS[kind] if category is Category.START else category)
 
 
 def format_delay(incident: Incident) -> str:
     """Return the usual delay of its late requests; from metrics, a range."""
     low, high = format_age(incident.delay_seconds), format_age(incident.high_seconds or incident.delay_seconds)
+    if incident.is_lower_bound:
+        return f"at least {low}"
     return low if low == high else f"{low} to {high}"
 
 
@@ -83,6 +85,9 @@ def describe_delay(delay: Delay) -> str:
     share, wanted = format_share(delay.met_ratio), f"The objective is {format_share(objective.ratio)}."
     if delay.origin is DelayOrigin.METRICS:
         return f"The metrics show no delay above {limit} in {share} of the time. {wanted}"
+    if not delay.is_met and len(delay.categories) > 1 and (worst := delay.worst) is not None:
+        missed = f"{format_share(worst.met_ratio)} of {_count(worst.request_count, worst.category)}"
+        return f"{missed} were in time, and {share} of all requests. {wanted}"
     requests = _count(delay.request_count or 0, "request")
     median = format_value(delay.median_seconds or 0.0, Unit.SECONDS)
     return f"{share} of {requests} were in time, with a median operator delay of {median}. {wanted}"

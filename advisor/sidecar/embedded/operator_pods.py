@@ -43,6 +43,7 @@ class OperatorPods:
     def __init__(self) -> None:
         self._replicas: dict[str, Replica] = {}
         self._lock = threading.Lock()
+        self._last_setup = Setup()
         self.followed = ""
         self.has_seen_pod = False
         self.on_follow: list[Callable[[float | None], None]] = []
@@ -58,6 +59,7 @@ class OperatorPods:
                 self._replicas.pop(pod.key, None)
             else:
                 self._replicas[pod.key] = Replica(pod, pod.process)
+                self._last_setup = pod.process.setup
 
     def follow(self, key: str, last_scrape: float | None) -> None:
         """Follow another Pod."""
@@ -82,7 +84,9 @@ class OperatorPods:
         return first if pod.key == self.followed or are_alike else None
 
     def get_setup(self) -> Setup:
-        """Return release, arguments and container of `get_process`, where they are known."""
+        """Return release, arguments and container of `get_process`; without any Pod, those of the last one."""
+        if not self._replicas:
+            return self._last_setup
         process = self.get_process()
         return Setup() if process is None else process.setup
 

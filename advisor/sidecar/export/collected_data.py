@@ -74,12 +74,15 @@ class CollectedData:
         self._ring.take(time, exposition._replace(samples=samples))
         self._peaks.take(time, exposition)
         self.observer.add_scrape(time, exposition)
+        self._pass_setup(time)
+        self.requests.add_scrape(time, exposition.samples)
 
     def add_log_batch(self, batch: LogBatch) -> None:
         """Add parsed log lines."""
         self.observer.add_log_batch(batch)
         self._records.add(batch.records)
         self._blocked.add_records(batch.records)
+        self.requests.add_records(batch.records)
 
     def add_previous_log(self, records: Iterable[LogRecord]) -> None:
         """Add the records that explain the exit of the operator's previous container; duplicates are harmless."""
@@ -94,12 +97,17 @@ class CollectedData:
 
     def add_reason_change(self, time: float, change: Change[ObservedObject]) -> None:
         """Add a change to the recording and the reasons, but not to the operator's queues."""
+        self.pods.add_change(change)
         if change.new is not None and change.new.kind == OPERATOR_KIND:
             self._operator_pod = change.new
-        self.pods.add_change(change)
+            self._pass_setup(time)
         with self._change_lock:
             self._objects.add(time, change)
             self._judge(time, change)
+
+    def _pass_setup(self, time: float) -> None:
+        if (setup := self.pods.get_setup()) != Setup():
+            self.requests.set_setup(time, setup)
 
     def mark_loops(self, now: float) -> None:
         """Keep the loops of a Unix time from filling the histories; it acts only every few seconds."""

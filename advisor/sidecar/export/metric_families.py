@@ -3,7 +3,7 @@
 import enum
 from dataclasses import dataclass
 
-from advisor.model.incident import RequestKind
+from advisor.model.incident import Blame, Category, RequestKind
 from advisor.model.start import StartPhase
 from advisor.sidecar.keys.request_meter import DELAY_BOUNDS_NS
 from advisor.sidecar.runtime import metrics as runtime
@@ -30,8 +30,30 @@ _BY_PRIORITY = (*_PRIORITY, "quality")
 _CONTROLLER = ("controller",)
 _OBJECT = ("controller", "object_namespace", "object_name")
 _KIND = ("kind",)
+_CATEGORY = ("category",)
 _OPERATOR_POD = (names.OPERATOR_NAMESPACE_LABEL, names.OPERATOR_POD_LABEL)
 
+REQUEST_DELAY = Family(
+    "kuberay_advisor_request_delay_seconds",
+    "histogram",
+    "Operator delay of the requests that have finished.",
+    _CATEGORY,
+)
+OVERDUE_REQUESTS = Family(
+    "kuberay_advisor_overdue_requests_total", "counter", "Requests that have become late.", _CATEGORY
+)
+OPEN_REQUESTS = Family(
+    "kuberay_advisor_open_requests", "gauge", "Requests that wait, by who is responsible.", (*_CATEGORY, "blame")
+)
+OVERDUE_OPEN_REQUESTS = Family(
+    "kuberay_advisor_overdue_open_requests", "gauge", "Late requests that still wait for the operator.", _CATEGORY
+)
+OLDEST_OPEN_REQUEST = Family(
+    "kuberay_advisor_oldest_open_request_seconds",
+    "gauge",
+    "Largest operator delay so far of a request that waits for the operator; 0 if none does.",
+    _CATEGORY,
+)
 OPERATOR_DELAY = Family(
     "kuberay_advisor_operator_delay_seconds",
     "histogram",
@@ -290,18 +312,38 @@ _CLIENT, _SELF, _OWN = Section.CLIENT, Section.SELF, Section.OWN
 _POD = "the operator's Pod"
 _SAMPLED = "lower bound from a sampled log"
 _SHADOW_NOTE = "Reliable only while `kuberay_advisor_shadow_depth_error` is small."
-_REQUEST_KINDS = str(len(RequestKind))
+_REQUEST_KINDS, _CATEGORIES = str(len(RequestKind)), str(len(Category))
 _BESIDE_BOUNDS = 3
 """Series of a histogram in addition to one for each bound: the last bucket, the sum and the count."""
 
 EXPOSED = (
     Exposed(
         Section.DELAY,
+        REQUEST_DELAY,
+        _EXACT,
+        _WATCHES,
+        f"{_CATEGORIES} x {len(DELAY_BOUNDS_NS) + _BESIDE_BOUNDS}",
+        f"`category` is one of {', '.join(f'`{category}`' for category in Category)}.",
+    ),
+    Exposed(Section.DELAY, OVERDUE_REQUESTS, _EXACT, _WATCHES, _CATEGORIES, "Each counts once, as soon as it is late."),
+    Exposed(
+        Section.DELAY,
+        OPEN_REQUESTS,
+        _EXACT,
+        _WATCHES,
+        f"{_CATEGORIES} x {len(Blame)}",
+        f"`blame` is one of {', '.join(f'`{blame}`' for blame in Blame)}.",
+    ),
+    Exposed(Section.DELAY, OVERDUE_OPEN_REQUESTS, _EXACT, _WATCHES, _CATEGORIES),
+    Exposed(Section.DELAY, OLDEST_OPEN_REQUEST, _EXACT, _WATCHES, _CATEGORIES),
+    Exposed(
+        Section.DELAY,
         OPERATOR_DELAY,
         _EXACT,
         _WATCHES,
         f"{_REQUEST_KINDS} x {len(DELAY_BOUNDS_NS) + _BESIDE_BOUNDS}",
-        f"`kind` is one of {', '.join(f'`{kind}`' for kind in RequestKind)}.",
+        f"`kind` is one of {', '.join(f'`{kind}`' for kind in RequestKind)}. "
+        "The series by `kind` count only starts, and deletions by users.",
     ),
     Exposed(
         Section.DELAY,

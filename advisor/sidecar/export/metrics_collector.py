@@ -13,14 +13,14 @@ from typing import TYPE_CHECKING
 from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
 
-from advisor.model.incident import RequestKind
+from advisor.model.incident import Blame, Category
 from advisor.model.reason import ReasonKind
 from advisor.model.signal import Quality
 from advisor.sidecar.embedded.operator_pods import PodSettingsView
 from advisor.sidecar.export import metric_families as sidecar
 from advisor.sidecar.export.metric_families import ALL, EXPOSED, Section
 from advisor.sidecar.keys.key_state import KeyStateView
-from advisor.sidecar.keys.request_meter import DelayView
+from advisor.sidecar.keys.request_meter import DelayView, Group
 from advisor.sidecar.process import SelfView
 from advisor.sidecar.runtime.metrics import ControllerSnapshot, Families, Family, HistogramSnapshot, add_controller
 from advisor.sidecar.shadow.unlogged_reconciles import UNKNOWN_PRIORITY
@@ -41,8 +41,15 @@ _MIN_KEYS = 5
 """Keys that are worth more than histogram buckets: the few objects that hold up the others."""
 _SPARED_BUCKETS = (
     ALL,
-    (sidecar.OPERATOR_DELAY, sidecar.QUEUE_DURATION_BY_PRIORITY),  # the only ones whose buckets are queried
-    (sidecar.OPERATOR_DELAY,),
+    (
+        sidecar.REQUEST_DELAY,
+        sidecar.OPERATOR_DELAY,
+        sidecar.QUEUE_DURATION_BY_PRIORITY,
+    ),  # the only ones whose buckets are queried
+    (
+        sidecar.REQUEST_DELAY,
+        sidecar.OPERATOR_DELAY,
+    ),
 )
 """The families that keep their buckets, in each further attempt to keep the limit."""
 _KEY_FAMILIES = (sidecar.KEY_BUSY, sidecar.KEY_RECONCILES, sidecar.KEY_ERRORS, sidecar.KEY_CONFLICTS)
@@ -57,7 +64,7 @@ _DROPPABLE = tuple(exposed.family for exposed in reversed(EXPOSED) if exposed.se
 class SidecarView:
     """All data of one scrape."""
 
-    delays: Mapping[RequestKind, DelayView] = field(default_factory=dict)
+    delays: Mapping[Group, DelayView] = field(default_factory=dict)
     operator_pods: Sequence[PodSettingsView] = ()
     shadows: Sequence[ShadowView] = ()
     peaks: PeaksView = field(default_factory=PeaksView)
@@ -157,14 +164,27 @@ def _list_pod_series(pods: Sequence[PodSettingsView]) -> Iterator[tuple[Family, 
             yield sidecar.OPERATOR_SETTING, (pod.namespace, pod.name, setting), value
 
 
-def _add_delays(families: Families, delays: Mapping[RequestKind, DelayView]) -> None:
-    for kind, delay in delays.items():
-        labels = (kind.value,)
-        families.observe(sidecar.OPERATOR_DELAY, labels, delay.finished)
-        families.add(sidecar.LATE_REQUESTS, labels, delay.late)
-        families.add(sidecar.WAITING_REQUESTS, labels, delay.waiting)
-        families.add(sidecar.LATE_WAITING_REQUESTS, labels, delay.late_waiting)
-        families.add(sidecar.OLDEST_WAITING_REQUEST, labels, delay.oldest_seconds)
+def _add_delays(families: Families, delays: Mapping[Group, DelayView]) -> None:
+    for group, delay in delays.items():
+        add = _add_category if isinstance(group, Category) else _add_kind
+        add(families, (group.value,), delay)
+
+
+def _add_category(families: Families, labels: tuple[str], delay: DelayView) -> None:
+    families.observe(sidecar.REQUEST_DELAY, labels, delay.finished)
+    families.add(sidecar.OVERDUE_REQUESTS, labels, delay.late)
+    for blame in Blame:
+        families.add(sidecar.OPEN_REQUESTS, (*labels, blame.value), delay.by_blame.get(blame, 0))
+    families.add(sidecar.OVERDUE_OPEN_REQUESTS, labels, delay.late_waiting)
+    families.add(sidecar.OLDEST_OPEN_REQUEST, labels, delay.oldest_seconds)
+
+
+def _add_kind(families: Families, labels: tuple[str], delay: DelayView) -> None:
+    families.observe(sidecar.OPERATOR_DELAY, labels, delay.finished)
+    families.add(sidecar.LATE_REQUESTS, labels, delay.late)
+    families.add(sidecar.WAITING_REQUESTS, labels, delay.waiting)
+    families.add(sidecar.LATE_WAITING_REQUESTS, labels, delay.late_waiting)
+    families.add(sidecar.OLDEST_WAITING_REQUEST, labels, delay.oldest_seconds)
 
 
 def _add_shadow(families: Families, shadow: ShadowView) -> None:

@@ -30,9 +30,11 @@ from prometheus_client.registry import Collector
 from advisor.errors import OutputError
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, Series, Setup
 from advisor.model.results.checks import Check, Outcome
+from advisor.sidecar.keys.request_meter import is_known_to_earlier_releases
 from advisor.sources.metrics.openmetrics_writer import OPENMETRICS_TYPE, series_lines
 from advisor.sources.net.http_server import PLAIN_TYPE, Answer, BoundedServer, Request
 from advisor.sources.recordings.sidecar import (
+    ALL_CATEGORIES,
     CHECKS,
     JSON_LINES,
     JSON_OBJECT,
@@ -149,7 +151,7 @@ class Server:
             text = b"requests are not measured: the sidecar has no watches, or has not listed the objects yet\n"
             request.send(text, PLAIN_TYPE, HTTPStatus.NOT_FOUND)
         else:
-            request.send(msgspec.json.encode(recent) + b"\n", JSON_OBJECT)
+            request.send(msgspec.json.encode(_select_requests(recent, request.path)) + b"\n", JSON_OBJECT)
 
     def _make_recording_answer(self, pieces: Callable[[], Iterator[bytes]], kind: str) -> Answer:
         def answer(request: Request) -> None:
@@ -162,6 +164,13 @@ class Server:
                 self._recordings.release()
 
         return answer
+
+
+def _select_requests(recent: RecentRequests, path: str) -> RecentRequests:
+    if ALL_CATEGORIES in parse_qs(path.partition("?")[2]):
+        return recent
+    charged = (request for request in recent.requests if request.list_turns(recent.time))
+    return msgspec.structs.replace(recent, requests=tuple(filter(is_known_to_earlier_releases, charged)))
 
 
 def _parse_since(path: str) -> float | None:

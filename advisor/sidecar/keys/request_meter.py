@@ -3,17 +3,22 @@
 import math
 import threading
 from collections import Counter, deque
-from collections.abc import Callable, Collection, Iterable, Mapping
-from dataclasses import dataclass
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
 from typing import Final
 
-from advisor.model.incident import Objective, Request, RequestKind
-from advisor.model.inputs.source_data import ObjectChange
-from advisor.reasons.matching import is_refused
+from advisor.delay.blame import Evidence
+from advisor.delay.evidence import SCRAPED_SERIES, Scrape
+from advisor.delay.ledger import Ledger
+from advisor.delay.steps import Behaviour, Step
+from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
+from advisor.model.incident import Blame, Category, Objective, Request, RequestKind
+from advisor.model.inputs.source_data import LogRecord, ObjectChange, Setup
+from advisor.reasons.matching import find_fault
 from advisor.sidecar.runtime.metrics import HistogramSnapshot
-from advisor.signals.requests.tracker import RequestTracker
 from advisor.simulator.queueing.metrics import DurationHistogram
 from advisor.simulator.queueing.types import to_ns
+from advisor.sources.metrics.exposition_parser import Sample
 from advisor.sources.recordings.sidecar import RecentRequests
 
 DELAY_BOUNDS_NS: Final = tuple(map(to_ns, (0.25, 1.0, 2.5, 5.0, 10.0, 30.0, 60.0, 120.0, 300.0, 900.0, 3600.0)))
@@ -23,17 +28,20 @@ _NEEDED_KINDS: Final = frozenset({"RayCluster", "Pod"})
 _HISTORY_SECONDS: Final = 6 * 3600.0
 _MAX_FINISHED: Final = 10_000
 """Limits of the history, which bridges a restart of the service; it takes about 5 MiB."""
+_TRIM_SECONDS: Final = 60.0
 
-_Identity = tuple[RequestKind, str, float]
-"""Kind, subject and start of the first turn. Only scale-ups that a refusal held back together share one."""
+Group = RequestKind | Category
+"""The requests that one series is about."""
+_GROUPS: Final[tuple[Group, ...]] = (*RequestKind, *Category)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DelayView:
-    """The requests of one kind; the first two count since the sidecar's start.
+    """The requests of one kind or category; the first two count since the sidecar's start.
 
     Attributes:
         oldest_seconds: the largest operator delay so far of a request that waits; 0 without one.
+        by_blame: the requests that wait, also those that are not charged to the operator.
     """
 
     finished: HistogramSnapshot
@@ -41,45 +49,74 @@ class DelayView:
     waiting: int
     late_waiting: int
     oldest_seconds: float
+    by_blame: Mapping[Blame, int] = field(default_factory=dict)
 
 
 class RequestMeter:
-    """A thread-safe `RequestTracker` with totals and a bounded history; times are Unix seconds.
+    """A thread-safe `Ledger` with totals and a bounded history; times are Unix seconds.
 
     Args:
-        synced_kinds: returns the kinds whose first list has been processed.
+        synced_kinds: returns the kinds that are listed, and whose watches are fresh.
     """
 
     def __init__(self, objective: Objective, synced_kinds: Callable[[], Collection[str]]) -> None:
         self._objective = objective
         self._synced_kinds = synced_kinds
-        self._tracker = RequestTracker(is_refused)
-        self._delays = {kind: DurationHistogram(DELAY_BOUNDS_NS) for kind in RequestKind}
-        self._late: Counter[RequestKind] = Counter()
-        self._counted: Counter[_Identity] = Counter()  # open requests that are in `_late`
-        self._finished: deque[tuple[float, Request]] = deque()
+        self._behaviour = Behaviour()
+        self._delays = {group: DurationHistogram(DELAY_BOUNDS_NS) for group in _GROUPS}
+        self._late: Counter[Group] = Counter()
         self._limit = _MAX_FINISHED
-        self._observed_since: float | None = None
-        self._answered_at = -math.inf
         self._lock = threading.Lock()
+        self._clear()
+
+    def _clear(self) -> None:
+        self._evidence = Evidence(find_fault)
+        self._ledger = Ledger(self._evidence, self._behaviour)
+        self._ledger.pause()
+        self._counted: set[str] = set()  # identities of the open requests that are in `_late`
+        self._finished: deque[tuple[float, Request]] = deque()
+        self._observed_since: float | None = None
+        self._answered_at = self._trimmed_at = -math.inf
 
     def add_change(self, change: ObjectChange) -> None:
         """Add one change of an object."""
         with self._lock:
-            self._begin_if_listed(change.t)
-            for request in self._tracker.add(change):
-                self._finish(request, change.t)
+            self._follow_watches(change.t)
+            self._ledger.add_change(change)
+            self._collect(change.t)
+
+    def add_records(self, records: Sequence[LogRecord]) -> None:
+        """Add records of the operator's log."""
+        with self._lock:
+            log = self._evidence.log
+            for record in records:
+                log.add(record)
+            if log.until >= self._trimmed_at + _TRIM_SECONDS and records:
+                self._trimmed_at = log.until
+                log.forget_before(log.until - MAX_BACKOFF_SECONDS - _TRIM_SECONDS)
+
+    def add_scrape(self, time: float, samples: Iterable[Sample]) -> None:
+        """Add a scrape of the operator."""
+        needed = ((name, dict(labels), value) for name, labels, value in samples if name in SCRAPED_SERIES)
+        scrape = Scrape.from_samples(time, needed)
+        with self._lock:
+            self._follow_watches(time)
+            self._ledger.add_scrape(scrape)
+            self._collect(time)
+
+    def set_setup(self, time: float, setup: Setup) -> None:
+        """Set what the operator runs with."""
+        with self._lock:
+            self._behaviour = Behaviour.from_setup(setup)
+            self._ledger.set_behaviour(self._behaviour, time)
 
     def restart(self, now: float, existing: Iterable[ObjectChange]) -> None:
         """Begin again with the existing objects, after a change of the wall clock; the totals go on."""
         with self._lock:
-            self._tracker = RequestTracker(is_refused)
-            self._counted.clear()
-            self._finished.clear()
-            self._observed_since, self._answered_at = None, -math.inf
+            self._clear()
             for change in existing:
-                self._tracker.add(change)
-            self._begin_if_listed(now)
+                self._ledger.add_change(change)
+            self._follow_watches(now)
 
     def resize(self, share: float) -> None:
         """Limit the history to a share of its usual size."""
@@ -87,64 +124,75 @@ class RequestMeter:
             self._limit = max(1, round(_MAX_FINISHED * share))
             self._shrink(-math.inf)
 
-    def view(self, now: float) -> Mapping[RequestKind, DelayView]:
-        """Return the figures of every kind; none until the objects are listed."""
+    def view(self, now: float) -> Mapping[Group, DelayView]:
+        """Return the figures of every kind and category; none without fresh watches."""
         with self._lock:
-            self._begin_if_listed(now)
+            requests = self._list_open(now)
             if self._observed_since is None:
                 return {}
-            requests = self._list_open()
-            self._count_late(requests, now)
-            return {kind: self._make_view(kind, requests, now) for kind in RequestKind}
+            self._counted &= {request.identity for request in requests}
+            by_group: dict[Group, list[Request]] = {group: [] for group in _GROUPS}
+            for request in requests:
+                self._count_if_late(request, now)
+                for group in _list_groups(request):
+                    by_group[group].append(request)
+            return {group: self._make_view(group, own, now) for group, own in by_group.items()}
 
     def list_recent(self, now: float, since: float) -> RecentRequests | None:
-        """Return the open requests, and those that have finished since a time; None until the objects are listed."""
+        """Return the open requests, and those that have finished since a time; None without fresh watches."""
         with self._lock:
-            self._begin_if_listed(now)
-            self._shrink(now)
+            unfinished = self._list_open(now)
             if self._observed_since is None:
                 return None
             self._answered_at = max(self._answered_at, now)
-            finished = [request for time, request in self._finished if time >= since]
-            requests = (*finished, *self._list_open())
+            requests = (*(request for time, request in self._finished if time >= since), *unfinished)
             return RecentRequests(time=now, observed_since=self._observed_since, requests=requests)
 
-    def _begin_if_listed(self, now: float) -> None:
-        if self._observed_since is None and _NEEDED_KINDS.issubset(self._synced_kinds()):
+    def list_waiting(self) -> list[tuple[float, str]]:
+        """Return begin and subject of each wait for a step of the operator, without judging them again."""
+        with self._lock:
+            return self._ledger.list_waiting()
+
+    def _follow_watches(self, now: float) -> None:
+        is_watching = _NEEDED_KINDS.issubset(self._synced_kinds())
+        if is_watching and self._observed_since is None:
             self._observed_since = now
-            # The list shows that Pods are watched, also where none exists because none can be created.
-            self._tracker.has_seen_pods = True
+            self._ledger.resume(now)
+        elif not is_watching and self._observed_since is not None:
+            self._observed_since = None
+            self._ledger.pause()
 
-    def _list_open(self) -> list[Request]:
-        """Return the open requests that have had a turn of the operator."""
-        return [request for request in self._tracker.list_open() if request.turns or request.waiting_since is not None]
+    def _list_open(self, now: float) -> list[Request]:
+        self._follow_watches(now)
+        self._ledger.review(now)
+        self._collect(now)
+        return self._ledger.list_open()
 
-    def _finish(self, request: Request, time: float) -> None:
-        self._delays[request.kind].observe(to_ns(request.get_delay_seconds(time)))
-        identity = _identify(request)
-        if self._counted[identity]:
-            self._counted[identity] -= 1
-        elif self._objective.is_late(request, time):
-            self._late[request.kind] += 1
-        # A change may be stamped before an answer and arrive after it. Its reader asks from that answer's time on.
-        self._finished.append((max(time, self._answered_at), request))
+    def _collect(self, time: float) -> None:
+        for request in self._ledger.take_finished():
+            for group in _list_groups(request):
+                self._delays[group].observe(to_ns(request.get_delay_seconds(time)))
+            self._count_if_late(request, time)
+            self._counted.discard(request.identity)
+            # A change may be stamped before an answer and arrive after it. Its reader asks from that answer's time on.
+            self._finished.append((max(time, self._answered_at), request))
         self._shrink(time)
 
-    def _count_late(self, requests: Collection[Request], now: float) -> None:
-        """Count the open requests that have become late, and forget those that the tracker has dropped."""
-        late = Counter(_identify(request) for request in requests if self._objective.is_late(request, now))
-        for (kind, _, _), count in (late - self._counted).items():
-            self._late[kind] += count
-        self._counted = (self._counted | late) & Counter(map(_identify, requests))
+    def _count_if_late(self, request: Request, now: float) -> None:
+        if self._objective.is_late(request, now) and request.identity not in self._counted:
+            self._counted.add(request.identity)
+            self._late.update(_list_groups(request))
 
-    def _make_view(self, kind: RequestKind, requests: Iterable[Request], now: float) -> DelayView:
-        waiting = [request for request in requests if request.kind is kind and request.waiting_since is not None]
+    def _make_view(self, group: Group, requests: Sequence[Request], now: float) -> DelayView:
+        waiting = [request for request in requests if request.waiting_since is not None]
+        held = [request for request in requests if request.held_since is not None]
         return DelayView(
-            finished=HistogramSnapshot.from_histogram(self._delays[kind]),
-            late=self._late[kind],
+            finished=HistogramSnapshot.from_histogram(self._delays[group]),
+            late=self._late[group],
             waiting=len(waiting),
             late_waiting=sum(self._objective.is_late(request, now) for request in waiting),
             oldest_seconds=max((request.get_delay_seconds(now) for request in waiting), default=0.0),
+            by_blame=Counter(request.blame for request in (*waiting, *held)),
         )
 
     def _shrink(self, now: float) -> None:
@@ -155,6 +203,10 @@ class RequestMeter:
                 self._observed_since = max(self._observed_since, time)
 
 
-def _identify(request: Request) -> _Identity:
-    first_start, _ = request.list_turns(0.0)[0]
-    return request.kind, request.subject, first_start
+def is_known_to_earlier_releases(request: Request) -> bool:
+    """Whether it is a start, or a deletion by a user. Their services and rules judge all requests together."""
+    return request.category is Category.START or request.step == Step.REMOVE_FINALIZER
+
+
+def _list_groups(request: Request) -> tuple[Group, ...]:
+    return (request.category, request.kind) if is_known_to_earlier_releases(request) else (request.category,)

@@ -40,7 +40,7 @@ class PodState(Protocol):
 
 def is_deleting(change: ObjectChange) -> bool:
     """Whether an object's deletion has begun or is over."""
-    return change.event == "DELETED" or any(stated.source is StatementSource.FINALIZER for stated in change.statements)
+    return change.event == "DELETED" or change.deletion is not None
 
 
 def _shows_answer(pod: ObjectChange) -> bool:

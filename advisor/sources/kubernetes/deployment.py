@@ -7,6 +7,7 @@ from typing import Final
 
 import msgspec
 
+from advisor.delay.steps.behaviour import SWITCHES
 from advisor.manifests.inject.options import SIDECAR_NAME
 from advisor.manifests.quantity import parse_kubernetes_quantity
 from advisor.model.inputs.placement import Installer
@@ -95,6 +96,17 @@ class Container(ObjectPart, frozen=True):
         limits = self.resources.limits or {}
         parsed = {name: parse_kubernetes_quantity(limits.get(name)) for name in ("cpu", "memory")}
         return {name: value for name, value in parsed.items() if value is not None}
+
+    def read_switches(self) -> dict[str, bool]:
+        """Return KubeRay's environment variables that decide a step, without those that come from another object."""
+        switches = {} if self.env_from else dict(SWITCHES)
+        for variable in self.env or ():
+            if variable.value_from is not None or _VARIABLE.search(variable.value):
+                switches.pop(variable.name, None)
+            elif variable.name in SWITCHES:
+                default = SWITCHES[variable.name]
+                switches[variable.name] = {"true": True, "false": False}.get(variable.value.lower(), default)
+        return switches
 
     def find_metrics_port(self, address: str) -> int | None:
         """Return the port of ``/metrics``: that of the address, else that of its port for it, else None."""

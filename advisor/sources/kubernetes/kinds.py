@@ -169,6 +169,7 @@ class ObservedObject:
     ready_workers: int | None = None
     observed_generation: int | None = None
     pod_start: PodStart | None = None
+    ended_at: float | None = None  # as in `ObjectChange`
     statements: tuple[Statement, ...] = ()
     details: RayDetails | None = None  # for Ray kinds and Workloads
     process: OperatorProcess | None = None  # for the operator's Pods
@@ -232,6 +233,8 @@ def as_object_change(
         owner=None if is_pod else _find_ray_owner(obj),
         statements=(*obj.statements, *events),
         details=obj.details or UNSET,
+        group=obj.labels.get(GROUP_LABEL, UNSET) if is_pod else UNSET,
+        ended_at=obj.ended_at or UNSET,
     )
 
 

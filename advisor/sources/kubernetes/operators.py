@@ -241,6 +241,7 @@ def _read_operator(reader: KubeClient, candidate: _Candidate) -> InstalledOperat
             container_index=deployment.spec.template.spec.containers.index(container),
             command_length=len(container.command or ()),
             has_sidecar=deployment.spec.template.has_sidecar or None,
+            switches=container.read_switches(),
         ),
         limits=container.parse_limits(),
         watched_namespaces=tuple(dict.fromkeys(filter(None, watched.split(",")))),

@@ -146,6 +146,7 @@ class LiveRecording:
             container_index=setup.container_index,
             command_length=setup.command_length,
             has_sidecar=setup.has_sidecar,
+            switches=setup.switches,
         )
 
     def run(self, take: _Take) -> ScrapeSummary:

@@ -196,6 +196,7 @@ class Pseudonyms:
             phase=None if change.phase is None else self._word(change.phase),
             node_type=None if change.node_type is None else self._word(change.node_type),
             owner=None if change.owner is None else self._owner(change.owner),
+            group=change.group and self.get(change.group),
         )
         # After the names above, which are then replaced in messages too.
         statements = tuple(map(self._statement, change.statements))
@@ -209,6 +210,7 @@ class Pseudonyms:
             queue=details.queue and self.get(details.queue),
             other_manager=details.other_manager and self.get(details.other_manager),
             written_by=details.written_by and self.get(details.written_by),
+            spec_written_by=details.spec_written_by and self.get(details.spec_written_by),
             submission_mode=details.submission_mode if details.submission_mode in _SUBMISSION_MODES else "",
             work_state=details.work_state if _REASON.fullmatch(details.work_state) else "",
             scaling=details.scaling and msgspec.structs.replace(details.scaling, groups=self._groups(details.scaling)),

@@ -22,7 +22,15 @@ from advisor.sources.text.masking import mask_file, mask_json
 from advisor.sources.text.text_stream import LineReader
 
 _METRICS, _LOG, _OBJECTS, _SETUP = "metrics.om.gz", "operator.log.gz", "objects.jsonl.gz", "setup.json"
-_OPTIONAL_KEYS = ("profile", "configuration", "installer", "container_index", "command_length", "has_sidecar")
+_OPTIONAL_KEYS = (
+    "profile",
+    "configuration",
+    "installer",
+    "container_index",
+    "command_length",
+    "has_sidecar",
+    "switches",
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,6 +51,7 @@ class RecordingDetails:
     container_index: int | None = None
     command_length: int | None = None
     has_sidecar: bool | None = None
+    switches: dict[str, bool] | None = None
 
     def fill(self, others: Self) -> Self:
         """Return these details, with empty fields taken from ``others``."""

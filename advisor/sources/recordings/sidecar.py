@@ -33,6 +33,8 @@ OBJECTS: Final = "objects.jsonl"
 SETUP: Final = "setup.json"
 REQUESTS: Final = "/requests"
 """Path of `RecentRequests`."""
+ALL_CATEGORIES: Final = "all"
+"""Without this parameter, the answer has only the requests that a service of an earlier release can judge."""
 LEADER: Final = "/v1/leader"
 """Path of `Leadership`."""
 CHECKS: Final = "/v1/checks"
@@ -60,7 +62,7 @@ class RecentRequests(msgspec.Struct, frozen=True, kw_only=True):
     """Requests to the operator that a sidecar knows, with times in Unix seconds by its clock.
 
     ``requests`` has those that have finished since the time that was asked for, then all open ones. An open one comes
-    again in each answer, with the same kind, subject and start of its first turn. No request that has finished after
+    again in each answer, with the same identity. No request that has finished after
     ``observed_since`` is missing from the sidecar's history.
     """
 
@@ -126,7 +128,8 @@ def read_requests(sidecar: Endpoint, access: ScrapeAccess, since: float = 0.0) -
         InputNotFoundError: the sidecar cannot be read.
         InputFormatError: the answer has another form.
     """
-    endpoint = replace(find_leader(sidecar, access), path=f"{sidecar.path}{REQUESTS}?{urlencode({'since': since})}")
+    query = urlencode({"since": since, ALL_CATEGORIES: "true"})
+    endpoint = replace(find_leader(sidecar, access), path=f"{sidecar.path}{REQUESTS}?{query}")
     body = bytearray()
     try:
         fetch(endpoint, access, _REQUESTS_TIMEOUT_SECONDS, body.extend, (JSON_OBJECT,))

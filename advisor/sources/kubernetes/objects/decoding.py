@@ -23,6 +23,7 @@ from advisor.sources.kubernetes.kinds import (
     Writer,
     list_last_managers,
 )
+from advisor.sources.kubernetes.objects.job_plan import make_job_plan
 from advisor.sources.kubernetes.objects.operator_pod import read_operator_process
 from advisor.sources.kubernetes.objects.spec_checks import RaySpec, check_spec
 from advisor.sources.kubernetes.objects.statuses import (
@@ -39,6 +40,7 @@ from advisor.sources.text.masking import mask_secrets
 
 _DIGEST_BYTES = 8
 _MAX_UNKNOWN = 5
+_OPERATOR_MANAGER = "ray-operator"
 _DEFAULT_SCHEDULER = "default-scheduler"
 _FINAL_HEAD_ANNOTATION = "ray.io/disable-provisioned-head-restart"
 _NOTHING: Mapping[str, str] = MappingProxyType({})
@@ -57,6 +59,7 @@ class _ManagedFields(msgspec.Struct):
 
     manager: str = ""
     time: datetime | None = None
+    subresource: str = ""
 
 
 class _OwnedMetadata(msgspec.Struct, rename="camel"):
@@ -99,14 +102,16 @@ class _RayObject(msgspec.Struct):
     spec: _RaySpec | None = None
 
 
-class _Gate(msgspec.Struct):
+class _Named(msgspec.Struct):
     name: str = ""
 
 
 class _PodSpec(msgspec.Struct, rename="camel"):
-    scheduling_gates: list[_Gate] | None = None
+    scheduling_gates: list[_Named] | None = None
     scheduler_name: str | None = None
     node_name: str | None = None
+    restart_policy: str | None = None
+    containers: list[_Named] | None = None
 
 
 class _Pod(msgspec.Struct):
@@ -270,13 +275,13 @@ class ObjectDecoder:
             writers=writers,
             managed_by=item.spec.managed_by if isinstance(item, _RayObject) and item.spec else None,
             statements=(*_list_statements(item, writers), *_list_spec_statements(item, self._kind.name, writers)),
-            details=_read_details(item, writers, unknown),
+            details=_read_details(item, self._kind.name, writers, unknown),
             **_read_status(item, self._kind.name),
         )
 
 
 def _read_details(
-    item: _RayObject | _Pod | _Other, writers: tuple[Writer, ...], unknown: tuple[str, ...]
+    item: _RayObject | _Pod | _Other, kind: str, writers: tuple[Writer, ...], unknown: tuple[str, ...]
 ) -> RayDetails | None:
     if isinstance(item, _Workload):
         status = item.status or WorkloadStatus()
@@ -289,6 +294,8 @@ def _read_details(
     scaling, has_groups = spec.make_scaling(), spec.worker_group_specs is not None
     written_at = max((writer.time for writer in writers), default=None)
     last_managers = list_last_managers(writers)
+    editors = _list_editors(item.metadata, kind)
+    last_editors = list_last_managers(editors)
     upgrade = (spec.upgrade_strategy or _UpgradeStrategy()).cluster_upgrade_options or _UpgradeOptions()
     details = (item.status or RayStatus()).make_details(upgrade.interval_seconds or 0)
     return msgspec.structs.replace(
@@ -305,7 +312,25 @@ def _read_details(
         scaling=scaling,
         written_at=written_at,
         written_by=last_managers[0] if len(last_managers) == 1 else "",
+        spec_written_at=max((editor.time for editor in editors), default=None),
+        spec_written_by=last_editors[0] if len(last_editors) == 1 else "",
+        plan=make_job_plan(spec, item.status or RayStatus()) if kind == "RayJob" and item.spec else None,
     )
+
+
+def _list_editors(metadata: _Metadata, kind: str) -> tuple[Writer, ...]:
+    """Return the managers that may have written the spec; KubeRay writes only that of a RayCluster that it owns."""
+    is_owned = kind == "RayCluster" and bool(metadata.owner_references)
+    entries = [entry for entry in metadata.managed_fields or () if entry.subresource != "status"]
+    return _writers([entry for entry in entries if is_owned or _OPERATOR_MANAGER not in entry.manager])
+
+
+def _find_end(spec: _PodSpec | None, status: PodStatus) -> float | None:
+    """Return when Ray's container, which is the first, has ended for good."""
+    if spec is None or not spec.containers:
+        return None
+    is_final = spec.restart_policy == "Never" or status.phase in ("Failed", "Succeeded")
+    return status.get_end_time(spec.containers[0].name) if is_final else None
 
 
 def _read_status(item: _RayObject | _Pod | _Other, kind: str) -> dict[str, Any]:
@@ -317,6 +342,7 @@ def _read_status(item: _RayObject | _Pod | _Other, kind: str) -> dict[str, Any]:
             return {
                 "phase": None if pod.phase is None else _intern(pod.phase),
                 "ready": pod.is_ready,
+                "ended_at": _find_end(item.spec, pod),
                 "pod_start": None if created is None else pod.times(created.timestamp(), is_head=is_head),
             }
         case _RayObject(status=RayStatus() as ray):
@@ -373,7 +399,7 @@ def _list_spec_statements(item: _RayObject | _Pod | _Other, kind: str, writers: 
     if not isinstance(item, _RayObject) or item.spec is None or item.metadata.deletion_timestamp is not None:
         return []
     statements = check_spec(kind, item.metadata.name, item.spec, item.status)
-    edits = (writer.time for writer in writers if "ray-operator" not in writer.manager)
+    edits = (writer.time for writer in writers if _OPERATOR_MANAGER not in writer.manager)
     since = max(edits, default=to_timestamp(item.metadata.creation_timestamp))
     return [msgspec.structs.replace(_share_message(statement), since=since) for statement in statements]
 

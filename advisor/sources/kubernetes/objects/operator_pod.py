@@ -36,6 +36,7 @@ def read_operator_process(body: bytes | msgspec.Raw) -> OperatorProcess | None:
             container_index=containers.index(container),
             command_length=len(command),
             has_sidecar=pod.has_sidecar or None,
+            switches=container.read_switches(),
         ),
         limits=container.parse_limits(),
     )

@@ -8,7 +8,7 @@ from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.start import PodStart
 from advisor.simulator.queueing.informer import Change, ChangeType
 from advisor.simulator.queueing.object_store import OwnerReference
-from advisor.sources.kubernetes.kinds import CLUSTER_LABEL, NODE_TYPE_LABEL, ObservedObject
+from advisor.sources.kubernetes.kinds import CLUSTER_LABEL, GROUP_LABEL, NODE_TYPE_LABEL, ObservedObject
 
 
 def _make_ready(start: PodStart, time: float) -> PodStart:
@@ -34,7 +34,7 @@ class RecordedObjects:
         if change.event == "DELETED":
             return None if self._known.pop(identity, None) is None else Change(ChangeType.DELETE, old, None)
         self._version += 1
-        created = old.created if old is not None else change.t if change.event == "ADDED" else None
+        created = old.created if old is not None else change.t if change.event == "ADDED" else change.created_at
         new = self._known[identity] = _make_observed(change, self._version, created, self._follow_start(change, old))
         if old is None:
             return Change(ChangeType.CREATE, None, new, is_initial_list=change.event == "EXISTING")
@@ -54,7 +54,7 @@ def _make_observed(change: ObjectChange, version: int, created: float | None, st
     owner_kind, _, owner_name = (f"RayCluster/{change.cluster}" if change.cluster else change.owner or "").partition(
         "/"
     )
-    labels = {CLUSTER_LABEL: change.cluster, NODE_TYPE_LABEL: change.node_type}
+    labels = {CLUSTER_LABEL: change.cluster, NODE_TYPE_LABEL: change.node_type, GROUP_LABEL: change.group or None}
     return ObservedObject(
         kind=change.kind,
         namespace=change.namespace,
@@ -71,6 +71,7 @@ def _make_observed(change: ObjectChange, version: int, created: float | None, st
         ready_workers=change.ready_workers,
         observed_generation=change.observed,
         pod_start=start,
+        ended_at=change.ended_at or None,
         statements=change.statements,
         details=change.details or None,
     )

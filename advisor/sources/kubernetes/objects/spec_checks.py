@@ -9,11 +9,10 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final
 
-import msgspec
-
 from advisor.manifests.quantity import parse_kubernetes_quantity
 from advisor.model.inputs.ray_state import HEAD_GROUP, NodeGroup, Scaling
 from advisor.model.reason import SpecCheck, Statement, StatementSource
+from advisor.sources.kubernetes.objects.job_plan import JobSpec
 from advisor.sources.kubernetes.objects.statuses import RayStatus, cut_message
 from advisor.sources.logs.ray.cluster_spec import ClusterSpec, HeadGroupSpec, parse_custom_resources
 
@@ -25,19 +24,7 @@ _DETECTED: Final = frozenset({"CPU", "memory"})
 _MAX_STATEMENTS: Final = 5
 
 
-class _DeletionCondition(msgspec.Struct, rename="camel"):
-    job_deployment_status: str | None = None
-
-
-class _DeletionRule(msgspec.Struct):
-    condition: _DeletionCondition | None = None
-
-
-class _DeletionStrategy(msgspec.Struct, rename="camel"):
-    deletion_rules: list[_DeletionRule] | None = None
-
-
-class RaySpec(ClusterSpec, rename="camel"):
+class RaySpec(JobSpec, rename="camel"):
     """What is read of the spec of a RayCluster, a RayJob or a RayService."""
 
     managed_by: str | None = None
@@ -48,9 +35,6 @@ class RaySpec(ClusterSpec, rename="camel"):
     entrypoint_num_cpus: float | None = None
     entrypoint_num_gpus: float | None = None
     entrypoint_resources: str | None = None
-    shutdown_after_job_finishes: bool | None = None
-    ttl_seconds_after_finished: int | None = None
-    deletion_strategy: _DeletionStrategy | None = None
     backoff_limit: int | None = None
     serve_service: dict[str, Any] | None = None
 

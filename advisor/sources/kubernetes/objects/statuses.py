@@ -151,6 +151,12 @@ class PodStatus(_Conditions, rename="camel"):
         """Whether the Pod is ready."""
         return self.get_condition("Ready", "True") is not None
 
+    def get_end_time(self, container: str) -> float | None:
+        """Return when a container has ended; None while it runs or waits."""
+        states = (status.state for status in self.container_statuses or () if status.name == container)
+        ended = (next(states, None) or _State()).terminated
+        return None if ended is None else to_timestamp(ended.finished_at)
+
     def times(self, created: float, *, is_head: bool) -> PodStart:
         """Return when each step was reached, in whole seconds as Kubernetes stores them."""
         reached = {
@@ -246,6 +252,7 @@ class RayStatus(_Conditions, rename="camel"):
     job_status: str = ""
     reason: str = ""
     message: str = ""
+    start_time: datetime | None = None
     end_time: datetime | None = None
     active_service_status: _ServeStatus | None = None
     pending_service_status: _ServeStatus | None = None

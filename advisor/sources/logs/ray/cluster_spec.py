@@ -117,6 +117,7 @@ class WorkerGroupSpec(HeadGroupSpec, rename="camel"):
             pods=min(max(self.replicas or 0, self.min_replicas or 0), maximum) * hosts,
             max_pods=None if maximum >= _UNLIMITED and hosts else maximum * hosts,
             to_delete=tuple((self.scale_strategy or _ScaleStrategy()).workers_to_delete or ())[:_MAX_TO_DELETE],
+            is_suspended=bool(self.suspend),
         )
 
 

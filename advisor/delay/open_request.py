@@ -1,0 +1,124 @@
+"""One request while it is open: its present wait, and the turns of the operator that are over."""
+
+from dataclasses import dataclass
+from typing import Final
+
+from advisor.delay.blame import NOT_TRIED, Verdict, Wait, blame_terminating_pod
+from advisor.delay.steps import Owed, Step
+from advisor.model.incident import Blame, Request
+
+_MAX_TURNS: Final = 3
+"""A start has no more. Of a step that repeats, only the longest turns count, so that a loop adds up to no delay."""
+_MAX_QUOTE_CHARACTERS: Final = 500
+
+
+@dataclass(slots=True, eq=False)
+class OpenRequest:
+    """A request that is not finished; times are Unix seconds."""
+
+    key: str
+    opened_at: float
+    wait: Wait
+    is_found: bool  # it was open before the observation
+    is_lower_bound: bool = False
+    pod_count: int = 0
+    turns: tuple[tuple[float, float], ...] = ()
+    turn_since: float | None = None  # the earlier steps of the present turn began then
+    last_step: Step | None = None  # of the operator
+    failure: Verdict = NOT_TRIED  # the last one that was charged
+    has_creation: bool = False  # whether the operator has created anything for it
+
+    @property
+    def subject(self) -> str:
+        """Its object, as "Kind namespace/name"."""
+        kind, namespace, name = self.wait.owed.subject
+        return f"{kind} {namespace}/{name}"
+
+    def move_on(self, owed: Owed, now: float) -> None:
+        """Continue with what is owed now."""
+        wait, before = self.wait, self.wait.owed
+        is_other_step = (owed.step, owed.actor.id) != (before.step, before.actor.id)
+        if is_other_step or owed.pod_count < before.pod_count:
+            # Progress confirms the time so far; later evidence can take back only what follows.
+            if wait.is_charged and self.turn_since is None:
+                self.turn_since = wait.since
+            self.last_step = self.last_step if before.step is Step.WAIT else before.step
+            self.wait = begin_wait(owed, now)
+            if not self.wait.is_charged:
+                self._end_turn(now)
+        elif _get_demand(owed) == _get_demand(before):
+            wait.owed = owed
+        elif wait.is_charged or (wait.verdict is None and wait.may_be_charged):
+            wait.owed, wait.changed_at = owed, now
+        else:
+            self.wait = begin_wait(owed, now)
+
+    def apply(self, verdict: Verdict, now: float) -> None:
+        """Judge the present wait anew."""
+        wait = self.wait
+        if wait.verdict is not None and not wait.is_charged and verdict.blame is Blame.OPERATOR:
+            wait.since = max(wait.since, verdict.last_at or now)  # until this failure it was not the operator's
+        if wait.is_widespread and verdict.blame is Blame.TEAM and not verdict.policy:
+            self.interrupt(now)
+        wait.verdict = verdict
+        if not wait.is_charged:
+            self._end_turn(wait.since)
+        elif verdict.quote:
+            self.failure = verdict._replace(blame=self._get_blame())
+
+    def interrupt(self, now: float) -> None:
+        """End the present turn, and let the wait begin again."""
+        wait = self.wait
+        if wait.is_charged:
+            self.turn_since = wait.since if self.turn_since is None else self.turn_since
+            self._end_turn(now)
+            wait.since, wait.is_widespread = now, False
+
+    def freeze(self) -> Request:
+        """Return it as a value."""
+        wait, owed = self.wait, self.wait.owed
+        is_operators_step = owed.step is not Step.WAIT
+        is_held = not wait.is_charged and (wait.verdict is not None or wait.may_be_charged)
+        is_waiting = is_held or wait.is_charged
+        quote = (wait.verdict or NOT_TRIED).quote if is_waiting else self.failure.quote
+        return Request(
+            kind=owed.kind,
+            category=owed.category,
+            subject=self.subject,
+            key=self.key,
+            step=owed.step if is_operators_step else self.last_step or "",
+            pod_count=self.pod_count,
+            turns=self.turns,
+            waiting_since=(wait.since if self.turn_since is None else self.turn_since) if wait.is_charged else None,
+            held_since=wait.since if is_held else None,
+            terminating_pod=owed.terminating_pod if wait.verdict == blame_terminating_pod(owed) else "",
+            is_lower_bound=self.is_lower_bound,
+            blame=self._get_blame() if is_waiting else self.failure.blame,
+            quote=quote[:_MAX_QUOTE_CHARACTERS],
+        )
+
+    def _get_blame(self) -> Blame:
+        verdict = self.wait.verdict
+        if verdict is None:
+            return Blame.UNEXPLAINED
+        return Blame.PLATFORM if self.wait.is_widespread and verdict.policy else verdict.blame
+
+    def _end_turn(self, time: float) -> None:
+        if self.turn_since is None:
+            return
+        turns = [*self.turns, (self.turn_since, max(time, self.turn_since))]
+        if len(turns) > _MAX_TURNS:
+            turns.remove(min(turns, key=lambda turn: turn[1] - turn[0]))
+        self.turns, self.turn_since = tuple(turns), None
+
+
+def begin_wait(owed: Owed, now: float) -> Wait:
+    """Return the wait for a step that has just become due."""
+    if owed.step is Step.WAIT:
+        return Wait(owed, now, now, blame_terminating_pod(owed) if owed.terminating_pod else None)
+    return Wait(owed, now, now, NOT_TRIED if owed.is_certain else None)
+
+
+def _get_demand(owed: Owed) -> tuple[object, ...]:
+    """Return what must stay the same for a verdict to hold."""
+    return owed.pod_count, owed.actor.generation, owed.actor.state, owed.is_certain, bool(owed.terminating_pod)

@@ -1,0 +1,56 @@
+"""The requests of a recording, whose log and metrics are read before its object changes."""
+
+from collections.abc import Iterator
+
+from advisor.delay.blame import Evidence
+from advisor.delay.evidence import SCRAPED_SERIES, Sample, Scrape
+from advisor.delay.ledger import Ledger
+from advisor.delay.steps import Behaviour
+from advisor.model.incident import Request
+from advisor.model.inputs.source_data import ObjectChange, SeriesStore, Setup
+
+
+class RecordedRequests:
+    """Takes the object changes in order, and gives a `Ledger` the scrapes between them."""
+
+    def __init__(self, evidence: Evidence, store: SeriesStore, setup: Setup) -> None:
+        self._ledger = Ledger(evidence, Behaviour.from_setup(setup))
+        self._store = store
+        self._scrapes: list[Scrape] | None = None  # the latest first; not made for a source without objects
+        self._has_pods = False
+        self._has_details = True
+
+    def add(self, change: ObjectChange) -> None:
+        """Add one change."""
+        self._has_pods |= change.kind == "Pod"
+        self._has_details &= bool(change.details) or change.kind not in ("RayJob", "RayService")
+        self._add_scrapes(change.t)
+        self._ledger.add_change(change)
+
+    def finish(self, end: float) -> tuple[list[Request], list[Request]]:
+        """Return the finished requests, and those that are open at the end.
+
+        There are none without Pods, for which every start would seem to wait, and none in early recordings that do not
+        link a RayJob or RayService to its RayCluster.
+        """
+        if not (self._has_pods and self._has_details):
+            return [], []
+        self._add_scrapes(end)
+        self._ledger.review(end)
+        return self._ledger.take_finished(), self._ledger.list_open()
+
+    def _add_scrapes(self, until: float) -> None:
+        if self._scrapes is None:
+            self._scrapes = list(_list_scrapes(self._store))
+        while self._scrapes and self._scrapes[-1].time <= until:
+            self._ledger.add_scrape(self._scrapes.pop())
+
+
+def _list_scrapes(store: SeriesStore) -> Iterator[Scrape]:
+    """Yield the scrapes of the replica that leads, the latest first."""
+    by_time: dict[float, list[Sample]] = {}
+    for series in (series for name in SCRAPED_SERIES for series in store.get(name)):
+        for time, value in zip(series.times, series.values, strict=True):
+            by_time.setdefault(time, []).append((series.name, series.labels, value))
+    scrapes = (Scrape.from_samples(time, by_time[time]) for time in sorted(by_time, reverse=True))
+    return (scrape for scrape in scrapes if scrape.queues)

@@ -1,0 +1,90 @@
+"""The next steps of a RayJob, by its jobDeploymentStatus (rayjob_controller.go: Reconcile)."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from advisor.delay.state import Family
+from advisor.delay.steps.behaviour import Behaviour
+from advisor.delay.steps.owed import Owed, Step, get_details, get_spec_time, owe_cleanup, owe_start
+from advisor.model.inputs.source_data import DeletionPolicy, ObjectChange
+
+_FINALIZER: Final = "ray.io/rayjob-finalizer"
+UNSUBMITTED_STATES: Final = ("Initializing", "WaitForDashboard", "WaitForDashboardReady")
+"""The last two are those of KubeRay 1.0."""
+
+
+def list_job_steps(job: ObjectChange, family: Family, behaviour: Behaviour) -> Iterator[Owed]:
+    """Yield the next steps of a RayJob, without those of its RayCluster."""
+    details = get_details(job)
+    if job.deletion is not None:
+        if _FINALIZER in job.deletion.message:
+            yield owe_cleanup(Step.REMOVE_FINALIZER, job, job.deletion.since)
+    elif job.state in ("Complete", "Failed"):
+        yield from _list_deletions(job, family, behaviour)
+    elif job.state in ("Suspending", "Retrying"):
+        yield _find_reset_step(job, family)
+    elif job.state in (None, "", "Suspended"):
+        if not details.is_suspended:  # otherwise no user waits for its status
+            # With a RayCluster, it is only the watch of RayJobs that is behind.
+            yield owe_start(Step.WAIT if family.clusters else Step.INITIALISE, job.id, job, _get_state_time(job))
+    elif job.state in (*UNSUBMITTED_STATES, "Running") and details.is_suspended:
+        yield owe_cleanup(Step.SUSPEND, job, get_spec_time(job))
+    elif job.state in (*UNSUBMITTED_STATES, "Running", "Waiting"):
+        yield from _list_start(job, family)
+        if details.plan is not None and details.plan.deadline_at is not None:
+            yield _owe_at(Step.END_JOB, job, details.plan.deadline_at)
+
+
+def _get_state_time(job: ObjectChange) -> float | None:
+    return get_details(job).written_at or job.created_at
+
+
+def _owe_at(step: Step, job: ObjectChange, time: float) -> Owed:
+    """Return a step for a set time; a later change of the spec may have set that."""
+    due_at = max(time, get_details(job).spec_written_at or 0.0)
+    return owe_cleanup(step, job, due_at)._replace(is_timed=True)
+
+
+def _list_start(job: ObjectChange, family: Family) -> Iterator[Owed]:
+    details = get_details(job)
+    cluster = family.selected if details.is_cluster_selected else next(reversed(family.list_clusters()), None)
+    if job.state == "Waiting":  # for its user, who submits the job
+        if details.plan is not None and details.plan.has_job_id:
+            yield owe_start(Step.SUBMIT_JOB, job.id, job, _get_state_time(job))
+    elif cluster is None and not details.is_cluster_selected:
+        yield owe_start(Step.CREATE_CLUSTER, job.id, job, None if job.state == "Running" else _get_state_time(job))
+    elif job.state != "Running" and cluster is not None and cluster.state == "ready":
+        times = (get_details(cluster).reached_at, _get_state_time(job))
+        yield owe_start(Step.SUBMIT_JOB, job.id, job, max(filter(None, times), default=None))
+    elif job.state != "Running":
+        yield owe_start(Step.WAIT, job.id, job)
+
+
+def _find_reset_step(job: ObjectChange, family: Family) -> Owed:
+    """Return the step of a RayJob between two attempts: its status moves on when its RayCluster is gone."""
+    clusters, is_suspended = family.list_clusters(), get_details(job).is_suspended
+    if any(cluster.deletion is None for cluster in clusters):
+        step, due_at = Step.DELETE_CLUSTER, _get_state_time(job)
+    elif clusters:
+        step, due_at = Step.WAIT, None
+    else:
+        step, due_at = Step.SUSPEND if is_suspended else Step.INITIALISE, None
+    return owe_cleanup(step, job, due_at) if is_suspended else owe_start(step, job.id, job, due_at)
+
+
+def _list_deletions(job: ObjectChange, family: Family, behaviour: Behaviour) -> Iterator[Owed]:
+    """Yield what is left to delete of a RayJob that has finished."""
+    plan = get_details(job).plan
+    clusters = [cluster for cluster in family.list_clusters() if cluster.deletion is None]
+    if plan is None:
+        if clusters:
+            yield owe_cleanup(Step.DELETE_CLUSTER, job, is_certain=False)
+        return
+    for policy, time in plan.deletions:
+        if policy is DeletionPolicy.SELF or (policy is DeletionPolicy.SHUTDOWN and behaviour.deletes_finished_jobs):
+            yield _owe_at(Step.DELETE_JOB, job, time)
+        elif policy is DeletionPolicy.WORKERS:
+            if any(get_details(cluster).workers for cluster in clusters):
+                yield _owe_at(Step.SUSPEND, job, time)
+        elif clusters:
+            yield _owe_at(Step.DELETE_CLUSTER, job, time)
