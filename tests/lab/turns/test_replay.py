@@ -1,0 +1,19 @@
+"""The watcher passes a recorded run: the situations and 20 sequences, on a saturated KubeRay 1.8."""
+
+from typing import Final
+
+from tests.lab.shift.inputs import read_watches
+from tests.lab.turns.changes import ChangeFinder
+from tests.lab.turns.run import read_run
+from tests.lab.turns.score import CHECKS, format_misses, judge_run
+from tests.lab.turns.watchers import replay_watchers
+from tests.support import ROOT
+
+_FOLDER: Final = ROOT / "tests" / "data" / "turns"
+
+
+def test_all_that_was_owed_is_seen_and_nothing_stays_charged() -> None:
+    run, inputs = read_run(_FOLDER), _FOLDER / "inputs"
+    verdicts = list(judge_run(run, ChangeFinder().find(read_watches(inputs)), replay_watchers(run, inputs)))
+    assert {verdict.check for verdict in verdicts} == set(CHECKS)
+    assert list(format_misses(run, verdicts)) == []
