@@ -8,6 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor.sources.logs.operator_log import LogParser
+from advisor.sources.recordings.pseudonyms import Pseudonyms
 from tests.reasons.cluster import NOW, Cluster, ago, condition, container, ended, make, pod
 from tests.reasons.examples import QUOTA
 from tests.sources.pastes.pasting import read
@@ -146,10 +147,10 @@ class TestLog:
     AGES = range(150, 0, -2)
     OLD_NAMES = tuple(make_line(age, "Deleting pod", name=name) for age in AGES for name in "abc")
 
-    def test_old_names_are_a_loop(self):
+    def test_old_names_are_a_loop_also_under_pseudonyms(self):
         live = with_log(self.OLD_NAMES)
         assert live.reasons[0].loops[0].per_second == pytest.approx(1.5)
-        assert list_drivers(live) == ["workersToDelete"]
+        assert list_drivers(with_log(map(Pseudonyms().line, live.records))) == ["workersToDelete"]
 
     def test_scale_downs_and_a_draining_worker_are_no_loop(self):
         assert not with_log(make_line(age, "Deleting pod", name=f"w{age // 40}") for age in self.AGES).reasons

@@ -1,7 +1,7 @@
 """Example sidecar views for tests and benchmarks."""
 
 from advisor.model.incident import RequestKind
-from advisor.model.reason import ReasonKind
+from advisor.model.reason import Loop, ReasonKind
 from advisor.model.signal import Quality
 from advisor.model.start import StartPhase
 from advisor.sidecar.embedded.operator_pods import PodSettingsView
@@ -148,6 +148,21 @@ def full() -> SidecarView:
             ),
             rest=(key_total("raycluster", "", 5), key_total("rayjob", "", 0)),
             error_seconds={"raycluster": 0.5, "rayjob": 0.0},
+        ),
+        loops=(
+            Loop(
+                kind="RayCluster",
+                namespace="team-a",
+                name="rc-001",
+                step="delete-failed-pods",
+                action="replaces its head Pod",
+                count=90,
+                since=0.0,
+                last=30.0,
+                per_second=3.0,
+                requests_per_second=6.0,
+                driver="SysctlForbidden",
+            ),
         ),
         hot_keys=(
             HotKey(

@@ -8,10 +8,29 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor.reasons.judge import Judge
+from advisor.sidecar.export.metrics_collector import make_families
 from advisor.sidecar.history_rings import RecordRing
 from advisor.sidecar.keys.shared_history import SharedHistory
 from tests.reasons.test_loops import make_line, with_log
 from tests.sidecar.looping import LoopingSidecar
+
+
+def list_loop_samples(sidecar, now):
+    return [
+        sample
+        for family in make_families(sidecar.data.view(now))
+        for sample in family.samples
+        if "_loop_" in sample.name
+    ]
+
+
+def test_loop_is_exposed_while_it_lasts():
+    sidecar = LoopingSidecar()
+    sidecar.run(20)
+    steps, requests = list_loop_samples(sidecar, sidecar.now + 1)
+    assert (steps.value, requests.value) == (10, 20)
+    assert (steps.labels["object_name"], steps.labels["driver"]) == ("demo", "UnexpectedAdmissionError")
+    assert list_loop_samples(sidecar, sidecar.now + 70) == []
 
 
 def test_loop_displaces_only_its_own_history_and_stays_in_the_recording():

@@ -176,6 +176,7 @@ class CollectedData:
             peaks=self._peaks.view(now),
             keys=observed.keys,
             hot_keys=observed.hot_keys,
+            loops=self._blocked.list_loops(now),
             key_state=observed.key_state,
             blocked_objects=self._blocked.count(now),
         )

@@ -195,6 +195,18 @@ HOT_KEY = Family(
     "1 while one object keeps a worker busy; writer is the field manager that writes to it most.",
     (*_OBJECT, "writer"),
 )
+LOOP_STEPS = Family(
+    "kuberay_advisor_loop_steps_per_second",
+    "gauge",
+    "Rate at which the operator repeats a step on one object without progress; driver says what causes that.",
+    (*_OBJECT, "step", "driver"),
+)
+LOOP_REQUESTS = Family(
+    "kuberay_advisor_loop_api_requests_per_second",
+    "gauge",
+    "Creations and deletions that such a loop causes.",
+    LOOP_STEPS.labels,
+)
 READY = Family(
     "kuberay_advisor_ready_seconds_per_pod",
     "gauge",
@@ -400,6 +412,8 @@ EXPOSED = (
     Exposed(_KEYS, KEY_BUSY_ERROR, "upper bound", _LOG, "c"),
     Exposed(_KEYS, NAMESPACE_BUSY, "lower bound", _LOG, "at most 15"),
     Exposed(_KEYS, HOT_KEY, "estimated", _LOG, "at most 10", "The writer is empty without watches."),
+    Exposed(_KEYS, LOOP_STEPS, "estimated", "log or watches", "at most 10", "Absent without a [loop](loops.md)."),
+    Exposed(_KEYS, LOOP_REQUESTS, "lower bound", "log or watches", "at most 10"),
     Exposed(
         _STATE,
         BLOCKED_OBJECTS,

@@ -14,7 +14,7 @@ from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
 
 from advisor.model.incident import Blame, Category
-from advisor.model.reason import ReasonKind
+from advisor.model.reason import Loop, ReasonKind
 from advisor.model.signal import Quality
 from advisor.sidecar.embedded.operator_pods import PodSettingsView
 from advisor.sidecar.export import metric_families as sidecar
@@ -37,6 +37,7 @@ OTHER = "other"
 """Value of the label `object_name` for all objects without series of their own."""
 _MAX_HOT_KEYS = 10
 _MIN_NAMESPACES = 3
+_MAX_LOOPS = 10
 _MIN_KEYS = 5
 """Keys that are worth more than histogram buckets: the few objects that hold up the others."""
 _SPARED_BUCKETS = (
@@ -70,6 +71,7 @@ class SidecarView:
     peaks: PeaksView = field(default_factory=PeaksView)
     keys: KeysView | None = None
     hot_keys: Sequence[HotKey] = ()
+    loops: Sequence[Loop] = ()  # the costliest first
     key_state: KeyStateView = field(default_factory=KeyStateView)
     requests: "RequestCounts | None" = None
     controllers: Sequence[ControllerSnapshot] = ()
@@ -137,6 +139,7 @@ def _collect_families(view: SidecarView) -> Families:
         _add_load(families, view.keys)
     for hot in sorted(view.hot_keys, key=lambda key: -key.busy_share)[:_MAX_HOT_KEYS]:
         families.add(sidecar.HOT_KEY, (hot.controller, *_object(hot.key), hot.writer), 1)
+    _add_loops(families, view.loops)
     _add_key_state(families, view.key_state)
     for (kind, reason), count in sorted(view.blocked_objects.items()):
         families.add(sidecar.BLOCKED_OBJECTS, (kind, reason.value), count)
@@ -264,6 +267,16 @@ def _add_total(families: Families, counts: KeyTotal, identity: tuple[str, str]) 
     values = (counts.busy_seconds, counts.reconciles, counts.errors, counts.conflicts)
     for family, value in zip(_KEY_FAMILIES, values, strict=True):
         families.add(family, (counts.controller, *identity), value)
+
+
+def _add_loops(families: Families, loops: Sequence[Loop]) -> None:
+    """Add the costliest loops; head and workers that fail for one reason share their series."""
+    by_labels: dict[tuple[str, ...], list[Loop]] = {}
+    for loop in loops:
+        by_labels.setdefault((loop.kind.lower(), loop.namespace, loop.name, loop.step, loop.driver), []).append(loop)
+    for labels, alike in list(by_labels.items())[:_MAX_LOOPS]:
+        families.add(sidecar.LOOP_STEPS, labels, sum(loop.per_second for loop in alike))
+        families.add(sidecar.LOOP_REQUESTS, labels, sum(loop.requests_per_second for loop in alike))
 
 
 def _add_key_state(families: Families, state: KeyStateView) -> None:

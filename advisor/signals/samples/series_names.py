@@ -188,7 +188,7 @@ PRIORITY_NAMES: Final = frozenset(
 """Series for the history of priorities."""
 KEY_NAMES: Final = frozenset(
     {KEY_BUSY, KEY_RECONCILES, KEY_ERRORS, KEY_CONFLICTS, KEY_BUSY_ERROR, UNATTRIBUTED, HOT_KEY, LOG_LAG}
-    | {NAMESPACE_BUSY, SERIES_DROPPED}
+    | {LOOP_STEPS, NAMESPACE_BUSY, SERIES_DROPPED}
 )
 """Series for the history of keys."""
 

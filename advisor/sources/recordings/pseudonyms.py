@@ -44,7 +44,7 @@ from advisor.model.inputs.source_data import LogRecord, ObjectChange, RayDetails
 from advisor.model.reason import Statement
 from advisor.reasons.matching import list_patterns, name_reporter
 from advisor.signals.samples.series_names import OPERATOR_INFO, OPERATOR_SETTING, SERVICE_ACCOUNT_LEVEL
-from advisor.sources.logs.operator_log import BACKOFF
+from advisor.sources.logs.operator_log import BACKOFF, DELETION_MESSAGES
 from advisor.sources.metrics.exposition_parser import Exposition, Sample
 
 _SECRET_BYTES = 32
@@ -287,7 +287,15 @@ class Pseudonyms:
                     **group,
                     EXPECTATION_FIELD: HEAD_EXPECTATION_TEXT if is_head else GROUP_EXPECTATION_TEXT,
                 }
-        return {"msg": _MESSAGES[record.subject]}
+        return self._make_deletion_fields(record) or {"msg": _MESSAGES[record.subject]}
+
+    def _make_deletion_fields(self, record: LogRecord) -> dict[str, object]:
+        """Return the fields of a deletion that names its object; none for other records."""
+        deleted_kind, _, name = record.detail.partition("/")
+        for message, (kind, field) in DELETION_MESSAGES.items():
+            if kind == deleted_kind:
+                return {"msg": message, field: self.get(name)}
+        return {}
 
     @staticmethod
     def _make_throttle_fields(record: LogRecord) -> dict[str, object]:

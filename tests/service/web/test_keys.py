@@ -16,6 +16,7 @@ from prometheus_client import CollectorRegistry
 
 from advisor.analysis import Options
 from advisor.model.formatting import format_value
+from advisor.model.reason import Loop
 from advisor.model.signal import Unit, Window
 from advisor.service.configuration.settings import load_config
 from advisor.service.scheduling.targets import AnalysisContext, make_watch_plan
@@ -120,6 +121,16 @@ class TestSidecar:
         views = [keys_view(key("n/a", busy), hot_keys=(hot("n/a"),) if busy < 3.0 else ()) for busy in (1.0, 2.0, 3.0)]
         store_views(world, views)
         assert "Was a hot key for 30 s" in page(world, "/queues/one").text
+
+    @pytest.mark.parametrize("path", ["/queues/one", "/queues/one?window=6h", "/operators/one"])
+    def test_key_in_a_loop_has_its_driver_even_if_it_is_no_top_key(self, path: str) -> None:
+        world = World(kind=SIDECAR)
+        rates = {"count": 9, "since": world.now, "last": world.now, "per_second": 0.1, "requests_per_second": 0.2}
+        loop = Loop(
+            kind="RayCluster", namespace="n", name="b", step="replace-head", action="", driver="Sysctl", **rates
+        )
+        store_views(world, [replace(keys_view(key("n/a", step)), loops=(loop,)) for step in range(20)], step=300.0)
+        assert "in a loop: replace-head, driven by Sysctl" in page(world, path).text
 
     def test_unlisted_keys_are_counted(self) -> None:
         world = World(kind=SIDECAR)
