@@ -23,7 +23,7 @@
                 description: >-
                   Objects that keep a worker busy, and the field manager that writes to them most. The writer is known
                   only if the sidecar watches objects.
-                worry: The table has any row. If it names a writer, find out why that writes so often.
+                worry: The table has any row. If the object is under Loops, look there. If the row names a writer, find out why that writes so often.
                 finding: hot-key
                 unit: none
                 no_data: '{needs_sidecar}'
@@ -51,6 +51,53 @@
                         sum(kuberay_advisor_hot_key{{{side}}})
                         or 0 * max(kuberay_advisor_active_workers{{{side}}})
                       legendFormat: hot
+            - table-panel:
+                title: Loops
+                span: 12
+                height: 5
+                description: >-
+                  Objects for which the operator repeats one step without progress, what drives that, and the share of the
+                  operator's busy time and API requests that it takes.
+                worry: The table has any row. `kuberay-advisor why` has the fix for the object's team; more workers do not help.
+                finding: hot-key
+                unit: percentunit
+                no_data: '{needs_sidecar}'
+                none: {if: 'kuberay_advisor_active_workers{{{side}}}', as: object_name}
+                sort: Rate
+                columns:
+                  cluster: null
+                  namespace: Operator in
+                  controller: Controller
+                  object_namespace: Namespace
+                  object_name: Object
+                  step: Step
+                  driver: Driven by
+                  'Value #A': Rate
+                  'Value #B': Busy time
+                  'Value #C': API requests
+                overrides:
+                  Rate: {unit: ops}
+                targets:
+                  - prometheus-target:
+                      expr: max by (cluster, namespace, controller, object_namespace, object_name, step, driver) (kuberay_advisor_loop_steps_per_second{{{side}}})
+                      format: table
+                      instant: true
+                  - prometheus-target:
+                      expr: >-
+                        group by (cluster, namespace, controller, object_namespace, object_name, step, driver) (kuberay_advisor_loop_steps_per_second{{{side}}})
+                        * on (cluster, namespace, controller, object_namespace, object_name) group_left ()
+                        sum by (cluster, namespace, controller, object_namespace, object_name) (rate(kuberay_advisor_key_busy_seconds_total{{{side}}}[$__rate_interval]))
+                        / on (cluster, namespace) group_left ()
+                        (sum by (cluster, namespace) (rate(kuberay_advisor_key_busy_seconds_total{{{watch}}}[$__rate_interval])) > 0)
+                      format: table
+                      instant: true
+                  - prometheus-target:
+                      expr: >-
+                        clamp_max(max by (cluster, namespace, controller, object_namespace, object_name, step, driver) (kuberay_advisor_loop_api_requests_per_second{{{side}}})
+                        / on (cluster, namespace) group_left ()
+                        (sum by (cluster, namespace) (rate(rest_client_requests_total{{{op}}}[$__rate_interval])) > 0), 1)
+                      format: table
+                      instant: true
             - timeseries:
                 title: Workers taken by each key
                 description: >-

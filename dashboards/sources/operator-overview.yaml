@@ -3,35 +3,41 @@
     title: KubeRay / Operator overview
     time: {from: now-3h, to: now}
     refresh: 1m
-    templates: [variables, operator-variable, address-variable]
+    templates: [variables, sidecar-variable, operator-variable, address-variable]
     rows:
       - row:
           title: Objective and recommendation
           panels:
             - stat-panel:
-                title: Requests in time
-                height: 7
-                description: >-
-                  Share of the new Ray objects, scale-ups and deletions that the operator served within the objective's
-                  delay, in the service's last analysis. From metrics alone it is a share of the time.
-                worry: It is below the objective's ratio, by default 95%.
+                title: State
+                span: 2
+                height: 4
+                description: The platform's state now, as in the service. What the workloads' teams must fix does not count.
+                worry: It is warning or critical. Unknown means that the service has no current data.
                 finding: workers-saturated
-                unit: percentunit
-                steps: [{from: null, colour: text}]
+                unit: none
+                mappings:
+                  - type: value
+                    options:
+                      '0': {text: OK, color: green}
+                      '1': {text: unknown, color: blue}
+                      '2': {text: warning, color: orange}
+                      '3': {text: critical, color: red}
                 no_data: '{needs_service}'
-                mappings: [{type: value, options: {'-1': {text: not measured, color: blue}}}]
                 targets:
                   - prometheus-target:
                       expr: >-
-                        min by (operator) (kuberay_advisor_objective_met_ratio{{{adv}}})
-                        or 0 * max by (operator) (kuberay_advisor_operator_state{{{adv}}}) - 1
+                        max by (operator) (3 * kuberay_advisor_platform_state{{{adv}, state="critical"}}
+                        or 2 * kuberay_advisor_platform_state{{{adv}, state="warning"}}
+                        or kuberay_advisor_platform_state{{{adv}, state="unknown"}})
                       legendFormat: '{{{{operator}}}}'
             - stat-panel:
                 title: Incident
-                height: 7
+                span: 2
+                height: 4
                 description: >-
-                  For how long requests have been missing the objective, and the finding that causes it. The operator's
-                  page in the service has the objects that wait, and the next step.
+                  For how long requests have been missing the objective, and the finding that causes it. The service's
+                  page Incidents has the objects that wait, and the next step.
                 worry: It shows a time. Unknown means that the service has no current data.
                 finding: workers-saturated
                 unit: s
@@ -45,37 +51,158 @@
                         time() - min by (operator, cause) (kuberay_advisor_incident_start_timestamp_seconds{{{adv}}})
                         or on (operator) 0 - max by (operator) (kuberay_advisor_operator_state{{{adv}, state="unknown"}})
                       legendFormat: '{{{{operator}}}} {{{{cause}}}}'
-            - table-panel:
-                title: Recommendation
-                span: 6
-                height: 7
+            - stat-panel:
+                title: Requests in time
+                span: 2
+                height: 4
                 description: >-
-                  The service's standing recommendation, which stays while the operator is idle: current and advised
-                  value of each setting, and the direction. Unknown settings have no row, and settings without advice
-                  have no direction. CPU is in cores, memory in bytes, and QPS in requests per second for each kind of object.
-                worry: A setting is to be raised. The operator's page in the service has the reason and the patch.
-                finding: setting-not-applied
-                unit: none
-                no_data: '{needs_service}'
-                none: {if: 'kuberay_advisor_operator_state{{{adv}}}', as: setting}
-                sort: Operator
-                columns: {operator: Operator, setting: Setting, 'Value #A': Now, 'Value #B': Advised, 'Value #C': Direction}
-                overrides:
-                  Direction:
-                    mappings:
-                      - type: value
-                        options: {'-1': {text: lower, color: blue}, '0': {text: keep, color: green}, '1': {text: raise, color: orange}}
+                  Share of the requests in the time shown that were within the objective's delay: of starts, repairs or
+                  clean-ups, whichever is lowest. Without a sidecar it is the service's figure, or else the share of the time
+                  in which the rules saw neither late requests nor an operator that was down.
+                worry: It is below the objective's ratio, by default 95%.
+                finding: workers-saturated
+                unit: percentunit
+                steps: [{from: null, colour: text}]
+                no_data: '{needs_delay}'
+                mappings: [{type: value, options: {'-1': {text: not measured, color: blue}}}]
                 targets:
                   - prometheus-target:
-                      expr: max by (operator, setting) (kuberay_advisor_current{{{adv}}})
+                      expr: >-
+                        min by (cluster, namespace) (clamp_min(
+                        1 - sum by (cluster, namespace, category) (increase(kuberay_advisor_overdue_requests_total{{{watch}}}[$__range]))
+                        / (sum by (cluster, namespace, category) (increase(kuberay_advisor_request_delay_seconds_count{{{watch}}}[$__range]))
+                        + sum by (cluster, namespace, category) (kuberay_advisor_overdue_open_requests{{{watch}}}) > 0), 0))
+                        or on () min by (operator) (kuberay_advisor_objective_met_ratio{{{adv}}})
+                        or on () 1 - avg_over_time(operator:kuberay_requests_late:bool{{{rule}}}[$__range])
+                        - avg_over_time(operator:kuberay_down:bool{{{rule}}}[$__range])
+                        or on () 0 * max by (operator) (kuberay_advisor_operator_state{{{adv}}}) - 1
+                      legendFormat: '{{{{namespace}}}}{{{{operator}}}}'
+            - stat-panel:
+                title: Usual delay
+                height: 4
+                description: >-
+                  Median and 95th percentile of the operator delay of the starts and repairs that were served in the time shown.
+                  Without a sidecar it is the mean of the estimate.
+                worry: The 95th percentile is above the objective's delay, by default 10 s.
+                finding: workers-saturated
+                unit: s
+                steps: [{from: null, colour: text}]
+                text_mode: value_and_name
+                no_data: '{needs_delay}'
+                none: {if: 'kuberay_advisor_oldest_open_request_seconds{{{watch}}}'}
+                targets:
+                  - prometheus-target:
+                      expr: >-
+                        histogram_quantile(0.5, sum by (cluster, namespace, le) (increase(kuberay_advisor_request_delay_seconds_bucket{{{watch}, category!="clean-up"}}[$__range]))) >= 0
+                        or histogram_quantile(0.5, sum by (cluster, namespace) (increase(kuberay_advisor_request_delay_seconds{{{watch}, category!="clean-up"}}[$__range]))) >= 0
+                      legendFormat: '{{{{namespace}}}} median'
+                  - prometheus-target:
+                      expr: >-
+                        histogram_quantile(0.95, sum by (cluster, namespace, le) (increase(kuberay_advisor_request_delay_seconds_bucket{{{watch}, category!="clean-up"}}[$__range]))) >= 0
+                        or histogram_quantile(0.95, sum by (cluster, namespace) (increase(kuberay_advisor_request_delay_seconds{{{watch}, category!="clean-up"}}[$__range]))) >= 0
+                      legendFormat: '{{{{namespace}}}} 95th percentile'
+                  - prometheus-target:
+                      expr: >-
+                        avg_over_time(operator:kuberay_delay_seconds:estimate{{{rule}}}[$__range])
+                        unless on (cluster, namespace) kuberay_advisor_oldest_open_request_seconds{{{watch}}}
+                      legendFormat: '{{{{namespace}}}} estimate'
+            - stat-panel:
+                title: Recommendation
+                height: 4
+                description: >-
+                  The settings that the service recommends to change, with their new values. The panel Advice has all of them.
+                worry: It shows a setting. The service's page Advisory has the reason and the patch.
+                finding: setting-not-applied
+                unit: short
+                steps: [{from: null, colour: orange}]
+                text_mode: value_and_name
+                mappings: [{type: value, options: {'-2': {text: no change, color: green}}}]
+                no_data: '{needs_service}'
+                targets:
+                  - prometheus-target:
+                      expr: >-
+                        max by (operator, setting) (kuberay_advisor_recommended{{{adv}}} and kuberay_advisor_recommended_direction{{{adv}}} != 0)
+                        or on (operator) 0 * max by (operator) (kuberay_advisor_operator_state{{{adv}}}) - 2
+                      legendFormat: '{{{{operator}}}} {{{{setting}}}}'
+            - timeseries:
+                title: Operator delay
+                span: 12
+                height: 9
+                description: >-
+                  How long the starts and repairs that were just served had waited for the operator, and the oldest request that
+                  still waits. While no sidecar measures them, the rules estimate the wait in the queues. The dashed line is the
+                  objective, from the rules; clean-ups may take two minutes. Red marks are incidents, purple ones changes of
+                  settings, and a time without any curve was not observed.
+                worry: The 95th percentile, a waiting request or the estimate stays above the objective.
+                finding: workers-saturated
+                unit: s
+                min: 0
+                wide_range: true
+                dashed: [objective]
+                no_data: '{needs_delay}'
+                targets:
+                  - prometheus-target:
+                      expr: >-
+                        histogram_quantile(0.5, sum by (cluster, namespace, le) (rate(kuberay_advisor_request_delay_seconds_bucket{{{watch}, category!="clean-up"}}[$__rate_interval]))) >= 0
+                        or histogram_quantile(0.5, sum by (cluster, namespace) (rate(kuberay_advisor_request_delay_seconds{{{watch}, category!="clean-up"}}[$__rate_interval]))) >= 0
+                      legendFormat: '{{{{namespace}}}} median'
+                  - prometheus-target:
+                      expr: >-
+                        histogram_quantile(0.95, sum by (cluster, namespace, le) (rate(kuberay_advisor_request_delay_seconds_bucket{{{watch}, category!="clean-up"}}[$__rate_interval]))) >= 0
+                        or histogram_quantile(0.95, sum by (cluster, namespace) (rate(kuberay_advisor_request_delay_seconds{{{watch}, category!="clean-up"}}[$__rate_interval]))) >= 0
+                      legendFormat: '{{{{namespace}}}} 95th percentile'
+                  - prometheus-target:
+                      expr: max by (cluster, namespace, category) (kuberay_advisor_oldest_open_request_seconds{{{watch}}})
+                      legendFormat: '{{{{namespace}}}} oldest waiting {{{{category}}}}'
+                  - prometheus-target:
+                      expr: >-
+                        operator:kuberay_delay_seconds:estimate{{{rule}}}
+                        unless on (cluster, namespace) kuberay_advisor_oldest_open_request_seconds{{{watch}}}
+                      legendFormat: '{{{{namespace}}}} estimate'
+                  - prometheus-target:
+                      expr: max by () (operator:kuberay_delay_seconds:objective{{{rule}}})
+                      legendFormat: objective
+            - table-panel:
+                title: Latest incidents
+                height: 6
+                description: >-
+                  The last incident of each cause in the time shown. The service's page Incidents has all of them, with their
+                  length and who waited.
+                worry: The same cause comes back; Recommendation says whether a setting helps.
+                finding: workers-saturated
+                unit: dateTimeAsIso
+                no_data: '{needs_service}'
+                none: {if: 'kuberay_advisor_operator_state{{{adv}}}', as: cause}
+                sort: Begin
+                columns: {operator: Operator, cause: Cause, Value: Begin}
+                overrides:
+                  Begin:
+                    mappings: [{type: value, options: {'0': {text: '-', color: green}}}]
+                steps: [{from: null, colour: text}]
+                targets:
+                  - prometheus-target:
+                      expr: 1000 * max by (operator, cause) (max_over_time(kuberay_advisor_incident_start_timestamp_seconds{{{adv}}}[$__range]))
                       format: table
                       instant: true
+            - table-panel:
+                title: Blocked objects
+                height: 6
+                description: >-
+                  Ray objects that are blocked now, by their namespace and reason, and who must fix it. Click a
+                  namespace to see its objects. The service needs a sidecar to know them.
+                worry: The owner is the platform, or one reason appears in many namespaces.
+                finding: bottleneck-elsewhere
+                unit: none
+                no_data: '{needs_service}'
+                none: {if: 'kuberay_advisor_operator_state{{{adv}}}', as: reason}
+                sort: Objects
+                columns: {operator: Operator, object_namespace: Namespace, reason: Reason, owner: Owner, Value: Objects}
+                overrides:
+                  Namespace:
+                    links: [{title: Its objects, url: '${{advisor}}/objects?namespace=${{__value.raw}}', targetBlank: true}]
+                targets:
                   - prometheus-target:
-                      expr: max by (operator, setting) (kuberay_advisor_recommended{{{adv}}})
-                      format: table
-                      instant: true
-                  - prometheus-target:
-                      expr: max by (operator, setting) (kuberay_advisor_recommended_direction{{{adv}}})
+                      expr: max by (operator, object_namespace, reason, owner) (kuberay_advisor_namespace_blocked_objects{{{adv}}})
                       format: table
                       instant: true
       - row:
@@ -533,24 +660,36 @@
                         or kuberay_advisor_operator_state{{{adv}, state="unknown"}})
                       legendFormat: '{{{{operator}}}}'
             - table-panel:
-                title: Blocked objects
+                title: Advice
+                span: 6
                 height: 7
                 description: >-
-                  Ray objects that are blocked now, by their namespace and reason, and who must fix it. Click a
-                  namespace to see its objects. The service needs a sidecar to know them.
-                worry: The owner is the platform, or one reason appears in many namespaces.
-                finding: bottleneck-elsewhere
+                  The service's standing recommendation, which stays while the operator is idle: current and advised
+                  value of each setting, and the direction. Unknown settings have no row, and settings without advice
+                  have no direction. CPU is in cores, memory in bytes, and QPS in requests per second for each kind of object.
+                worry: A setting is to be raised. The service's page Advisory has the reason and the patch.
+                finding: setting-not-applied
                 unit: none
                 no_data: '{needs_service}'
-                none: {if: 'kuberay_advisor_operator_state{{{adv}}}', as: reason}
-                sort: Objects
-                columns: {operator: Operator, object_namespace: Namespace, reason: Reason, owner: Owner, Value: Objects}
+                none: {if: 'kuberay_advisor_operator_state{{{adv}}}', as: setting}
+                sort: Operator
+                columns: {operator: Operator, setting: Setting, 'Value #A': Now, 'Value #B': Advised, 'Value #C': Direction}
                 overrides:
-                  Namespace:
-                    links: [{title: Its objects, url: '${{advisor}}/objects?namespace=${{__value.raw}}', targetBlank: true}]
+                  Direction:
+                    mappings:
+                      - type: value
+                        options: {'-1': {text: lower, color: blue}, '0': {text: keep, color: green}, '1': {text: raise, color: orange}}
                 targets:
                   - prometheus-target:
-                      expr: max by (operator, object_namespace, reason, owner) (kuberay_advisor_namespace_blocked_objects{{{adv}}})
+                      expr: max by (operator, setting) (kuberay_advisor_current{{{adv}}})
+                      format: table
+                      instant: true
+                  - prometheus-target:
+                      expr: max by (operator, setting) (kuberay_advisor_recommended{{{adv}}})
+                      format: table
+                      instant: true
+                  - prometheus-target:
+                      expr: max by (operator, setting) (kuberay_advisor_recommended_direction{{{adv}}})
                       format: table
                       instant: true
             - timeseries:

@@ -17,6 +17,8 @@
     side: cluster=~"$cluster", namespace=~"$namespace", job=~"$sidecar", controller=~"$controller"
     # Those of a sidecar that are about the whole operator.
     watch: cluster=~"$cluster", namespace=~"$namespace", job=~"$sidecar"
+    # The results of recording rules, which have no instance.
+    rule: cluster=~"$cluster", namespace=~"$namespace", job=~"$job"
     box: cluster=~"$cluster", namespace=~"$namespace", container="kuberay-operator"
     adv: operator=~"$operator"
     # What series are added up by: one operator, one controller of it.
@@ -27,4 +29,5 @@
       This needs the advisor's sidecar and the operator's log, in which it has seen a reconcile; see kuberay-advisor docs
       sidecar.
     needs_service: This needs the advisor's service, scraped by this data source; see kuberay-advisor docs service.
+    needs_delay: This needs the advisor's sidecar, or its recording rules for an estimate; see kuberay-advisor docs alerts.
     needs_operator: No operator metrics. Check that it is scraped, that it has a leader, and the filters above.

@@ -1,3 +1,4 @@
+# A sidecar of an older release shows queues beside a standby too, which never drain; the queries leave those out.
 - name: queue-and-priorities
   dashboard:
     title: KubeRay / Queue and priorities
@@ -159,7 +160,7 @@
                 no_data: '{needs_sidecar}'
                 targets:
                   - prometheus-target:
-                      expr: max by ({byc}, priority) (kuberay_advisor_oldest_ready_age_seconds{{{side}}})
+                      expr: max by ({byc}, priority) (kuberay_advisor_oldest_ready_age_seconds{{{side}}} unless on (cluster, namespace, pod) leader_election_master_status{{{op}, pod!=""}} == 0)
                       legendFormat: '{{{{namespace}}}}/{{{{controller}}}} priority {{{{priority}}}}'
             - state-timeline:
                 title: Starving priorities
@@ -176,7 +177,7 @@
                 targets:
                   - prometheus-target:
                       expr: >-
-                        (max by ({byc}, priority) (kuberay_advisor_oldest_ready_age_seconds{{{side}}}) >= bool 30)
+                        (max by ({byc}, priority) (kuberay_advisor_oldest_ready_age_seconds{{{side}}} unless on (cluster, namespace, pod) leader_election_master_status{{{op}, pod!=""}} == 0) >= bool 30)
                         * (sum by ({byc}, priority) (rate(kuberay_advisor_workqueue_queue_duration_seconds_count{{{side}}}[$__rate_interval]))
                         <= bool on ({byc}) group_left ()
                         (0.05 * (sum by ({byc}) (rate(kuberay_advisor_workqueue_queue_duration_seconds_count{{{side}}}[$__rate_interval])) > 0)))
@@ -210,7 +211,7 @@
                       expr: sum by ({byc}, priority) (kuberay_advisor_blocked_keys{{{side}}})
                       legendFormat: '{{{{namespace}}}}/{{{{controller}}}} priority {{{{priority}}}} blocked'
                   - prometheus-target:
-                      expr: sum by ({byc}, priority) (kuberay_advisor_workqueue_depth{{{side}}})
+                      expr: sum by ({byc}, priority) (kuberay_advisor_workqueue_depth{{{side}}} unless on (cluster, namespace, pod) leader_election_master_status{{{op}, pod!=""}} == 0)
                       legendFormat: '{{{{namespace}}}}/{{{{controller}}}} priority {{{{priority}}}} ready'
             - timeseries:
                 title: Error of the sidecar's depth

@@ -21,11 +21,12 @@ _SPAN: Final = 12
 _THRESHOLDS: Final = Path(__file__).resolve().parents[2] / "advisor" / "diagnosis" / "thresholds.py"
 FOREIGN: Final = {
     "kuberay_advisor_": "the advisor's service and its sidecar are targets of their own, with variables of their own",
+    "operator:": "recording rules sum over the instances",
     "container_": "the kubelet's series about the operator's container have the kubelet's job and instance",
     "kube_pod_": "kube-state-metrics' series about the operator's Pod have its own job and instance",
 }
 """Prefixes of series that do not come from the operator, and why the linter has to skip them."""
-_NAME: Final = re.compile(r"\b([a-z][a-z0-9_]*)(?=\{)")
+_NAME: Final = re.compile(r"\b([a-z][a-z0-9_:]*)(?=\{)")
 
 
 def threshold_defaults(source: Path = _THRESHOLDS) -> dict[str, float]:
@@ -76,16 +77,17 @@ def lint_file(dashboards: Sequence[Mapping[str, Any]]) -> str:
     ]
     for rule in ("target-job-rule", "target-instance-rule"):
         lines += [f"  {rule}:", f"    reason: {'; '.join(FOREIGN.values())}", "    entries:"]
-        for title, panel, index in _foreign(dashboards):
+        prefixes = tuple(prefix for prefix in FOREIGN if (rule, prefix) != ("target-job-rule", "operator:"))
+        for title, panel, index in _foreign(dashboards, prefixes):
             lines += [f"      - dashboard: {title}", f"        panel: {panel}", f"        targetIdx: {index}"]
     return "\n".join(lines) + "\n"
 
 
-def _foreign(dashboards: Sequence[Mapping[str, Any]]) -> Iterator[tuple[str, str, int]]:
+def _foreign(dashboards: Sequence[Mapping[str, Any]], prefixes: tuple[str, ...]) -> Iterator[tuple[str, str, int]]:
     for dashboard in dashboards:
         for panel in flat_panels(dashboard):
             for index, target in enumerate(panel.get("targets", ())):
-                if any(name.startswith(tuple(FOREIGN)) for name in _NAME.findall(target["expr"])):
+                if any(name.startswith(prefixes) for name in _NAME.findall(target["expr"])):
                     yield dashboard["title"], panel["title"], index
 
 
@@ -118,7 +120,7 @@ def complete(built: Json, name: str, *, shows_cluster: bool = False, reads_nativ
         "refresh": built["refresh"],
         "time": built["time"],
         "timepicker": {},
-        "annotations": {"list": [_changes()]},
+        "annotations": {"list": [_changes(), _incidents()]},
         "links": [_dropdown()],
         "templating": {"list": variables},
         "panels": list(_panels(built["rows"])),
@@ -139,6 +141,21 @@ def _changes() -> Json:
         "titleFormat": "{{setting}} from {{before}} to {{after}}",
         "textFormat": "{{operator}}",
         "tagKeys": "setting",
+    }
+
+
+def _incidents() -> Json:
+    """Return the annotation of incidents; Grafana joins consecutive samples to a region."""
+    return {
+        "name": "Incidents",
+        "datasource": _SOURCE,
+        "enable": True,
+        "iconColor": "red",
+        "expr": 'group by (operator, cause) (kuberay_advisor_incident_start_timestamp_seconds{operator=~"$operator"})',
+        "step": "60s",
+        "titleFormat": "Incident: {{cause}}",
+        "textFormat": "{{operator}}",
+        "tagKeys": "cause",
     }
 
 

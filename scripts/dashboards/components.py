@@ -12,7 +12,8 @@ from grafana_dashboards.components.templates import TemplatesItemBase
 
 Json = dict[str, Any]
 _WARN, _CRITICAL, _PLAIN, _NEUTRAL, _NONE = "orange", "red", "green", "text", "blue"
-_LEGEND = {"displayMode": "table", "placement": "bottom", "showLegend": True, "calcs": ["lastNotNull", "max"]}
+_WIDE_RANGE: Json = {"scaleDistribution": {"type": "symlog", "log": 10, "linearThreshold": 1}, "showPoints": "auto"}
+_LEGEND: Json = {"displayMode": "table", "placement": "bottom", "showLegend": True, "calcs": ["lastNotNull", "max"]}
 
 
 class QueryPanel(PanelsItemBase):  # type: ignore[misc]  # the builder has no types
@@ -92,7 +93,11 @@ def _steps(data: Json) -> list[Json]:
 
 
 class Timeseries(QueryPanel):
-    """Curves over time. More keys: stack, and dashed with the names of curves that are settings or limits."""
+    """Curves over time.
+
+    More keys: stack; dashed, with the names of curves that are settings or limits; and wide_range for sparse values
+    of several magnitudes, which get a logarithmic axis, points, and the height that a legend's table would take.
+    """
 
     kind = "timeseries"
 
@@ -113,11 +118,12 @@ class Timeseries(QueryPanel):
             "spanNulls": False,
             "stacking": {"mode": "normal" if stacked else "none", "group": "A"},
             "thresholdsStyle": {"mode": "dashed" if has_thresholds else "off"},
-        }
+        } | (_WIDE_RANGE if data.get("wide_range") else {})
 
     def options(self, data: Json) -> Json:
         """Return a legend as a table, and a tooltip with all curves."""
-        return {"legend": _LEGEND, "tooltip": {"mode": "multi", "sort": "desc"}}
+        legend = _LEGEND | ({"displayMode": "list", "calcs": []} if data.get("wide_range") else {})
+        return {"legend": legend, "tooltip": {"mode": "multi", "sort": "desc"}}
 
     def overrides(self, data: Json) -> list[Json]:
         """Return the settings of dashed curves, which have no area."""

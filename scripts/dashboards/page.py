@@ -11,7 +11,15 @@ from scripts.dashboards.build import flat_panels
 Json = dict[str, Any]
 _FOLDER: Final = Path(__file__).resolve().parents[2] / "dashboards"
 _ORDER: Final = ("operator-overview", "queue-and-priorities", "client-and-api", "keys")
-_UNITS: Final = {"s": "seconds", "percentunit": "share", "bytes": "bytes", "Bps": "bytes per second", "none": "number"}
+_UNITS: Final = {
+    "s": "seconds",
+    "percentunit": "share",
+    "bytes": "bytes",
+    "Bps": "bytes per second",
+    "none": "number",
+    "short": "number",
+    "dateTimeAsIso": "time",
+}
 _UNITS_PER_SECOND: Final = {"ops": "per second", "reqps": "requests per second"}
 _FINDING: Final = re.compile(r"/findings/([a-z0-9-]+)$")
 
@@ -58,7 +66,7 @@ which lacks the functions for native histograms, pass `--classic-histograms`.
 
 Panels sum over an operator's replicas, leaving out standbys where they would count twice. Rates use `$__rate_interval`,
 so set the scrape interval in the data source. Thresholds are the advisor's default [settings](settings.md). Each panel
-links to its finding, at the address in "Advisor at". Purple marks show when the service saw a change of settings.
+links to its finding, at the address in "Advisor at". Red marks are incidents, and purple ones changes of settings.
 
 ## Testing
 

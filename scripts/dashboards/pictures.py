@@ -15,6 +15,7 @@ from typing import Any, Final
 import httpx
 
 from advisor.analysis import Options, analyse
+from advisor.model.formatting import format_instant
 from advisor.sources.recordings.recording import RecordingSource
 from scripts.dashboards.build import flat_panels
 from scripts.dashboards.drawing import Cell, Curve, draw_dashboard
@@ -121,6 +122,8 @@ def _table(panel: Json, results: QueryResults) -> tuple[Sequence[str], list[list
     sort = next(name for name, head in columns.items() if head == panel["options"]["sortBy"][0]["displayName"])
     rows: list[dict[str, str | float]] = [{**dict(labels), **values} for labels, values in joined.items()]
     rows.sort(key=lambda row: (-_number(row.get(sort)), str(sorted(row.items()))))
+    if panel["fieldConfig"]["defaults"]["unit"] == "dateTimeAsIso":
+        rows = [row | {sort: format_instant(_number(row[sort]) / 1000.0)} if row[sort] else row for row in rows]
     texts = [[_text(row.get(name, ""), _states(panel, head)) for name, head in columns.items()] for row in rows]
     return list(columns.values()), texts
 

@@ -15,6 +15,7 @@ _SOURCES: Final = ("$datasource", "${datasource}")
 _LABEL_VALUES: Final = re.compile(r"label_values\((.+), [a-z_]+\)")
 _UNITS: Final = frozenset(
     {"none", "short", "percent", "percentunit", "bytes", "decbytes", "Bps", "binBps", "s", "ms", "ops", "reqps", "rps"}
+    | {"dateTimeAsIso"}
 )
 """The Grafana units that suit an operator's figures."""
 _WITH_UNIT: Final = frozenset(

@@ -57,6 +57,7 @@ FIELD_OPTIONS = {
     "timeseries": only(
         drawStyle="line bars points",
         lineInterpolation="linear smooth stepBefore stepAfter",
+        scaleDistribution=only(type="linear log ordinal symlog", log=NUMBER, linearThreshold=NUMBER),
         lineStyle=only(fill="solid dash dot square", dash={"items": NUMBER}),
         lineWidth=between(0, 10),
         fillOpacity=between(0, 100),

@@ -13,7 +13,7 @@ from tests.dashboards.linter import RULES, Json
 from tests.dashboards.panels import DASHBOARDS, FOLDER
 
 MATCHERS = ("target-job-rule", "target-instance-rule")
-FOREIGN = ("kuberay_advisor_", "container_", "kube_pod_")
+FOREIGN = ("kuberay_advisor_", "container_", "kube_pod_", "operator:")
 """Prefixes of series from the sidecar, the service, the kubelet and kube-state-metrics."""
 
 

@@ -13,6 +13,7 @@ from advisor.sidecar.export.metric_families import EXPOSED
 from advisor.signals.metrics.priority_history import STARVED_SECONDS
 from scripts.dashboards.build import flat_panels
 from scripts.embedded_controllers import EMBEDDED_RECORD
+from scripts.rules import symptoms
 from tests.dashboards.panels import DASHBOARDS, FOLDER, Panel, Query, panels, queries
 from tests.dashboards.parsed import calls, divisions, selected
 from tests.support import ROOT
@@ -24,6 +25,7 @@ SERVICE_SERIES = {
     *re.findall(r"`(kuberay_advisor_\w+)`", (ROOT / "docs" / "service.md").read_text(encoding="utf-8")),
     "kuberay_advisor_analysis_failures_in_a_row",
     EMBEDDED_RECORD,
+    *(rule.name for rule in symptoms.GROUP.rules),
 }
 PART = re.compile(r"_(bucket|sum|count)$")
 DECADES = {
@@ -57,7 +59,9 @@ def test_rate_and_increase_are_used_exactly_on_counters(query: Query) -> None:
         kind = get_metric_type(selector.name)
         # A histogram without a suffix is a native one, which is cumulative like a counter.
         counts = kind in {"counter", "histogram"}
-        assert selector.function in ({"rate", "increase"} if counts else {"", "deriv"}), selector
+        assert selector.function in (
+            {"rate", "increase"} if counts else {"", "deriv", "avg_over_time", "max_over_time"}
+        ), selector
 
 
 @each_query
@@ -176,8 +180,12 @@ def test_dashboard_uses_current_schema_without_overlaps_or_duplicate_ids(name: s
 def test_overview_starts_with_objective_and_advice_then_stats_that_need_only_the_operator() -> None:
     first, second, *rest = [panel for panel in DASHBOARDS["operator-overview"]["panels"] if panel["type"] == "row"]
     unfolded = [panel for panel in DASHBOARDS["operator-overview"]["panels"] if panel["type"] != "row"]
-    top, figures = unfolded[:3], unfolded[3:]
-    assert [panel["title"] for panel in top] == ["Requests in time", "Incident", "Recommendation"]
+    top, figures = unfolded[:8], unfolded[8:]
+    assert [panel["title"] for panel in top] == [
+        *("State", "Incident", "Requests in time", "Usual delay", "Recommendation"),
+        *("Operator delay", "Latest incidents", "Blocked objects"),
+    ]
+    assert second["gridPos"]["y"] <= 20  # rows of 38 px that fit a screen of 900
     assert [figure["type"] for figure in figures] == ["stat"] * 5
     optional = f"unless on (cluster, controller) {EMBEDDED_RECORD}"
     needed = [target["expr"].replace(optional, "") for figure in figures for target in figure["targets"]]
@@ -253,7 +261,7 @@ def test_sources_have_no_unexpected_literal_thresholds() -> None:
     assert written == {1.0, 3.0, 30.0, 60.0, 900.0, 3600.0}
 
 
-def test_cpu_and_cluster_panels_exclude_standby_replicas() -> None:
+def test_cpu_cluster_and_queue_panels_exclude_standby_replicas() -> None:
     joined = {
         str(query) for query in QUERIES if "leader_election_master_status" in query.expr and "unless" in query.expr
     }
@@ -261,6 +269,8 @@ def test_cpu_and_cluster_panels_exclude_standby_replicas() -> None:
         "operator-overview: CPU [0]",
         "operator-overview: RayClusters [0]",
         "operator-overview: RayClusters [1]",
+        "queue-and-priorities: Age of the oldest ready key [0]",
+        "queue-and-priorities: Starving priorities [0]",
     }
 
 

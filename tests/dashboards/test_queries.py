@@ -27,8 +27,13 @@ NATIVE: Final = "operator-overview: Queue wait [2]"
 WITHOUT_DATA: Final = {
     NATIVE: "native histograms are in no recording: OpenMetrics text does not hold them",
     "operator-overview: Memory [2]": "no recorded operator had a memory limit",
+    **dict.fromkeys(
+        (f"operator-overview: {query}" for query in ("Usual delay [2]", "Operator delay [3]", "Operator delay [4]")),
+        "no rules are evaluated over the recordings",
+    ),
+    **dict.fromkeys((f"keys: Loops [{index}]" for index in range(3)), "no recording has a loop"),
 }
-"""Queries that no recording can answer, and why."""
+"""Queries that no recording can answer, and why; other tests give them series."""
 WITH_SIDECAR: Final = ("after-ten-workers", "errors-quota-refused", "hot-key-big-scale-up", "restart-resync")
 OPERATOR_ALONE: Final = ("api-server-overloaded-429", "cpu-limited", "saturated-classic-queue", "standby-replica")
 
@@ -160,9 +165,10 @@ def test_state_and_blocked_objects_are_those_of_the_service(recording_queries: R
 def test_each_dashboard_marks_a_change_at_its_time(recording_queries: RecordingQueries, shared: Path) -> None:
     """Grafana reads the value as milliseconds, and fills in labels: `annotations.ts` in grafana-prometheus."""
     setup = json.loads((shared / "recordings" / "restart-resync" / "setup.json").read_text(encoding="utf-8"))
-    assert len(ANNOTATIONS) == len(DASHBOARDS)
+    changes = [annotation for annotation in ANNOTATIONS if annotation["name"] == "Changes of settings"]
+    assert len(changes) == len(DASHBOARDS)
     with httpx.Client(base_url=recording_queries.serve("restart-resync"), **CLIENT) as client:
-        for annotation in ANNOTATIONS:
+        for annotation in changes:
             (curve,), _ = ranged(client, filled(annotation["expr"]), setup["start"], setup["end"])
             (milliseconds,) = {value for _, value in curve["values"]}
             assert annotation["useValueForTime"]

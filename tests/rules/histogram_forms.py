@@ -41,6 +41,10 @@ WHOLE: Final = Case(
         **_histogram("kuberay_advisor_cluster_start_seconds", 'phase="operator_queue"', 90),
         **_histogram("rest_client_request_size_bytes", 'verb="PUT"', 5000),
         **_histogram("kuberay_advisor_workqueue_queue_duration_seconds", 'controller="raycluster",priority="0"', 90),
+        **_histogram("kuberay_advisor_request_delay_seconds", 'category="start"', 90),
+        'kuberay_advisor_request_delay_seconds_bucket{category="start",le="+Inf"}': (60, 60),
+        'kuberay_advisor_overdue_requests_total{category="start"}': (0, 6),
+        'kuberay_advisor_overdue_open_requests{category="start"}': (0, 2),
         # This verb has no requests at any time.
         'rest_client_rate_limiter_duration_seconds_sum{verb="GET"}': (0, 0),
         'rest_client_rate_limiter_duration_seconds_count{verb="GET"}': (0, 0),
@@ -83,7 +87,7 @@ def make_series(case: Case, cluster: str, form: str) -> Iterator[WrittenSeries]:
         part = _PART.search(labels["__name__"])
         if part is None or form != "native":
             yield WrittenSeries(labels, [(START + 60 * minute, value) for minute, value in samples.items()])
-        if part is not None and form != "classic":
+        if part is not None and form != "classic" and labels.get("le") != "+Inf":
             whole = {key: value for key, value in labels.items() if key != "le"}
             whole["__name__"] = _PART.sub("", labels["__name__"])
             parts[frozenset(whole.items())][part[1]] = samples
