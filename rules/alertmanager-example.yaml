@@ -161,7 +161,7 @@ inhibit_rules:
   - source_matchers:
       - alertname="KubeRayAdvisorDown"
     target_matchers:
-      - alertname=~"KubeRayAdvisorAnalysisFails|KubeRayAdvisorScrapeFails|KubeRayAdvisorBlind|KubeRayAdvisorReportOld|KubeRaySidecarBehind|KubeRaySidecarPartFails"
+      - alertname=~"KubeRayAdvisorAnalysisFails|KubeRayAdvisorScrapeFails|KubeRayAdvisorBlind|KubeRayAdvisorReportOld|KubeRaySidecarBehind|KubeRaySidecarPartFails|KubeRayAdvisorNoticesWait|KubeRayAdvisorNoticesDropped|KubeRayAdvisorStorageFails"
     equal:
       - cluster
       - namespace
@@ -176,6 +176,13 @@ inhibit_rules:
       - alertname="KubeRayAdvisorBlind"
     target_matchers:
       - alertname=~"KubeRayAdvisorReportOld"
+    equal:
+      - cluster
+      - namespace
+  - source_matchers:
+      - alertname="KubeRayAdvisorNoticesWait"
+    target_matchers:
+      - alertname=~"KubeRayAdvisorNoticesDropped"
     equal:
       - cluster
       - namespace

@@ -43,27 +43,86 @@ groups:
           (max by (cluster, namespace, job) (controller:workqueue_request_wait_seconds:max{controller="raycluster"}) or 0 * max by (cluster, namespace, job) (controller:workqueue_request_wait_seconds:max))
           + 2 * (max by (cluster, namespace, job) (controller:workqueue_request_wait_seconds:max{controller=~"rayjob|rayservice"}) or 0 * max by (cluster, namespace, job) (controller:workqueue_request_wait_seconds:max))
           + (operator:raycluster_excess_work_seconds:mean2m or 0 * max by (cluster, namespace, job) (controller:workqueue_request_wait_seconds:max))
+      - record: operator:kuberay_delay_seconds:objective
+        expr: 0 * max by (cluster, namespace, job) (up{job=~".*kuberay-operator.*"}) + 10
       - record: operator:rest_client_failed_creations:ratio2m
         expr: |-
           (sum by (cluster, namespace, job) (increase(rest_client_requests_total{job=~".*kuberay-operator.*",method="POST",code=~"5..|<error>"}[2m])) or 0 * max by (cluster, namespace, job) (controller:workqueue_request_wait_seconds:max))
           / (sum by (cluster, namespace, job) (increase(rest_client_requests_total{job=~".*kuberay-operator.*",method="POST"}[2m])) > 0)
-      - record: sidecar:kuberay_advisor_late_requests:increase5m
+      - record: method:rest_client_failed_writes:increase20m
         expr: |-
-          sum by (cluster, namespace, instance) (kuberay_advisor_late_waiting_requests) > sum by (cluster, namespace, instance) (increase(kuberay_advisor_late_requests_total[5m]))
-          and sum by (cluster, namespace, instance) (increase(kuberay_advisor_late_requests_total[20m])) > 0
-          or floor(sum by (cluster, namespace, instance) (increase(kuberay_advisor_late_requests_total[5m])))
+          sum by (cluster, namespace, job, method) (
+            (rest_client_requests_total{job=~".*kuberay-operator.*",method=~"POST|PUT|PATCH|DELETE",code=~"5..|<error>"} unless rest_client_requests_total{job=~".*kuberay-operator.*",method=~"POST|PUT|PATCH|DELETE",code=~"5..|<error>"} offset 20m)
+            or increase(rest_client_requests_total{job=~".*kuberay-operator.*",method=~"POST|PUT|PATCH|DELETE",code=~"5..|<error>"}[20m])
+          )
+      - record: method:rest_client_failed_writes:ratio2m
+        expr: |-
+          (sum by (cluster, namespace, job, method) (
+            (rest_client_requests_total{job=~".*kuberay-operator.*",method=~"POST|PUT|PATCH|DELETE",code=~"5..|<error>"} unless rest_client_requests_total{job=~".*kuberay-operator.*",method=~"POST|PUT|PATCH|DELETE",code=~"5..|<error>"} offset 2m)
+            or increase(rest_client_requests_total{job=~".*kuberay-operator.*",method=~"POST|PUT|PATCH|DELETE",code=~"5..|<error>"}[2m])
+          ) or 0 * sum by (cluster, namespace, job, method) (
+            (rest_client_requests_total{job=~".*kuberay-operator.*",method=~"POST|PUT|PATCH|DELETE"} unless rest_client_requests_total{job=~".*kuberay-operator.*",method=~"POST|PUT|PATCH|DELETE"} offset 2m)
+            or increase(rest_client_requests_total{job=~".*kuberay-operator.*",method=~"POST|PUT|PATCH|DELETE"}[2m])
+          ))
+          / (sum by (cluster, namespace, job, method) (
+            (rest_client_requests_total{job=~".*kuberay-operator.*",method=~"POST|PUT|PATCH|DELETE"} unless rest_client_requests_total{job=~".*kuberay-operator.*",method=~"POST|PUT|PATCH|DELETE"} offset 2m)
+            or increase(rest_client_requests_total{job=~".*kuberay-operator.*",method=~"POST|PUT|PATCH|DELETE"}[2m])
+          ) > 0)
+          and on (cluster, namespace, job) up{job=~".*kuberay-operator.*"} offset 2m == 1
+      - record: method:rest_client_writes_fail:bool
+        expr: |-
+          (method:rest_client_failed_writes:ratio2m >= bool 0.2) == 1 and method:rest_client_failed_writes:increase20m >= 20
+          or 0 * (method:rest_client_failed_writes:ratio2m < 1)
+      - record: operator:rest_client_writes_often_fail:bool
+        expr: group by (cluster, namespace, job) (method:rest_client_failed_writes:ratio2m >= 0.2)
+      - record: operator:rest_client_creations_fail:bool
+        expr: group by (cluster, namespace, job) (method:rest_client_failed_writes:ratio2m{method="POST"} >= 0.2)
+      - record: category:kuberay_advisor_late_waiting_requests:sum
+        expr: |-
+          sum by (cluster, namespace, instance, category) (
+            kuberay_advisor_overdue_open_requests
+            or kuberay_advisor_late_waiting_requests unless on (cluster, namespace, instance) kuberay_advisor_overdue_open_requests
+          )
+      - record: category:kuberay_advisor_late_requests:increase5m
+        expr: |-
+          category:kuberay_advisor_late_waiting_requests:sum > sum by (cluster, namespace, instance, category) (
+            increase(kuberay_advisor_overdue_requests_total[5m])
+            or increase(kuberay_advisor_late_requests_total[5m]) unless on (cluster, namespace, instance) kuberay_advisor_overdue_open_requests
+          )
+          unless (
+            sum by (cluster, namespace, instance, category) (increase(kuberay_advisor_late_requests_total[20m])) == 0
+            and sum by (cluster, namespace, instance, category) (increase(kuberay_advisor_operator_delay_seconds_count{kind!=""}[20m]) or histogram_count(increase(kuberay_advisor_operator_delay_seconds{kind!=""}[20m]))) > 0
+          )
+          or floor(sum by (cluster, namespace, instance, category) (
+            increase(kuberay_advisor_overdue_requests_total[5m])
+            or increase(kuberay_advisor_late_requests_total[5m]) unless on (cluster, namespace, instance) kuberay_advisor_overdue_open_requests
+          ))
+      - record: sidecar:kuberay_advisor_late_requests:increase5m
+        expr: sum by (cluster, namespace, instance) (category:kuberay_advisor_late_requests:increase5m)
+      - record: category:kuberay_advisor_requests:increase5m
+        expr: |-
+          sum by (cluster, namespace, instance, category) (
+            (increase(kuberay_advisor_request_delay_seconds_count{category!=""}[5m]) or histogram_count(increase(kuberay_advisor_request_delay_seconds{category!=""}[5m])))
+            or (increase(kuberay_advisor_operator_delay_seconds_count{kind!=""}[5m]) or histogram_count(increase(kuberay_advisor_operator_delay_seconds{kind!=""}[5m]))) unless on (cluster, namespace, instance) kuberay_advisor_overdue_open_requests
+          )
+          + (sum by (cluster, namespace, instance, category) (
+            kuberay_advisor_open_requests{blame=~"operator|platform"}
+            or kuberay_advisor_waiting_requests unless on (cluster, namespace, instance) kuberay_advisor_overdue_open_requests
+          ) or category:kuberay_advisor_late_waiting_requests:sum)
       - record: namespace:kuberay_advisor_requests_late:bool
         expr: |-
           max by (cluster, namespace) (
-            (sidecar:kuberay_advisor_late_requests:increase5m >= bool 2)
-            * (sidecar:kuberay_advisor_late_requests:increase5m > bool (1 - 0.95) * (
-              sum by (cluster, namespace, instance) (increase(kuberay_advisor_operator_delay_seconds_count{kind!=""}[5m]) or histogram_count(increase(kuberay_advisor_operator_delay_seconds{kind!=""}[5m])))
-              + sum by (cluster, namespace, instance) (kuberay_advisor_waiting_requests)
-            ))
-            * (sum by (cluster, namespace, instance) (kuberay_advisor_late_waiting_requests) + (count by (cluster, namespace, instance) (kuberay_advisor_late_requests_total > kuberay_advisor_late_requests_total offset 1m) or 0 * sidecar:kuberay_advisor_late_requests:increase5m) > bool 0)
+            (category:kuberay_advisor_late_requests:increase5m >= bool 2)
+            * (category:kuberay_advisor_late_requests:increase5m > bool (1 - 0.95) * category:kuberay_advisor_requests:increase5m)
+            * (category:kuberay_advisor_late_waiting_requests:sum + (sum by (cluster, namespace, instance, category) (
+            (kuberay_advisor_overdue_requests_total > bool kuberay_advisor_overdue_requests_total offset 1m)
+            or (kuberay_advisor_late_requests_total > bool kuberay_advisor_late_requests_total offset 1m) unless on (cluster, namespace, instance) kuberay_advisor_overdue_open_requests
+          ) or 0 * category:kuberay_advisor_late_requests:increase5m) > bool 0)
           )
       - record: namespace:kuberay_advisor_late_waiting_requests:max
-        expr: max by (cluster, namespace) (sum by (cluster, namespace, instance) (kuberay_advisor_late_waiting_requests))
+        expr: max by (cluster, namespace) (sum by (cluster, namespace, instance) (category:kuberay_advisor_late_waiting_requests:sum))
+      - record: namespace:kuberay_advisor_oldest_late_request_seconds:max
+        expr: max by (cluster, namespace) (kuberay_advisor_oldest_open_request_seconds and kuberay_advisor_overdue_open_requests >= 2)
       - record: operator:kuberay_down:bool
         expr: |-
           1 - (max by (cluster, namespace, job) (up{job=~".*kuberay-operator.*"}) == 0)
@@ -74,21 +133,19 @@ groups:
           unless group by (cluster, namespace, job) (up{job=~".*kuberay-operator.*"})
           unless on (cluster, namespace) group by (cluster, namespace) (up{job=~".*kuberay-operator.*"})
           )
-      - record: operator:rest_client_creations_fail:bool
-        expr: |-
-          (operator:rest_client_failed_creations:ratio2m >= bool 0.2) == 1
-          or group by (cluster, namespace, job) (rest_client_requests_total{job=~".*kuberay-operator.*",method="POST",code=~"5..|<error>"} unless rest_client_requests_total{job=~".*kuberay-operator.*",method="POST",code=~"5..|<error>"} offset 1m)
       - record: operator:kuberay_requests_fail:bool
         expr: |-
-          operator:rest_client_creations_fail:bool == 1
-          and sum by (cluster, namespace, job) (increase(rest_client_requests_total{job=~".*kuberay-operator.*",method="POST",code=~"5..|<error>"}[5m])) >= 11
-          or last_over_time(operator:rest_client_failed_creations:ratio2m[20m]) == 1
+          max by (cluster, namespace, job) (method:rest_client_writes_fail:bool) == 1
+          or group by (cluster, namespace, job) (
+            last_over_time(method:rest_client_writes_fail:bool{method!="PATCH"}[6h]) == 1 and method:rest_client_failed_writes:increase20m > 0
+          )
           or (sum by (cluster, namespace, job) (increase(controller_runtime_reconcile_errors_total{job=~".*kuberay-operator.*"}[15m]) unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info) >= bool 20) == 1 unless sum by (cluster, namespace, job) (increase(controller_runtime_reconcile_total{job=~".*kuberay-operator.*",result!="error"}[5m]) unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info) > 0
           or 0 * operator:kuberay_down:bool
       - record: operator:kuberay_requests_late:bool
         expr: |-
           (1 - operator:kuberay_down:bool) * (
             (max_over_time(operator:kuberay_down:bool[3m]) == 0) + on (cluster, namespace) group_left () (namespace:kuberay_advisor_requests_late:bool == 1)
+            or max by (cluster, namespace, job) (method:rest_client_writes_fail:bool) == 1
             or ((operator:kuberay_requests_fail:bool == 1 or (operator:kuberay_delay_seconds:estimate > bool 10) == 1)
               unless on (cluster, namespace) namespace:kuberay_advisor_late_waiting_requests:max < 2)
             or 0 * operator:kuberay_down:bool
@@ -97,25 +154,36 @@ groups:
         expr: |-
           (
             60 * sum_over_time(operator:kuberay_requests_late:bool[5m]) >= 240
-            or 60 * sum_over_time(operator:rest_client_creations_fail:bool[5m]) >= 180 and operator:kuberay_requests_fail:bool == 1
+            or ((operator:kuberay_down:bool == 0) + on (cluster, namespace) group_left () namespace:kuberay_advisor_oldest_late_request_seconds:max) >= 240 and 60 * sum_over_time(operator:kuberay_requests_late:bool[5m]) >= 120
+            or 60 * sum_over_time(operator:rest_client_writes_often_fail:bool[5m]) >= 240 and operator:kuberay_requests_fail:bool == 1
+            or (60 * sum_over_time(operator:rest_client_creations_fail:bool[5m]) >= 180 and operator:kuberay_requests_fail:bool == 1
+              unless on (cluster, namespace) namespace:kuberay_advisor_late_waiting_requests:max < 2)
             or 60 * sum_over_time(operator:kuberay_requests_late:bool[1h]) >= 600
               and 60 * sum_over_time(operator:kuberay_requests_late:bool[1h]) >= 6 * (1 - 0.95) * 3600
           )
           and operator:kuberay_requests_late:bool == 1
+      - record: operator:kuberay_objective_missed_timestamp_seconds:last
+        expr: 0 * operator:kuberay_objective_missed_seconds:sum + time()
+      - record: operator:kuberay_requests_late_seconds:paging
+        expr: |-
+          operator:kuberay_objective_missed_seconds:sum
+          or max_over_time(operator:kuberay_objective_missed_seconds:sum[5m]) and operator:kuberay_requests_late:bool == 1
+          or ((operator:kuberay_down:bool == 0) + on (cluster, namespace) group_left () namespace:kuberay_advisor_oldest_late_request_seconds:max) >= time() - max_over_time(operator:kuberay_objective_missed_timestamp_seconds:last[6h])
       - alert: KubeRayRequestsLate
-        expr: max_over_time(operator:kuberay_objective_missed_seconds:sum[5m]) > 0
+        expr: max_over_time(operator:kuberay_requests_late_seconds:paging[150s]) > 0
         for: 0s
         labels:
           severity: critical
         annotations:
           summary: Requests wait for the operator longer than the objective allows, or fail.
-          description: '{{ $labels.job }} in {{ $labels.namespace }}: new RayJobs, RayServices, RayClusters, scale-ups and deletions have recently been late for {{ $value | humanizeDuration }}. Running clusters keep running. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
-          runbook: 'First open the advisor''s web page of the operator, or run `kubectl kuberay-advisor analyze`: it names the cause of the incident, the objects that wait, and the next step. If writes failed, the message of the API server or webhook is quoted there. After such an outage, objects can wait up to 1000 s for their next retry; the report says how to end that sooner.'
+          description: '{{ $labels.job }} in {{ $labels.namespace }}: starts, repairs or clean-ups of Ray objects have recently been late for {{ $value | humanizeDuration }}. Running clusters keep running. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
+          runbook: 'First open the advisor''s web page Incidents, or run `kubectl kuberay-advisor analyze`: it names the cause of the incident, the objects that wait, and the next step. If writes failed, the message of the API server or webhook is quoted there. After such an outage, objects can wait up to 1000 s for their next retry; the report says how to end that sooner.'
           runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
       - alert: KubeRayOperatorDown
         expr: |-
           60 * sum_over_time(operator:kuberay_down:bool[30m]) >= 180
-          and max_over_time(operator:kuberay_down:bool[10m]) == 1
+          and 60 * sum_over_time(operator:kuberay_down:bool[330s]) >= 120
+          and max_over_time(operator:kuberay_down:bool[210s]) == 1
         for: 0s
         labels:
           severity: critical
@@ -171,7 +239,7 @@ groups:
         annotations:
           summary: Keys arrive faster than they are reconciled.
           description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: a new key waits about {{ $value | humanizeDuration }}, and the queue grows. Finding workers-saturated: All reconcile workers are busy. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
-          runbook: The advisor's web page Keys shows which namespaces and objects bring the load, and whether it is a burst or lasts.
+          runbook: The advisor's web page Queues shows which namespaces and objects bring the load, and whether it is a burst or lasts.
           runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
       - alert: KubeRayQueueStuck
         expr: controller:workqueue_depth:sum >= 1 and controller:workqueue_handed_out:rate5m == 0
@@ -198,7 +266,7 @@ groups:
         annotations:
           summary: Single reconciles are slow, and only one worker is busy.
           description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: a reconcile took {{ $value | humanizeDuration }} while one worker was busy. Finding hot-key: One object takes most of the operator''s time. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
-          runbook: The advisor's web page Keys names the object. Without a sidecar, look for a RayCluster that is being scaled by hundreds of Pods.
+          runbook: The advisor's web page Queues names the object. Without a sidecar, look for a RayCluster that is being scaled by hundreds of Pods.
           runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
       - alert: KubeRayLowPriorityStarved
         expr: |-
@@ -213,7 +281,7 @@ groups:
         annotations:
           summary: Keys of low priority are never reconciled.
           description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanize }} keys of low priority stay ready, because keys of priority 0 keep arriving. Finding priority-starvation: Low-priority objects are never reconciled. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
-          runbook: The advisor's web page Priorities shows when this began. Do not trust the wait histogram, which counts these keys only after they leave the queue.
+          runbook: The advisor's web page Queues shows when this began. Do not trust the wait histogram, which counts these keys only after they leave the queue.
           runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
   - name: kuberay-advisor.alerts.client
     interval: 1m
@@ -311,7 +379,7 @@ groups:
         annotations:
           summary: Workers wait for slow Ray dashboards.
           description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanize }} workers are busy with neither requests nor CPU work. Finding external-call-slow: Reconciles wait for slow external calls. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
-          runbook: The advisor's web page Keys names the RayJobs and RayServices that occupy the workers. Check whether their head Pods respond.
+          runbook: The advisor's web page Queues names the RayJobs and RayServices that occupy the workers. Check whether their head Pods respond.
           runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
       - alert: KubeRayReconcilesFail
         expr: |-
@@ -351,7 +419,7 @@ groups:
         annotations:
           summary: Updates fail because the object has changed.
           description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanizePercentage }} of its updates conflict, and their reconciles run again. Finding write-conflicts: Updates are refused because the object changed. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
-          runbook: The advisor's web page Keys names the other client that writes to these objects. If there is none, the operator reads its own stale cache.
+          runbook: The advisor's web page Queues names the other client that writes to these objects. If there is none, the operator reads its own stale cache.
           runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
       - alert: KubeRayClustersNotProvisioned
         expr: |-
@@ -421,7 +489,12 @@ groups:
           runbook: A long but shrinking queue is normal now. If this was no rollout, `kubectl --namespace {{ $labels.namespace }} describe pods` shows why the container exited.
           runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
       - alert: KubeRayOperatorRestartsOften
-        expr: sum by (cluster, namespace, job) (changes(process_start_time_seconds{job=~".*kuberay-operator.*"}[1h])) >= 3
+        expr: |-
+          (
+            sum by (cluster, namespace, job) (changes(process_start_time_seconds{job=~".*kuberay-operator.*"}[1h]))
+            - max by (cluster, namespace, job) (changes(controller_runtime_max_concurrent_reconciles{job=~".*kuberay-operator.*"}[1h]) unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info)
+            or sum by (cluster, namespace, job) (changes(process_start_time_seconds{job=~".*kuberay-operator.*"}[1h]))
+          ) >= 3
         for: 1m
         keep_firing_for: 15m
         labels:
@@ -480,32 +553,42 @@ groups:
           runbook: 'First see who holds the lease: `kubectl --namespace {{ $labels.namespace }} get leases`. If that Pod hangs, delete it; if it works, Prometheus does not scrape it.'
           runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
       - alert: KubeRayLeaderFlapping
-        expr: sum by (cluster, namespace, job) (changes(leader_election_master_status{job=~".*kuberay-operator.*"}[1h])) >= 4
+        expr: |-
+          (
+            sum by (cluster, namespace, job) (resets(leader_election_master_status{job=~".*kuberay-operator.*"}[1h]))
+            - max by (cluster, namespace, job) (changes(controller_runtime_max_concurrent_reconciles{job=~".*kuberay-operator.*"}[1h]) unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info)
+            or sum by (cluster, namespace, job) (resets(leader_election_master_status{job=~".*kuberay-operator.*"}[1h]))
+          ) >= 3
         for: 1m
         keep_firing_for: 15m
         labels:
           severity: warning
         annotations:
           summary: The leader changes repeatedly.
-          description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value }} changes of the leader''s status within an hour. Finding not-leader: The scraped replica is a standby. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
+          description: '{{ $labels.job }} in {{ $labels.namespace }}: a replica lost the lease {{ $value }} times within an hour. Finding not-leader: The scraped replica is a standby. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
           runbook: 'The last lines of the former leader''s log say why it could not renew its lease: a slow or unreachable API server, or too little CPU.'
           runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
   - name: kuberay-advisor.alerts.keys
     interval: 1m
     rules:
       - alert: KubeRayHotKey
-        expr: max by (cluster, namespace, job, controller, object_namespace, object_name, writer) (kuberay_advisor_hot_key) == 1
+        expr: |-
+          max by (cluster, namespace, job, controller, object_namespace, object_name, step, driver) (kuberay_advisor_loop_steps_per_second) > 0
+          or on (cluster, namespace, job, controller, object_namespace, object_name) max by (cluster, namespace, job, controller, object_namespace, object_name, writer) (kuberay_advisor_hot_key) == 1
         for: 10m
         keep_firing_for: 15m
         labels:
           severity: warning
         annotations:
-          summary: One object keeps a worker of the operator busy.
-          description: '{{ $labels.controller }}: {{ $labels.object_namespace }}/{{ $labels.object_name }} keeps a worker busy{{ if $labels.writer }}; most writes to it come from {{ $labels.writer }}{{ end }}. Finding hot-key: One object takes most of the operator''s time. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
-          runbook: The advisor's web page Keys shows whether its reconciles are frequent or long, and who writes to it.
+          summary: One object keeps a worker of the operator busy, or is in a loop.
+          description: '{{ $labels.controller }}: {{ $labels.object_namespace }}/{{ $labels.object_name }} {{ if $labels.step }}is in a loop: the step {{ $labels.step }} repeats {{ printf "%.2f" $value }} times a second{{ if $labels.driver }}, driven by {{ $labels.driver }}{{ end }}{{ else }}keeps a worker busy{{ if $labels.writer }}; most writes to it come from {{ $labels.writer }}{{ end }}{{ end }}. Finding hot-key: One object takes most of the operator''s time. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
+          runbook: For a loop, `kubectl kuberay-advisor why {{ $labels.controller }}/{{ $labels.object_name }} --namespace {{ $labels.object_namespace }}` quotes what drives it, and has the fix for its team. The advisor's web page Queues shows the object's share of the operator's work, and who writes to it.
           runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
       - alert: KubeRayLowPriorityWaits
-        expr: max by (cluster, namespace, job, controller, priority) (kuberay_advisor_oldest_ready_age_seconds{priority=~"-.+"}) >= 300
+        expr: |-
+          max by (cluster, namespace, job, controller, priority) (kuberay_advisor_oldest_ready_age_seconds{priority=~"-.+"}
+            unless on (cluster, namespace, pod) leader_election_master_status{job=~".*kuberay-operator.*",pod!=""} == 0
+          ) >= 300
         for: 10m
         keep_firing_for: 15m
         labels:
@@ -513,7 +596,7 @@ groups:
         annotations:
           summary: A key of low priority has waited for more than a resync period.
           description: '{{ $labels.controller }}: the oldest key of priority {{ $labels.priority }} has been ready for {{ $value | humanizeDuration }}. Finding priority-starvation: Low-priority objects are never reconciled. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
-          runbook: The advisor's web page Priorities shows how many keys wait, and what overtakes them.
+          runbook: The advisor's web page Queues shows how many keys wait, and what overtakes them.
           runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
       - alert: KubeRayExpectationBlocked
         expr: sum by (cluster, namespace, job, controller, reason) (kuberay_advisor_expectation_blocked_keys) >= 1
@@ -559,8 +642,8 @@ groups:
             {{- else if eq $labels.reason "finalizer-stays" }}A finalizer delays the deletion. Find out why the finalizer's controller does not finish; remove the finalizer by hand only if its clean-up is not needed.
             {{- else if eq $labels.reason "cluster-not-ready" }}Not ready, and what was read does not say why. Look at the Pods of its RayCluster and at their Events.
             {{- else if eq $labels.reason "image-pull-failed" }}An image cannot be pulled. Correct the image; if it is right, add an imagePullSecret or let the node reach the registry.
-            {{- else if eq $labels.reason "container-config" }}A container cannot be started as it is configured. Create the Secret, ConfigMap or service account that the message names, or correct the Pod template.
-            {{- else if eq $labels.reason "volume-failed" }}A volume is missing or cannot be mounted. Create the claim, Secret or ConfigMap that the message names, or check the volume's storage driver.
+            {{- else if eq $labels.reason "container-config" }}A container cannot be started as it is configured. Check what the message names against the Pod template and the image.
+            {{- else if eq $labels.reason "volume-failed" }}A volume is missing or cannot be mounted. Check the volume that the message names, and its storage driver if it has one.
             {{- else if eq $labels.reason "sandbox-failed" }}The node cannot set up a Pod's network or sandbox. Check the node's network plugin, its free addresses and its container runtime.
             {{- else if eq $labels.reason "container-crashes" }}A container exits. Read the end of the container's log: it usually says why.
             {{- else if eq $labels.reason "container-oom-killed" }}A container is killed for exceeding its memory limit. Raise the container's memory limit.
@@ -609,7 +692,7 @@ groups:
         annotations:
           summary: The operator itself delays the start of RayClusters.
           description: 'New RayClusters waited {{ $value | humanizeDuration }} for the operator in {{ $labels.namespace }}: its queue, the creation of Pods and the last status write.'
-          runbook: The advisor's web page of the operator shows the phases of a start, and names the cause.
+          runbook: The advisor's web page Report shows the phases of a start, and names the cause.
           runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
   - name: kuberay-advisor.alerts.advisor
     interval: 1m
@@ -693,6 +776,36 @@ groups:
           description: '{{ $labels.component }} of {{ $labels.job }} in {{ $labels.namespace }} failed {{ $value | humanize }} times within an hour.'
           runbook: The sidecar's log has the error; usually a permission is missing.
           runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
+      - alert: KubeRayAdvisorNoticesWait
+        expr: max by (cluster, namespace, job, receiver) (kuberay_advisor_oldest_pending_notice_seconds) >= 600
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The advisor cannot deliver its notices.
+          description: A notice for {{ $labels.receiver }} has waited for {{ $value | humanizeDuration }}.
+          runbook: The service's log has the receiver's answer. Notices are retried for a day, and then dropped.
+          runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
+      - alert: KubeRayAdvisorNoticesDropped
+        expr: sum by (cluster, namespace, job, receiver, reason) (increase(kuberay_advisor_notices_dropped_total[1h])) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The advisor has dropped a notice.
+          description: Within the last hour, a notice for {{ $labels.receiver }} was dropped as {{ $labels.reason }}.
+          runbook: Check the receiver's URL and credentials; the service's log has its answer. The advisor's web page Incidents shows what happened meanwhile.
+          runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
+      - alert: KubeRayAdvisorStorageFails
+        expr: min by (cluster, namespace, job) (kuberay_advisor_history_writable) == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The advisor cannot write its history.
+          description: '{{ $labels.job }} in {{ $labels.namespace }} stores nothing. State and notices go on from memory, and are lost with a restart.'
+          runbook: Check whether its volume is full or read-only; the service's log has the error.
+          runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
   - name: kuberay-advisor.alerts.advice
     interval: 1m
     rules:
@@ -704,7 +817,7 @@ groups:
         annotations:
           summary: Advice has been open for three days.
           description: '{{ $labels.operator }}: the advisor has recommended changing {{ $labels.setting }} for three days.'
-          runbook: The advisor's web page of the operator has the patch and its expected effect. Silence this alert if you decided against it.
+          runbook: The advisor's web page Advisory has the patch and its expected effect. Silence this alert if you decided against it.
           runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
       - alert: KubeRayAdvisorFinding
         expr: max by (cluster, namespace, job, operator, code) (kuberay_advisor_finding{code=~"contention|metrics-misread|queue-limiter-bound|queue-not-served|setting-not-applied",severity=~"critical|warning"}) == 1
@@ -715,5 +828,5 @@ groups:
         annotations:
           summary: The advisor has an ongoing finding that no single metric shows.
           description: '{{ $labels.operator }}: {{ $labels.code }}. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
-          runbook: '`kuberay-advisor explain {{ $labels.code }}` says what it means, and the advisor''s web page of the operator has the evidence.'
+          runbook: '`kuberay-advisor explain {{ $labels.code }}` says what it means, and the advisor''s web page Report has the evidence.'
           runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html

@@ -12,22 +12,30 @@ from scripts.rules.model import WHO, Alert, Group
 from scripts.rules.recording import CONTROLLER, LIMITS, OPERATOR, select_gone
 
 _SERVICE: Final = "cluster, namespace, job, operator"
+_KEY: Final = f"{CONTROLLER}, object_namespace, object_name"
 
 _KEYS: Final = (
     Alert(
         name="KubeRayHotKey",
-        expr=f"max by ({CONTROLLER}, object_namespace, object_name, writer) (kuberay_advisor_hot_key) == 1",
+        expr=(
+            f"max by ({_KEY}, step, driver) (kuberay_advisor_loop_steps_per_second) > 0\n"
+            f"or on ({_KEY}) max by ({_KEY}, writer) (kuberay_advisor_hot_key) == 1"
+        ),
         hold="10m",
         severity=Severity.WARNING,
-        summary="One object keeps a worker of the operator busy.",
+        summary="One object keeps a worker of the operator busy, or is in a loop.",
         description=(
-            "{{ $labels.controller }}: {{ $labels.object_namespace }}/{{ $labels.object_name }} keeps a worker "
-            "busy{{ if $labels.writer }}; most writes to it come from {{ $labels.writer }}{{ end }}."
+            "{{ $labels.controller }}: {{ $labels.object_namespace }}/{{ $labels.object_name }} {{ if $labels.step }}"
+            'is in a loop: the step {{ $labels.step }} repeats {{ printf "%.2f" $value }} times a second'
+            "{{ if $labels.driver }}, driven by {{ $labels.driver }}{{ end }}{{ else }}keeps a worker "
+            "busy{{ if $labels.writer }}; most writes to it come from {{ $labels.writer }}{{ end }}{{ end }}."
         ),
         runbook=(
-            "The advisor's web page Keys shows whether its reconciles are frequent or long, and who writes to it."
+            "For a loop, `kubectl kuberay-advisor why {{ $labels.controller }}/{{ $labels.object_name }} --namespace "
+            "{{ $labels.object_namespace }}` quotes what drives it, and has the fix for its team. The advisor's web "
+            "page Queues shows the object's share of the operator's work, and who writes to it."
         ),
-        labels=("cluster", "namespace", "job", "controller", "object_namespace", "object_name", "writer"),
+        labels=(*_KEY.split(", "), "writer", "step", "driver"),
         findings=(FindingCode.HOT_KEY,),
         need="sidecar",
         essential=Severity.WARNING,
@@ -37,7 +45,10 @@ _KEYS: Final = (
         # KubeRay requeues each object after five minutes, so these keys have missed a resync.
         expr=(
             f"max by ({CONTROLLER}, priority) "
-            '(kuberay_advisor_oldest_ready_age_seconds{priority=~"-.+"}) >= $seconds(5m)'
+            '(kuberay_advisor_oldest_ready_age_seconds{priority=~"-.+"}\n'
+            # An older sidecar shows a queue beside a standby too.
+            '  unless on (cluster, namespace, pod) leader_election_master_status{$client,pod!=""} == 0\n'
+            ") >= $seconds(5m)"
         ),
         hold="10m",
         severity=Severity.WARNING,
@@ -46,7 +57,7 @@ _KEYS: Final = (
             "{{ $labels.controller }}: the oldest key of priority {{ $labels.priority }} has been ready for {{ "
             "$value | humanizeDuration }}."
         ),
-        runbook="The advisor's web page Priorities shows how many keys wait, and what overtakes them.",
+        runbook="The advisor's web page Queues shows how many keys wait, and what overtakes them.",
         labels=("cluster", "namespace", "job", "controller", "priority"),
         findings=(FindingCode.PRIORITY_STARVATION,),
         need="sidecar",
@@ -167,7 +178,7 @@ _KEYS: Final = (
             "New RayClusters waited {{ $value | humanizeDuration }} for the operator in {{ $labels.namespace }}: "
             "its queue, the creation of Pods and the last status write."
         ),
-        runbook="The advisor's web page of the operator shows the phases of a start, and names the cause.",
+        runbook="The advisor's web page Report shows the phases of a start, and names the cause.",
         labels=("cluster", "namespace", "job"),
         need="sidecar",
         inhibited_by=(
@@ -306,6 +317,51 @@ _HEALTH: Final = (
     ),
 )
 
+_RECORD: Final = (
+    Alert(
+        name="KubeRayAdvisorNoticesWait",
+        expr=f"max by ({OPERATOR}, receiver) (kuberay_advisor_oldest_pending_notice_seconds) >= $seconds(10m)",
+        hold="5m",
+        severity=Severity.WARNING,
+        summary="The advisor cannot deliver its notices.",
+        description="A notice for {{ $labels.receiver }} has waited for {{ $value | humanizeDuration }}.",
+        runbook="The service's log has the receiver's answer. Notices are retried for a day, and then dropped.",
+        labels=("cluster", "namespace", "job", "receiver"),
+        need="service",
+        inhibited_by=("KubeRayAdvisorDown",),
+        essential=Severity.WARNING,
+    ),
+    Alert(
+        name="KubeRayAdvisorNoticesDropped",
+        expr=f"sum by ({OPERATOR}, receiver, reason) (increase(kuberay_advisor_notices_dropped_total[1h])) > 0",
+        hold="1m",
+        severity=Severity.WARNING,
+        summary="The advisor has dropped a notice.",
+        description="Within the last hour, a notice for {{ $labels.receiver }} was dropped as {{ $labels.reason }}.",
+        runbook=(
+            "Check the receiver's URL and credentials; the service's log has its answer. The advisor's web page "
+            "Incidents shows what happened meanwhile."
+        ),
+        labels=("cluster", "namespace", "job", "receiver", "reason"),
+        need="service",
+        inhibited_by=("KubeRayAdvisorDown", "KubeRayAdvisorNoticesWait"),
+        essential=Severity.WARNING,
+    ),
+    Alert(
+        name="KubeRayAdvisorStorageFails",
+        expr=f"min by ({OPERATOR}) (kuberay_advisor_history_writable) == 0",
+        hold="5m",
+        severity=Severity.WARNING,
+        summary="The advisor cannot write its history.",
+        description=f"{WHO} stores nothing. State and notices go on from memory, and are lost with a restart.",
+        runbook="Check whether its volume is full or read-only; the service's log has the error.",
+        labels=("cluster", "namespace", "job"),
+        need="service",
+        inhibited_by=("KubeRayAdvisorDown",),
+        essential=Severity.WARNING,
+    ),
+)
+
 _ADVICE: Final = (
     Alert(
         name="KubeRayAdviceOpen",
@@ -317,7 +373,7 @@ _ADVICE: Final = (
             "{{ $labels.operator }}: the advisor has recommended changing {{ $labels.setting }} for three days."
         ),
         runbook=(
-            "The advisor's web page of the operator has the patch and its expected effect. Silence this alert if you "
+            "The advisor's web page Advisory has the patch and its expected effect. Silence this alert if you "
             "decided against it."
         ),
         labels=("cluster", "namespace", "job", "operator", "setting"),
@@ -345,8 +401,8 @@ _FINDING: Final = Alert(
     summary="The advisor has an ongoing finding that no single metric shows.",
     description="{{ $labels.operator }}: {{ $labels.code }}.",
     runbook=(
-        "`kuberay-advisor explain {{ $labels.code }}` says what it means, and the advisor's web page of the "
-        "operator has the evidence."
+        "`kuberay-advisor explain {{ $labels.code }}` says what it means, and the advisor's web page Report "
+        "has the evidence."
     ),
     labels=("cluster", "namespace", "job", "operator", "code"),
     findings=_UNCOVERED,
@@ -355,7 +411,7 @@ _FINDING: Final = Alert(
 
 GROUPS: Final = (
     Group("kuberay-advisor.alerts.keys", _KEYS),
-    Group("kuberay-advisor.alerts.advisor", _HEALTH),
+    Group("kuberay-advisor.alerts.advisor", (*_HEALTH, *_RECORD)),
     Group("kuberay-advisor.alerts.advice", (*_ADVICE, _FINDING)),
 )
 """Alerts about keys, the advisor itself and its advice."""

@@ -88,7 +88,7 @@ _QUEUE: Final = (
         summary="Keys arrive faster than they are reconciled.",
         description=f"{_OF}: a new key waits about {{{{ $value | humanizeDuration }}}}, and the queue grows.",
         runbook=(
-            "The advisor's web page Keys shows which namespaces and objects bring the load, and whether it is a "
+            "The advisor's web page Queues shows which namespaces and objects bring the load, and whether it is a "
             "burst or lasts."
         ),
         labels=_CONTROLLER,
@@ -125,7 +125,7 @@ _QUEUE: Final = (
         summary="Single reconciles are slow, and only one worker is busy.",
         description=f"{_OF}: a reconcile took {{{{ $value | humanizeDuration }}}} while one worker was busy.",
         runbook=(
-            "The advisor's web page Keys names the object. Without a sidecar, look for a RayCluster that is "
+            "The advisor's web page Queues names the object. Without a sidecar, look for a RayCluster that is "
             "being scaled by hundreds of Pods."
         ),
         labels=_CONTROLLER,
@@ -148,7 +148,7 @@ _QUEUE: Final = (
             "arriving."
         ),
         runbook=(
-            "The advisor's web page Priorities shows when this began. Do not trust the wait histogram, which counts "
+            "The advisor's web page Queues shows when this began. Do not trust the wait histogram, which counts "
             "these keys only after they leave the queue."
         ),
         labels=_CONTROLLER,
@@ -250,7 +250,7 @@ _CLIENT: Final = (
         summary="Workers wait for slow Ray dashboards.",
         description=f"{WHO}: {{{{ $value | humanize }}}} workers are busy with neither requests nor CPU work.",
         runbook=(
-            "The advisor's web page Keys names the RayJobs and RayServices that occupy the workers. Check "
+            "The advisor's web page Queues names the RayJobs and RayServices that occupy the workers. Check "
             "whether their head Pods respond."
         ),
         labels=OPERATOR_LABELS,
@@ -309,7 +309,7 @@ _CLIENT: Final = (
             f"{WHO}: {{{{ $value | humanizePercentage }}}} of its updates conflict, and their reconciles run again."
         ),
         runbook=(
-            "The advisor's web page Keys names the other client that writes to these objects. If there is none, "
+            "The advisor's web page Queues names the other client that writes to these objects. If there is none, "
             "the operator reads its own stale cache."
         ),
         labels=OPERATOR_LABELS,

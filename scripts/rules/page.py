@@ -10,7 +10,6 @@ from scripts.rules.rendering import GUIDE, Settings, describe, fill_names
 
 _SETTINGS: Final = Settings()
 _PAGING: Final = Path(__file__).with_name("paging.md")
-_REPLAY: Final = Path(__file__).with_name("replay.md")
 
 _HEAD: Final = f"""\
 # Rules and alerts
@@ -40,7 +39,7 @@ inhibitions for those who install all alerts |
 - Each alert has its runbook in the annotation `runbook`. With the chart, `runbook_url` leads to the same text in the
   service. For the files, `--runbooks BASE` is the URL of this folder; without it they link to
   [KubeRay's own guide]({GUIDE}).
-- Runbooks name [web pages of the service](service.md#pages), such as Keys for `/keys/NAME`. If you do not run the
+- Runbooks name [web pages of the service](service.md#pages), such as Queues for `/queues/NAME`. If you do not run the
   service, use `kuberay-advisor analyze --verbose` instead.
 - Alerts about causes use `keep_firing_for`, which Prometheus has from 2.42 on. For an older one pass
   `--no-keep-firing`, which `--classic-histograms` implies, or set the chart's `prometheusRule.keepFiring` to false;
@@ -89,6 +88,7 @@ def page() -> str:
     """Return the text of docs/alerts.md."""
     records = [rule for group in (*RECORDING_GROUPS, *ALERT_GROUPS) for rule in group.rules if isinstance(rule, Record)]
     levels = {"instance": 3, "controller": 3, "operator": 1, "container": 1, "namespace": 1, "sidecar": 1}
+    levels |= {"category": 3, "method": 4}
     series = sum(levels[record.name.partition(":")[0]] for record in records)
     head = _HEAD.replace("{series}", f"{series}").replace("{essential}", _essential())
     head = head.replace("{paging}", _PAGING.read_text(encoding="utf-8"))
@@ -97,7 +97,6 @@ def page() -> str:
         parts += [_alert(rule) for rule in group.rules if isinstance(rule, Alert)]
     parts.append("\n## Recording rules\n\n| series | meaning |\n| --- | --- |\n")
     parts += [f"| `{record.name}` | {record.means} |\n" for record in records]
-    parts.append("\n" + _REPLAY.read_text(encoding="utf-8"))
     return "".join(parts)
 
 

@@ -2,11 +2,20 @@
 
 from typing import Final
 
+from advisor.diagnosis.case import MANY_RESTARTS
 from advisor.model.finding import FindingCode, Severity
 from scripts.rules.model import OPERATOR_DOWN, WHO, Alert, Group
 from scripts.rules.recording import CONTAINER, CPU_BOUND, LIMITS, OPERATOR, OPERATOR_LABELS, WORKING, select_gone
 
 _CONTAINER: Final = tuple(CONTAINER.split(", "))
+
+
+def _count_without_rollouts(events: str) -> str:
+    """Return the events of an hour. A new Pod has new series; behind one address, changed workers show a rollout."""
+    total = f"sum by ({OPERATOR}) ({events})"
+    rollouts = f"max by ({OPERATOR}) (changes(controller_runtime_max_concurrent_reconciles{{$client}}[1h]))"
+    return f"(\n  {total}\n  - {rollouts}\n  or {total}\n)"
+
 
 _PROCESS: Final = (
     Alert(
@@ -88,7 +97,7 @@ _PROCESS: Final = (
     ),
     Alert(
         name="KubeRayOperatorRestartsOften",
-        expr=f"sum by ({OPERATOR}) (changes(process_start_time_seconds{{$client}}[1h])) >= 3",
+        expr=f"{_count_without_rollouts('changes(process_start_time_seconds{$client}[1h])')} >= {MANY_RESTARTS:g}",
         hold="1m",
         severity=Severity.WARNING,
         summary="The operator restarts repeatedly.",
@@ -100,6 +109,7 @@ _PROCESS: Final = (
         labels=OPERATOR_LABELS,
         findings=(FindingCode.RESYNC_LOAD, FindingCode.OPERATOR_FAILS),
         inhibited_by=("KubeRayOperatorOOMKilled",),
+        essential=Severity.WARNING,
     ),
 )
 
@@ -175,12 +185,12 @@ _LEADER: Final = (
     ),
     Alert(
         name="KubeRayLeaderFlapping",
-        # Taking and losing the lease are one change each, so this is two changes of the leader.
-        expr=f"sum by ({OPERATOR}) (changes(leader_election_master_status{{$client}}[1h])) >= 4",
+        # Only losses count: in a rollout, each new Pod takes the lease once.
+        expr=f"{_count_without_rollouts('resets(leader_election_master_status{$client}[1h])')} >= {MANY_RESTARTS:g}",
         hold="1m",
         severity=Severity.WARNING,
         summary="The leader changes repeatedly.",
-        description=f"{WHO}: {{{{ $value }}}} changes of the leader's status within an hour.",
+        description=f"{WHO}: a replica lost the lease {{{{ $value }}}} times within an hour.",
         runbook=(
             "The last lines of the former leader's log say why it could not renew its lease: a slow or "
             "unreachable API server, or too little CPU."

@@ -9,19 +9,18 @@ from typing import Final
 
 from advisor.knowledge.defaults import PRIORITY_INITIAL_LIST
 from advisor.model.finding import Severity
+from advisor.signals.requests.stops import EVENT_METHOD, FAILING_SHARE, MIN_FAILURES, WRITE_METHODS
 from scripts.rules.model import OPERATOR_DOWN, REQUESTS_LATE, WHO, Alert, Group, Record
-from scripts.rules.recording import CONTROLLER, LIMITS, OPERATOR, OPERATOR_LABELS, select_gone
+from scripts.rules.recording import CONTROLLER, OPERATOR, OPERATOR_LABELS, select_gone
 
 _NAMESPACE: Final = "cluster, namespace"
 _SIDECAR: Final = "cluster, namespace, instance"
+_CATEGORY: Final = f"{_SIDECAR}, category"
+_METHOD: Final = f"{OPERATOR}, method"
 _OWNER_PASSES: Final = 2
 """A RayJob is initialised in one reconcile, and gets its RayCluster in the next."""
 _MIN_LATE_REQUESTS: Final = 2
 """One late request is no incident (docs/incidents.md)."""
-_MIN_FAILURES: Final = 20
-"""More than one key can have in 15 minutes, since its back-off doubles from 5 ms."""
-_MIN_REFUSALS: Final = 11
-"""Failures in a row that make one key wait 10 s. Fewer are retried before anybody notices."""
 _BACKOFF: Final = "20m"
 """Covers the longest pause before a retry, 1000 s (kubernetes-sigs/controller-runtime,
 pkg/controller/controller.go)."""
@@ -33,8 +32,8 @@ def _count(series: str, window: str, by: str = OPERATOR) -> str:
     return f"sum by ({by}) (increase({series}[{window}]))"
 
 
-def _count_creations(codes: str, window: str = "2m") -> str:
-    return _count(f'rest_client_requests_total{{$client,method="POST"{codes}}}', window)
+def _count_creations(codes: str) -> str:
+    return _count(f'rest_client_requests_total{{$client,method="POST"{codes}}}', "2m")
 
 
 def _average(histogram: str) -> str:
@@ -109,52 +108,141 @@ _ESTIMATE: Final = (
         "Seconds that a new RayJob would wait for its Pods, by the operator's own metrics.",
     ),
     Record(
+        "operator:kuberay_delay_seconds:objective",
+        f"0 * max by ({OPERATOR}) (up{{$client}}) + $delay",
+        "The objective's delay in seconds, for dashboards.",
+    ),
+    Record(
         _CREATIONS,
         f"({_count_creations(_REFUSALS)} or {_ZERO})\n/ ({_count_creations('')} > 0)",
         "Share of the creations that got status 5xx or no answer; absent while none is tried.",
     ),
 )
 
-_NEWLY_LATE: Final = "kuberay_advisor_late_requests_total"
-_FINISHED: Final = 'kuberay_advisor_operator_delay_seconds_count{kind!=""}'
-_LATE_WAITING: Final = f"sum by ({_SIDECAR}) (kuberay_advisor_late_waiting_requests)"
-_LATE_COUNT: Final = "sidecar:kuberay_advisor_late_requests:increase5m"
-_JUST_LATE: Final = f"count by ({_SIDECAR}) ({_NEWLY_LATE} > {_NEWLY_LATE} offset 1m)"
+_FAILED_WRITES: Final = "method:rest_client_failed_writes:increase20m"
+_FAILED_SHARE: Final = "method:rest_client_failed_writes:ratio2m"
+_METHOD_FAILS: Final = "method:rest_client_writes_fail:bool"
+_OFTEN_FAIL: Final = "operator:rest_client_writes_often_fail:bool"
+_REFUSED: Final = "operator:rest_client_creations_fail:bool"
+_KEEP_FAILING: Final = f"max by ({OPERATOR}) ({_METHOD_FAILS}) == 1"
+
+
+def _count_writes(codes: str, window: str) -> str:
+    """Return the writes by method. The first answers with a code create their series, so no increase shows them."""
+    series = f'rest_client_requests_total{{$client,method=~"{"|".join(WRITE_METHODS)}"{codes}}}'
+    return f"sum by ({_METHOD}) (\n  ({series} unless {series} offset {window})\n  or increase({series}[{window}])\n)"
+
+
+_WRITES: Final = (
+    Record(
+        _FAILED_WRITES,
+        _count_writes(_REFUSALS, _BACKOFF),
+        "Writes of one method that got status 5xx or no answer, within the longest back-off.",
+    ),
+    Record(
+        _FAILED_SHARE,
+        f"({_count_writes(_REFUSALS, '2m')} or 0 * {_count_writes('', '2m')})\n/ ({_count_writes('', '2m')} > 0)\n"
+        # After a gap in the scrapes, every series looks new.
+        f"and on ({OPERATOR}) up{{$client}} offset 2m == 1",
+        "Their share in the last two minutes; absent while none is tried.",
+    ),
+    Record(
+        _METHOD_FAILS,
+        f"({_FAILED_SHARE} >= bool {FAILING_SHARE:g}) == 1 and {_FAILED_WRITES} >= {MIN_FAILURES}\n"
+        f"or 0 * ({_FAILED_SHARE} < 1)",
+        "1 if they keep failing for more than one object, else 0 if one has succeeded; otherwise absent.",
+    ),
+    Record(
+        _OFTEN_FAIL,
+        f"group by ({OPERATOR}) ({_FAILED_SHARE} >= {FAILING_SHARE:g})",
+        "1 if many writes of any method have failed in the last two minutes; otherwise absent.",
+    ),
+    Record(
+        _REFUSED,
+        f'group by ({OPERATOR}) ({_FAILED_SHARE}{{method="POST"}} >= {FAILING_SHARE:g})',
+        "The same for creations alone.",
+    ),
+)
+
+_OVERDUE: Final = "kuberay_advisor_overdue_open_requests"
+_NEWLY_LATE: Final = ("kuberay_advisor_overdue_requests_total", "kuberay_advisor_late_requests_total")
+_FINISHED: Final = (
+    'kuberay_advisor_request_delay_seconds_count{category!=""}',
+    'kuberay_advisor_operator_delay_seconds_count{kind!=""}',
+)
+_OPEN: Final = ('kuberay_advisor_open_requests{blame=~"operator|platform"}', "kuberay_advisor_waiting_requests")
+"""Each pair has the series by category, and that of a sidecar from before there were categories."""
+
+
+def _sum_by_category(template: str, pair: tuple[str, str]) -> str:
+    """Return the sum of an expression, in which ``%s`` is the series. An older sidecar has one unnamed category."""
+    present, former = (template.replace("%s", series) for series in pair)
+    return f"sum by ({_CATEGORY}) (\n  {present}\n  or {former} unless on ({_SIDECAR}) {_OVERDUE}\n)"
+
+
+_LATE_WAITING: Final = "category:kuberay_advisor_late_waiting_requests:sum"
+_LATE_COUNT: Final = "category:kuberay_advisor_late_requests:increase5m"
+_ALL_COUNT: Final = "category:kuberay_advisor_requests:increase5m"
+_BECAME_LATE: Final = _sum_by_category("increase(%s[5m])", _NEWLY_LATE)
+_JUST_LATE: Final = _sum_by_category("(%s > bool %s offset 1m)", _NEWLY_LATE)
 _OBSERVED: Final = "namespace:kuberay_advisor_requests_late:bool"
 _LATE_NOW: Final = "namespace:kuberay_advisor_late_waiting_requests:max"
+_OLDEST: Final = "namespace:kuberay_advisor_oldest_late_request_seconds:max"
 _DOWN: Final = "operator:kuberay_down:bool"
-_REFUSAL_SERIES: Final = f'rest_client_requests_total{{$client,method="POST"{_REFUSALS}}}'
-_REFUSED: Final = "operator:rest_client_creations_fail:bool"
 _FAILING: Final = "operator:kuberay_requests_fail:bool"
 _LATE: Final = "operator:kuberay_requests_late:bool"
+_UNLESS_SERVED: Final = f"unless on ({_NAMESPACE}) {_LATE_NOW} < {_MIN_LATE_REQUESTS}"
+"""A sidecar overrules an estimate. It has no series of requests while its watches are stale, or beside a standby."""
 
-OF_NAMESPACE: Final = (_OBSERVED, _LATE_NOW)
+OF_NAMESPACE: Final = (_OBSERVED, _LATE_NOW, _OLDEST)
 """Records that are matched with an operator by namespace; the chart gives them the operator's."""
 
 _REQUESTS: Final = (
     Record(
+        _LATE_WAITING,
+        _sum_by_category("%s", (_OVERDUE, "kuberay_advisor_late_waiting_requests")),
+        "Late requests of one category that still wait for the operator or the platform.",
+    ),
+    Record(
         _LATE_COUNT,
-        # A request that has been late for a whole back-off is stuck for a reason of its own.
-        f"{_LATE_WAITING} > {_count(_NEWLY_LATE, '5m', _SIDECAR)}\n"
-        f"and {_count(_NEWLY_LATE, _BACKOFF, _SIDECAR)} > 0\n"
+        f"{_LATE_WAITING} > {_BECAME_LATE}\n"
+        # An older sidecar also counts requests that are stuck for a reason of their own, while others are served.
+        f"unless (\n  {_count(_NEWLY_LATE[1], _BACKOFF, _CATEGORY)} == 0\n"
+        f"  and {_count(_FINISHED[1], _BACKOFF, _CATEGORY)} > 0\n)\n"
         # Rounded down, since increase extrapolates.
-        f"or floor({_count(_NEWLY_LATE, '5m', _SIDECAR)})",
-        "Requests that became late in the last five minutes, or those that are late now if they are more.",
+        f"or floor({_BECAME_LATE})",
+        "Those that became late in the last five minutes, or those that are late now if they are more.",
+    ),
+    Record(
+        "sidecar:kuberay_advisor_late_requests:increase5m",
+        f"sum by ({_SIDECAR}) ({_LATE_COUNT})",
+        "The same over all categories.",
+    ),
+    Record(
+        _ALL_COUNT,
+        f"{_sum_by_category('increase(%s[5m])', _FINISHED)}\n+ ({_sum_by_category('%s', _OPEN)} or {_LATE_WAITING})",
+        "Requests of one category that have finished in the last five minutes, or wait now.",
     ),
     Record(
         _OBSERVED,
         f"max by ({_NAMESPACE}) (\n"
         f"  ({_LATE_COUNT} >= bool {_MIN_LATE_REQUESTS})\n"
-        f"  * ({_LATE_COUNT} > bool (1 - $ratio) * (\n"
-        f"    {_count(_FINISHED, '5m', _SIDECAR)}\n"
-        f"    + sum by ({_SIDECAR}) (kuberay_advisor_waiting_requests)\n"
-        "  ))\n"
+        f"  * ({_LATE_COUNT} > bool (1 - $ratio) * {_ALL_COUNT})\n"
         # Requests that are only a little late are served before a scrape sees them wait.
         f"  * ({_LATE_WAITING} + ({_JUST_LATE} or 0 * {_LATE_COUNT}) > bool 0)\n"
         ")",
-        "1 if a request was late in the last minute, and more in the last five than the objective allows.",
+        "1 if a category had a late request in the last minute, and more in the last five than the objective allows.",
     ),
-    Record(_LATE_NOW, f"max by ({_NAMESPACE}) ({_LATE_WAITING})", "Late requests that still wait."),
+    Record(
+        _LATE_NOW,
+        f"max by ({_NAMESPACE}) (sum by ({_SIDECAR}) ({_LATE_WAITING}))",
+        "Late requests that still wait.",
+    ),
+    Record(
+        _OLDEST,
+        f"max by ({_NAMESPACE}) (kuberay_advisor_oldest_open_request_seconds and {_OVERDUE} >= {_MIN_LATE_REQUESTS})",
+        "Seconds that the oldest of them has waited; absent unless a category has more than one.",
+    ),
 )
 
 _UP: Final = f"max by ({OPERATOR}) (up{{$client}})"
@@ -173,34 +261,27 @@ _STATES: Final = (
         "1 if no replica of the operator answers and leads.",
     ),
     Record(
-        _REFUSED,
-        # While no Pod can be created, Services, RayClusters and Events still can, so failures need not be the majority.
-        f"({_CREATIONS} >= bool {LIMITS.error_ratio:g}) == 1\n"
-        # The first failures of a process create their series, so no increase shows them.
-        f"or group by ({OPERATOR}) ({_REFUSAL_SERIES} unless {_REFUSAL_SERIES} offset 1m)",
-        "1 if many of the creations of the last two minutes have failed; otherwise absent.",
-    ),
-    Record(
         _FAILING,
-        f"{_REFUSED} == 1\n"
-        f"and {_count_creations(_REFUSALS, '5m')} >= {_MIN_REFUSALS}\n"
-        # Back-off spreads the retries ever wider, so attempts that all failed count until there are new ones.
-        f"or last_over_time({_CREATIONS}[{_BACKOFF}]) == 1\n"
+        f"{_KEEP_FAILING}\n"
+        # Back-off spreads the retries ever wider, so failures count until a write succeeds or none is retried.
+        f"or group by ({OPERATOR}) (\n"
+        f'  last_over_time({_METHOD_FAILS}{{method!="{EVENT_METHOD}"}}[6h]) == 1 and {_FAILED_WRITES} > 0\n'
+        ")\n"
         # Every RayCluster is reconciled within five minutes, so one team's quota leaves successes.
-        f"or ({_FAILED} >= bool {_MIN_FAILURES}) == 1 unless {_SUCCEEDED} > 0\n"
+        f"or ({_FAILED} >= bool {MIN_FAILURES}) == 1 unless {_SUCCEEDED} > 0\n"
         f"or 0 * {_DOWN}",
-        "1 if these failures are enough to delay requests, or no reconcile has succeeded for five minutes.",
+        "1 if writes keep failing or wait for their retry, or if no reconcile has succeeded for five minutes.",
     ),
     Record(
         _LATE,
         # Time in which the operator is down or has just returned is that of the other alert.
         f"(1 - {_DOWN}) * (\n"
         f"  (max_over_time({_DOWN}[3m]) == 0) + on ({_NAMESPACE}) group_left () ({_OBSERVED} == 1)\n"
-        f"  or (({_FAILING} == 1 or ({_DELAY} > bool $delay) == 1)\n"
-        f"    unless on ({_NAMESPACE}) {_LATE_NOW} < {_MIN_LATE_REQUESTS})\n"
+        f"  or {_KEEP_FAILING}\n"
+        f"  or (({_FAILING} == 1 or ({_DELAY} > bool $delay) == 1)\n    {_UNLESS_SERVED})\n"
         f"  or 0 * {_DOWN}\n"
         ")",
-        "1 if the operator runs, and requests miss the objective now. A sidecar's count decides if there is one.",
+        "1 if the operator runs, and requests miss the objective now. A sidecar decides, unless writes keep failing.",
     ),
 )
 
@@ -211,34 +292,52 @@ def _sum_seconds(state: str, window: str) -> str:
 
 
 _MISSED: Final = "operator:kuberay_objective_missed_seconds:sum"
-_MISSED_RECORD: Final = Record(
-    _MISSED,
-    "(\n"
-    # The workbook's fastest burn rate, 14.4, is 72 % of the time with the default objective.
-    f"  {_sum_seconds(_LATE, '5m')} >= $seconds(4m)\n"
-    # Failures do not drain as a burst does, so they need less time, which counts from the first one.
-    f"  or {_sum_seconds(_REFUSED, '5m')} >= $seconds(3m) and {_FAILING} == 1\n"
-    f"  or {_sum_seconds(_LATE, '1h')} >= $seconds(10m)\n"
-    f"    and {_sum_seconds(_LATE, '1h')} >= {_SLOW_BURN_RATE} * (1 - $ratio) * $seconds(1h)\n"
-    ")\n"
-    f"and {_LATE} == 1",
-    "Seconds for which requests have been late; present only while that is enough for a page.",
+_MISSED_AT: Final = "operator:kuberay_objective_missed_timestamp_seconds:last"
+_PAGING: Final = "operator:kuberay_requests_late_seconds:paging"
+_OLDEST_OF_OPERATOR: Final = f"(({_DOWN} == 0) + on ({_NAMESPACE}) group_left () {_OLDEST})"
+
+_DURATIONS: Final = (
+    Record(
+        _MISSED,
+        "(\n"
+        # The workbook's fastest burn rate, 14.4, is 72 % of the time with the default objective.
+        f"  {_sum_seconds(_LATE, '5m')} >= $seconds(4m)\n"
+        # A clean-up is late only after two minutes, and failures add up slowly: both count from their begin.
+        f"  or {_OLDEST_OF_OPERATOR} >= $seconds(4m) and {_sum_seconds(_LATE, '5m')} >= $seconds(2m)\n"
+        f"  or {_sum_seconds(_OFTEN_FAIL, '5m')} >= $seconds(4m) and {_FAILING} == 1\n"
+        # Failed creations do not drain as a burst does, so they need less time.
+        f"  or ({_sum_seconds(_REFUSED, '5m')} >= $seconds(3m) and {_FAILING} == 1\n    {_UNLESS_SERVED})\n"
+        f"  or {_sum_seconds(_LATE, '1h')} >= $seconds(10m)\n"
+        f"    and {_sum_seconds(_LATE, '1h')} >= {_SLOW_BURN_RATE} * (1 - $ratio) * $seconds(1h)\n"
+        ")\n"
+        f"and {_LATE} == 1",
+        "Seconds for which requests have been late; present only while that is enough to begin a page.",
+    ),
+    Record(_MISSED_AT, f"0 * {_MISSED} + time()", "The Unix time, while that is so."),
+    Record(
+        _PAGING,
+        f"{_MISSED}\n"
+        f"or max_over_time({_MISSED}[5m]) and {_LATE} == 1\n"
+        f"or {_OLDEST_OF_OPERATOR} >= time() - max_over_time({_MISSED_AT}[6h])",
+        "These seconds while a page lasts: also after a short pause, and while requests of its time still wait.",
+    ),
 )
 
-# The range of each alert keeps it firing through a pause; not every evaluator of rules has keep_firing_for.
+# The range of each alert keeps it firing through a pause; not every evaluator of rules has keep_firing_for. It ends
+# between two evaluations, since Prometheus 2 includes a sample at its start and Prometheus 3 does not.
 _ALERTS: Final = (
     Alert(
         name=REQUESTS_LATE,
-        expr=f"max_over_time({_MISSED}[5m]) > 0",
+        expr=f"max_over_time({_PAGING}[150s]) > 0",
         hold="0s",
         severity=Severity.CRITICAL,
         summary="Requests wait for the operator longer than the objective allows, or fail.",
         description=(
-            f"{WHO}: new RayJobs, RayServices, RayClusters, scale-ups and deletions have recently been late for "
+            f"{WHO}: starts, repairs or clean-ups of Ray objects have recently been late for "
             "{{ $value | humanizeDuration }}. Running clusters keep running."
         ),
         runbook=(
-            "First open the advisor's web page of the operator, or run `kubectl kuberay-advisor analyze`: it names the "
+            "First open the advisor's web page Incidents, or run `kubectl kuberay-advisor analyze`: it names the "
             "cause of the incident, the objects that wait, and the next step. If writes failed, the message of the "
             "API server or webhook is quoted there. After such an outage, objects can wait up to 1000 s for their "
             "next retry; the report says how to end that sooner."
@@ -249,8 +348,12 @@ _ALERTS: Final = (
     Alert(
         name=OPERATOR_DOWN,
         # The long window adds up the short outages of a crash loop; a restart or rollout takes less than a minute.
-        # The kubelet, too, takes a container for stable after ten minutes without a failure.
-        expr=f"{_sum_seconds(_DOWN, '30m')} >= $seconds(3m)\nand max_over_time({_DOWN}[10m]) == 1",
+        # The second one keeps a rollout after an outage from paging again.
+        expr=(
+            f"{_sum_seconds(_DOWN, '30m')} >= $seconds(3m)\n"
+            f"and {_sum_seconds(_DOWN, '330s')} >= $seconds(2m)\n"
+            f"and max_over_time({_DOWN}[210s]) == 1"
+        ),
         hold="0s",
         severity=Severity.CRITICAL,
         summary="The operator is down, crashes repeatedly, or has no leader.",
@@ -269,5 +372,7 @@ _ALERTS: Final = (
     ),
 )
 
-GROUP: Final = Group("kuberay-advisor.alerts.symptoms", (*_ESTIMATE, *_REQUESTS, *_STATES, _MISSED_RECORD, *_ALERTS))
+GROUP: Final = Group(
+    "kuberay-advisor.alerts.symptoms", (*_ESTIMATE, *_WRITES, *_REQUESTS, *_STATES, *_DURATIONS, *_ALERTS)
+)
 """Each rule uses the results of the earlier ones from the same evaluation."""

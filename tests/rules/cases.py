@@ -26,12 +26,14 @@ class Case:
         fires: the alert fires at most this many minutes after the fault starts.
         optional: series that the alert does not need in order to fire.
         resolves: minute by which the alert must have resolved.
+        unset: labels that the alert has only in other cases.
     """
 
     series: Mapping[str, tuple[Level, Level] | str]
     fires: int
     optional: frozenset[str] = field(default=frozenset())
     resolves: int = END - 1
+    unset: tuple[str, ...] = ()
 
 
 def values(name: str, levels: tuple[Level, Level] | str) -> str:
@@ -215,7 +217,7 @@ CASES: Final[Mapping[str, Case]] = {
     "KubeRayOperatorAbsent": Case({"up": (1, None)}, fires=16),
     "KubeRayOperatorMetricsMissing": Case({_LEADER: (1, 1), _MAX: (1, None)}, fires=16, optional=frozenset({_MAX})),
     "KubeRayNoLeader": Case({_LEADER: (1, 0)}, fires=6),
-    "KubeRayLeaderFlapping": Case({_LEADER: "1+0x59 0+0x9 1+0x9 0+0x9 1+0x29 1+0x69"}, fires=33),
+    "KubeRayLeaderFlapping": Case({_LEADER: "1+0x59 0 1+0x8 0 1+0x8 0 1+0x38 1+0x69"}, fires=23),
     "KubeRayHotKey": Case(
         {
             'kuberay_advisor_hot_key{controller="raycluster",object_namespace="t",object_name="a",writer="w"}': (
@@ -224,6 +226,7 @@ CASES: Final[Mapping[str, Case]] = {
             )
         },
         fires=11,
+        unset=("step", "driver"),
     ),
     "KubeRayLowPriorityWaits": Case(
         {'kuberay_advisor_oldest_ready_age_seconds{controller="raycluster",priority="-100"}': (290, 310)}, fires=11
@@ -264,6 +267,13 @@ CASES: Final[Mapping[str, Case]] = {
         {'kuberay_advisor_analysis_last_success_timestamp_seconds{operator="one"}': ("0+60x59 -4000+0x59 7200+60x69")},
         fires=16,
     ),
+    "KubeRayAdvisorNoticesWait": Case(
+        {'kuberay_advisor_oldest_pending_notice_seconds{receiver="a"}': (45, 700)}, fires=6
+    ),
+    "KubeRayAdvisorNoticesDropped": Case(
+        {'kuberay_advisor_notices_dropped_total{receiver="a",reason="refused"}': (0, 1)}, fires=2
+    ),
+    "KubeRayAdvisorStorageFails": Case({"kuberay_advisor_history_writable": (1, 0)}, fires=6),
     "KubeRaySidecarBehind": Case({"kuberay_advisor_sidecar_log_lag_seconds": (50, 70)}, fires=16),
     "KubeRaySidecarPartFails": Case(
         {'kuberay_advisor_sidecar_component_failures_total{component="watches"}': (0, 0.2)}, fires=25

@@ -1,6 +1,6 @@
 """Replay all recordings and simulated hours under the rules.
 
-``python -m tests.rules.replayed`` writes the results to scripts/rules/replay.md, which is part of docs/alerts.md.
+``python -m tests.rules.replayed`` writes the results to benchmarks/results/alerts-replay.md.
 """
 
 import gzip
@@ -26,10 +26,10 @@ RECORDED_SCALE: Final = 60.0
 """An hour in a minute: recordings last from 16 s to 2 min, and are scraped every 2 s."""
 WORKLOADS: Final = ROOT / "tests" / "rules" / "workloads"
 _SIDECAR_SECONDS: Final = {1.0: 60.0, RECORDED_SCALE: 2.0}
-_TABLE: Final = ROOT / "scripts" / "rules" / "replay.md"
+_TABLE: Final = ROOT / "benchmarks" / "results" / "alerts-replay.md"
 
 _HEAD: Final = """\
-## Replay on recordings
+# Alerts replayed on recordings
 
 A real Prometheus evaluated the alerts about causes over recordings of the real operator. These last between 15 s and
 two minutes, so all windows and `for` durations were divided by sixty; thresholds are unchanged. Back-off, resyncs and

@@ -15,7 +15,9 @@ import yaml
 from scripts.rules import symptoms
 from tests.prometheusserver.server import CLIENT
 
-RECORDED: Final = re.compile(r"\b(?:instance|controller|operator|container|namespace|sidecar):[a-z0-9_]+:[a-z0-9_]+\b")
+RECORDED: Final = re.compile(
+    r"\b(?:instance|controller|operator|container|namespace|sidecar|category|method):[a-z0-9_]+:[a-z0-9_]+\b"
+)
 _MS: Final = re.compile(r"(\d+)(ms|s|m|h|d)")
 _UNITS: Final = {"ms": 0.001, "s": 1.0, "m": 60.0, "h": 3600.0, "d": 86400.0}
 

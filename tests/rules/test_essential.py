@@ -17,7 +17,7 @@ from tests.rules.replaying import parse_groups
 MINUTES: Final = 60
 BEGIN: Final = 10
 Level = Callable[[int], float]
-Series = dict[str, list[float]]
+Series = dict[str, list[float | str]]
 _QUEUE: Final = 'controller="raycluster"'
 _KIND: Final = 'job="kuberay-advisor-watcher",kind="rayjob"'
 
@@ -59,11 +59,22 @@ def operator(depth: Level = NONE, up: Level = ONE, leader: Level = ONE, priority
     }
 
 
-def creations(code: int, refused: Level, created: Level) -> Series:
+def creations(code: int, refused: Level, created: Level, method: str = "POST") -> Series:
+    """Return writes; the series of a code appears with its first answer."""
     return {
-        f'rest_client_requests_total{{method="POST",code="{code}"}}': counter(refused),
-        'rest_client_requests_total{method="POST",code="201"}': counter(created),
+        f'rest_client_requests_total{{method="{method}",code="{code}"}}': [total or "_" for total in counter(refused)],
+        f'rest_client_requests_total{{method="{method}",code="201"}}': counter(created),
     }
+
+
+def restarts(count: int, period: int, *, are_rollouts: bool = False) -> Series:
+    """Return an operator behind one address, which has no leader for a minute after each start."""
+    starts = [BEGIN + period * number for number in range(count)]
+    started = counter(lambda minute: int(minute in (0, *starts)))
+    workers = {f"controller_runtime_max_concurrent_reconciles{{{_QUEUE}}}": started} if are_rollouts else {}
+    return (
+        operator(leader=lambda minute: int(minute not in starts)) | {"process_start_time_seconds{}": started} | workers
+    )
 
 
 def reconciles(failed: Level, succeeded: Level) -> Series:
@@ -75,6 +86,7 @@ def reconciles(failed: Level, succeeded: Level) -> Series:
 
 
 def sidecar(late: Level, newly_late: Level, finished: Level = NONE) -> Series:
+    """Return the series by kind, which are all that an older sidecar has."""
     return {
         f"kuberay_advisor_late_waiting_requests{{{_KIND}}}": gauge(late),
         f"kuberay_advisor_waiting_requests{{{_KIND}}}": gauge(late),
@@ -83,6 +95,23 @@ def sidecar(late: Level, newly_late: Level, finished: Level = NONE) -> Series:
     }
 
 
+def requests(category: str, late: Level = NONE, finished: Level = NONE, of_teams: Level = NONE) -> Series:
+    """Return the series of one category; its late requests have waited since `BEGIN`."""
+    own = f'job="kuberay-advisor-watcher",category="{category}"'
+    return sidecar(NONE, NONE, finished) | {
+        f"kuberay_advisor_overdue_open_requests{{{own}}}": gauge(late),
+        f"kuberay_advisor_oldest_open_request_seconds{{{own}}}": gauge(lambda m: 60 * (m - BEGIN + 1) * bool(late(m))),
+        f'kuberay_advisor_open_requests{{{own},blame="operator"}}': gauge(late),
+        f'kuberay_advisor_open_requests{{{own},blame="team"}}': gauge(of_teams),
+        f"kuberay_advisor_overdue_requests_total{{{own}}}": counter(lambda m: max(0, late(m) - late(m - 1))),
+        f"kuberay_advisor_request_delay_seconds_count{{{own}}}": counter(finished),
+    }
+
+
+_CALM: Final = requests("start", finished=constant(200))
+_STALE: Final = {name: [*values[:BEGIN], "stale"] for name, values in _CALM.items()}
+_KEY: Final = f'job="kuberay-advisor-watcher",{_QUEUE},object_namespace="team-a",object_name="one"'
+_LOOP: Final = {f'kuberay_advisor_loop_steps_per_second{{{_KEY},step="head",driver="SysctlForbidden"}}': gauge(ONE)}
 _WRONG_IMAGE: Final = {f'kuberay_advisor_blocked_objects{{{_KIND},reason="image-pull-failed"}}': gauge(ONE)}
 _SERVICE: Final = 'job="kuberay-advisor",operator="one"'
 _OF_TEAM: Final = f'{_SERVICE},object_namespace="team-a",reason="image-pull-failed",owner="workload"'
@@ -117,7 +146,38 @@ CASES: Final[dict[str, tuple[Series, list[str]]]] = {
     ),
     "down": (operator(up=during(20, 0, 1)), _DOWN),
     "crash loop": (operator(up=during(6, 0, 1, period=8)), _DOWN),
-    "slow crash loop": (operator(up=during(1, 0, 1, period=9)), _DOWN),
+    "crash loop with short outages": (operator(up=during(1, 0, 1, period=3)), _DOWN),
+    "five restarts": (restarts(5, 9), ["KubeRayOperatorRestartsOften"]),
+    "five rollouts": (restarts(5, 9, are_rollouts=True), []),
+    "two rollouts": (restarts(2, 9), []),
+    "rollout after an outage": (operator(up=lambda m: int(not (BEGIN <= m < 15 or m == 24))), _DOWN),
+    "one failed creation at night": (operator() | creations(500, during(1, 1), NONE), []),
+    "retries that fail for long": (
+        operator() | creations(500, lambda m: {10: 30, 11: 4, 13: 2, 17: 2, 26: 2, 43: 2}.get(m, 0), during(45, 0, 5)),
+        _LATE,
+    ),
+    **{
+        f"{method} fails, and no request is late": (
+            operator() | _CALM | creations(500, during(5, 12), during(5, 0, 5), method),
+            _LATE,
+        )
+        for method in ("POST", "PUT", "PATCH", "DELETE")
+    },
+    "late repairs among quick starts": (operator() | _CALM | requests("repair", during(45, 3)), _LATE),
+    "late clean-ups": (operator() | _CALM | requests("clean-up", lambda m: 3 * (12 <= m < 15)), _LATE),
+    "the last victims wait among many": (
+        operator() | requests("start", lambda m: during(6, 20)(m) + during(30, 2)(m), during(6, 0, 200)),
+        _LATE,
+    ),
+    "short sweep with a sidecar": (operator(during(3, 300)) | requests("start", during(3, 60)), []),
+    "a team's mistakes at night": (
+        operator() | reconciles(during(9, 30), NONE) | requests("start", of_teams=during(40, 9)),
+        ["KubeRayReconcilesFail"],
+    ),
+    "backlog with fresh watches": (operator(during(8, 300)) | _CALM, []),
+    "backlog with stale watches": (operator(during(8, 300)) | _STALE, _LATE),
+    "long outage with an older sidecar": (operator() | sidecar(during(45, 4), during(1, 4)), _LATE),
+    "loop": (operator() | _LOOP | {f'kuberay_advisor_hot_key{{{_KEY},writer="w"}}': gauge(ONE)}, ["KubeRayHotKey"]),
     "no leader": (operator(leader=during(20, 0, 1)), [*_DOWN, "KubeRayNoLeader"]),
     "crash loop with a sidecar": (
         operator(up=during(6, 0, 1, period=8)) | sidecar(during(50, 9), during(50, 3)),
@@ -174,16 +234,30 @@ def test_case_fires_its_alerts_once(episodes: list[Episode], case: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("case", "minutes", "clear_minutes"),
-    [("lasting backlog", 30, 5), ("down", 20, 10), ("only the sidecar sees late requests", 15, 5)],
+    ("case", "minutes"),
+    [
+        ("lasting backlog", 30),
+        ("down", 20),
+        ("rollout after an outage", 5),
+        ("only the sidecar sees late requests", 15),
+        ("retries that fail for long", 45),
+        ("DELETE fails, and no request is late", 5),
+        ("late repairs among quick starts", 45),
+        ("late clean-ups", 5),
+        ("the last victims wait among many", 30),
+        ("long outage with an older sidecar", 45),
+    ],
 )
-def test_page_comes_within_five_minutes_and_ends(
-    episodes: list[Episode], case: str, minutes: int, clear_minutes: int
-) -> None:
+def test_page_comes_within_five_minutes_lasts_and_clears(episodes: list[Episode], case: str, minutes: int) -> None:
     own = (episode for episode in episodes if episode.labels.get("cluster") == case)
     (page,) = (episode for episode in own if episode.labels["alertname"] in {REQUESTS_LATE, OPERATOR_DOWN})
     assert page.since_minute < BEGIN + 4
-    assert page.until_minute == BEGIN + minutes + clear_minutes
+    assert 0 <= page.until_minute - (BEGIN + minutes) < 5
+
+
+def test_alert_for_a_loop_names_step_and_driver(episodes: list[Episode]) -> None:
+    (labels,) = (episode.labels for episode in episodes if episode.labels.get("cluster") == "loop")
+    assert (labels["step"], labels["driver"], labels["severity"]) == ("head", "SysctlForbidden", "warning")
 
 
 def test_waits_within_a_longer_objective_do_not_page() -> None:

@@ -87,7 +87,7 @@ def test_alerts_fire_in_time_and_resolve(tool: Tool, tmp_path: Path) -> None:
         ]
         labels = ALERTS[name].labels
         # Every label must be present and non-empty: exactly one series matches all of them.
-        own = [f'{label}!=""' for label in labels if label != "cluster"]
+        own = [f'{label}!=""' for label in labels if label not in ("cluster", *case.unset)]
         matchers = ",".join([f'alertname="{name}",alertstate="firing",cluster="{namespace}"', *own])
         tests.append(
             {
@@ -288,3 +288,10 @@ def test_annotations_render_labels_values_and_runbook(tool: Tool, tmp_path: Path
             }
         ],
     )
+
+
+def test_two_rollouts_are_no_flapping_leader(tool: Tool, tmp_path: Path) -> None:
+    name, leader = "KubeRayLeaderFlapping", labelled("leader_election_master_status", "one")
+    series = [{"series": leader, "values": "1+0x9 0 1+0x9 0 1+0x9"}]
+    tests = [expect_alert(name, "one", 30, fires=False)]
+    run(tool, tmp_path, [name], [{"interval": "1m", "input_series": series, "promql_expr_test": tests}])

@@ -28,9 +28,19 @@ LEVELS: Final = {
     "container": ("cluster", "namespace", "pod", "container"),
     "namespace": ("cluster", "namespace"),
     "sidecar": ("cluster", "namespace", "instance"),
+    "category": ("cluster", "namespace", "instance", "category"),
+    "method": ("cluster", "namespace", "job", "method"),
 }
 COUNTER_FUNCTIONS: Final = {"rate", "increase"}
-GAUGE_FUNCTIONS: Final = {"delta", "changes", "max_over_time", "min_over_time", "avg_over_time", "present_over_time"}
+GAUGE_FUNCTIONS: Final = {
+    "delta",
+    "changes",
+    "resets",
+    "max_over_time",
+    "min_over_time",
+    "avg_over_time",
+    "present_over_time",
+}
 
 
 @cache
