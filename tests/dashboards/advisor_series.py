@@ -5,14 +5,19 @@ The sidecar's core replays the recording. The service analyses it, or the much q
 
 import gzip
 import re
+from collections import deque
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
 from advisor.analysis import analyse
 from advisor.analysis.fleet import summarise_report
+from advisor.model.incident import Objective
 from advisor.model.report import Report
 from advisor.report.rendering.json_report import render_json
+from advisor.sidecar.keys.request_meter import RequestMeter
+from advisor.sources.kubernetes.kinds import KINDS
 from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.report_examples import example
 from tests.prometheusserver.targets import target, with_target
@@ -52,10 +57,14 @@ def write_history(recording: Path, path: Path, report: Report | None = None) -> 
         path.open("w", encoding="utf-8") as to,
     ):
         to.writelines(line for line in operator if line != _END)
-        times = []
+        times, meter = [], RequestMeter(Objective(), lambda: KINDS)
+        changes = deque(RecordingSource(recording).changes())
         for time, view in views(recording, STEP_SECONDS):
             times.append(time)
-            to.writelines(with_target(_timed(render_exposition(view), time), _SIDECAR))
+            while changes and changes[0].t <= time:
+                meter.add_change(changes.popleft())
+            text = render_exposition(replace(view, delays=meter.view(time)))
+            to.writelines(with_target(_timed(text, time), _SIDECAR))
         to.writelines(with_target(_service(times, report), _SERVICE))
         to.write(_END)
 
