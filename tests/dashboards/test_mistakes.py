@@ -271,6 +271,7 @@ def test_cpu_cluster_and_queue_panels_exclude_standby_replicas() -> None:
         "operator-overview: RayClusters [1]",
         "queue-and-priorities: Age of the oldest ready key [0]",
         "queue-and-priorities: Starving priorities [0]",
+        "queue-and-priorities: Blocked keys [1]",
     }
 
 

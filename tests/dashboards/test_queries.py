@@ -27,6 +27,7 @@ NATIVE: Final = "operator-overview: Queue wait [2]"
 WITHOUT_DATA: Final = {
     NATIVE: "native histograms are in no recording: OpenMetrics text does not hold them",
     "operator-overview: Memory [2]": "no recorded operator had a memory limit",
+    "operator-overview: Latest incidents [0]": "the service has a report of each recording, but records no incident",
     **dict.fromkeys(
         (f"operator-overview: {query}" for query in ("Usual delay [2]", "Operator delay [3]", "Operator delay [4]")),
         "no rules are evaluated over the recordings",

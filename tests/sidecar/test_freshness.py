@@ -1,17 +1,25 @@
 """Stale watches and standbys: the sidecar knows when it cannot measure requests."""
 
 import time
+from datetime import UTC, datetime
 
 import pytest
 
+from advisor.analysis import load_source
 from advisor.sidecar.embedded.embedded_operator import EmbeddedOperator
 from advisor.sidecar.embedded.freshness import WatchChecker
 from advisor.sidecar.export.blind_times import BlindTimes
-from tests.sources.kubernetes.fake_api_server import ApiServer, connected, owned_by, raw, served
+from advisor.sources.net.endpoint import ScrapeAccess
+from advisor.sources.recordings.sidecar import SidecarSource, parse_sidecar_url, read_requests
+from tests.sidecar.test_sidecar_service import METRICS, sidecar, value
+from tests.sources.kubernetes.fake_api_server import ApiServer, connected, owned_by, raw, served, write_kubeconfig
+from tests.sources.servers import answer, serving
 from tests.support import HANG_SECONDS, until
 
 JOB = raw("RayJob", "job") | {"status": {"rayClusterName": "one"}}
 CLUSTER = raw("RayCluster", "one", ownerReferences=owned_by("RayJob", "job"))
+WAITING = "kuberay_advisor_waiting_requests"
+DEPTH = "kuberay_advisor_workqueue_depth"
 
 
 @pytest.fixture
@@ -105,3 +113,31 @@ def test_failed_scrapes_are_zeros_of_up_in_order_after_the_clock_was_set_back():
     assert [(up.name, list(up.times), list(up.values)) for up in times.list_series(15, 200)] == [
         ("up", [20, 30], [0, 0])
     ]
+
+
+@pytest.mark.process_coverage
+def test_sidecar_shows_no_requests_beside_a_standby_or_with_a_stale_watch(api, tmp_path):
+    text = ["leader_election_master_status 0\nprocess_start_time_seconds 1700000000\n"]
+    (log := tmp_path / "operator.log").touch()
+
+    def respond(handler):
+        answer(text[0].encode())(handler)
+
+    with serving(respond) as metrics, served(api) as server:
+        kubeconfig = str(write_kubeconfig(tmp_path / "kubeconfig", server))
+        with sidecar("--operator-metrics", metrics.url, "--kubeconfig", kubeconfig, "--log-file", str(log)) as (url, _):
+            endpoint = parse_sidecar_url(url)
+            until(lambda: (value(url, "kuberay_advisor_sidecar_scrapes_total", outcome="ok") or 0) >= 2)
+            api.put(raw("RayCluster", "one", generation=1, creationTimestamp=f"{datetime.now(UTC):%FT%TZ}"))
+            until(lambda: (value(url, "kuberay_advisor_sidecar_scrapes_total", outcome="ok") or 0) >= 5)
+            until(lambda: read_requests(endpoint, ScrapeAccess()) is None)
+            assert (value(url, WAITING), value(url, DEPTH)) == (None, None)
+
+            text[0] = f"{METRICS}leader_election_master_status 1\n"
+            until(lambda: value(url, WAITING, kind="raycluster") == 1)
+
+            api.stalled.add("pods")
+            api.put(raw("Pod", "head", ownerReferences=owned_by("RayCluster", "one")))
+            until(lambda: read_requests(endpoint, ScrapeAccess()) is None)
+            with SidecarSource(endpoint, ScrapeAccess()) as source:
+                assert all(request.waiting_since is None for request in load_source(source).observed.requests)
