@@ -134,7 +134,7 @@ def _run_phase(address: str, pid: int, act: Callable[[int], None]) -> float:
         act(second)
         if (second + 1) % _READ_PAUSE_SECONDS == 0:
             _read(f"{address}/metrics")
-            _read(f"{address}/requests?since={time.time() - _READ_PAUSE_SECONDS}")
+            _read(f"{address}/requests?all=true&since={time.time() - _READ_PAUSE_SECONDS}")
         time.sleep(max(0.0, began + second + 1.0 - time.time()))
     return 1000.0 * (_read_cpu_seconds(pid) - used) / _PHASE_SECONDS
 

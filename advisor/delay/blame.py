@@ -149,7 +149,7 @@ def _count_teams(waits: Iterable[Wait]) -> int:
 
 
 def _is_about(statement: Statement, wait: Wait) -> bool:
-    """Whether a statement is about the present step. KubeRay removes a condition with the next success, but no Event."""
+    """Whether a statement is about this step. KubeRay removes a condition with the next success, but no Event."""
     if statement.source is StatementSource.EVENT:
         is_recent = (statement.at or 0.0) >= math.floor(wait.changed_at - _SKEW_SECONDS)
         return is_recent and not statement.is_normal and not statement.subject

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final, Generic, NamedTuple, TypeVar
 
+from advisor.delay.steps.owed import Step
 from advisor.model.reason import Loop, ObjectId
 
 _SKEW_SECONDS: Final = 2.0
@@ -26,7 +27,7 @@ _Evidence = TypeVar("_Evidence")
 class Correction:
     """A corrective step as one kind of evidence shows it, and how much of it ordinary life does not have."""
 
-    step: str
+    step: Step
     action: str  # completes "the operator ..."
     min_rounds: int
     max_pause_seconds: float  # a result that lasts longer was progress
@@ -92,7 +93,7 @@ class Run(Generic[_Evidence]):
         seconds = latest.time - whole[0].time
         return Loop(
             **self.key._asdict(),
-            step=self.correction.step,
+            step=self.correction.step.value,
             action=self.correction.action,
             count=self.count,
             since=self.since,

@@ -128,7 +128,7 @@ class Settings:
     """Address to listen on."""
     port: int = 8090
     """Port to listen on; 0 for a free one."""
-    most_series: int = 750
+    most_series: int = 850
     """Limit of the series in ``/metrics``."""
     ray_logs: bool = False
     """Whether to read the logs of Ray's failing containers and autoscalers."""

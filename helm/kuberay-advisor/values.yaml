@@ -358,7 +358,7 @@ watcher:
   # Number of keys that get their own series.
   keys: 20
   # Maximum number of series on the watcher's /metrics.
-  maxSeries: 750
+  maxSeries: 850
   # Average CPU budget in cores. Above it the log is read later, but no line is lost.
   cpuBudget: 0.05
   # Memory use in MiB at which the watcher keeps less history; at most two thirds of resources.limits.memory.

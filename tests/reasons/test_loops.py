@@ -21,7 +21,8 @@ CRASHED = {"phase": "Failed", "containerStatuses": [container(ended(1))]}
 def sized(replicas=4, writer="kubectl", generation=1, age=900, to_delete=(), **spec):
     group = {"groupName": "g", "replicas": replicas, "scaleStrategy": {"workersToDelete": to_delete}}
     spec |= {"headGroupSpec": {}, "workerGroupSpecs": [group]}
-    written = [{"manager": writer, "time": ago(age)}]
+    # The operator answers within the same second.
+    written = [{"manager": writer, "time": ago(age)}, {"manager": "op", "time": ago(age), "subresource": "status"}]
     return make("RayCluster", "demo", age=900, spec=spec, generation=generation, managedFields=written)
 
 

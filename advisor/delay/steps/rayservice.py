@@ -15,7 +15,6 @@ def list_service_steps(service: ObjectChange, family: Family, behaviour: Behavio
     """Yield the next steps of a RayService, without those of its RayClusters."""
     details = get_details(service)
     has_live_cluster = any(cluster.deletion is None for cluster in family.list_clusters())
-    is_outdated = service.observed is not None and service.observed < (service.generation or 0)
     if service.deletion is not None:
         if _FINALIZER in service.deletion.message:
             step = Step.DELETE_CLUSTER if has_live_cluster else Step.WAIT if family.clusters else Step.REMOVE_FINALIZER
@@ -25,14 +24,24 @@ def list_service_steps(service: ObjectChange, family: Family, behaviour: Behavio
     elif details.is_suspended:
         if has_live_cluster and not details.cluster:
             yield owe_cleanup(Step.DELETE_CLUSTER, service, get_spec_time(service))
-        elif has_live_cluster and is_outdated and behaviour.acknowledges_updates:
+        elif has_live_cluster and _is_outdated(service) and behaviour.acknowledges_updates:
             yield owe_cleanup(Step.SUSPEND, service, get_spec_time(service))
-    elif not details.cluster:
+    else:
+        yield from _list_start(service, family, behaviour)
+
+
+def _is_outdated(service: ObjectChange) -> bool:
+    return service.observed is not None and service.observed < (service.generation or 0)
+
+
+def _list_start(service: ObjectChange, family: Family, behaviour: Behaviour) -> Iterator[Owed]:
+    details = get_details(service)
+    if not details.cluster:
         if not family.clusters:  # otherwise it is only the watch of RayServices that is behind
             yield owe_start(Step.INITIALISE, service.id, service, get_spec_time(service))
     elif details.cluster not in family.clusters:
         is_lost = service.ready and not details.is_upgrading
         yield owe_start(Step.CREATE_CLUSTER, service.id, service, None if is_lost else details.written_at)
     # Only releases that acknowledge updates have the condition Ready, which gives that time.
-    elif is_outdated and (behaviour.acknowledges_updates or details.reached_at is not None):
+    elif _is_outdated(service) and (behaviour.acknowledges_updates or details.reached_at is not None):
         yield owe_start(Step.UPDATE, service.id, service, get_spec_time(service))

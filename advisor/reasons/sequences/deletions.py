@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from advisor.delay.loops import Correction, LoopFinder, Repeat, Run
+from advisor.delay.steps.owed import Step
 from advisor.model.inputs.source_data import LogRecord, ObjectChange
 from advisor.model.reason import ObjectId, StatementSource
 from advisor.reasons.holds import get_id
@@ -17,8 +18,8 @@ REDIS_CLEANUP_SECONDS: Final = 300.0
 _CORRECTIONS: Final = {
     kind: Correction(step, action, 3, 75.0, USUAL_DELETION_SECONDS, min_count=30)
     for kind, step, action in (
-        ("RayCluster", "delete-pods", "deletes the same Pods"),
-        ("RayService", "delete-cluster", "deletes the same RayClusters"),
+        ("RayCluster", Step.DELETE_PODS, "deletes the same Pods"),
+        ("RayService", Step.DELETE_CLUSTER, "deletes the same RayClusters"),
     )
 }
 

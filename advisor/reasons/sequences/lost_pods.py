@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple
 
 from advisor.delay.loops import Correction, LoopFinder, Repeat, Run
+from advisor.delay.steps.owed import Step, get_spec_time
 from advisor.knowledge.logs import control_flow_error
 from advisor.model.inputs.source_data import LogRecord, ObjectChange
 from advisor.model.reason import ObjectId, ReasonKind, Statement, StatementSource
@@ -19,10 +20,10 @@ from advisor.signals.objects.pod_history import is_deleting
 _MAX_PAUSE_SECONDS: Final = 600.0
 """The kubelet, too, takes a container that has run for this long as recovered."""
 _FAILED: Final = {
-    "head": Correction("delete-failed-pods", "replaces its head Pod", 2, _MAX_PAUSE_SECONDS),
-    "worker": Correction("delete-failed-pods", "replaces its worker Pods", 3, _MAX_PAUSE_SECONDS),
+    "head": Correction(Step.DELETE_FAILED_PODS, "replaces its head Pod", 2, _MAX_PAUSE_SECONDS),
+    "worker": Correction(Step.DELETE_FAILED_PODS, "replaces its worker Pods", 3, _MAX_PAUSE_SECONDS),
 }
-_REMOVED: Final = {role: Correction("create-pods", failed.action, 4, 120.0) for role, failed in _FAILED.items()}
+_REMOVED: Final = {role: Correction(Step.CREATE_PODS, failed.action, 4, 120.0) for role, failed in _FAILED.items()}
 """Pods that go without a fault of their own. That also happens to one or two in a row, by chance or by hand."""
 _LOGGED: Final = replace(_FAILED["worker"], min_rounds=10, max_pause_seconds=30.0, min_seconds=120.0)
 """The log does not say whether a deleted worker was new, so this has to outlast the loss of many spot nodes."""
@@ -171,7 +172,7 @@ class LostPods:
         lasting = [pod for pod in pods if pod.ready or cluster.t - (pod.created_at or 0.0) > _NEW_POD_SECONDS]
         for role, wanted in (("head", 1), ("worker", details.workers or 0)):
             if sum(pod.node_type == role for pod in lasting) < wanted:
-                listed.unsettled[role] = (cluster.created_at if cluster.generation == 1 else details.written_at) or 0.0
+                listed.unsettled[role] = get_spec_time(cluster) or 0.0
         # The hosts of an incomplete replica are always new ones if a further host is refused.
         drivers = (series[0].driver for series in listed.by_operator.values())
         if key in self._refusals and any(driver.match.stage is Stage.UNKNOWN for driver in drivers):

@@ -6,6 +6,7 @@ from itertools import groupby
 from typing import Final, NamedTuple
 
 from advisor.delay.loops import Correction, LoopFinder, Repeat, Run
+from advisor.delay.steps.owed import Step
 from advisor.model.inputs.ray_state import RayReason
 from advisor.model.inputs.source_data import ObjectChange, RayDetails
 from advisor.model.reason import ObjectId, Statement
@@ -14,11 +15,11 @@ from advisor.reasons.sequences.drivers import NEW_CONFIGS, WRITERS, Driver, make
 
 SCALE_DOWN_PREFIX: Final = "Deleted Pod "
 """Of KubeRay's Event for a lower ``replicas``. For the autoscaler's workersToDelete it writes "pod"."""
-_RESIZED: Final = Correction("delete-pods", "scales it up and down", 3, 300.0)
-_SUSPENDED: Final = Correction("suspend", "suspends and resumes it", 3, 300.0)
+_RESIZED: Final = Correction(Step.DELETE_PODS, "scales it up and down", 3, 300.0)
+_SUSPENDED: Final = Correction(Step.SUSPEND, "suspends and resumes it", 3, 300.0)
 _FLAPPING: Final = replace(_RESIZED, min_rounds=6, max_pause_seconds=30.0)
 """Without two known writers, it has to be faster than autoscaling: Ray keeps an idle worker for a minute."""
-_UPDATED: Final = Correction("create-cluster", "replaces its RayCluster", 4, 900.0)
+_UPDATED: Final = Correction(Step.CREATE_CLUSTER, "replaces its RayCluster", 4, 900.0)
 """RayClusters that follow each other more slowly may be ordinary releases."""
 _SUSPEND: Final = "spec.suspend"
 _MAX_WRITES: Final = 6
@@ -53,7 +54,7 @@ class UndoneWrites:
         for name, value in _read_fields(details).items():
             if old.get(name, value) != value:
                 writes = self._writes.setdefault(key, {}).setdefault(name, [_Write(old[name], "")])
-                writes[:] = *writes[-_MAX_WRITES:], _Write(value, details.written_by)
+                writes[:] = *writes[-_MAX_WRITES:], _Write(value, details.spec_written_by or details.written_by)
                 self._add_write(change, name, writes, details)
         return True
 
@@ -88,13 +89,14 @@ class UndoneWrites:
                 self._finder.add(get_id(change), _UPDATED, repeat, driver)
 
     def add_events(self, cluster: ObjectChange, events: Iterable[Statement]) -> None:
-        """Add a RayCluster's past Events. They show scale-ups and scale-downs, but not their writers."""
+        """Add a RayCluster's past Events. They show scale-ups and scale-downs, but only its last writer is known."""
         steps = sorted(
             (event.since or cluster.t, event.reason)
             for event in events
             if event.reason == "CreatedWorkerPod" or event.message.startswith(SCALE_DOWN_PREFIX)
         )
-        message = "replicas goes up and down in turn"
+        writer = cluster.details.spec_written_by if cluster.details else ""
+        message = "replicas goes up and down in turn" + (writer and f"; the last writer was {writer}")
         for _, alike in groupby(steps, key=lambda step: step[1]):
             times = [time for time, _ in alike]
             repeat = Repeat(times[0], 1, len(times))

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     # Only for annotations: without watches there is no client.
     from advisor.sources.kubernetes.api.client import RequestCounts
 
-MAX_SERIES = 750
+MAX_SERIES = 850
 OTHER = "other"
 """Value of the label `object_name` for all objects without series of their own."""
 _MAX_HOT_KEYS = 10

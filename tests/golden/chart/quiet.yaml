@@ -436,7 +436,7 @@ spec:
             - --qps=10
             - --burst=20
             - --keys=20
-            - --max-series=750
+            - --max-series=850
             - --cpu-budget=0.05
             - --memory-limit=128
           image: kuberay-advisor:0.1.0

@@ -26,7 +26,7 @@ _START_SECONDS: Final = 120.0
 def _ask(watcher: str, url: str, now: float) -> Answer:
     try:
         answer = httpx.get(
-            f"{url}/requests?since={now - IDLE_SECONDS}", trust_env=False, verify=False, timeout=HANG_SECONDS
+            f"{url}/requests?all=true&since={now - IDLE_SECONDS}", trust_env=False, verify=False, timeout=HANG_SECONDS
         )
         return Answer(watcher, now, answer.raise_for_status().json()["requests"])
     except httpx.HTTPError:
