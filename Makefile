@@ -36,7 +36,7 @@ SYSTEM_TOOLS ?= prometheus:prometheus promtool:prometheus $(CHROMIUM):$(CHROMIUM
   docker-registry:docker-registry victoria-metrics:victoria-metrics prometheus-alertmanager:prometheus-alertmanager
 
 # Tests of the pure core, which start no process and no server.
-CORE_TESTS := $(addprefix tests/,model knowledge simulator/queueing signals diagnosis advice)
+CORE_TESTS := $(addprefix tests/,model knowledge delay simulator/queueing signals diagnosis advice)
 
 # Containers often set this variable, and then every process that a test starts compiles its modules again.
 unexport PYTHONDONTWRITEBYTECODE

@@ -12,7 +12,7 @@ from typing import Final
 SHARD: Final = int(os.environ.get("ADVISOR_TEST_SHARD", "0"))
 """The shard of this process, from 1 on; 0 if it runs all tests."""
 ENTRIES: Final = (
-    ("advice", "analysis", "diagnosis", "signals", "simulator"),
+    ("advice", "analysis", "delay", "diagnosis", "signals", "simulator"),
     ("browser", "dashboards", "image", "service", "test_released.py"),
     ("cli", "docs", "release", "sidecar", "test_field_cases.py", "test_installs.py", "test_reproducible.py"),
 )

@@ -126,7 +126,8 @@ class Evidence:
         for wait in waits:
             verdict, step = wait.verdict, wait.owed.step
             is_candidate = verdict is not None and (verdict.policy or verdict.blame is Blame.UNEXPLAINED)
-            if verdict is not None and is_candidate and wait.since > self.served_at.get(step, -math.inf):
+            is_unserved = min(wait.since, wait.changed_at) > self.served_at.get(step, -math.inf)
+            if verdict is not None and is_candidate and is_unserved:
                 groups.setdefault((step, verdict.policy), []).append(wait)
         return [wait for group in groups.values() if _count_teams(group) >= _SEVERAL_TEAMS for wait in group]
 
@@ -155,4 +156,4 @@ def _is_about(statement: Statement, wait: Wait) -> bool:
         return is_recent and not statement.is_normal and not statement.subject
     if statement.about == "ReplicaFailure":
         return "Create" not in statement.reason or wait.owed.step is Step.CREATE_PODS
-    return statement.reason in ("Rejected", "ValidationFailed") or wait.owed.actor.state == "failed"
+    return statement.reason == "ValidationFailed" or wait.owed.actor.state == "failed"

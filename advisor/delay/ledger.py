@@ -34,7 +34,7 @@ class Ledger:
         self._behaviour = behaviour
         self._families = Families()
         self._open: dict[ObjectId, dict[_Slot, OpenRequest]] = {}
-        self._last_keys: dict[ObjectId, dict[Category, tuple[float, int]]] = {}
+        self._last_keys: dict[ObjectId, dict[tuple[str, Category], tuple[float, int]]] = {}
         self._timers: dict[ObjectId, float] = {}
         self._next_timer = math.inf
         self._finished: list[Request] = []
@@ -208,13 +208,13 @@ class Ledger:
         return OpenRequest(self._make_key(top, owed, now), now, wait, is_found=is_found)
 
     def _make_key(self, top: ObjectId, owed: Owed, now: float) -> str:
-        """Return the time of the write that asked for a request; for a repair, that of the last write before it."""
+        """Return a key from the times in the objects; one that they have given before gets a number."""
         family = self._families.get(top)
         subject = family.owner if family is not None and family.owner and owed.subject == top else owed.actor
-        time = (get_details(subject).written_at if owed.category is Category.REPAIR else get_spec_time(subject)) or now
+        time = _find_key_time(subject, owed) or now
         last_keys = self._last_keys.setdefault(top, {})
-        last_time, count = last_keys.get(owed.category, (-math.inf, 0))
-        last_keys[owed.category] = (max(time, last_time), count + 1)
+        last_time, count = last_keys.get((subject.kind, owed.category), (-math.inf, 0))
+        last_keys[subject.kind, owed.category] = (max(time, last_time), count + 1)
         return f"{time:.3f}" if time > last_time else f"{time:.3f}+{count}"
 
     def _judge(self, request: OpenRequest, now: float) -> None:
@@ -263,3 +263,14 @@ def _count_pods(owed: Owed) -> int:
     """Return the number of Pods that a request is about; a start is about all."""
     is_start = owed.category is Category.START and owed.kind is not RequestKind.SCALE_UP
     return count_wanted_pods(owed.actor) if is_start and owed.actor.kind == "RayCluster" else owed.pod_count
+
+
+def _find_key_time(subject: ObjectChange, owed: Owed) -> float | None:
+    """Return the time of the write that asked for a request; for a repair, that of the last write before it."""
+    if subject.deletion is not None:
+        return subject.deletion.since
+    if owed.category is Category.REPAIR:
+        return get_details(subject).written_at
+    if owed.kind is RequestKind.RAYCLUSTER and not subject.state:
+        return subject.created_at  # its first start, however often the spec changes meanwhile
+    return get_spec_time(subject)

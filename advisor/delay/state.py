@@ -10,6 +10,9 @@ from advisor.model.reason import ObjectId
 
 ALL_WORKERS: Final = ""
 """The group of workers in data that does not name their groups."""
+REDIS_CLEANUP: Final = "redis-cleanup"
+"""The role and group of the Pod that empties Redis while a RayCluster is deleted."""
+_GROUP_BY_ROLE: Final = {"head": HEAD_GROUP, REDIS_CLEANUP: REDIS_CLEANUP}
 _ENDED_PHASES: Final = ("Failed", "Succeeded")
 
 
@@ -66,9 +69,14 @@ class Cluster:
         """The number of its Pods, in any state."""
         return self.unseen_count + sum(len(group.created) for group in self.groups.values())
 
+    @property
+    def head_count(self) -> int:
+        """The number of its head Pods, in any state."""
+        return len(self.groups[HEAD_GROUP].created) if HEAD_GROUP in self.groups else 0
+
     def get_group(self, pod: ObjectChange) -> PodGroup:
         """Return the group to which a Pod belongs."""
-        name = HEAD_GROUP if pod.node_type == "head" else pod.group or ALL_WORKERS
+        name = _GROUP_BY_ROLE.get(pod.node_type or "") or pod.group or ALL_WORKERS
         return self.groups.get(name) or self.groups.setdefault(name, PodGroup())
 
     def update_pod(self, pod: ObjectChange) -> None:
@@ -93,5 +101,5 @@ class Family:
 
 
 def is_ray_pod(pod: ObjectChange) -> bool:
-    """Whether a Pod is the head or a worker of a RayCluster."""
-    return bool(pod.cluster) and pod.node_type in (None, "head", "worker")
+    """Whether a Pod is a RayCluster's own, and no submitter."""
+    return bool(pod.cluster) and pod.node_type in (None, "worker", *_GROUP_BY_ROLE)

@@ -133,9 +133,11 @@ def match_statement(statement: Statement) -> Match | None:
 def find_fault(statement: Statement) -> Verdict | None:
     """Return whose fault the failure of a reconcile is; None if the statement does not say."""
     match = match_statement(statement)
-    if match is None:
+    if match is None or match.is_routine:
         return None
     verdict = Verdict(Blame.TEAM, statement.text, first_at=statement.since, last_at=statement.at)
+    if match.kind is ReasonKind.CRD_MISSING and match.values:
+        return verdict  # of another component, which only this object asks for
     is_failing_server = match.is_vague and is_server_error(statement.text)
     if match.stops_operator or match.kind in _STOP_WRITES or is_failing_server:
         return verdict._replace(blame=Blame.OPERATOR)

@@ -1,5 +1,6 @@
 """The operator delay that the sidecar exports, and its route for the requests."""
 
+import json
 from pathlib import Path
 
 import pytest
@@ -7,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor.errors import InputFormatError, InputNotFoundError
-from advisor.model.incident import Objective, Request, RequestKind
+from advisor.model.incident import Category, Objective, RequestKind
 from advisor.model.inputs.source_data import ObjectChange, RayDetails
 from advisor.sidecar.export.collected_data import CollectedData
 from advisor.sidecar.keys.request_meter import DelayView, RequestMeter
@@ -65,7 +66,7 @@ def test_every_kind_has_figures_once_clusters_and_pods_are_listed() -> None:
     meter = RequestMeter(Objective(), lambda: listed)
     assert (meter.view(1.0), meter.list_recent(1.0, 0.0)) == ({}, None)
     listed.add("Pod")
-    assert list(meter.view(2.0)) == list(RequestKind)
+    assert list(meter.view(2.0)) == [*RequestKind, *Category]
     assert meter.list_recent(3.0, 0.0) == RecentRequests(time=3.0, observed_since=2.0, requests=())
 
 
@@ -93,9 +94,8 @@ def test_request_whose_pods_start_does_not_wait_but_is_listed() -> None:
     meter.add_change(head(120.0))
     figures = view(meter, 500.0)
     assert (figures.waiting, figures.late_waiting, figures.late, figures.oldest_seconds) == (0, 0, 1, 0.0)
-    assert list_recent(meter, 500.0, since=499.0).requests == (
-        Request(kind=RequestKind.RAYCLUSTER, subject="RayCluster a/one", pod_count=1, turns=((100.0, 120.0),)),
-    )
+    (request,) = list_recent(meter, 500.0, since=499.0).requests
+    assert (request.subject, request.pod_count, request.turns) == ("RayCluster a/one", 1, ((100.0, 120.0),))
 
 
 @given(
@@ -152,8 +152,8 @@ def test_change_of_the_clock_makes_no_request_late() -> None:
     created = ObservedObject(kind="RayCluster", namespace="a", name="one", details=RayDetails())
     data.add_change(100.0, Change(ChangeType.CREATE, None, created))
     data.reset_clock(4000.0)
-    figures = view(data.requests, 4002.0)
-    assert (figures.waiting, figures.late, figures.oldest_seconds) == (1, 0, 2.0)
+    figures = view(data.requests, 4005.0)
+    assert (figures.waiting, figures.late, figures.oldest_seconds) == (1, 0, 5.0)
 
 
 def read(address: str, since: float = 0.0) -> RecentRequests | None:
@@ -183,6 +183,21 @@ def test_sidecar_exports_and_serves_the_start_of_a_cluster(tmp_path: Path) -> No
     assert (after.subject, after.waiting_since) == ("RayCluster team-a/one", None)
     assert after.turns[0][0] == before.waiting_since
     assert statuses == [400, 400]
+
+
+def test_earlier_releases_get_no_repair_among_their_requests_and_series(tmp_path: Path) -> None:
+    api = ApiServer()
+    api.put(raw("RayCluster", "one", generation=1) | {"status": {"state": "ready"}})
+    api.put(raw("Pod", "one-head"))
+    with operator() as metrics, served(api) as server:
+        kubeconfig = write_kubeconfig(tmp_path / "kubeconfig", server)
+        with sidecar("--operator-metrics", metrics, "--kubeconfig", str(kubeconfig)) as (address, _):
+            until(lambda: read(address))
+            api.put(raw("Pod", "one-head") | {"status": {"phase": "Failed"}})
+            until(lambda: value(address, "kuberay_advisor_open_requests", category="repair", blame="operator") == 1.0)
+            assert value(address, "kuberay_advisor_waiting_requests", kind="scale-up") == 0.0
+            assert [request.category for request in read(address).requests] == [Category.REPAIR]
+            assert json.loads(get(int(address.rpartition(":")[2]), "/requests")[-1])["requests"] == []
 
 
 def test_sidecar_without_watches_has_neither_series_nor_requests() -> None:

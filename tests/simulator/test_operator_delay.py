@@ -5,9 +5,9 @@ from random import Random
 
 import pytest
 
+from advisor.analysis.inputs.loading import load_source
 from advisor.analysis.inputs.simulated_operator import RecordingPlan, record_simulation
 from advisor.model.incident import Objective, RequestKind
-from advisor.signals.requests.tracker import RequestTracker
 from advisor.simulator.workload import Arrival, Deletion, Existing, Restart, Scaling, Workload
 from advisor.sources.files.workload_file import WorkloadFile
 from advisor.sources.recordings.recording import RecordingSource
@@ -60,7 +60,7 @@ def test_deleted_job_waits_for_the_removal_of_its_finalizer():
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_delays_are_those_that_the_tracker_finds_in_the_recording(seed, tmp_path):
+def test_delays_are_those_that_the_ledger_finds_in_the_recording(seed, tmp_path):
     random = Random(seed)
     kinds = ("RayCluster", "RayJob", "RayService")
     new = [
@@ -75,13 +75,11 @@ def test_delays_are_those_that_the_tracker_finds_in_the_recording(seed, tmp_path
     )
     file = WorkloadFile(workload, replace(SLOW_PODS, pod_start_seconds=5.0), SETTINGS, seed)
     result = record_simulation(file, tmp_path, RecordingPlan(interval_seconds=15.0, has_details=True))
-    tracker = RequestTracker(is_refused=lambda _: False)
-    tracked = [request for change in RecordingSource(tmp_path).changes() for request in tracker.add(change)]
+    tracked = load_source(RecordingSource(tmp_path)).observed.requests
 
     def summarise(requests):
         return sorted((item.subject, item.kind, item.pod_count, item.get_delay_seconds(0.0)) for item in requests)
 
-    assert tracker.follows_all_kinds
     assert len(tracked) == 14
     for simulated, found in zip(summarise(result.user_requests), summarise(tracked), strict=True):
         assert simulated[:3] == found[:3]

@@ -25,6 +25,7 @@ class Step(enum.StrEnum):
     END_JOB = "end-job"
     DELETE_CLUSTER = "delete-cluster"
     DELETE_JOB = "delete-job"
+    CLEAN_UP_REDIS = "clean-up-redis"
     REMOVE_FINALIZER = "remove-finalizer"
     WAIT = "wait"  # for the scheduler, the kubelet, Ray or the user
 

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
-from advisor.delay.state import ALL_WORKERS, Cluster, PodGroup
+from advisor.delay.state import ALL_WORKERS, REDIS_CLEANUP, Cluster, PodGroup
 from advisor.delay.steps.behaviour import Behaviour
 from advisor.delay.steps.owed import Owed, Step, get_details, get_spec_time, owe_cleanup, owe_start
 from advisor.model.incident import Category, RequestKind
@@ -32,7 +32,7 @@ def list_cluster_steps(latest: ObjectChange, cluster: Cluster, top: ObjectId, be
     is_suspended = latest.details.is_suspended if latest.details else latest.state == "suspended"
     if latest.deletion is not None:
         if _REDIS_FINALIZER in latest.deletion.message and behaviour.cleans_up_redis is not False:
-            yield from _list_removal(latest, cluster, latest.deletion.since)
+            yield _find_redis_step(latest, cluster, latest.deletion.since)
     elif is_suspended:
         yield from _list_removal(latest, cluster, get_spec_time(latest))
     elif is_suspending and cluster.pod_count:  # KubeRay finishes a suspension that was taken back
@@ -47,9 +47,9 @@ def list_cluster_steps(latest: ObjectChange, cluster: Cluster, top: ObjectId, be
 
 def is_scaled_by_operator(latest: ObjectChange, cluster: Cluster, behaviour: Behaviour) -> bool | None:
     """Whether KubeRay goes on to the workers: not with two heads, nor without one that it does not replace."""
-    details, heads = get_details(latest), cluster.groups.get(HEAD_GROUP)
-    if heads is not None and heads.created:
-        return len(heads.created) == 1
+    details = get_details(latest)
+    if cluster.head_count:
+        return cluster.head_count == 1
     if details.reached_at is None or latest.state == "suspended" or cluster.unseen_count:
         return True
     if details.is_head_final:
@@ -66,6 +66,15 @@ def count_wanted_pods(latest: ObjectChange) -> int:
 def _list_removal(latest: ObjectChange, cluster: Cluster, due_at: float | None) -> Iterator[Owed]:
     if count := sum(len(group.created) - len(group.terminating) for group in cluster.groups.values()):
         yield owe_cleanup(Step.DELETE_PODS, latest, due_at)._replace(pod_count=count)
+
+
+def _find_redis_step(latest: ObjectChange, cluster: Cluster, deleted_at: float | None) -> Owed:
+    """Return the step of a deletion: KubeRay removes the Pods, runs a Job, and removes its finalizer after that."""
+    cleanup = cluster.groups.get(REDIS_CLEANUP)
+    if cleanup is not None and cleanup.created:
+        return owe_cleanup(Step.CLEAN_UP_REDIS if cleanup.ended else Step.WAIT, latest)
+    following = owe_cleanup(Step.WAIT if cluster.head_count else Step.CLEAN_UP_REDIS, latest)
+    return next(_list_removal(latest, cluster, deleted_at), following)
 
 
 def _compare_groups(latest: ObjectChange, cluster: Cluster) -> list[_Difference]:

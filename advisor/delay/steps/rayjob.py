@@ -31,8 +31,18 @@ def list_job_steps(job: ObjectChange, family: Family, behaviour: Behaviour) -> I
         yield owe_cleanup(Step.SUSPEND, job, get_spec_time(job))
     elif job.state in (*UNSUBMITTED_STATES, "Running", "Waiting"):
         yield from _list_start(job, family)
-        if details.plan is not None and details.plan.deadline_at is not None:
-            yield _owe_at(Step.END_JOB, job, details.plan.deadline_at)
+        yield from _list_end(job, family)
+
+
+def _list_end(job: ObjectChange, family: Family) -> Iterator[Owed]:
+    """Yield the failure of a RayJob at its deadline, or for the loss of the head Pod that has its submitter."""
+    details = get_details(job)
+    if details.plan is not None and details.plan.deadline_at is not None:
+        yield _owe_at(Step.END_JOB, job, details.plan.deadline_at)
+    cluster = family.clusters.get(details.cluster)
+    has_lost_head = cluster is not None and not (cluster.head_count or cluster.unseen_count)
+    if job.state == "Running" and details.submission_mode == "SidecarMode" and has_lost_head:
+        yield owe_cleanup(Step.END_JOB, job)
 
 
 def _get_state_time(job: ObjectChange) -> float | None:

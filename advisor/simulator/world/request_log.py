@@ -1,6 +1,6 @@
 """Users' requests in a run, with the times at which their next step was the operator's.
 
-The turns are those that `advisor.signals.requests.tracker` finds in the object changes of a real cluster: one until all
+The turns are those that `advisor.delay.ledger` finds in the object changes of a real cluster: one until all
 Pods exist, and for a new object another from the time that they run until its status says so. Times are those of the
 API server, in seconds of the run.
 """

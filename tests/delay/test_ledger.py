@@ -4,62 +4,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.model.incident import Objective, Request, RequestKind
-from advisor.model.inputs.source_data import ObjectChange, RayDetails
-from advisor.model.reason import Statement, StatementSource
-from advisor.reasons.matching import is_refused
-from advisor.signals.requests.tracker import RequestTracker
-
-
-def failure(message):
-    return Statement(
-        source=StatementSource.CONDITION, about="ReplicaFailure", reason="FailedCreateHeadPod", message=message
-    )
-
-
-QUOTA = failure('pods "a-head" is forbidden: exceeded quota: cpu, requested: cpu=1')
-WEBHOOK = failure('Internal error occurred: failed calling webhook "policy.example.com": connection refused')
-
-
-def ray(kind, name, time, event="MODIFIED", *, state=None, owner=None, statements=(), **details):
-    return ObjectChange(
-        t=time,
-        event=event,
-        kind=kind,
-        namespace="team",
-        name=name,
-        state=state,
-        owner=owner,
-        statements=statements,
-        details=RayDetails(**details),
-    )
-
-
-def cluster(time, event="MODIFIED", workers=1, **fields):
-    return ray("RayCluster", "a", time, event, workers=workers, **fields)
-
-
-def job(time, event="MODIFIED", **fields):
-    return ray("RayJob", "job", time, event, **fields)
-
-
-def pod(time, name, event="ADDED", *, ready=False):
-    return ObjectChange(t=time, event=event, kind="Pod", namespace="team", name=name, cluster="a", ready=ready)
-
-
-def get_ready(time, *names):
-    return [pod(time, name, "MODIFIED", ready=True) for name in names]
-
-
-OTHER_POD = ObjectChange(t=0.0, event="EXISTING", kind="Pod", namespace="other", name="head", cluster="other")
-RUNNING = [pod(0, "head", "EXISTING", ready=True), pod(0, "w1", "EXISTING", ready=True)]
-RUNNING += [cluster(0, "EXISTING", state="ready")]
-
-
-def follow(*changes):
-    tracker = RequestTracker(is_refused)
-    finished = [request for change in (OTHER_POD, *changes) for request in tracker.add(change)]
-    return [*finished, *tracker.list_open()]
+from advisor.model.incident import Blame, Category, Objective, Request, RequestKind
+from advisor.model.inputs.source_data import DeletionPolicy, JobPlan, ObjectChange, Setup
+from tests.delay.changes import QUOTA, RUNNING, WEBHOOK, cluster, failure, follow, get_ready, job, pod, ray, terminating
 
 
 def test_job_is_one_request_over_both_controllers_without_the_start_of_its_pods():
@@ -73,9 +20,8 @@ def test_job_is_one_request_over_both_controllers_without_the_start_of_its_pods(
         cluster(172, state="ready", owner="RayJob/job"),
         job(175, state="Running"),
     )
-    assert request == Request(
-        kind=RequestKind.RAYJOB, subject="RayJob team/job", pod_count=2, turns=((100, 108), (170, 175))
-    )
+    assert (request.kind, request.subject, request.pod_count) == (RequestKind.RAYJOB, "RayJob team/job", 2)
+    assert request.turns == ((100, 108), (170, 175))
     assert request.get_delay_seconds(1000) == 13
 
 
@@ -85,7 +31,7 @@ def test_service_ends_with_its_ready_cluster():
         cluster(2, "ADDED", workers=0, owner="RayService/model"),
         pod(3, "head"),
         *get_ready(30, "head"),
-        cluster(31, workers=0, state="ready"),
+        cluster(31, workers=0, state="ready", owner="RayService/model"),
     )
     assert (request.kind, request.turns, request.waiting_since) == (RequestKind.RAYSERVICE, ((1, 3), (30, 31)), None)
 
@@ -113,15 +59,15 @@ def test_service_that_is_seen_after_the_start_of_its_cluster_does_not_wait():
     (request,) = follow(
         cluster(1, "ADDED", workers=0, owner="RayService/model"),
         pod(2, "head"),
-        cluster(30, workers=0, state="ready"),
+        cluster(30, workers=0, state="ready", owner="RayService/model"),
         ray("RayService", "model", 40, "ADDED"),
         ray("RayService", "model", 40, cluster="a"),
     )
-    assert (request.kind, request.turns, request.waiting_since) == (RequestKind.RAYCLUSTER, ((1, 2),), None)
+    assert (request.kind, request.turns, request.waiting_since) == (RequestKind.RAYSERVICE, ((1, 2),), None)
 
 
 def test_request_that_still_waits_has_a_growing_delay():
-    (request,) = follow(cluster(10, "ADDED"), cluster(11, statements=(WEBHOOK,)))
+    (request,) = follow(cluster(10, "ADDED"), cluster(11, statements=(failure(WEBHOOK),)))
     assert request.get_delay_seconds(70) == 60
     assert Objective().is_late(request, 70)
     assert not Objective().is_late(request, 20)
@@ -133,13 +79,51 @@ def test_time_in_an_admission_queue_is_not_the_operators():
 
 
 def test_refusal_that_the_owner_must_fix_is_not_the_operators():
-    (request,) = follow(cluster(0, "ADDED"), cluster(1, statements=(QUOTA,)))
+    (request,) = follow(cluster(0, "ADDED"), cluster(1, statements=(failure(QUOTA),)))
     assert request.get_delay_seconds(600) == 0
 
 
-def test_pod_that_fails_and_is_replaced_adds_no_delay():
-    (request,) = follow(cluster(0, "ADDED"), pod(1, "head"), pod(2, "w1"), pod(20, "w1", "DELETED"), pod(300, "w2"))
-    assert request.get_delay_seconds(600) == 2
+def test_lost_pods_are_one_repair():
+    (request,) = follow(*RUNNING, pod(20, "w1", "DELETED"), pod(21, "head", "DELETED"), pod(80, "head2"), pod(90, "w2"))
+    assert (request.category, request.pod_count, request.turns) == (Category.REPAIR, 2, ((20, 90),))
+
+
+def test_pods_that_fail_again_and_again_are_one_request_that_is_not_late():
+    rounds = ((pod(n, f"w{n}", "DELETED"), pod(n + 0.5, f"w{n + 1}")) for n in range(1, 500))
+    (request,) = follow(*RUNNING, *(change for changes in rounds for change in changes), until=600)
+    assert not Objective().is_late(request, 600)
+
+
+def test_pods_that_go_just_before_their_cluster_are_no_repair():
+    assert follow(*RUNNING, pod(20, "w1", "DELETED"), cluster(20.1, "DELETED"), until=60) == []
+
+
+@pytest.mark.parametrize(("until", "begins"), [(299, []), (500, [300])])
+def test_clean_up_counts_from_when_it_is_due(until, begins):
+    finished = job(10, state="Complete", plan=JobPlan(deletions=((DeletionPolicy.SHUTDOWN, 300),)))
+    owned = cluster(0, "EXISTING", state="ready", owner="RayJob/job")
+    requests = follow(*RUNNING[:2], owned, job(0, "EXISTING", state="Running"), finished, until=until)
+    assert [request.waiting_since for request in requests] == begins
+    assert not any(Objective().is_late(request, 400) for request in requests)
+
+
+def test_restarted_watcher_finds_the_same_request_with_its_time():
+    (before,) = follow(job(100.3, "ADDED", written_at=100, spec_written_at=100), until=200)
+    (after,) = follow(job(190, "EXISTING", written_at=100, spec_written_at=100), until=200)
+    assert (after.identity, after.waiting_since, after.is_lower_bound) == (before.identity, 100, False)
+
+
+def test_pod_that_was_lost_before_the_observation_counts_from_first_sight():
+    (request,) = follow(pod(50, "head", "EXISTING"), cluster(50, "EXISTING", state="ready"), until=200)
+    assert (request.waiting_since, request.is_lower_bound, request.blame) == (50, True, Blame.OPERATOR)
+
+
+@pytest.mark.parametrize(
+    ("flag", "count"),
+    [("--watch-namespace=a,team", 1), ("--watch-namespace=a", 0), ("--watch-namespace=$(NS)", 0), ("--config=/c", 0)],
+)
+def test_only_namespaces_that_are_known_to_be_watched_are_charged(flag, count):
+    assert len(follow(job(0, "ADDED"), until=60, setup=Setup(args=("/manager", flag)))) == count
 
 
 @pytest.mark.parametrize(
@@ -155,21 +139,22 @@ def test_scale_up_lasts_until_its_pods_exist_or_are_no_longer_wanted(later, turn
     assert (request.kind, request.pod_count, request.turns) == (RequestKind.SCALE_UP, 2, turns)
 
 
-def test_overlapping_scale_ups_get_their_pods_in_turn():
+def test_overlapping_scale_ups_are_one_request():
     scale_ups = (cluster(10, state="ready", workers=3), cluster(11, state="ready", workers=4))
-    first, second = follow(*RUNNING, *scale_ups, pod(12, "x1"), pod(13, "x2"), pod(14, "x3"))
-    assert (first.turns, second.turns) == (((10, 13),), ((11, 14),))
+    (request,) = follow(*RUNNING, *scale_ups, pod(12, "x1"), pod(13, "x2"), pod(14, "x3"))
+    assert (request.pod_count, request.turns) == (3, ((10, 14),))
 
 
 def test_scale_up_in_data_that_lacks_the_earlier_pods_counts_only_the_new_ones():
-    (request,) = follow(cluster(0, state="ready", workers=50), cluster(10, state="ready", workers=51), pod(11, "w51"))
+    (request,) = follow(
+        cluster(0, state="ready", workers=50, desired=50),
+        cluster(10, state="ready", workers=51, desired=50),
+        pod(11, "w51"),
+    )
     assert request.turns == ((10, 11),)
 
 
 def test_deletion_lasts_while_kuberays_finalizer_holds_it():
-    def terminating(finalizers):
-        return (Statement(source=StatementSource.FINALIZER, reason="Terminating", message=finalizers),)
-
     (request,) = follow(
         job(0, "EXISTING", state="Complete"),
         job(5, state="Complete", statements=terminating("example.com/backup, ray.io/rayjob-finalizer")),
@@ -185,11 +170,14 @@ def test_deletion_lasts_while_kuberays_finalizer_holds_it():
         RUNNING,
         [cluster(0, "EXISTING"), pod(5, "head", "EXISTING"), pod(5, "w1", "EXISTING")],
         [job(0, "ADDED", other_manager="kueue.x-k8s.io/multikueue")],
-        [cluster(0, "ADDED"), cluster(60, state="ready")],
     ],
 )
 def test_what_is_no_request_or_was_not_observed_is_not_measured(changes):
     assert follow(*changes) == []
+
+
+def test_nothing_is_measured_if_pods_are_not_watched():
+    assert follow(cluster(0, "ADDED"), cluster(60, state="ready"), has_pods=False) == []
 
 
 def test_cluster_without_details_waits_until_its_status_shows_that_it_has_all_pods():
@@ -235,11 +223,11 @@ CHANGES = st.one_of(
 
 @given(st.lists(CHANGES, max_size=40))
 def test_turns_are_in_order_and_nothing_stays_open_when_all_is_deleted(makers):
-    tracker, end = RequestTracker(is_refused), len(makers)
+    end = len(makers)
     changes = [make(time) for time, make in enumerate(makers)]
     changes += [job(end, "DELETED"), cluster(end, "DELETED"), pod(end, "head", "DELETED")]
-    for request in (request for change in changes for request in tracker.add(change)):
+    for request in follow(*changes):
         times = [time for turn in request.turns for time in turn]
         assert times == sorted(times)
         assert request.waiting_since is None
-    assert list(tracker.list_open()) == []
+        assert request.held_since is None
