@@ -132,10 +132,8 @@ class Ledger:
             if creation is not None and change.event == "ADDED":
                 served_at[creation] = change.t
             return
-        details = get_details(change)
-        is_status_newer = details.written_at != details.spec_written_at and (change.state or change.observed)
         created_at = change.created_at if creation is not None else None
-        self._worked_at = max(self._worked_at, created_at or 0.0, (is_status_newer and details.written_at) or 0.0)
+        self._worked_at = max(self._worked_at, created_at or 0.0, get_details(change).status_written_at or 0.0)
         if creation is not None and created_at is not None:
             served_at[creation] = max(created_at, served_at.get(creation, created_at))
 
@@ -266,11 +264,11 @@ def _count_pods(owed: Owed) -> int:
 
 
 def _find_key_time(subject: ObjectChange, owed: Owed) -> float | None:
-    """Return the time of the write that asked for a request; for a repair, that of the last write before it."""
+    """Return the time of the write that asked for a request; for a repair, that of the last status before it."""
     if subject.deletion is not None:
         return subject.deletion.since
     if owed.category is Category.REPAIR:
-        return get_details(subject).written_at
-    if owed.kind is RequestKind.RAYCLUSTER and not subject.state:
+        return get_details(subject).status_written_at
+    if owed.kind in (RequestKind.RAYCLUSTER, RequestKind.RAYSERVICE) and not subject.state:
         return subject.created_at  # its first start, however often the spec changes meanwhile
     return get_spec_time(subject)

@@ -192,7 +192,7 @@ def test_earlier_releases_get_no_repair_among_their_requests_and_series(tmp_path
     with operator() as metrics, served(api) as server:
         kubeconfig = write_kubeconfig(tmp_path / "kubeconfig", server)
         with sidecar("--operator-metrics", metrics, "--kubeconfig", str(kubeconfig)) as (address, _):
-            until(lambda: read(address))
+            until(lambda: "kuberay_advisor_open_requests" in samples(address))
             api.put(raw("Pod", "one-head") | {"status": {"phase": "Failed"}})
             until(lambda: value(address, "kuberay_advisor_open_requests", category="repair", blame="operator") == 1.0)
             assert value(address, "kuberay_advisor_waiting_requests", kind="scale-up") == 0.0

@@ -207,6 +207,7 @@ class RayDetails(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     unknown: tuple[str, ...] = ()  # spec fields, conditions and states that this program does not know
     spec_written_at: float | None = None  # the last write that may have changed the spec
     spec_written_by: str = ""  # as ``written_by``
+    status_written_at: float | None = None
     plan: JobPlan | None = None  # of a RayJob; older recordings lack it
 
 

@@ -295,6 +295,7 @@ def _read_details(
     written_at = max((writer.time for writer in writers), default=None)
     last_managers = list_last_managers(writers)
     editors = _list_editors(item.metadata, kind)
+    of_status = [entry for entry in item.metadata.managed_fields or () if entry.subresource == "status"]
     last_editors = list_last_managers(editors)
     upgrade = (spec.upgrade_strategy or _UpgradeStrategy()).cluster_upgrade_options or _UpgradeOptions()
     details = (item.status or RayStatus()).make_details(upgrade.interval_seconds or 0)
@@ -314,6 +315,7 @@ def _read_details(
         written_by=last_managers[0] if len(last_managers) == 1 else "",
         spec_written_at=max((editor.time for editor in editors), default=None),
         spec_written_by=last_editors[0] if len(last_editors) == 1 else "",
+        status_written_at=max((writer.time for writer in _writers(of_status)), default=None),
         plan=make_job_plan(spec, item.status or RayStatus()) if kind == "RayJob" and item.spec else None,
     )
 
