@@ -45,7 +45,7 @@ class KnownRequest(msgspec.Struct, frozen=True, omit_defaults=True):
         if is_restart:
             return self.reported.waiting_since is not None or request.identity == self.reported.identity
         turns, known = request.list_turns(0.0), self.reported.turns
-        return request.identity == self.reported.identity and (not known or not turns or turns[0][0] <= known[0][1])
+        return request.identity == self.reported.identity and (not known or not turns or turns[0][0] <= known[-1][1])
 
     def update(self, found: Request, seen_at: float, now: float, *, is_restart: bool) -> "KnownRequest":
         """Take the next report. One that is at the same step after a restart has waited all the time."""

@@ -135,6 +135,14 @@ def test_requests_that_still_wait_are_in_chart_and_share():
     assert (history.delay.request_count, history.delay.met_ratio) == (6, 0.0)
 
 
+def test_request_that_drops_its_shortest_turn_counts_once():
+    turns = tuple((BEGIN + 15 * number - number, BEGIN + 15 * number) for number in range(1, 5))
+    followed, requests = Followed(), make_requests(0, 900, count=1)
+    followed.read(requests, 45, 45, change=lambda request: replace(request, turns=turns[:3], waiting_since=None))
+    followed.read(requests, 60, 60, change=lambda request: replace(request, turns=turns[1:], waiting_since=None))
+    assert followed.record.read_share("eu", Window(BEGIN, BEGIN + 60), OBJECTIVE).request_count == 1
+
+
 def test_clock_that_is_set_back_hides_no_incident():
     followed = Followed().read(make_requests(9000, 9100), 9000, 9300).read(make_requests(100, 200), 0, 300)
     assert followed.incidents == [(100, 200, Ending.OVER), (9000, 9100, Ending.OVER)]
