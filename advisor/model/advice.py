@@ -6,7 +6,7 @@ from typing import Final
 import msgspec
 
 from advisor.model.finding import FindingCode
-from advisor.model.incident import Category, Objective
+from advisor.model.incident import Category, CategoryShare, Objective
 from advisor.model.signals import KeyLoad, NamespaceLoad
 
 KEPT_DAYS: Final = 14
@@ -239,6 +239,7 @@ class Day(msgspec.Struct, frozen=True, kw_only=True):
     day: str  # as 2026-01-31
     met_ratio: float
     request_count: int | None = None  # null from metrics
+    worst: CategoryShare | None = None  # the category with the smallest share in time, which decides
 
 
 class CurvePoint(msgspec.Struct, frozen=True, kw_only=True):

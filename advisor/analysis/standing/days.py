@@ -1,12 +1,13 @@
 """The share of one observation's requests that met the objective, day by day; a service has it in its record."""
 
 import math
+from collections import Counter
 from collections.abc import Iterator
 
 from advisor.delay.measure import Measure
 from advisor.model.advice import DAY_SECONDS, KEPT_SECONDS, Day
 from advisor.model.formatting import format_instant
-from advisor.model.incident import DelayOrigin
+from advisor.model.incident import CategoryShare, DelayOrigin
 from advisor.model.signal import Window
 from advisor.signals.requests.estimate import sum_late_seconds
 
@@ -32,5 +33,14 @@ def _count(measure: Measure, part: Window) -> Day | None:
     # A request at the very end belongs to the next part.
     end = math.nextafter(part.end, 0.0)
     count = round(measure.count_requests(part.start, end))
-    late_count = sum(part.start <= wait.since <= end for wait in measure.late if wait.request is not None)
-    return Day(day=day, met_ratio=round(1.0 - late_count / count, 5), request_count=count) if count else None
+    if not count:
+        return None
+    waits = (wait for wait in measure.late if wait.request is not None and part.start <= wait.since <= end)
+    late_counts = Counter(wait.category for wait in waits)
+    shares = (
+        CategoryShare(category=category, request_count=total, late_count=late_counts[category])
+        for category, begins in measure.begins.items()
+        if (total := sum(part.start <= begin <= end for begin in begins))
+    )
+    worst = min(shares, key=lambda share: share.met_ratio, default=None)
+    return Day(day=day, met_ratio=round(1.0 - late_counts.total() / count, 5), request_count=count, worst=worst)

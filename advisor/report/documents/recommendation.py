@@ -146,5 +146,8 @@ def make_day_table(days: Sequence[Day], objective: Objective) -> Table:
 
 def _make_day_row(day: Day, wanted_ratio: float) -> Row:
     counted = "the time, from metrics" if day.request_count is None else f"{day.request_count:,} requests"
-    verdict: Line = "met" if day.met_ratio >= wanted_ratio else Span("missed", "badge", "warning")
-    return day.day, format_share(day.met_ratio), counted, verdict
+    if (worst := day.worst) is not None and worst.late_count and worst.request_count != day.request_count:
+        counted = f"the {worst.category}s, {worst.request_count:,} of {counted}"
+    met_ratio = (worst or day).met_ratio
+    verdict: Line = "met" if met_ratio >= wanted_ratio else Span("missed", "badge", "warning")
+    return day.day, format_share(met_ratio), counted, verdict

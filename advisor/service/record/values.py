@@ -48,6 +48,11 @@ class RecordedIncident(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=
             return Ending.ONGOING
         return Ending.OVER if self.is_end_observed else Ending.NOT_OBSERVED
 
+    @property
+    def quote(self) -> str:
+        """The statement of its cause, or else the error that most of its late requests had."""
+        return self.explanation.quote or self.incident.quote
+
     def fix_if_explained(self) -> "RecordedIncident":
         """Return it as fixed if it is over and has a cause."""
         return msgspec.structs.replace(self, is_fixed=None not in (self.incident.until, self.incident.cause))

@@ -36,7 +36,7 @@ def describe_turn(recorded: RecordedIncident, time: float, report: Report | None
         code=code,
         severity=Severity.CRITICAL,
         title=_OPEN_TITLE if code is FindingCode.INSUFFICIENT_DATA else rule_for(code).title,
-        summary=join_lines(headline, explanation.quote),
+        summary=join_lines(headline, recorded.quote),
         verdict=headline if report is None else report.verdict,
         time=time,
         affected=name_late_requests(incident),
@@ -53,7 +53,7 @@ def describe_turn(recorded: RecordedIncident, time: float, report: Report | None
     if report is None or summary is None:
         return notice
     patch = format_patches(report.advice.patches if report.change else ())
-    text = join_lines(summary.headline, explanation.quote)
+    text = join_lines(summary.headline, recorded.quote)
     return replace(notice, summary=text, affected=summary.affected, patch=patch)
 
 

@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 from advisor.analysis.standing.days import list_days
 from advisor.delay.measure import LateWait, Measure, measure_requests
 from advisor.model.advice import DAY_SECONDS, KEPT_DAYS, Day
-from advisor.model.incident import Delay, DelayOrigin, Objective, Request, RequestKind
+from advisor.model.incident import Category, CategoryShare, Delay, DelayOrigin, Objective, Request, RequestKind
 from advisor.model.signal import Window
 
 MIDNIGHT = 20_000 * DAY_SECONDS
@@ -23,6 +23,13 @@ def test_each_request_counts_on_its_day(drawn):
     by_day = ([seconds for begin, seconds in drawn if (begin >= 0) == is_second] for is_second in (False, True))
     expected = [(len(day), pytest.approx(day.count(1.0) / len(day), abs=1e-4)) for day in by_day if day]
     assert [(day.request_count, day.met_ratio) for day in list_days(measure, MIDNIGHT - 1500)] == expected
+
+
+def test_quick_starts_do_not_hide_a_late_repair():
+    start = Request(kind=RequestKind.RAYJOB, subject="", turns=((MIDNIGHT, MIDNIGHT + 1),))
+    repair = Request(kind=RequestKind.SCALE_UP, category=Category.REPAIR, subject="", waiting_since=MIDNIGHT)
+    (day,) = list_days(measure_requests([*[start] * 99, repair], MIDNIGHT, MIDNIGHT + 60, Objective()), MIDNIGHT)
+    assert (day.met_ratio, day.worst) == (0.99, CategoryShare(category=Category.REPAIR, request_count=1, late_count=1))
 
 
 def list_days_from_metrics(late, *observed):

@@ -8,10 +8,13 @@ from msgspec.structs import replace
 
 from advisor.model.advice import Status, Upgrade, raise_setting
 from advisor.model.finding import FindingCode, Severity
-from advisor.model.incident import Incident
+from advisor.model.incident import Blame, Category, Incident, Objective, Request, RequestKind
 from advisor.model.signal import Window
+from advisor.report.documents.recommendation import make_day_table
 from advisor.service.record.values import DeliveryState, RecordedIncident
+from advisor.service.state.incident_notices import describe_turn
 from advisor.service.web.pages.components import resample
+from advisor.sources.recordings.sidecar import RecentRequests
 from tests.messages import Mentions
 from tests.service.web.drawn_history import QUOTE, STEP, add_recommendation, add_requests, explain_incidents
 from tests.service.web.running_service import NOW, World, report, target
@@ -43,7 +46,27 @@ def add_estimated_incident(world: World, since: float, **fields: object) -> Reco
     return world.store.record.put_incident(RecordedIncident(operator="one", incident=incident, **fields))
 
 
+def make_world_with_late_repairs() -> World:
+    """Record 98 quick starts, one that its team holds, and two failing repairs that no analysis has explained."""
+    start = Request(kind=RequestKind.RAYJOB, subject="", turns=((NOW - 9.0, NOW - 8.0),))
+    held = replace(start, turns=(), held_since=NOW - 500.0, blame=Blame.TEAM)
+    repair = Request(kind=RequestKind.SCALE_UP, category=Category.REPAIR, subject="", waiting_since=NOW - 180.0)
+    drawn = [*[start] * 98, held, *[replace(repair, quote=QUOTE, is_lower_bound=True)] * 2]
+    requests = tuple(replace(request, subject=f"RayJob team/job-{number}") for number, request in enumerate(drawn))
+    world = World(kind="sidecar")
+    world.analysed("one", severity=Severity.INFO, finding=FindingCode.HEALTHY)
+    answer = RecentRequests(time=NOW, observed_since=NOW - 600.0, requests=requests)
+    world.store.record.save(world.store.record.load_follower("one", Objective()).add_requests(answer))
+    return world
+
+
 class TestOverview:
+    def test_quick_starts_do_not_hide_late_repairs(self) -> None:
+        world = make_world_with_late_repairs()
+        assert page(world, "/operators/one").text == Mentions("0% ... of the repairs, 2 of 100 ... below the objective")
+        ((_, share, counted, verdict),) = make_day_table(world.store.record.list_days("one", NOW), Objective()).rows
+        assert (share, counted, verdict.text) == ("0%", "the repairs, 2 of 100 requests", "missed")
+
     def test_past_incident_is_listed_and_marked_but_does_not_lead(self) -> None:
         seen = page(make_world(PAST), "/operators/one")
         assert seen.text == Mentions(
@@ -89,6 +112,12 @@ class TestOverview:
 
 
 class TestIncidents:
+    def test_without_a_cause_page_and_notice_quote_the_error_of_the_requests(self) -> None:
+        world = make_world_with_late_repairs()
+        expected = f"not proven ... 2 repairs ... at least 3 min ... the longest at least 3 min ... {QUOTE}"
+        assert page(world, "/incidents/1").text == Mentions(expected)
+        assert QUOTE in describe_turn(world.store.record.get_incident(1), NOW).summary
+
     def test_page_has_cause_quote_step_and_who_waited(self) -> None:
         seen = page(make_world(PAST), "/incidents/1")
         assert seen.text == Mentions(f"over Incident 1 ... 10 min ... 60 RayJobs ... {QUOTE} ... {STEP}")

@@ -167,10 +167,11 @@ def make_view(service: Service, number: int) -> View:
 def _list_tiles(recorded: RecordedIncident, deliveries: Sequence[Delivery]) -> Iterator[Section]:
     incident = recorded.incident
     yield make_tile("length", "Length", _format_length(recorded), ("from ", make_time_span(incident.since)), "quarter")
-    longest = format_age(incident.longest_seconds)
+    is_exact = incident.request_count is not None and not incident.is_lower_bound
+    longest = ("" if is_exact else "at least ") + format_age(incident.longest_seconds)
     if incident.request_count is None:
         yield make_tile("waited", "Waited", "Not counted", "metrics show no single requests", "quarter")
-        title, longest = "Operator delay", f"at least {longest}"
+        title = "Operator delay"
     else:
         waiting = f"; {incident.waiting_count:,} still waiting" if incident.waiting_count else ""
         yield make_tile("waited", "Waited", _count_late(incident), _name_teams(recorded) + waiting, "quarter")
@@ -225,7 +226,7 @@ def _explain_cause(recorded: RecordedIncident) -> Iterator[Block]:
     incident, finding = recorded.incident, recorded.explanation.finding
     link = () if incident.cause is None else (" (", make_finding_link(incident.cause), ")")
     yield Paragraph((capitalise(wording.describe_cause(incident)), *link, "."))
-    yield Code(recorded.explanation.quote, "text")
+    yield Code(recorded.quote, "text")
     if incident.holders:
         yield Paragraph(f"{wording.name_holders(incident)} occupied the workers.")
     if finding is not None and not recorded.explanation.quote:

@@ -130,12 +130,12 @@ def _make_share_tile(delay: Delay | None, words: str) -> Section:
         return make_tile("share", f"Requests in time, {words}", UNKNOWN, "no request was observed")
     objective = f"{'meets' if delay.is_met else 'below'} the objective of {format_share(delay.objective.ratio)}"
     verdict = Span(objective, "" if delay.is_met else "stale")
-    share = format_share(delay.met_ratio)
+    share = format_share((delay.worst or delay).met_ratio)
     if delay.origin is DelayOrigin.METRICS:
         return make_tile("share", f"Time without delays, {words}", share, ("from metrics; ", verdict))
     counted = f"of {delay.request_count:,}; "
-    if not delay.is_met and delay.worst is not None and len(delay.categories) > 1:
-        counted += f"{delay.worst.category}s {format_share(delay.worst.met_ratio)}, "
+    if (worst := delay.worst) is not None and worst.late_count and len(delay.categories) > 1:
+        counted = f"of the {worst.category}s, {worst.request_count:,} {counted}"
     return make_tile("share", f"Requests in time, {words}", share, (counted, verdict))
 
 
