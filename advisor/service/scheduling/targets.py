@@ -62,7 +62,7 @@ _GRACE_SECONDS: Final = 5.0
 _RETRY_SECONDS: Final = 30.0
 """Pause after a failed analysis that puts no load on a Prometheus or an API server."""
 _QUICK_SECONDS: Final = 30.0
-_MAX_SIDECAR_SAMPLES: Final = 750
+_MAX_SIDECAR_SAMPLES: Final = 850
 """Samples stored per scrape; the default series limit of a sidecar."""
 
 

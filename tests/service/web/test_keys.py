@@ -338,7 +338,7 @@ class TestKept:
             config = load_config(None, {}, {"operators": [{"name": "one", "sidecar": {"url": server.url}}]})
             (scrape,) = make_watch_plan(config.operators, CONTEXT, SampleHistory(world.store)).scrapes
             scrape.once()
-        assert len(world.store.series("one", Window(0.0, time.time() + 1.0))) == 750
+        assert len(world.store.series("one", Window(0.0, time.time() + 1.0))) == 850
 
     @pytest.mark.usefixtures("inline_analyses")
     def test_running_service_shows_the_key_of_its_sidecar(self, tmp_path: Path) -> None:
