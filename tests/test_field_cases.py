@@ -46,3 +46,12 @@ def test_every_right_case_is_listed(judge, golden):
     names = {str(path.parent.relative_to(FIELD)) for path in FIELD.rglob("case.yaml")}
     right = [name for name in sorted(names) if name in LISTED or judge(name)[0] == "right"]
     golden.check(RIGHT_CASES, "".join(f"{name}\n" for name in right))
+
+
+@pytest.mark.parametrize(
+    ("case", "step"), [("lost-workers-wait", "--reconcile-concurrency"), ("deletions-fail", "API server")]
+)
+def test_next_step_fits_the_cause_and_the_advice(case, step, capsys):
+    with pytest.raises(SystemExit):
+        main(["analyze", "--recording", str(FIELD / "owed" / case)])
+    assert step in next(line for line in capsys.readouterr().out.splitlines() if line.startswith("Do "))

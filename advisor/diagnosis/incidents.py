@@ -12,6 +12,7 @@ from advisor.diagnosis.causes.loops import LOOP_TITLE, find_delaying_loop
 from advisor.diagnosis.engine import Diagnosis, get_role, is_cause, rule_for
 from advisor.diagnosis.findings import insufficient_data
 from advisor.diagnosis.rule import Role
+from advisor.knowledge.logs import is_server_error
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
 from advisor.model.formatting import format_instant, format_kind
 from advisor.model.incident import DelayOrigin, Incident
@@ -51,16 +52,22 @@ def explain_incidents(
     """Return the incidents with their causes, and the reasons, of which one may have ended with its incident."""
     explained, reasons = list[Explained](), list(reasons)
     for incident in incidents:
-        # Whatever stops the requests of an incident is the platform's, also a policy that refuses them.
-        reasons = [
-            msgspec.structs.replace(reason, owner=Owner.PLATFORM) if _is_quoted(reason, incident) else reason
-            for reason in reasons
-        ]
+        reasons = [_give_to_platform(reason) if _is_quoted(reason, incident) else reason for reason in reasons]
         explained.append(known := _explain(_close_if_idle(incident, diagnoses), diagnoses, reasons))
         if known.reason is not None and _has_recovered(known, diagnoses[-1].case):
             over = msgspec.structs.replace(known.reason, is_ongoing=False, last_seen=format_instant(incident.last_late))
             reasons = [over if reason is known.reason else reason for reason in reasons]
     return explained, sorted(reasons, key=lambda reason: not reason.is_ongoing)
+
+
+def _give_to_platform(reason: Reason) -> Reason:
+    """Return a reason that has stopped the requests of an incident; even a policy's refusal is then the platform's."""
+    if reason.is_vague and is_server_error(reason.message):
+        summary = f"{reason.summary.removesuffix(reason.meaning)}the API server fails the operator's writes"
+        fix = "Check the health and load of the API server, of etcd, and of any proxy in front of them."
+        command = PAGES[ReasonKind.API_UNREACHABLE].commands[0]
+        reason = msgspec.structs.replace(reason, summary=summary, fix=fix, next_step=command, is_recognised=True)
+    return msgspec.structs.replace(reason, owner=Owner.PLATFORM)
 
 
 def _has_recovered(known: Explained, last: Case) -> bool:

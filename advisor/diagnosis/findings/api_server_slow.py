@@ -165,7 +165,7 @@ def _summarise(case: Case) -> str:
         summary += " Requests queue at the server."
     elif is_congested is False and case.queueing_seconds.known:
         summary += " Most of that time does not grow with the requests in flight."
-    elif is_congested is False:
+    elif is_congested is False and case.update_seconds.known:
         seconds = format_signal(case.update_seconds)
         summary += f" Updates take only {seconds}, so most of that time is not a queue at the server."
     if (server := case.signals.api_server) is not None and _find_slow_webhook(case):

@@ -216,9 +216,9 @@ def _is_advice_for_first_finding(report: Report) -> bool:
         return False
     if report.recommendation is not None and report.recommendation.needed:
         is_no_problem = first.severity is Severity.INFO or not is_cause(first)
-        return (
-            is_no_problem or rule.is_bottleneck or any(load.cause is first.code for load in report.recommendation.loads)
-        )
+        incident = get_leading_incident(report)
+        codes = (first.code, *(() if incident is None else incident.findings))
+        return is_no_problem or rule.is_bottleneck or any(load.cause in codes for load in report.recommendation.loads)
     has_other_cause = any(
         is_cause(finding) and rule_for(finding.code).is_bottleneck
         for episode in report.episodes
