@@ -104,11 +104,6 @@ class Hold:
         return self.has_lasted(self.usual_seconds, now)
 
 
-def get_id(change: ObjectChange) -> ObjectId:
-    """Return kind, namespace and name."""
-    return ObjectId(change.kind, change.namespace, change.name)
-
-
 def get_owner_id(change: ObjectChange) -> ObjectId | None:
     """Return the Ray object that owns an object, if it has one."""
     kind, _, name = (change.owner or "").partition("/")
@@ -117,7 +112,7 @@ def get_owner_id(change: ObjectChange) -> ObjectId | None:
 
 def list_holds(change: ObjectChange, operator_container: str | None = None) -> Iterator[Hold]:
     """Yield the holds of an object at the time of a change."""
-    subject = get_id(change)
+    subject = change.id
     is_pod = change.kind in ("Pod", OPERATOR_KIND)
     for statement, match in _list_pod_statements(change) if is_pod else _list_ray_statements(change):
         first, expires = min(change.t, statement.since or change.t), _get_expiry(change, statement, match)
@@ -135,14 +130,10 @@ def _get_role(change: ObjectChange, statement: Statement) -> str:
     return change.node_type or ("submitter" if is_submitter else "")
 
 
-def _is_deleting(change: ObjectChange) -> bool:
-    return any(statement.source is StatementSource.FINALIZER for statement in change.statements)
-
-
 def is_settled(change: ObjectChange) -> bool:
     """Whether a Ray object is ready with all its workers, and is not being deleted."""
     is_complete = change.state == "ready" and (change.ready_workers or 0) >= (change.desired or 0)
-    return bool(change.ready or is_complete) and not _is_deleting(change)
+    return bool(change.ready or is_complete) and change.deletion is None
 
 
 def _list_pod_statements(pod: ObjectChange) -> Iterator[_Pair]:
@@ -150,7 +141,7 @@ def _list_pod_statements(pod: ObjectChange) -> Iterator[_Pair]:
     if pod.phase != "Succeeded" and pod.statements:
         pairs = [_adapt_to_pod(pod, *pair) for pair in _list_standing(pod)]
         removals = [pair for pair in pairs if pair[1].stage is Stage.REMOVAL]
-        is_removed = _is_deleting(pod) or any(pair[0].source is not StatementSource.EVENT for pair in removals)
+        is_removed = pod.deletion is not None or any(pair[0].source is not StatementSource.EVENT for pair in removals)
         yield from removals if is_removed else pairs
 
 
@@ -167,7 +158,7 @@ def _adapt_to_pod(pod: ObjectChange, statement: Statement, match: Match) -> _Pai
 
 def _list_ray_statements(change: ObjectChange) -> Iterator[_Pair]:
     """Yield the statements of a Ray object or a Workload; a RayJob's state is one, too."""
-    is_deleting = _is_deleting(change)
+    is_deleting = change.deletion is not None
     if change.state in FINISHED_STATES and not is_deleting:
         pairs = _list_standing(change)
         logged = next((pair for pair in pairs if pair[0].source is StatementSource.CONTAINER_LOG), None)
@@ -230,7 +221,7 @@ def _get_expiry(change: ObjectChange, statement: Statement, match: Match) -> flo
         return at + _RAY_SECONDS
     if statement.source is StatementSource.STATUS and change.state in FINISHED_STATES:
         return statement.since or at
-    if match.stage is Stage.REMOVAL and (_is_gone(change, statement) or _is_deleting(change)):
+    if match.stage is Stage.REMOVAL and (_is_gone(change, statement) or change.deletion is not None):
         return statement.at or statement.since or at
     if statement.source is StatementSource.STATUS and _is_gone(change, statement):
         return statement.since or at

@@ -29,7 +29,6 @@ from advisor.reasons.holds import (
     HEAD_CONDITION,
     RETRY_SECONDS,
     Hold,
-    get_id,
     get_owner_id,
     is_settled,
     list_holds,
@@ -107,7 +106,7 @@ class Judge:
 
     def add_change(self, change: ObjectChange, fallback: ObjectId | None = None) -> None:
         """Add one change of an object; its statements hold up ``fallback`` if it belongs to no Ray object."""
-        subject = get_id(change)
+        subject = change.id
         self._retries.add(change)
         self.loops.add_change(change)
         held = self._follow(subject, change) or fallback

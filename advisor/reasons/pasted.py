@@ -15,7 +15,7 @@ from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import Reason, ReasonKind, Statement
 from advisor.reasons.component import ONLY_IF_PASTED
 from advisor.reasons.grouping import UNNAMED
-from advisor.reasons.holds import Hold, get_id, get_owner_id
+from advisor.reasons.holds import Hold, get_owner_id
 from advisor.reasons.judge import Judge
 from advisor.reasons.kinds import PAGES
 from advisor.reasons.matching import find_explanation
@@ -47,7 +47,7 @@ def judge_objects(changes: Iterable[ObjectChange], now: float, dates: Collection
 
     judge = Judge()
     for change in changes:
-        judge.add_change(change, get_owner_id(change) or get_id(change))
+        judge.add_change(change, get_owner_id(change) or change.id)
     return judge.list_reasons(-math.inf, now, get_usual_seconds)
 
 

@@ -139,7 +139,7 @@ def load_source(
     stated = overrides or Setup()
     setup = _apply_overrides(setup, select_gap_fillers(setup, stated) if store.get(OPERATOR_INFO) else stated)
     progress("reading object changes")
-    timeline, traces, collector = ObjectTimeline(), TraceBuilder(), ChainCollector()
+    timeline, traces, collector = ObjectTimeline(), TraceBuilder(), ChainCollector(setup)
     requests = RecordedRequests(Evidence(find_fault, reconciles), store, setup)
     for change in source.changes():
         requests.add(change)

@@ -9,28 +9,30 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
+from advisor.delay.steps import Step as Action
+from advisor.delay.steps.owed import get_details
 from advisor.model.chain import LinkKind, LinkState
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import ObjectId, StatementSource
 from advisor.model.start import PodStart, describe_phase
-from advisor.reasons.chains.snapshot import Snapshot, get_details
+from advisor.reasons.chains.owed_steps import make_leaving_step, make_owed_step
+from advisor.reasons.chains.snapshot import Snapshot
 from advisor.reasons.chains.step import (
     ANALYZE_COMMAND,
+    OPERATOR_USUAL_SECONDS,
     START_USUAL_SECONDS,
     Step,
     format_kubectl,
+    get_last_change,
     list_explaining_holds,
-    make_operator_step,
     make_pod_step,
 )
 from advisor.reasons.component import Stage
-from advisor.reasons.holds import HEAD_CONDITION, Hold, get_id
+from advisor.reasons.holds import HEAD_CONDITION, Hold
 from advisor.reasons.ranking import find_best_hold
 from advisor.signals.objects.pod_history import follow_start, is_deleting
 from advisor.signals.objects.start_phases import ClusterTimes, find_present_wait
 
-_DELETION_USUAL_SECONDS: Final = 60.0
-"""After the end of its grace period."""
 _SERVE_START_SECONDS: Final = 60.0
 """By then a worker that does not start Ray fails its liveness probe, too."""
 
@@ -43,15 +45,17 @@ def list_ray_pods(snapshot: Snapshot, cluster: ObjectId) -> list[ObjectChange]:
 
 def list_cluster_steps(snapshot: Snapshot, cluster: ObjectChange) -> Iterator[Step]:
     """Yield the steps of a RayCluster that exists and is not suspended."""
-    subject = get_id(cluster)
+    subject = cluster.id
     created = Step(LinkKind.CLUSTER, LinkState.DONE, "created", subject)
     pods, holds = list_ray_pods(snapshot, subject), list_explaining_holds(snapshot, cluster)
     own = [hold for hold in holds if hold.statement.about != HEAD_CONDITION]
-    if cluster.state is None and cluster.observed is None and not pods and not holds:
+    is_new = cluster.state is None and cluster.observed is None and not pods and not holds
+    # Without Pods in the data, only the lack of a status shows that none was created.
+    if is_new and (owed := snapshot.find_owed(cluster, Action.CREATE_PODS, Action.WAIT)):
         yield created
-        yield make_operator_step(snapshot, "it has not handled the RayCluster: there is no status", cluster)
+        yield make_owed_step(snapshot, owed, "it has not handled the RayCluster: there is no status")
         return
-    if "Pod" in snapshot.unread and all(statement.reason != "HeadPodNotFound" for statement in cluster.statements):
+    if snapshot.has_unread_pods(cluster):
         steps = list(_list_steps_by_status(cluster, [hold for hold in holds if hold not in own]))
     else:
         steps = list(_list_steps_by_pods(snapshot, cluster, pods, own))
@@ -71,60 +75,42 @@ def list_cluster_steps(snapshot: Snapshot, cluster: ObjectChange) -> Iterator[St
 
 def _make_status_step(snapshot: Snapshot, cluster: ObjectChange, pods: Sequence[ObjectChange]) -> Step:
     """Return the step of a RayCluster whose Pods are ready while its state is not."""
+    if owed := snapshot.find_owed(cluster, Action.REPORT_READY):
+        return make_owed_step(snapshot, owed, "all Pods are ready, but it has not written the state ready", *pods)
+    if (owed := snapshot.find_owed(cluster, Action.DELETE_PODS, Action.DELETE_FAILED_PODS)) and owed.is_certain:
+        return make_owed_step(snapshot, owed)
+    if owed := snapshot.find_owed(cluster, Action.CREATE_PODS):
+        return make_owed_step(snapshot, owed, "it has not created all Pods of each group", *pods)
     if leaving := _find_leaving_step(snapshot, cluster, LinkKind.CLUSTER, ("head", "worker")):
         return leaving
-    step = make_operator_step(snapshot, "all Pods are ready, but it has not written the state ready", cluster, *pods)
-    wanted, scaling = get_details(cluster).workers, get_details(cluster).scaling
-    workers = sum(pod.node_type == "worker" for pod in pods)
+    wanted, workers = get_details(cluster).workers, sum(pod.node_type == "worker" for pod in pods)
     if wanted is None or workers <= wanted:
-        return step
-    detail = f"it has {workers} worker Pod{'s' * (workers > 1)}, and its spec asks for {wanted}"
-    if scaling is not None and not scaling.has_autoscaler:
-        return make_operator_step(
-            snapshot, f"it has not deleted surplus Pods: the RayCluster {detail[3:]}", cluster, *pods
-        )
+        return Step(LinkKind.CLUSTER, LinkState.UNKNOWN, "its Pods are ready, but its state is not", cluster.id)
     fix = (
         "KubeRay calls it ready only with exactly the desired Pods, and with autoscaling it leaves their removal to "
         f"the autoscaler. Raise replicas, or delete a worker. Without autoscaling, `{ANALYZE_COMMAND}` shows more."
     )
-    subject = get_id(cluster)
-    command = format_kubectl("describe", subject)
-    return replace(
-        step,
-        kind=LinkKind.WORKERS,
-        state=LinkState.WAITING,
-        detail=detail,
-        subject=subject,
-        holds=(),
+    return Step(
+        LinkKind.WORKERS,
+        LinkState.WAITING,
+        f"it has {workers} worker Pod{'s' * (workers > 1)}, and its spec asks for {wanted}",
+        cluster.id,
+        since=get_last_change(cluster, *pods),
+        usual_seconds=OPERATOR_USUAL_SECONDS,
         fix=fix,
-        command=command,
+        command=format_kubectl("describe", cluster.id),
         looks_healthy=False,
-        owner=None,
     )
 
 
 def _find_leaving_step(snapshot: Snapshot, cluster: ObjectChange, kind: LinkKind, roles: Sequence[str]) -> Step | None:
-    """Return the step of a Pod that is being deleted: KubeRay counts it until it is gone."""
-    pods = (pod for pod in snapshot.get_pods(get_id(cluster)) if pod.node_type in roles)
-    leaving = next(filter(is_deleting, pods), None)
-    if leaving is None:
-        return None
-    return Step(
-        kind,
-        LinkState.WAITING,
-        "KubeRay waits until an old Pod is deleted",
-        get_id(leaving),
-        since=leaving.statements[0].since,
-        usual_seconds=_DELETION_USUAL_SECONDS,
-        message="; ".join(statement.text for statement in leaving.statements[1:2]),
-        fix="Check the Pod's finalizers, and that its node is up.",
-        command=format_kubectl("describe", get_id(leaving)),
-    )
+    pods = (pod for pod in snapshot.get_pods(cluster.id) if pod.node_type in roles)
+    return next((make_leaving_step(kind, pod) for pod in pods if pod.deletion), None)
 
 
 def _list_steps_by_status(cluster: ObjectChange, head_holds: Sequence[Hold]) -> Iterator[Step]:
     """Yield head and workers as far as the RayCluster's status shows them."""
-    subject, is_ready = get_id(cluster), cluster.state == "ready"
+    subject, is_ready = cluster.id, cluster.state == "ready"
     waiting = Step(
         LinkKind.HEAD,
         LinkState.WAITING,
@@ -189,10 +175,10 @@ def _make_extra_heads_step(cluster: ObjectChange, heads: Sequence[ObjectChange])
         LinkKind.HEAD,
         LinkState.BLOCKED,
         f"it has {len(heads)} head Pods",
-        get_id(cluster),
+        cluster.id,
         message=", ".join(pod.name for pod in heads),
         fix="Delete the extra head Pods: KubeRay does not, and creates no workers until then.",
-        command=format_kubectl("describe", get_id(heads[-1])),
+        command=format_kubectl("describe", heads[-1].id),
     )
 
 
@@ -217,16 +203,22 @@ def _awaits_replica(snapshot: Snapshot, pod: ObjectChange) -> bool:
 def _make_missing_step(
     snapshot: Snapshot, cluster: ObjectChange, kind: LinkKind, missing: str, holds: Sequence[Hold]
 ) -> Step:
-    subject, details = get_id(cluster), get_details(cluster)
+    subject, details = cluster.id, get_details(cluster)
     if holds:
         return Step(kind, LinkState.WAITING, f"{missing} cannot be created", subject, holds)
-    if kind is LinkKind.HEAD and details.is_head_final and details.reached_at is not None:
-        detail = "the head Pod was lost, and an annotation keeps KubeRay from replacing it"
+    if kind is LinkKind.HEAD and (leaving := _find_leaving_step(snapshot, cluster, kind, ("head",))):
+        return leaving
+    is_scaled = snapshot.is_scaled(cluster)
+    if kind is LinkKind.HEAD and is_scaled is False:
+        cause = "an annotation" if details.is_head_final else "its release"
+        detail = f"the head Pod was lost, and {cause} keeps KubeRay from replacing it"
         fix = "The Events say what removed the head. Submit the RayJob again."
         return Step(kind, LinkState.BLOCKED, detail, subject, fix=fix, command=format_kubectl("describe", subject))
-    if leaving := _find_leaving_step(snapshot, cluster, kind, ("head" if kind is LinkKind.HEAD else "worker",)):
-        return leaving
-    return make_operator_step(snapshot, f"it has not created {missing}", cluster, *snapshot.get_pods(subject))
+    if owed := snapshot.find_owed(cluster, Action.CREATE_PODS, Action.DELETE_FAILED_PODS):
+        doubt = "; KubeRay 1.5 never replaces that of a RayJob" if is_scaled is None else ""
+        return make_owed_step(snapshot, owed, f"it has not created {missing}{doubt}", *snapshot.get_pods(subject))
+    unknown = Step(kind, LinkState.UNKNOWN, f"it lacks {missing}, and the data does not show whose turn it is", subject)
+    return _find_leaving_step(snapshot, cluster, kind, ("head", "worker")) or unknown
 
 
 def _make_pods_step(snapshot: Snapshot, kind: LinkKind, pods: Sequence[ObjectChange], count: str) -> Step:
@@ -234,7 +226,7 @@ def _make_pods_step(snapshot: Snapshot, kind: LinkKind, pods: Sequence[ObjectCha
     unready = [pod for pod in pods if not pod.ready]
     if not unready:
         exits = [f"earlier, {hold.statement.text}" for hold in snapshot.list_holds(*pods)[:1]]
-        subject = get_id(pods[0]) if len(pods) == 1 else None
+        subject = pods[0].id if len(pods) == 1 else None
         return Step(kind, LinkState.DONE, "; ".join((count or "ready", *exits)), subject)
     best = find_best_hold(snapshot.list_holds(*unready), snapshot.now)
     pod = next(pod for pod in unready if best is None or pod.name == best.subject.name)

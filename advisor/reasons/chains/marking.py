@@ -7,11 +7,12 @@ from datetime import datetime
 from itertools import islice
 from typing import Final
 
+from advisor.delay.steps import Behaviour
 from advisor.model.chain import Cause, Chain, ChainState, Link, LinkKind, LinkState
 from advisor.model.formatting import format_age, format_instant
 from advisor.model.incident import Blame, Request
 from advisor.model.inputs.ray_state import RayReason
-from advisor.model.inputs.source_data import ObjectChange
+from advisor.model.inputs.source_data import ObjectChange, Setup
 from advisor.model.reason import (
     RAY_KINDS,
     WORKLOAD_KIND,
@@ -29,6 +30,7 @@ from advisor.reasons.chains.observations import (
     list_observations,
     list_unjudged_warnings,
 )
+from advisor.reasons.chains.owed_steps import add_owed_steps
 from advisor.reasons.chains.owner_steps import list_steps
 from advisor.reasons.chains.repetitions import add_repeated_steps
 from advisor.reasons.chains.running_steps import add_running_steps
@@ -38,7 +40,7 @@ from advisor.reasons.chains.step import ANALYZE_COMMAND, Step
 from advisor.reasons.component import Pattern
 from advisor.reasons.explanation import explain
 from advisor.reasons.grouping import Blocked
-from advisor.reasons.holds import FINISHED_STATES, Hold, get_id
+from advisor.reasons.holds import FINISHED_STATES, Hold
 from advisor.reasons.judge import Judge
 from advisor.reasons.matching import Match
 from advisor.reasons.ranking import find_best_hold
@@ -74,7 +76,8 @@ _LOOP_FIX: Final = "Its log shows what it waits for. Check that this exists, and
 def make_chain(snapshot: Snapshot, top: ObjectChange) -> Chain:
     """Return the chain of one Ray object."""
     now = snapshot.now
-    listed = (*_list_spec_steps(snapshot, top), *add_running_steps(snapshot, top, list_steps(snapshot, top)))
+    reached = add_running_steps(snapshot, top, list_steps(snapshot, top))
+    listed = (*_list_spec_steps(snapshot, top), *add_owed_steps(snapshot, top, reached))
     steps = [judged for step in add_repeated_steps(snapshot, top, listed) for judged in _judge(step, now)]
     marked = _mark(steps, now)
     state = _get_state(top, steps, marked)
@@ -134,14 +137,15 @@ def list_held_requests(requests: Iterable[Request], judge: Judge, now: float) ->
 class ChainCollector:
     """Collects object changes in order, and returns the chains at the end of the observation."""
 
-    def __init__(self) -> None:
+    def __init__(self, setup: Setup | None = None) -> None:
+        self._behaviour = None if setup is None else Behaviour.from_setup(setup)
         self._latest: dict[ObjectId, ObjectChange] = {}
         self._seen_kinds: set[str] = set()
         self._partial_kinds: set[str] = set()
 
     def add(self, change: ObjectChange) -> None:
         """Add one change."""
-        subject = get_id(change)
+        subject = change.id
         self._seen_kinds.add(change.kind)
         if change.event == "DELETED":
             self._latest.pop(subject, None)
@@ -167,16 +171,16 @@ class ChainCollector:
     def _take_snapshot(self, tracker: Judge, now: float) -> Snapshot:
         # The Pods of submitter Jobs are not observed.
         unseen = {*RAY_KINDS, WORKLOAD_KIND, "Pod", "Job"} - self._seen_kinds
-        return Snapshot(self._latest.values(), tracker, now, unseen | self._partial_kinds)
+        return Snapshot(self._latest.values(), tracker, now, unseen | self._partial_kinds, self._behaviour)
 
 
 def _list_spec_steps(snapshot: Snapshot, top: ObjectChange) -> Iterator[Step]:
     """Yield what an object's spec shows: a contradiction that blocks it, and those that do not."""
     if holds := [hold for hold in snapshot.list_holds(top) if hold.statement.source is StatementSource.SPEC]:
-        yield Step(LinkKind.OBJECT, LinkState.WAITING, "its spec cannot work", get_id(top), holds)
+        yield Step(LinkKind.OBJECT, LinkState.WAITING, "its spec cannot work", top.id, holds)
     for statement in top.statements:
         if statement.source is StatementSource.SPEC and statement.reason == SpecCheck.REMARK:
-            yield Step(LinkKind.OBJECT, LinkState.DONE, statement.message, get_id(top))
+            yield Step(LinkKind.OBJECT, LinkState.DONE, statement.message, top.id)
 
 
 def _judge(step: Step, now: float) -> Iterator[Step]:
@@ -269,7 +273,7 @@ def _make_cause(snapshot: Snapshot, step: Step, top: ObjectChange) -> Cause:
             owner=step.owner,
             observations=observations,
         )
-    meaning, fix, command, owner = explain(hold, get_id(top), get_log_place(statements, hold))
+    meaning, fix, command, owner = explain(hold, top.id, get_log_place(statements, hold))
     is_own = hold.match.is_vague or (not hold.match.pattern.meaning and (is_usual or step.kind is LinkKind.QUEUE))
     is_healthy = is_usual and hold.match.is_known and step.looks_healthy
     return Cause(

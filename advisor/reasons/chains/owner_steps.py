@@ -8,11 +8,15 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
+from advisor.delay.steps import Step as Action
+from advisor.delay.steps.owed import get_details
+from advisor.delay.steps.rayjob import UNSUBMITTED_STATES
 from advisor.model.chain import LinkKind, LinkState
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import ObjectId, ReasonKind, StatementSource
 from advisor.reasons.chains.cluster_steps import list_cluster_steps, list_ray_pods
-from advisor.reasons.chains.snapshot import Snapshot, get_details
+from advisor.reasons.chains.owed_steps import make_owed_step
+from advisor.reasons.chains.snapshot import Snapshot
 from advisor.reasons.chains.step import (
     ANALYZE_COMMAND,
     START_USUAL_SECONDS,
@@ -29,17 +33,14 @@ from advisor.reasons.chains.step import (
 )
 from advisor.reasons.component import Stage
 from advisor.reasons.explanation import explain
-from advisor.reasons.holds import FINISHED_STATES, Hold, get_id, list_holds
-from advisor.signals.objects.pod_history import is_deleting
+from advisor.reasons.holds import FINISHED_STATES, Hold, list_holds
 
 _OPERATOR_TURNS: Final = {
     "Suspended": "it has not resumed the RayJob",
     "Suspending": "it has not finished deleting the RayCluster and the submitter",
     "Retrying": "it has not finished deleting the RayCluster and the submitter of the failed attempt",
 }
-"""What the operator has yet to do, by the state of a RayJob that is not suspended."""
-_UNSUBMITTED_STATES: Final = frozenset({"Initializing", "WaitForDashboard", "WaitForDashboardReady"})
-"""The two WaitForDashboard states are those of KubeRay 1.0."""
+"""The words for what the operator owes, by the state of a RayJob that is not suspended."""
 _SUBMIT_USUAL_SECONDS: Final = 120.0
 _DASHBOARD: Final = f"the operator is behind or cannot reach Ray's dashboard, which `{ANALYZE_COMMAND}` shows"
 _SUBMITTER_FIX: Final = f"Read the submitter's log. If it has submitted the job, {_DASHBOARD}."
@@ -60,7 +61,7 @@ def list_steps(snapshot: Snapshot, top: ObjectChange) -> list[Step]:
         return steps
     if manager := get_details(top).other_manager:
         detail = f"spec.managedBy hands it to {manager}, so KubeRay in this cluster does not start it"
-        return [*steps, Step(LinkKind.OBJECT, LinkState.UNKNOWN, detail, get_id(top))]
+        return [*steps, Step(LinkKind.OBJECT, LinkState.UNKNOWN, detail, top.id)]
     if top.kind == "RayCluster":
         return [*steps, *list_cluster_steps(snapshot, top)]
     if top.kind == "RayJob" and top.state in _OPERATOR_TURNS:
@@ -70,7 +71,7 @@ def list_steps(snapshot: Snapshot, top: ObjectChange) -> list[Step]:
         return [*steps, unknown]
     steps += _list_owned_cluster_steps(snapshot, top)
     if top.kind == "RayJob":
-        is_reached = top.ready or top.state not in (None, *_UNSUBMITTED_STATES) or _are_done(steps)
+        is_reached = top.ready or top.state not in (None, *UNSUBMITTED_STATES) or _are_done(steps)
         return [*steps, *_list_job_steps(snapshot, top)] if is_reached else steps
     has_head = any(step.kind is LinkKind.HEAD and step.state is LinkState.DONE for step in steps)
     return [*steps, _make_serve_step(snapshot, top)] if has_head or top.ready else steps
@@ -82,12 +83,13 @@ def _are_done(steps: Sequence[Step]) -> bool:
 
 def _make_turn_step(snapshot: Snapshot, job: ObjectChange, detail: str) -> Step:
     """Return the step of a RayJob between two attempts, which lasts until its RayCluster is gone."""
+    if owed := snapshot.find_owed(job, Action.DELETE_CLUSTER, Action.INITIALISE):
+        return make_owed_step(snapshot, owed, detail)
     cluster = snapshot.get_cluster(job)
-    if cluster is not None and is_deleting(cluster) and (step := find_object_step(snapshot, cluster)):
+    if cluster is not None and (step := find_object_step(snapshot, cluster)):
         return replace(step, kind=LinkKind.CLUSTER)
-    if job.state != "Suspended" and "RayCluster" in snapshot.unread:
-        return Step(LinkKind.CLUSTER, LinkState.UNKNOWN, "RayClusters were not read", snapshot.get_cluster_id(job))
-    return make_operator_step(snapshot, detail, job)
+    detail = "RayClusters were not read" if "RayCluster" in snapshot.unread else "the RayJob's status is behind it"
+    return Step(LinkKind.CLUSTER, LinkState.UNKNOWN, detail, snapshot.get_cluster_id(job))
 
 
 def _list_owned_cluster_steps(snapshot: Snapshot, top: ObjectChange) -> Iterator[Step]:
@@ -108,15 +110,17 @@ def _list_owned_cluster_steps(snapshot: Snapshot, top: ObjectChange) -> Iterator
     elif wanted is not None and get_details(top).is_cluster_selected:
         detail = "the RayCluster that spec.clusterSelector names does not exist"
         fix = "Create that RayCluster, or submit the RayJob again with the name of one that exists."
-        command = format_kubectl("describe", get_id(top))
+        command = format_kubectl("describe", top.id)
         yield Step(LinkKind.CLUSTER, LinkState.BLOCKED, detail, wanted, fix=fix, command=command)
     elif holds:
-        yield Step(LinkKind.CLUSTER, LinkState.WAITING, "the RayCluster cannot be created", get_id(top), holds)
-    elif top.state is None and wanted is None and (top.details or top.kind == "RayJob"):
+        yield Step(LinkKind.CLUSTER, LinkState.WAITING, "the RayCluster cannot be created", top.id, holds)
+    elif (owed := snapshot.find_owed(top, Action.INITIALISE)) and (top.details or top.kind == "RayJob"):
         # A RayService has no state until it serves, so only its details show that it has no status.
-        yield make_operator_step(snapshot, f"it has not handled the {top.kind}: its status names no RayCluster", top)
-    elif top.details:
-        yield make_operator_step(snapshot, "it has not created the RayCluster", top)
+        yield make_owed_step(snapshot, owed, f"it has not handled the {top.kind}: its status names no RayCluster")
+    elif top.details and (owed := snapshot.find_owed(top, Action.CREATE_CLUSTER)):
+        yield make_owed_step(snapshot, owed, "it has not created the RayCluster")
+    elif wanted is not None:
+        yield Step(LinkKind.CLUSTER, LinkState.UNKNOWN, "the RayCluster that its status names does not exist", wanted)
     else:
         yield Step(LinkKind.CLUSTER, LinkState.UNKNOWN, "the data does not name its RayCluster")
 
@@ -132,10 +136,10 @@ def _format_submitter_log(snapshot: Snapshot, job: ObjectChange) -> str:
     mode = get_details(job).submission_mode
     heads = [pod for pod in _get_cluster_objects(snapshot, job) if pod.node_type == "head"]
     if mode == "SidecarMode" and heads:
-        return format_kubectl("logs", get_id(heads[0]), f"--container=ray-job-submitter {_LOG_OPTIONS}")
+        return format_kubectl("logs", heads[0].id, f"--container=ray-job-submitter {_LOG_OPTIONS}")
     if mode in ("", "K8sJobMode"):
         return format_kubectl("logs", ObjectId("Job", job.namespace, job.name), _LOG_OPTIONS)
-    return format_kubectl("describe", get_id(job))
+    return format_kubectl("describe", job.id)
 
 
 def _list_job_steps(snapshot: Snapshot, job: ObjectChange) -> Iterator[Step]:
@@ -145,7 +149,7 @@ def _list_job_steps(snapshot: Snapshot, job: ObjectChange) -> Iterator[Step]:
         return
     yield Step(LinkKind.SUBMITTER, LinkState.DONE, "submitted")
     if holds := [hold for hold in snapshot.list_holds(job) if hold.match.stage is Stage.CALL]:
-        yield Step(LinkKind.JOB, LinkState.WAITING, "its status cannot be read", get_id(job), holds)
+        yield Step(LinkKind.JOB, LinkState.WAITING, "its status cannot be read", job.id, holds)
         return
     if details.work_state != "PENDING":
         state = LinkState.FAILED if details.work_state == "FAILED" else LinkState.DONE
@@ -179,14 +183,18 @@ def _make_submitter_step(snapshot: Snapshot, job: ObjectChange) -> Step:
     """Return the step of a RayJob whose RayCluster was ready, and whose job Ray has not reported."""
     mode, holds = get_details(job).submission_mode, list_explaining_holds(snapshot, job)
     earlier = (job, *_get_cluster_objects(snapshot, job))
+    owed = snapshot.find_owed(job, Action.SUBMIT_JOB)
     if job.state == "Waiting":
+        if owed:
+            return make_owed_step(snapshot, owed, "spec.jobId is set, but it has not begun to follow the job")
         detail = "in InteractiveMode, KubeRay waits for you to submit the job"
         fix = "Submit the job to the RayCluster, then set spec.jobId to its submission ID."
         return Step(LinkKind.SUBMITTER, LinkState.BLOCKED, detail, fix=fix)
-    if job.state in _UNSUBMITTED_STATES or mode == "HTTPMode":
+    if owed or mode == "HTTPMode":  # in that mode, only Ray's answer shows the submission
         if holds:
-            return Step(LinkKind.SUBMITTER, LinkState.WAITING, "the operator cannot submit the job", get_id(job), holds)
-        return make_operator_step(snapshot, "the RayCluster is ready, but it has not submitted the job", *earlier)
+            return Step(LinkKind.SUBMITTER, LinkState.WAITING, "the operator cannot submit the job", job.id, holds)
+        detail = "the RayCluster is ready, but it has not submitted the job"
+        return make_operator_step(snapshot, detail, *earlier, since=owed.due_at if owed else None)
     step = Step(
         LinkKind.SUBMITTER,
         LinkState.WAITING,
@@ -198,7 +206,7 @@ def _make_submitter_step(snapshot: Snapshot, job: ObjectChange) -> Step:
         fix=_SUBMITTER_FIX,
         command=_format_submitter_log(snapshot, job),
     )
-    return _follow_submitter_pod(snapshot, step, snapshot.get_pods(get_id(job)))
+    return _follow_submitter_pod(snapshot, step, snapshot.get_pods(job.id))
 
 
 def _follow_submitter_pod(snapshot: Snapshot, step: Step, pods: Sequence[ObjectChange]) -> Step:
@@ -220,7 +228,7 @@ def _follow_submitter_pod(snapshot: Snapshot, step: Step, pods: Sequence[ObjectC
         # The Job gives each attempt a new Pod, which runs the same command and is about to fail in the same way.
         holds += [hold for hold in snapshot.list_holds(*pods[:-1]) if hold.match.stage in _FAILED_ATTEMPT]
     started = pod.pod_start.started if pod.pod_start else None
-    step = replace(step, subject=get_id(pod), holds=holds, since=started or pod.created_at)
+    step = replace(step, subject=pod.id, holds=holds, since=started or pod.created_at)
     if pod.phase == "Succeeded" and not holds:
         return make_operator_step(snapshot, "the submitter has finished, but it has not read the job's status", pod)
     if pod.phase != "Pending":
@@ -241,13 +249,13 @@ def _list_ended_steps(snapshot: Snapshot, job: ObjectChange) -> Iterator[Step]:
     if hold is None:
         yield failed
         return
-    meaning, fix, command, owner = explain(hold, get_id(job))
+    meaning, fix, command, owner = explain(hold, job.id)
     link = hold.match.pattern.link or (LinkKind.JOB if stated.reason == "AppFailed" else LinkKind.OBJECT)
     if link is LinkKind.OBJECT and not job.ready and (cluster := snapshot.get_cluster(job)) is not None:
         yield from list_cluster_steps(snapshot, cluster)
     detail = f"KubeRay ended it: {stated.reason or 'Failed'}" if hold.match.is_vague else meaning
     command = failed.command if link is LinkKind.SUBMITTER else command
-    subject = get_id(job) if link is LinkKind.OBJECT else None
+    subject = job.id if link is LinkKind.OBJECT else None
     failed = replace(failed, kind=link, reason=None if hold.match.kind.is_vague else hold.match.kind)
     yield replace(failed, detail=detail, subject=subject, fix=fix, command=command, owner=owner)
 
@@ -279,7 +287,7 @@ def _make_serve_step(snapshot: Snapshot, service: ObjectChange) -> Step:
         usual_seconds=START_USUAL_SECONDS,
         message=details.work_message,
         fix=fix,
-        command=format_kubectl("describe", get_id(service)),
+        command=format_kubectl("describe", service.id),
     )
 
 
@@ -295,7 +303,7 @@ def _make_traffic_step(service: ObjectChange, holds: Sequence[Hold]) -> Step:
         since=details.traffic_due_at or get_last_change(service),
         usual_seconds=START_USUAL_SECONDS,
         fix="Traffic moves once in each intervalSeconds. If it stops, check the Gateway and the HTTPRoute.",
-        command=format_kubectl("describe", get_id(service)),
+        command=format_kubectl("describe", service.id),
         looks_healthy=False,
     )
 

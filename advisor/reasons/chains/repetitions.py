@@ -3,12 +3,13 @@
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from advisor.delay.steps.owed import get_details
 from advisor.model.chain import LinkKind, LinkState
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import Owner, StatementSource
-from advisor.reasons.chains.snapshot import Snapshot, get_details
+from advisor.reasons.chains.snapshot import Snapshot
 from advisor.reasons.chains.step import Step, format_kubectl
-from advisor.reasons.holds import FINISHED_STATES, get_id
+from advisor.reasons.holds import FINISHED_STATES
 from advisor.reasons.sequences.deletions import REDIS_CLEANUP_SECONDS, REDIS_FINALIZER, USUAL_DELETION_SECONDS
 from advisor.reasons.sequences.drivers import OLD_CLUSTERS, OLD_NAMES
 
@@ -48,11 +49,11 @@ def _list_old_clusters(snapshot: Snapshot, service: ObjectChange) -> Iterator[St
             LinkKind.CLEANUP,
             LinkState.BLOCKED,
             f"{OLD_CLUSTERS.meaning} ({len(held)}), so each reconcile deletes them again",
-            get_id(cluster),
+            cluster.id,
             since=stated.since,
             message=stated.text,
             fix=OLD_CLUSTERS.fix,
-            command=format_kubectl("describe", get_id(cluster)),
+            command=format_kubectl("describe", cluster.id),
             owner=Owner.WORKLOAD,
             reason=OLD_CLUSTERS.kind,
         )
@@ -60,7 +61,7 @@ def _list_old_clusters(snapshot: Snapshot, service: ObjectChange) -> Iterator[St
 
 def _list_old_names(snapshot: Snapshot, cluster: ObjectChange) -> Iterator[Step]:
     """Yield a remark on many old names in workersToDelete; they block nothing, and how often they cost is unknown."""
-    scaling, subject = get_details(cluster).scaling, get_id(cluster)
+    scaling, subject = get_details(cluster).scaling, cluster.id
     names = {name for group in (scaling.groups if scaling else ()) for name in group.to_delete}
     count = len(names.difference(pod.name for pod in snapshot.get_pods(subject)))
     if count >= _MANY_NAMES and "Pod" not in snapshot.unread:

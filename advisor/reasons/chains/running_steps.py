@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
+from advisor.delay.steps.owed import get_details
 from advisor.model.chain import LinkKind, LinkState
 from advisor.model.formatting import format_age
 from advisor.model.inputs.ray_state import RayReason
@@ -11,9 +12,9 @@ from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import StatementSource
 from advisor.reasons.chains.demand import describe_totals
 from advisor.reasons.chains.scale_steps import ScaleUp, get_ray_statement
-from advisor.reasons.chains.snapshot import Snapshot, get_details
+from advisor.reasons.chains.snapshot import Snapshot
 from advisor.reasons.chains.step import Step, format_kubectl, make_operator_step
-from advisor.reasons.holds import FINISHED_STATES, get_id
+from advisor.reasons.holds import FINISHED_STATES
 
 _ENDED_JOB_STATES: Final = ("SUCCEEDED", "FAILED", "STOPPED")
 _EXIT_USUAL_SECONDS: Final = 60.0
@@ -28,7 +29,7 @@ def add_running_steps(snapshot: Snapshot, top: ObjectChange, steps: Sequence[Ste
     place = next(
         (n for n, step in enumerate(steps, 1) if (step.kind, step.state) == (LinkKind.HEAD, LinkState.DONE)), 0
     )
-    heads = [pod for pod in snapshot.get_pods(get_id(cluster)) if pod.node_type == "head"] if cluster else []
+    heads = [pod for pod in snapshot.get_pods(cluster.id) if pod.node_type == "head"] if cluster else []
     if cluster is None or not place or not heads:
         return steps
     if ending := _find_ending_step(snapshot, top, cluster):
@@ -50,14 +51,14 @@ def add_running_steps(snapshot: Snapshot, top: ObjectChange, steps: Sequence[Ste
 
 def _add_submitter_error(snapshot: Snapshot, job: ObjectChange, steps: Sequence[Step]) -> list[Step]:
     """Give a failed submission the error in the submitter's log."""
-    holds = snapshot.list_holds(*snapshot.get_pods(get_id(job)))
+    holds = snapshot.list_holds(*snapshot.get_pods(job.id))
     errors = [hold for hold in holds if hold.statement.source is StatementSource.CONTAINER_LOG]
     return [replace(step, holds=errors) if errors and step.kind is LinkKind.SUBMITTER else step for step in steps]
 
 
 def _describe_held(snapshot: Snapshot, cluster: ObjectChange) -> str:
     """Describe what a RayCluster's Pods hold; "" without any."""
-    scaling, pods = get_details(cluster).scaling, snapshot.get_pods(get_id(cluster))
+    scaling, pods = get_details(cluster).scaling, snapshot.get_pods(cluster.id)
     count = sum(pod.phase == "Running" for pod in pods)
     is_whole = scaling is not None and count == sum(group.pods for group in scaling.groups)
     totals = describe_totals((group, group.pods) for group in scaling.groups) if scaling and is_whole else ""
@@ -65,12 +66,16 @@ def _describe_held(snapshot: Snapshot, cluster: ObjectChange) -> str:
 
 
 def _list_kept_cluster(snapshot: Snapshot, job: ObjectChange, cluster: ObjectChange | None) -> list[Step]:
-    """Return a step for the RayCluster of a RayJob that has ended, if it still runs."""
+    """Return a step for the RayCluster of a RayJob that has ended, if it still runs and no deletion is due."""
     details = get_details(job)
     if cluster is None or details.is_cluster_selected or not (held := _describe_held(snapshot, cluster)):
         return []
+    if any(owed.is_certain for owed in snapshot.list_due(job)):
+        return []
     age = "" if details.ended_at is None else f" for {format_age(snapshot.now - details.ended_at)} so far"
-    return [Step(LinkKind.CLEANUP, LinkState.DONE, f"kept{age}: {held}; see shutdownAfterJobFinishes", get_id(cluster))]
+    due_at = min((owed.due_at for owed in snapshot.list_owed(job) if owed.due_at), default=None)
+    plan = f"its clean-up is due in {format_age(due_at - snapshot.now)}" if due_at else "see shutdownAfterJobFinishes"
+    return [Step(LinkKind.CLEANUP, LinkState.DONE, f"kept{age}: {held}; {plan}", cluster.id)]
 
 
 def _find_ending_step(snapshot: Snapshot, job: ObjectChange, cluster: ObjectChange) -> Step | None:
@@ -89,7 +94,7 @@ def _find_ending_step(snapshot: Snapshot, job: ObjectChange, cluster: ObjectChan
         fix = "The operator is down or behind, or cannot reach Ray's dashboard; the command below says which."
         return replace(operator, since=logged.at or operator.since, message=logged.message, fix=fix)
     operator = replace(operator, since=details.ended_at or operator.since, usual_seconds=_EXIT_USUAL_SECONDS)
-    submitters = snapshot.get_pods(get_id(job))
+    submitters = snapshot.get_pods(job.id)
     if details.submission_mode in ("HTTPMode", "InteractiveMode") or (
         submitters and submitters[-1].phase == "Succeeded"
     ):
@@ -97,9 +102,9 @@ def _find_ending_step(snapshot: Snapshot, job: ObjectChange, cluster: ObjectChan
     return replace(
         operator,
         kind=LinkKind.CLEANUP,
-        subject=get_id(submitters[-1]) if submitters else None,
+        subject=submitters[-1].id if submitters else None,
         holds=(),
         fix="KubeRay waits until the submitter has ended. A sidecar in its Pod, or a `ray job logs` that hangs, "
         "keeps it running; KubeRay 1.4 and later wait for five minutes at most.",
-        command=format_kubectl("describe", get_id(submitters[-1] if submitters else job)),
+        command=format_kubectl("describe", (submitters[-1] if submitters else job).id),
     )

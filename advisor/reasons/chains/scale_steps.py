@@ -7,6 +7,8 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
+from advisor.delay.steps import Step as Action
+from advisor.delay.steps.owed import get_details
 from advisor.model.chain import LinkKind, LinkState
 from advisor.model.formatting import format_age, format_names
 from advisor.model.inputs.ray_state import AUTOSCALER_CONTAINER, NodeGroup, RayReason, Scaling
@@ -21,9 +23,10 @@ from advisor.reasons.chains.demand import (
     parse_replica_requests,
     parse_requests,
 )
-from advisor.reasons.chains.snapshot import Snapshot, get_details
-from advisor.reasons.chains.step import START_USUAL_SECONDS, Step, format_kubectl, get_last_change, make_operator_step
-from advisor.reasons.holds import get_id, list_holds
+from advisor.reasons.chains.owed_steps import make_owed_step
+from advisor.reasons.chains.snapshot import Snapshot
+from advisor.reasons.chains.step import START_USUAL_SECONDS, Step, format_kubectl, get_last_change
+from advisor.reasons.holds import list_holds
 from advisor.signals.objects.pod_history import is_deleting
 
 _REQUEST_USUAL_SECONDS: Final = 60.0
@@ -46,7 +49,7 @@ class ScaleUp:
         self._cluster = cluster
         self._head = head
         self._scaling = get_details(cluster).scaling or Scaling()
-        self._pods = snapshot.get_pods(get_id(cluster))
+        self._pods = snapshot.get_pods(cluster.id)
         self._demand = self._get(RayReason.DEMAND, RayReason.UNFULFILLED)
         # The dashboard states no time, but the driver's output may.
         timed = [self._get(RayReason.DEMAND), self._get(RayReason.UNFULFILLED)]
@@ -79,7 +82,7 @@ class ScaleUp:
         yield from self._list_autoscaler_steps(is_its_turn=is_its_turn)
 
     def _find_demand_step(self) -> Step | None:
-        subject = get_id(self._cluster)
+        subject = self._cluster.id
         if not self._requests or not self._scaling.groups:
             if self._demand is not None:
                 return Step(LinkKind.DEMAND, LinkState.DONE, "work waits for resources")
@@ -120,7 +123,7 @@ class ScaleUp:
         return replace(blocked, state=LinkState.WAITING, detail=f"work waits for {request}, and {limit}", fix=fix)
 
     def _list_autoscaler_steps(self, *, is_its_turn: bool) -> Iterator[Step]:
-        command = format_kubectl("logs", get_id(self._head), f"--container={AUTOSCALER_CONTAINER} --tail=100")
+        command = format_kubectl("logs", self._head.id, f"--container={AUTOSCALER_CONTAINER} --tail=100")
         step = Step(LinkKind.AUTOSCALER, LinkState.WAITING, "", command=command)
         failure = self._get(RayReason.ROUND_FAILED)
         doomed = {name for group in self._scaling.groups for name in group.to_delete}
@@ -128,7 +131,7 @@ class ScaleUp:
         if failure is not None:
             holds = [hold for hold in list_holds(self._cluster) if hold.statement is failure]
             detail = self._add_idle("its last round failed" if failure.count == 1 else "every round fails")
-            yield replace(step, detail=detail, subject=get_id(self._head), holds=holds)
+            yield replace(step, detail=detail, subject=self._head.id, holds=holds)
         elif left:
             yield from self._list_removal_steps(step, left)
         elif self._starting and self._scaling.has_autoscaler and (at := self.requested_at) is not None:
@@ -149,23 +152,23 @@ class ScaleUp:
         """Yield who holds the workers that the autoscaler wants removed; it changes nothing else meanwhile."""
         removal = self._get(RayReason.REMOVAL)
         kept = [pod for pod in pods if not is_deleting(pod)]
-        if kept:
+        if kept and (owed := self._snapshot.find_owed(self._cluster, Action.DELETE_PODS, Action.DELETE_FAILED_PODS)):
             names = format_names([pod.name for pod in kept], _MAX_NAMED)
             yield replace(step, state=LinkState.DONE, detail=self._add_idle("waits until workers are removed"))
-            operator = make_operator_step(
-                self._snapshot, f"it has not removed {names} for the autoscaler", self._cluster
-            )
-            yield replace(operator, since=removal.since, message=removal.message) if removal else operator
+            turn = make_owed_step(self._snapshot, owed, f"it has not removed {names} for the autoscaler")
+            if removal is not None and not owed.terminating_pod:
+                turn = replace(turn, since=removal.since, message=removal.message)
+            yield turn
         elif removal is not None:
             yield replace(
                 step,
                 detail="it waits until a deleted worker is gone",
-                subject=get_id(pods[0]),
+                subject=pods[0].id,
                 since=removal.since,
                 usual_seconds=START_USUAL_SECONDS,
                 message=removal.message,
                 fix="Check the Pod's finalizers, and that its node is up.",
-                command=format_kubectl("describe", get_id(pods[0])),
+                command=format_kubectl("describe", pods[0].id),
             )
 
     def _add_idle(self, detail: str) -> str:

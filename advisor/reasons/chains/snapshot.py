@@ -4,7 +4,11 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 from typing import Final
 
-from advisor.model.inputs.source_data import ObjectChange, RayDetails
+from advisor.delay.state import Cluster, Family
+from advisor.delay.steps import Behaviour, Owed, Step, list_owed
+from advisor.delay.steps.owed import get_details
+from advisor.delay.steps.raycluster import count_wanted_pods, is_scaled_by_operator
+from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import (
     OPERATOR_KIND,
     RAY_KINDS,
@@ -15,15 +19,10 @@ from advisor.model.reason import (
     StatementSource,
 )
 from advisor.reasons.component import ONLY_IF_PASTED
-from advisor.reasons.holds import HEAD_CONDITION, Hold, get_id, get_owner_id
+from advisor.reasons.holds import HEAD_CONDITION, Hold, get_owner_id
 from advisor.reasons.judge import Judge
 
-_NO_DETAILS: Final = RayDetails()
-
-
-def get_details(change: ObjectChange) -> RayDetails:
-    """Return the details, which older recordings lack."""
-    return change.details or _NO_DETAILS
+_UNKNOWN_BEHAVIOUR: Final = Behaviour()
 
 
 class Snapshot:
@@ -32,23 +31,31 @@ class Snapshot:
     Args:
         tracker: must have received the same objects.
         unread: kinds of which objects may be missing, so that their absence proves nothing.
+        behaviour: of the operator, if its setup was read.
     """
 
     def __init__(
-        self, objects: Iterable[ObjectChange], tracker: Judge, now: float, unread: Collection[str] = ()
+        self,
+        objects: Iterable[ObjectChange],
+        tracker: Judge,
+        now: float,
+        unread: Collection[str] = (),
+        behaviour: Behaviour | None = None,
     ) -> None:
         self.now = now
         self.unread = unread
+        self._behaviour = behaviour or _UNKNOWN_BEHAVIOUR
+        self._owed: dict[ObjectId, list[Owed]] = {}
         self._lost_pods = tracker.loops.pods
         self.operator_holds: list[Hold] = []
         self._ray_objects: dict[ObjectId, ObjectChange] = {}
         self._children: dict[tuple[ObjectId, str], list[ObjectChange]] = {}
         self._holds: dict[ObjectId, list[Hold]] = {}
         self.objects = sorted(objects, key=lambda change: (change.created_at or 0.0, change.name))
-        self._statements = {get_id(change): change.statements for change in self.objects}
+        self._statements = {change.id: change.statements for change in self.objects}
         for change in self.objects:
             if change.kind in RAY_KINDS:
-                self._ray_objects[get_id(change)] = change
+                self._ray_objects[change.id] = change
             if (parent := _get_parent(change)) is not None:
                 self._children.setdefault((parent, change.kind), []).append(change)
         for hold in tracker.list_current_holds(now):
@@ -71,7 +78,7 @@ class Snapshot:
     def get_cluster_id(self, owner: ObjectChange) -> ObjectId | None:
         """Return the RayCluster that an object is, that its status names, or else the newest one that it owns."""
         if owner.kind == "RayCluster":
-            return get_id(owner)
+            return owner.id
         owned = self.get_clusters(owner)
         name = get_details(owner).cluster or (owned[-1].name if owned else "")
         return ObjectId("RayCluster", owner.namespace, name) if name else None
@@ -83,7 +90,52 @@ class Snapshot:
 
     def get_clusters(self, owner: ObjectChange) -> Sequence[ObjectChange]:
         """Return the RayClusters that an object owns, the oldest first."""
-        return self._children.get((get_id(owner), "RayCluster"), ())
+        return self._children.get((owner.id, "RayCluster"), ())
+
+    def list_owed(self, actor: ObjectChange) -> Sequence[Owed]:
+        """Return the next steps in the reconciles of a Ray object, also those for a later time."""
+        if actor.id not in self._owed:
+            # Between two attempts, the step follows from the absence of a RayCluster.
+            is_unknown = actor.state in ("Suspending", "Retrying") and "RayCluster" in self.unread
+            steps = [] if is_unknown else list_owed(self._make_family(actor), self._get_behaviour(actor))
+            self._owed[actor.id] = [owed for owed in steps if owed.actor is actor]
+        return self._owed[actor.id]
+
+    def list_due(self, actor: ObjectChange) -> list[Owed]:
+        """Return those of its next steps that are due."""
+        return [owed for owed in self.list_owed(actor) if not owed.is_timed or (owed.due_at or 0.0) <= self.now]
+
+    def find_owed(self, actor: ObjectChange, *steps: Step) -> Owed | None:
+        """Return the first of these steps that is due for a Ray object."""
+        return next((owed for step in steps for owed in self.list_due(actor) if owed.step is step), None)
+
+    def is_scaled(self, cluster: ObjectChange) -> bool | None:
+        """Whether the operator still creates a RayCluster's Pods; None if that depends on its unknown release."""
+        return is_scaled_by_operator(cluster, self._make_cluster(cluster), self._get_behaviour(cluster))
+
+    def has_unread_pods(self, cluster: ObjectChange) -> bool:
+        """Whether a RayCluster may have Pods that are not among the objects."""
+        return "Pod" in self.unread and all(stated.reason != "HeadPodNotFound" for stated in cluster.statements)
+
+    def _get_behaviour(self, change: ObjectChange) -> Behaviour:
+        """Outside the operator's namespaces, an object waits for another operator, of which nothing is known."""
+        watched = self._behaviour.namespaces
+        return _UNKNOWN_BEHAVIOUR if watched and change.namespace not in watched else self._behaviour
+
+    def _make_family(self, top: ObjectChange) -> Family:
+        if top.kind == "RayCluster":
+            return Family(top.id, clusters={top.name: self._make_cluster(top)})
+        named = self.get_cluster(top)
+        if get_details(top).is_cluster_selected:
+            return Family(top.id, top, selected=named)
+        clusters = filter(None, (*self.get_clusters(top), named))
+        return Family(top.id, top, {cluster.name: self._make_cluster(cluster) for cluster in clusters})
+
+    def _make_cluster(self, latest: ObjectChange) -> Cluster:
+        cluster = Cluster.from_objects(latest, self.get_pods(latest.id))
+        if self.has_unread_pods(latest):
+            cluster.unseen_count = max(0, count_wanted_pods(latest) - cluster.pod_count)
+        return cluster
 
     def get_first_due(self, pod: ObjectChange) -> float | None:
         """Return since when a Pod has been waited for: one that replaces a failed Pod continues its wait."""
@@ -103,7 +155,7 @@ class Snapshot:
 
     def get_workload(self, owner: ObjectChange) -> ObjectChange | None:
         """Return an object's newest Workload."""
-        workloads = self._children.get((get_id(owner), WORKLOAD_KIND))
+        workloads = self._children.get((owner.id, WORKLOAD_KIND))
         return workloads[-1] if workloads else None
 
     def get_pods(self, parent: ObjectId) -> Sequence[ObjectChange]:
@@ -116,7 +168,7 @@ class Snapshot:
 
     def list_holds(self, *objects: ObjectChange) -> list[Hold]:
         """Return the holds of the given objects."""
-        return [hold for change in objects for hold in self._holds.get(get_id(change), ())]
+        return [hold for change in objects for hold in self._holds.get(change.id, ())]
 
 
 def _is_state(hold: Hold) -> bool:

@@ -3,11 +3,11 @@
 from collections.abc import Iterator
 from typing import Final
 
+from advisor.delay.steps.owed import get_details
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.start import StartPhase
 from advisor.reasons.chains.cluster_steps import list_ray_pods
-from advisor.reasons.chains.snapshot import Snapshot, get_details
-from advisor.reasons.holds import get_id
+from advisor.reasons.chains.snapshot import Snapshot
 from advisor.signals.objects.start_phases import ClusterTimes, attribute_start
 
 _SKEW_SECONDS: Final = 2.0
@@ -60,13 +60,13 @@ def _find_admission(snapshot: Snapshot, change: ObjectChange) -> float | None:
 
 def _find_ready_time(snapshot: Snapshot, cluster: ObjectChange) -> float | None:
     """Return when it was first ready; before KubeRay 1.2, only its Pods show that."""
-    times = (pod.pod_start.ready for pod in list_ray_pods(snapshot, get_id(cluster)) if pod.pod_start)
+    times = (pod.pod_start.ready for pod in list_ray_pods(snapshot, cluster.id) if pod.pod_start)
     return get_details(cluster).reached_at or max(filter(None, times), default=None)
 
 
 def _split_cluster(snapshot: Snapshot, cluster: ObjectChange, began: float, ready: float) -> dict[str, float]:
     """Return the phases of a RayCluster, if its Pods still have the times of its start."""
-    starts = [pod.pod_start for pod in list_ray_pods(snapshot, get_id(cluster)) if pod.pod_start]
+    starts = [pod.pod_start for pod in list_ray_pods(snapshot, cluster.id) if pod.pod_start]
     first = [start for start in starts if start.created <= ready]
     last_ready = max((start.ready or snapshot.now + _SKEW_SECONDS for start in first), default=0.0)
     # After a change of the spec, a long gap may be a suspension or a Pod that is gone, and not the operator's time.

@@ -6,13 +6,15 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Final
 
+from advisor.delay.steps import Owed
+from advisor.delay.steps.owed import get_details
 from advisor.model.chain import LinkKind, LinkState
 from advisor.model.formatting import format_names
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import WORKLOAD_KIND, ObjectId, Owner, ReasonKind, StatementSource
-from advisor.reasons.chains.snapshot import Snapshot, get_details
+from advisor.reasons.chains.snapshot import Snapshot
 from advisor.reasons.component import Stage
-from advisor.reasons.holds import Hold, get_id
+from advisor.reasons.holds import Hold
 
 ANALYZE_COMMAND: Final = "kuberay-advisor analyze --kubernetes"
 OPERATOR_USUAL_SECONDS: Final = 30.0
@@ -48,6 +50,7 @@ class Step:
     looks_healthy: bool = True  # whether what was read is as in a healthy start, so that its wait may be called usual
     owner: Owner | None = None
     reason: ReasonKind | None = None  # if it follows from several statements, and not from one hold
+    owed: Owed | None = None  # the step of the operator that it shows
 
 
 def format_kubectl(verb: str, subject: ObjectId, options: str = "") -> str:
@@ -63,12 +66,12 @@ def get_last_change(*objects: ObjectChange) -> float | None:
     return max(filter(None, times), default=None)
 
 
-def make_operator_step(snapshot: Snapshot, detail: str, *objects: ObjectChange) -> Step:
-    """Return a step that has waited for the operator since the objects last changed.
+def make_operator_step(snapshot: Snapshot, detail: str, *objects: ObjectChange, since: float | None = None) -> Step:
+    """Return a step that waits for the operator; by default, since the objects last changed.
 
     If they have something that is not understood, it is unknown whose turn it is.
     """
-    since = get_last_change(*objects)
+    since = since or get_last_change(*objects)
     is_late = since is not None and snapshot.now - since >= OPERATOR_USUAL_SECONDS
     if is_late and not snapshot.operator_holds and (unknown := find_unknown_step(snapshot, *objects)):
         return replace(unknown, detail=f"{detail.replace('it has', 'KubeRay has', 1)}; {unknown.detail}")
@@ -96,14 +99,14 @@ def find_unknown_step(snapshot: Snapshot, *objects: ObjectChange) -> Step | None
                 LinkKind.OBJECT,
                 LinkState.UNKNOWN,
                 f"not understood: {format_names(list(dict.fromkeys(names)), _MAX_NAMED)}",
-                get_id(change),
+                change.id,
                 message=unknown[-1].text if unknown else "",
                 fix=_UNKNOWN_FIX,
-                command=format_kubectl("describe", get_id(change)),
+                command=format_kubectl("describe", change.id),
             )
     if not owners or "Event" not in snapshot.unread:
         return None
-    subject = get_id(owners[0])
+    subject = owners[0].id
     fix = f"Its Events say whether something was refused. If not, {_OPERATOR_CHECK}."
     command = format_kubectl("describe", subject)
     return Step(LinkKind.OBJECT, LinkState.UNKNOWN, "Events were not read", subject, fix=fix, command=command)
@@ -123,7 +126,7 @@ def _is_about_queue(hold: Hold) -> bool:
 
 def make_pod_step(snapshot: Snapshot, kind: LinkKind, detail: str, pod: ObjectChange) -> Step:
     """Return the step of a Pod that is not ready; its wait is usual only if nothing shows or may hide a fault."""
-    subject, holds = get_id(pod), snapshot.list_holds(pod)
+    subject, holds = pod.id, snapshot.list_holds(pod)
     command = format_kubectl("describe", subject)
     step = Step(
         kind,
@@ -152,7 +155,7 @@ def is_suspended(snapshot: Snapshot, change: ObjectChange) -> bool:
     """Whether an object is suspended. A RayCluster's state stays "suspended" until its new Pods are ready."""
     if change.details:
         return change.details.is_suspended
-    return (change.state or "").lower() == "suspended" and not snapshot.get_pods(get_id(change))
+    return (change.state or "").lower() == "suspended" and not snapshot.get_pods(change.id)
 
 
 def find_queue_step(snapshot: Snapshot, change: ObjectChange, *, is_admitted: bool = False) -> Step | None:
@@ -160,9 +163,9 @@ def find_queue_step(snapshot: Snapshot, change: ObjectChange, *, is_admitted: bo
     workload, queue = snapshot.get_workload(change), get_details(change).queue
     holds = snapshot.list_holds(workload) if workload else []
     if not holds and not is_suspended(snapshot, change):
-        return Step(LinkKind.QUEUE, LinkState.DONE, "admitted", get_id(workload)) if workload else None
+        return Step(LinkKind.QUEUE, LinkState.DONE, "admitted", workload.id) if workload else None
     holds = holds or list(filter(_is_about_queue, snapshot.list_holds(change)))
-    subject, usual_seconds = get_id(workload or change), OPERATOR_USUAL_SECONDS
+    subject, usual_seconds = (workload or change).id, OPERATOR_USUAL_SECONDS
     command = format_kubectl("describe", subject)
     if get_details(change).is_idle:
         detail, usual_seconds, holds = "the autoscaler has suspended it, because it was idle", 0.0, []
@@ -207,7 +210,7 @@ def find_queue_step(snapshot: Snapshot, change: ObjectChange, *, is_admitted: bo
 
 def find_object_step(snapshot: Snapshot, change: ObjectChange) -> Step | None:
     """Return the step of an object that is being deleted, is invalid, or that KubeRay has given up."""
-    subject, holds = get_id(change), snapshot.list_holds(change)
+    subject, holds = change.id, snapshot.list_holds(change)
     command = format_kubectl("describe", subject)
     for statement in change.statements:
         if statement.source is StatementSource.FINALIZER:

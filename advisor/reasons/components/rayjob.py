@@ -18,9 +18,9 @@ SPEC_FIELDS: Final = frozenset(
     """.split()
 )
 STATUS_FIELDS: Final = {
-    "read": "rayJobInfo rayClusterName jobStatus jobDeploymentStatus reason message endTime rayClusterStatus "
+    "read": "rayJobInfo rayClusterName jobStatus jobDeploymentStatus reason message startTime endTime rayClusterStatus "
     "observedGeneration jobStatusCheckFailureStartTime",
-    "bookkeeping": "jobId dashboardURL startTime succeeded failed",
+    "bookkeeping": "jobId dashboardURL succeeded failed",
 }
 """The fields of its status, by what is done with them."""
 STATES: Final = frozenset(

@@ -7,7 +7,6 @@ from advisor.delay.loops import Correction, LoopFinder, Repeat, Run
 from advisor.delay.steps.owed import Step
 from advisor.model.inputs.source_data import LogRecord, ObjectChange
 from advisor.model.reason import ObjectId, StatementSource
-from advisor.reasons.holds import get_id
 from advisor.reasons.sequences.drivers import OLD_CLUSTERS, OLD_NAMES, Driver, make_driver
 
 USUAL_DELETION_SECONDS: Final = 90.0
@@ -53,10 +52,10 @@ class RepeatedDeletions:
     def add_change(self, change: ObjectChange) -> None:
         """Add a change of a Ray object or a Pod."""
         if change.event == "DELETED":
-            self._finder.end(get_id(change), change.t)
-            self._finalizers.pop(get_id(change), None)
+            self._finder.end(change.id, change.t)
+            self._finalizers.pop(change.id, None)
         elif change.statements and change.statements[0].source is StatementSource.FINALIZER:
-            self._finalizers[get_id(change)] = change.statements[0].message
+            self._finalizers[change.id] = change.statements[0].message
 
     def list_loops(self) -> Iterator[tuple[Run[LogRecord], Driver]]:
         """Yield each loop with its driver; not while a worker drains, or KubeRay cleans Redis up."""

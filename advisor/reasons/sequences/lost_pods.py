@@ -12,7 +12,7 @@ from advisor.knowledge.logs import control_flow_error
 from advisor.model.inputs.source_data import LogRecord, ObjectChange
 from advisor.model.reason import ObjectId, ReasonKind, Statement, StatementSource
 from advisor.reasons.component import Stage
-from advisor.reasons.holds import REPLACED_PHASE, get_id, is_settled
+from advisor.reasons.holds import REPLACED_PHASE, is_settled
 from advisor.reasons.matching import Match, match_statement
 from advisor.reasons.sequences.drivers import UNEXPLAINED_END, UNKNOWN_FAILURE, Driver, make_driver, spread_series
 from advisor.signals.objects.pod_history import is_deleting
@@ -101,7 +101,7 @@ class LostPods:
         """Add a change of a head or a worker."""
         if not pod.cluster or pod.node_type not in _FAILED:
             return
-        subject, cluster = get_id(pod), ObjectId("RayCluster", pod.namespace, pod.cluster)
+        subject, cluster = pod.id, ObjectId("RayCluster", pod.namespace, pod.cluster)
         has_failed = pod.phase in ("Failed", REPLACED_PHASE)
         end = _find_end(pod.statements, pod.node_type, has_failed=has_failed)
         if pod.event != "EXISTING":
@@ -121,7 +121,7 @@ class LostPods:
             self._watched.note_progress(cluster, _REMOVED[pod.node_type])
 
     def _add_deletion(self, cluster: ObjectId, pod: ObjectChange, role: str) -> None:
-        subject = get_id(pod)
+        subject = pod.id
         end, was_starting = self._ends.pop(subject, None), subject in self._starting
         self._starting.discard(subject)
         if (listed := self._listed.pop(cluster, None)) is not None:
@@ -137,7 +137,7 @@ class LostPods:
 
     def add_cluster(self, cluster: ObjectChange, *, has_new_spec: bool) -> None:
         """Add a change of a RayCluster. After a new spec, Pods go because they are no longer wanted."""
-        key = get_id(cluster)
+        key = cluster.id
         if cluster.event == "DELETED":
             self._listed.pop(key, None)
             self._watched.end(key, cluster.t)
@@ -149,7 +149,7 @@ class LostPods:
 
     def add_statements(self, cluster: ObjectChange, statements: Iterable[Statement]) -> None:
         """Add what is stated about a RayCluster, or about a Pod of it that is gone."""
-        key = get_id(cluster)
+        key = cluster.id
         for statement in statements:
             if (match := match_statement(statement)) is None:
                 continue
@@ -166,7 +166,7 @@ class LostPods:
 
     def add_present_pods(self, cluster: ObjectChange, pods: Sequence[ObjectChange]) -> None:
         """Add all Pods of a RayCluster whose losses are known only from Events."""
-        key, details = get_id(cluster), cluster.details
+        key, details = cluster.id, cluster.details
         if (listed := self._listed.get(key)) is None or not details or details.is_suspended:
             return
         lasting = [pod for pod in pods if pod.ready or cluster.t - (pod.created_at or 0.0) > _NEW_POD_SECONDS]
@@ -191,7 +191,7 @@ class LostPods:
             del losses[next(iter(losses))]
 
     def _list_series(self, cluster: ObjectChange, pod: str, event: Statement, match: Match) -> None:
-        losses, role = self._listed.setdefault(get_id(cluster), _Listed()).by_operator, _get_role(pod)
+        losses, role = self._listed.setdefault(cluster.id, _Listed()).by_operator, _get_role(pod)
         label = "OOMKilled" if match.kind is ReasonKind.CONTAINER_OOM_KILLED else ""
         driver = Driver(event, match._replace(values=()), label, role)
         correction = _FAILED[role] if role == "head" or label else _REMOVED[role]

@@ -10,7 +10,7 @@ from advisor.delay.steps.owed import Step
 from advisor.model.inputs.ray_state import RayReason
 from advisor.model.inputs.source_data import ObjectChange, RayDetails
 from advisor.model.reason import ObjectId, Statement
-from advisor.reasons.holds import get_id, get_owner_id
+from advisor.reasons.holds import get_owner_id
 from advisor.reasons.sequences.drivers import NEW_CONFIGS, WRITERS, Driver, make_driver, spread_series
 
 SCALE_DOWN_PREFIX: Final = "Deleted Pod "
@@ -40,7 +40,7 @@ class UndoneWrites:
 
     def add_change(self, change: ObjectChange) -> bool:
         """Add a change of a Ray object; return whether it has a new spec."""
-        key, details = get_id(change), change.details or RayDetails()
+        key, details = change.id, change.details or RayDetails()
         generation, before = self._specs.pop(key, (change.generation, details))
         if change.event == "DELETED":
             self._writes.pop(key, None)
@@ -61,7 +61,7 @@ class UndoneWrites:
     def _add_write(self, change: ObjectChange, name: str, writes: list[_Write], details: RayDetails) -> None:
         """Count a write that restores its writer's last value after another one has changed it."""
         *earlier, undone, write = writes
-        key, repeat = get_id(change), Repeat(change.t, 1, abs(write.value - undone.value))
+        key, repeat = change.id, Repeat(change.t, 1, abs(write.value - undone.value))
         has_rival = write.writer and undone.writer and write.writer != undone.writer
         own = next((known for known in reversed(earlier) if known.writer == write.writer), None)
         if has_rival and own == write:
@@ -86,7 +86,7 @@ class UndoneWrites:
         for stated in change.statements if change.event == "EXISTING" else ():
             for repeat in spread_series(stated, change.t) if stated.reason == RayReason.REPLACED else ():
                 driver = make_driver(NEW_CONFIGS, stated.message, "rayClusterConfig")
-                self._finder.add(get_id(change), _UPDATED, repeat, driver)
+                self._finder.add(change.id, _UPDATED, repeat, driver)
 
     def add_events(self, cluster: ObjectChange, events: Iterable[Statement]) -> None:
         """Add a RayCluster's past Events. They show scale-ups and scale-downs, but only its last writer is known."""
@@ -100,7 +100,7 @@ class UndoneWrites:
         for _, alike in groupby(steps, key=lambda step: step[1]):
             times = [time for time, _ in alike]
             repeat = Repeat(times[0], 1, len(times))
-            self._finder.add(get_id(cluster), _FLAPPING, repeat, make_driver(WRITERS, message, "replicas"))
+            self._finder.add(cluster.id, _FLAPPING, repeat, make_driver(WRITERS, message, "replicas"))
 
     def list_loops(self) -> Iterator[tuple[Run[Driver], Driver]]:
         """Yield each loop with its driver; first those with two known writers."""
