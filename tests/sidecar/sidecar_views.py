@@ -1,6 +1,6 @@
 """Example sidecar views for tests and benchmarks."""
 
-from advisor.model.incident import RequestKind
+from advisor.model.incident import Category, RequestKind
 from advisor.model.reason import Loop, ReasonKind
 from advisor.model.signal import Quality
 from advisor.model.start import StartPhase
@@ -116,7 +116,7 @@ def key_state() -> KeyStateView:
 def full() -> SidecarView:
     """Build a view with log, scrapes, watches and a priority queue."""
     return SidecarView(
-        delays={RequestKind.SCALE_UP: delay()},
+        delays={RequestKind.SCALE_UP: delay(), Category.REPAIR: delay()},
         operator_pods=(PodSettingsView("kuberay", "operator-0", "1.8.0", _SETTINGS),),
         shadows=(
             ShadowView(
@@ -193,7 +193,7 @@ def worst_case(controllers: tuple[str, ...] = KUBERAY, keys: int = 20) -> Sideca
     request_labels = [(kind, verb) for kind in kinds for verb in ("list", "watch")]
     example_state = key_state()
     return SidecarView(
-        delays=dict.fromkeys(RequestKind, delay()),
+        delays=dict.fromkeys((*RequestKind, *Category), delay()),
         operator_pods=[PodSettingsView("kuberay", f"operator-{number}", "1.8.0", _SETTINGS) for number in range(2)],
         shadows=tuple(
             ShadowView(

@@ -135,6 +135,9 @@ def test_no_ready_key_is_age_zero() -> None:
     assert ages == [0]
 
 
+DELAY_HISTOGRAMS = {"kuberay_advisor_request_delay_seconds", "kuberay_advisor_operator_delay_seconds"}
+
+
 def list_histograms_with_buckets(found: dict[str, float]) -> set[str]:
     return {key.partition("_bucket{")[0] for key in found if "_bucket{" in key and 'le="+Inf"' not in key}
 
@@ -146,18 +149,18 @@ def test_default_limit_drops_nothing_of_the_worst_case() -> None:
     assert len(busy) == 20 + len(KUBERAY)
 
 
-def test_worst_case_keeps_every_family_and_most_keys_in_500_series() -> None:
-    found, whole = collect_series(worst_case(), 500), collect_series(worst_case(), 10_000)
-    assert len(found) <= 500
+def test_worst_case_keeps_every_family_and_most_keys_in_563_series() -> None:
+    found, whole = collect_series(worst_case(), 563), collect_series(worst_case(), 10_000)
+    assert len(found) <= 563
     assert {key.partition("{")[0] for key in found} == {key.partition("{")[0] for key in whole}
     assert len([key for key in found if key.startswith("kuberay_advisor_key_busy_seconds_total")]) >= 18 + len(KUBERAY)
-    assert list_histograms_with_buckets(found) == {"kuberay_advisor_operator_delay_seconds"}
+    assert list_histograms_with_buckets(found) == DELAY_HISTOGRAMS
 
 
 def test_buckets_that_no_dashboard_queries_are_dropped_first() -> None:
-    found = collect_series(worst_case(), 600)
+    found = collect_series(worst_case(), 663)
     assert list_histograms_with_buckets(found) == {
-        "kuberay_advisor_operator_delay_seconds",
+        *DELAY_HISTOGRAMS,
         "kuberay_advisor_workqueue_queue_duration_seconds",
     }
     assert len([key for key in found if key.startswith("kuberay_advisor_key_busy_seconds_total")]) == 20 + len(KUBERAY)
@@ -188,7 +191,7 @@ def test_buckets_are_dropped_after_keys() -> None:
     view = worst_case((*KUBERAY, "raycronjob", "networkpolicy", "raycluster-mtls"))
     found = collect_series(view, 700)
     assert len(found) <= 700
-    assert list_histograms_with_buckets(found) == {"kuberay_advisor_operator_delay_seconds"}
+    assert list_histograms_with_buckets(found) == DELAY_HISTOGRAMS
     assert [key for key in found if key.startswith("kuberay_advisor_reconcile_time_seconds_sum")]
     assert [key for key in found if key.startswith("kuberay_advisor_key_busy") and "key-19" in key]
     wanted = len(collect_series(view, 10_000))
@@ -206,7 +209,7 @@ def test_series_limit_always_holds(limit: int) -> None:
 
 
 def test_operator_delay_is_dropped_last() -> None:
-    found, whole = collect_series(worst_case(), 120), collect_series(worst_case(), 10_000)
+    found, whole = collect_series(worst_case(), 183), collect_series(worst_case(), 10_000)
     delays = collect_series(SidecarView(delays=worst_case().delays))
     assert delays.keys() <= found.keys() < whole.keys()
 

@@ -236,6 +236,7 @@ class TestRecording:
             "container_index": None,
             "command_length": None,
             "has_sidecar": None,
+            "switches": None,
             "has_live_log": False,
             "scrape_interval_seconds": 5.0,
         }
