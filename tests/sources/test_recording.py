@@ -207,6 +207,8 @@ class TestSetup:
             "container_index",
             "command_length",
             "has_sidecar",
+            "switches",
+            "unwatched",
         }
 
     @pytest.mark.parametrize(

@@ -184,6 +184,13 @@ def test_arguments_keep_order_numbers_and_switches() -> None:
     ]  # fmt: skip
 
 
+def test_watched_namespaces_get_the_pseudonyms_of_their_objects() -> None:
+    pseudonyms, flag = Pseudonyms(), "--watch-namespace"
+    hidden = f"{pseudonyms.get('a')},{pseudonyms.get('b')}"
+    args = (f"{flag}=a,b", flag, "a,b", "a", f"{flag}=$(WATCHED)")
+    assert list(anonymise_args(args, pseudonyms)) == [f"{flag}={hidden}", flag, hidden, "…", f"{flag}=…"]
+
+
 def test_anonymised_line_is_valid_json() -> None:
     record = LogRecord(
         time=1.0, subject=Subject.ERROR, controller="rayjob", namespace='a"\n', name="b", detail='"\n\x00'

@@ -94,6 +94,8 @@ _MESSAGES = {
     Subject.LEADER_LOST: LEASE_RENEW_FAILED_TEXT,
 }
 """Message for each subject that needs no further fields."""
+_SCOPE_FLAGS = ("--watch-namespace", "-watch-namespace")
+_NAMESPACES = re.compile(r"[a-z0-9][a-z0-9,-]*")
 _ARGUMENT = re.compile(r"--?[a-z][a-z0-9-]*")
 _VERSION = re.compile(r"v?\d+(\.\d+){0,2}(-(alpha|beta|rc)\.?\d+)?")
 _PLAIN_VALUE = re.compile(r"true|false|-?\d+(\.\d+)?")
@@ -333,15 +335,22 @@ def _stamp(time: float) -> str:
     return moment.isoformat(timespec=spec).replace("+00:00", "Z")
 
 
-def anonymise_args(args: Iterable[str]) -> Iterator[str]:
-    """Yield command-line arguments with only numeric and boolean values."""
+def anonymise_args(args: Iterable[str], pseudonyms: Pseudonyms | None = None) -> Iterator[str]:
+    """Yield command-line arguments with only numeric and boolean values, and pseudonyms of the watched namespaces."""
+
+    def hide(flag: str, value: str) -> str:
+        if pseudonyms is not None and flag in _SCOPE_FLAGS and _NAMESPACES.fullmatch(value):
+            return ",".join(map(pseudonyms.get, value.split(",")))
+        return value if _PLAIN_VALUE.fullmatch(value) else _UNKNOWN
+
+    previous = ""
     for word in args:
         flag, equals, value = word.partition("=")
-        shown = value if _PLAIN_VALUE.fullmatch(value) else _UNKNOWN
         if _ARGUMENT.fullmatch(flag):
-            yield f"{flag}={shown}" if equals else flag
+            yield f"{flag}={hide(flag, value)}" if equals else flag
         else:
-            yield word if _PLAIN_VALUE.fullmatch(word) else _UNKNOWN
+            yield hide(previous, word)
+        previous = word
 
 
 def anonymise_version(version: str | None) -> str | None:

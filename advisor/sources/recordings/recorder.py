@@ -152,10 +152,10 @@ class Recorder:
         version: str | None = None,
     ) -> None:
         details, hidden = self._details, self._pseudonyms is not None
-        version = details.version or version
+        version, args = details.version or version, details.args
         setup = {
             "version": anonymise_version(version) if hidden else version,
-            "args": list(anonymise_args(details.args)) if hidden else json.loads(mask_json(json.dumps(details.args))),
+            "args": list(anonymise_args(args, self._pseudonyms)) if hidden else json.loads(mask_json(json.dumps(args))),
             "start": start,
             "end": end,
             "scrape_interval_seconds": interval,
