@@ -62,8 +62,17 @@ from advisor.model.inputs.facts import (
 from advisor.model.inputs.policy import Policy
 from advisor.model.inputs.ray_state import NodeGroup, Scaling
 from advisor.model.inputs.settings import Setting, Settings, SettingSource
-from advisor.model.inputs.source_data import LogRecord, ObjectChange, RayDetails, ReadNote, Series, Setup, Subject
-from advisor.model.reason import KnownBug, Owner, Reason, ReasonKind, State, Statement, StatementSource
+from advisor.model.inputs.source_data import (
+    JobPlan,
+    LogRecord,
+    ObjectChange,
+    RayDetails,
+    ReadNote,
+    Series,
+    Setup,
+    Subject,
+)
+from advisor.model.reason import KnownBug, Loop, Owner, Reason, ReasonKind, State, Statement, StatementSource
 from advisor.model.report import (
     EpisodeReport,
     Figure,
@@ -93,6 +102,7 @@ from advisor.model.results.comparison import (
 )
 from advisor.model.results.fleet import BlockedObjects, FleetFinding, FleetForecast, FleetPeriod
 from advisor.model.results.gate import AllowedRange, AllowedRanges, CheckedFigure
+from advisor.model.results.load_history import Buckets
 from advisor.model.results.whatif import Advised
 from advisor.model.signal import Quality, Signal, Unit, Window, measured, missing
 from advisor.model.signals import ApiServerSignals, Episode, EpisodeKind, Figures, KeyLoad, NamespaceLoad
@@ -291,6 +301,21 @@ EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
     CheckedFigure(name="makespan_seconds", least=None, most=9.0, value=8.0, unit="seconds", is_allowed=True),
     measured(1.5, Unit.SECONDS, origin="o", window=WINDOW, quality=Quality.LOWER_BOUND, low=1.0, high=2.0),
     missing(Unit.RATIO, "off"),
+    Buckets((0.1, 1.0), (2.0, 3.0, 3.0)),
+    JobPlan(deadline_at=60.0, has_job_id=True),
+    Loop(
+        kind="RayCluster",
+        namespace="team",
+        name="a",
+        step="create-head",
+        action="replaces its head Pod",
+        count=3,
+        since=0.0,
+        last=20.0,
+        per_second=0.1,
+        requests_per_second=0.2,
+        driver="OOMKilled",
+    ),
     checks.CheckReport(checks=(checks.Check(checks.Link.LEADER, checks.Outcome.FAILED, "no leader", "wait"),)),
     Request(kind=RequestKind.RAYJOB, subject="RayJob a/b", turns=((1.0, 2.0),), waiting_since=9.0),
     CategoryShare(category=Category.REPAIR, request_count=4, late_count=2),
