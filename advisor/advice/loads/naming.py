@@ -42,7 +42,7 @@ def name_load(load: HardLoad) -> str:
 
 def format_time(time: float) -> str:
     """Format a Unix time to the minute."""
-    return f"{datetime.fromtimestamp(time, UTC):%Y-%m-%d %H:%M} UTC"
+    return f"{datetime.fromtimestamp(time, tz=UTC):%Y-%m-%d %H:%M} UTC"
 
 
 def format_values(values: Mapping[str, float]) -> str:
