@@ -55,7 +55,11 @@ class QueryResults:
         return [self.times[0] - _STEP, *self.times]
 
     def curves(self, target: Json) -> Iterator[Curve]:
-        """Yield all series of a query."""
+        """Yield all series of a query; as in Grafana, an instant query has only those at the end."""
+        if target.get("instant"):
+            for labels, value in self.rows(target):
+                yield Curve(_named(target.get("legendFormat", ""), labels), [value])
+            return
         span = f"{max(1, int(self._end - self._start))}s"
         found, complaint = ranged(self._client, filled(target["expr"], _INTERVAL, span), self._start, self._end)
         if complaint:
