@@ -155,11 +155,11 @@ def test_panels_show_the_injected_faults(recording_queries: RecordingQueries) ->
 
 
 def test_state_and_blocked_objects_are_those_of_the_service(recording_queries: RecordingQueries) -> None:
-    """The second has a report whose data are out of date."""
+    """One team's refused Pods are a warning, not an incident; the second has a report whose data are out of date."""
     failing, outdated = (recording_queries.of(name) for name in ("errors-quota-refused", "restart-resync"))
     for title in ("Platform state", "State with workloads"):
         query = f"operator-overview: {title} [0]"
-        assert (failing[query], outdated[query]) == (Answer(1, "", 3.0), Answer(1, "", 1.0))
+        assert (failing[query], outdated[query]) == (Answer(1, "", 2.0), Answer(1, "", 1.0))
     assert failing["operator-overview: Blocked objects [0]"].highest == 15.0
 
 
