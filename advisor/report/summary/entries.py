@@ -51,10 +51,11 @@ def make_entries(report: Report) -> Iterator[Block]:
     elif question := steps.get_question(report):
         key = Span(question.figure, "code")
         yield Entry("Then", [Paragraph(("Add it to a facts file as ", key, ", and analyse again with --facts."))])
-    if not step.changes_settings:
+    changes = steps.describe_changes(report)
+    if not (step.changes_settings or changes):  # changes stand beside the load that they are for
         yield Entry("Settings", [Paragraph(_describe_recommendation(report))], views=View.BRIEF, rank=_USEFUL)
     yield from _make_others(report)
-    yield from _make_past(report, "" if step.changes_settings else steps.describe_changes(report))
+    yield from _make_past(report, "" if step.changes_settings else changes)
     yield Entry("Requests", [Paragraph("" if report.delay is None else describe_delay(report.delay))], rank=_EXTRA)
     notes = report.source.notes
     lines: list[Line] = [f"{note.where}: {note.message}" for note in notes[:_MAX_LISTED]]
