@@ -21,6 +21,7 @@ _NOT_INSTALLED = (
     "recurring-loads",
     "regret",
     "shifts",
+    "turns",
 )
 _OLD_NAMES = {
     "access": "analyze#authentication",
