@@ -46,13 +46,10 @@ class Families:
         if change.kind not in ("Pod", "RayCluster"):
             self._update_owner(change)
             return [change.id]
-        name, is_known = _get_cluster_id(change), self.has(change)
+        name = _get_cluster_id(change)
         cluster = self._clusters.get(name) or self._clusters.setdefault(name, Cluster())
         if change.kind == "Pod":
-            if cluster.unseen_count and not is_known and change.event != "ADDED":
-                cluster.unseen_count -= 1
-            cluster.update_pod(change)
-            tops = [] if cluster.latest is None else [_get_top(cluster.latest)]
+            tops = _update_pod(cluster, change)
         else:
             tops = [*self._update_cluster(cluster, change), *self._selectors.get(name, ())]
         if cluster.latest is None and not cluster.pod_count:
@@ -90,6 +87,15 @@ class Families:
         family = self._families.get(top)
         if family is not None and family.owner is None and not family.clusters:
             del self._families[top]
+
+
+def _update_pod(cluster: Cluster, pod: ObjectChange) -> list[ObjectId]:
+    group = cluster.get_group(pod)
+    before, is_known = group.outline, pod.name in group.created
+    if cluster.unseen_count and not is_known and pod.event != "ADDED":
+        cluster.unseen_count -= 1
+    cluster.update_pod(pod)
+    return [] if cluster.latest is None or (is_known and group.outline == before) else [_get_top(cluster.latest)]
 
 
 def _get_cluster_id(change: ObjectChange) -> ObjectId:

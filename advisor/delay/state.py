@@ -25,6 +25,11 @@ class PodGroup:
     ended: dict[str, float | None] = field(default_factory=dict)  # for good, and when; KubeRay has to delete them
     terminating: dict[str, None] = field(default_factory=dict)
 
+    @property
+    def outline(self) -> tuple[int, int, int, bool]:
+        """All that decides a step; most changes of a Pod leave it as it is."""
+        return len(self.created), len(self.ended), len(self.terminating), bool(self.unready)
+
     def is_alive(self, name: str) -> bool:
         """Whether a Pod exists, and has neither ended nor been deleted."""
         return name in self.created and name not in self.ended and name not in self.terminating

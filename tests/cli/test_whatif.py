@@ -83,7 +83,7 @@ def test_two_recordings_calibrate_the_grid(printed: Printed) -> None:
 def test_far_more_workers_are_a_guess(printed: Printed) -> None:
     found = printed("--recording", ONE, "--concurrency", "2,64", "--qps", "100", "--draws", "0")
     assert [cell["is_beyond"] for cell in found["cells"]] == [False, False, True]
-    assert "writes a second" in found["notes"][0]
+    assert any("writes a second" in note for note in found["notes"])
     tight = printed("--recording", ONE, "--concurrency", "1", "--qps", "100", "--cpu", "0.001,off", "--draws", "0")
     assert [(cell["cpu_limit_cores"], cell["is_beyond"]) for cell in tight["cells"]] == [(0.001, True), (None, False)]
 

@@ -249,7 +249,10 @@ class ObjectChange(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def deletion(self) -> Statement | None:
         """The statement that it is being deleted, whose message names its finalizers."""
-        return next((stated for stated in self.statements if stated.source is StatementSource.FINALIZER), None)
+        for statement in self.statements:
+            if statement.source is StatementSource.FINALIZER:
+                return statement
+        return None
 
 
 class Setup(msgspec.Struct, frozen=True, kw_only=True):

@@ -65,7 +65,7 @@ def describe_cause(incident: Incident) -> str:
 def describe_cost(incident: Incident) -> str:
     """Say what it cost its users, as a sentence."""
     longest = format_age(incident.longest_seconds)
-    if incident.total_seconds is None:
+    if incident.total_seconds is None or incident.is_lower_bound:
         return f"The longest wait was at least {longest}."
     return f"They waited {format_age(incident.total_seconds)} in all, the longest {longest}."
 

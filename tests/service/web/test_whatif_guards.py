@@ -91,7 +91,7 @@ def test_hostile_names_are_escaped(name: str) -> None:
     client = world.client()
     tabs = get_page(
         client, next(href for href in get_page(client, "/").hrefs() if href.startswith("/operators/"))
-    ).hrefs()
+    ).navigation()
     address = submit_form(client, FOUR, next(tab for tab in tabs if tab.startswith("/what-if/")))
     until(lambda: begun)
     begun[0].finish()
