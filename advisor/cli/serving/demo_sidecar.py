@@ -43,17 +43,20 @@ _REFUSAL: Final = Statement(
     reason="FailedCreateHeadPod",
     message="pods is forbidden: exceeded quota: compute, requested: pods=1, used: pods=100, limited: pods=100",
 )
+_CHANGES_SHARE = 0.25
+"""Enough for one chapter. Each replayed analysis reads all kept changes, which is most of the time of the start."""
 
 
 class DemoSidecar:
     """A sidecar that reads only when called; it listens on a free loopback port.
 
-    It keeps as much history as a real one, and is the source of analyses before the operator is live.
+    It is the source of analyses before the operator is live.
     """
 
     def __init__(self, operator: DemoOperator, intervals: WatchIntervals) -> None:
         self._operator = operator
         self._data = CollectedData(ObserverSettings(), lambda: KINDS)
+        self._data.limit_changes(_CHANGES_SHARE)
         self._log, self._objects = LogParser(repeats=False), RecordedObjects(_make_ready)
         self._lines = msgspec.json.Decoder(ObjectChange)
         self._embedded = ReplayOperator(self._data.key_state)

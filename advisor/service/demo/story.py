@@ -142,7 +142,7 @@ CHAPTERS: Final = (
     Chapter(
         name="stuck clusters",
         title=f"The namespace {FULL_NAMESPACE} has used up its quota: its new RayClusters get no Pods.",
-        seconds=180.0,
+        seconds=300.0,  # on a slow machine, the replay of the earlier chapters takes minutes
         expected=FindingCode.ERROR_RETRIES,
         clusters_per_second=0.4,
         is_over_quota=True,

@@ -147,6 +147,10 @@ class CollectedData:
         for history in (self._ring, self._records, self._objects, self.requests):
             history.resize(share)
 
+    def limit_changes(self, share: float) -> None:
+        """Limit only the history of object changes to a share of its usual size."""
+        self._objects.resize(share)
+
     def held(
         self,
         interval_seconds: Callable[[], float | None],
