@@ -6,8 +6,12 @@ import sys
 import pytest
 from click.testing import CliRunner
 
+from advisor.analysis.inputs.loading import load_source
+from advisor.analysis.owners import list_problems
+from advisor.analysis.pipeline import make_report
 from advisor.cli import main
-from tests.support import ROOT, SHARED, import_file
+from advisor.sources.recordings.recording import RecordingSource
+from tests.support import ROOT, SHARED, UNSIMULATED, import_file
 
 FIELD = SHARED / "field"
 RIGHT_CASES = "field-cases.txt"
@@ -55,3 +59,8 @@ def test_next_step_fits_the_cause_and_the_advice(case, step, capsys):
     with pytest.raises(SystemExit):
         main(["analyze", "--recording", str(FIELD / "owed" / case)])
     assert step in next(line for line in capsys.readouterr().out.splitlines() if line.startswith("Do "))
+
+
+def test_worker_that_stays_terminating_is_no_problem_of_the_platform():
+    report = make_report(load_source(RecordingSource(FIELD / "owed" / "one-worker-stays-terminating")), UNSIMULATED)
+    assert {problem.finding.code: problem.owner for problem in list_problems(report)}["cache-lag"] == "workload"

@@ -41,6 +41,9 @@ def list_problems(report: Report) -> Iterator[Problem]:
             yield Problem(finding, get_owner(report.reasons[0]), report.reasons[:1])
         elif finding.code is FindingCode.ERROR_RETRIES and (fixed := _find_fixed_failure(report)) is not None:
             yield Problem(finding, get_owner(fixed))
+        elif finding.code is FindingCode.CACHE_LAG and report.delay is not None and report.delay.request_count:
+            # A cache that lags makes an incident of measured requests. Without one, the groups wait for their own Pods.
+            yield Problem(finding, Owner.WORKLOAD)
         elif ongoing and finding.until is None and rule_for(finding.code).lists_unready_clusters:
             yield Problem(finding, get_owner(ongoing[0]))  # the finding counts the objects that this reason blocks
         else:

@@ -345,7 +345,7 @@ _PATTERNS: Final = {
             Kind.CONTAINER_CONFIG,
             r'Error: (?:secret|configmap) "[^"]*" not found|couldn\'t find key \S+ in (?:Secret|ConfigMap)',
             detail=2,
-            fix="Create the Secret, ConfigMap or key that the message names, or correct the Pod template.",
+            fix="Create the Secret, ConfigMap or entry that the message names, or correct the Pod template.",
         ),
         Pattern(
             Kind.CONTAINER_CONFIG,
