@@ -12,7 +12,7 @@ from tests.prometheusserver.tools import Tool, find_or_leave_out
 from tests.rules.replayed import RECORDED_SCALE, WORKLOADS, expected, firings, has_sidecar, row, simulated
 from tests.support import ROOT, SHARED, shared_recordings
 
-PAGE: Final = (ROOT / "docs" / "alerts.md").read_text(encoding="utf-8").splitlines()
+PAGE: Final = (ROOT / "benchmarks" / "results" / "alerts-replay.md").read_text(encoding="utf-8").splitlines()
 ALL: Final = os.environ.get("ADVISOR_RULES_REPLAY") == "all"
 SOME: Final = (
     "cpu-limited",
