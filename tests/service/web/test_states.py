@@ -112,14 +112,16 @@ def test_burst_between_two_analyses_is_notified_once_as_past():
 
 
 @pytest.mark.parametrize("settings", [OperatorSettings(concurrency=2), OperatorSettings(qps=50.0, burst=100)])
-def test_rollout_is_no_warning_and_ends_the_advice_of_earlier_loads(settings):
+def test_rollout_is_no_warning_and_advice_that_it_does_not_follow_stands(settings):
     world, _ = watch(CALM, BURST, CALM, CALM, replace(CALM, settings=settings), CALM, analysis_seconds=10.0)
     (changed_at,) = {change.time for change in world.store.changes("prod/eu")}
     assert changed_at <= NOW - 95.0
     assert {row.verdict.severity_now for row in world.store.reports("prod/eu", since=NOW - 125.0)} == {Severity.INFO}
     later = [row.verdict for row in world.store.reports("prod/eu", since=NOW - 95.0)]
     assert {verdict.severity for verdict in later} == {Severity.INFO}
-    assert not any(knob.moves for verdict in later for _, knob in verdict.knobs())
+    advised = next(row.verdict for row in world.store.reports("prod/eu") if row.time < NOW - 125.0).concurrency.value
+    assert advised > settings.concurrency
+    assert {(row.concurrency.current, row.concurrency.value) for row in later} == {(settings.concurrency, advised)}
     marks = [found for _, found in page(world, "/operators/prod/eu").elements if found.get("class") == "band change"]
     assert len(marks) == 1
 
