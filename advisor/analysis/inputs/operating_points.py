@@ -4,7 +4,6 @@ import random
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
-from itertools import pairwise
 
 from advisor.analysis.inputs.loading import LoadedInput, Progress, ignore_progress
 from advisor.delay.measure import MIN_OBSERVED_SECONDS
@@ -16,6 +15,7 @@ from advisor.model.results.whatif import MeasuredValue
 from advisor.model.signal import Signal, Unit, Window
 from advisor.signals.observations import Observations
 from advisor.signals.operator_signals import OperatorSignals
+from advisor.signals.requests.estimate import divide_at_gaps
 from advisor.signals.samples.curves import LONGEST_PAUSE, select_scrapes
 from advisor.simulator.fitting.calibration import calibrate
 from advisor.simulator.fitting.operating_point import OperatingPoint, make_operating_point
@@ -61,8 +61,10 @@ def list_points(name: str, loaded: LoadedInput, within: Window) -> Iterator[Meas
     earlier = observed.scrapes[: bisect_left(observed.scrapes, within.start)][-_LEAD_SCRAPES:]
     within = Window(min(earlier, default=within.start), within.end)
     # A simulation would run through all of a gap in the samples, however long that is.
-    stretches = _split_at_gaps(select_scrapes(observed.scrapes, within), observed.usual_pause_seconds)
-    if len(scrapes := max(stretches, key=len)) < 2:  # an interval has two ends
+    gap_seconds = max(MIN_OBSERVED_SECONDS, LONGEST_PAUSE * observed.usual_pause_seconds)
+    stretches = divide_at_gaps(select_scrapes(observed.scrapes, within), gap_seconds)
+    scrapes = max((select_scrapes(observed.scrapes, stretch) for stretch in stretches), key=len, default=())
+    if len(scrapes) < 2:  # an interval has two ends
         return
     part = observed.activity.find_worst_part(scrapes, _MAX_POSTS)
     if (recorded := _point(name, loaded, part)) is not None:
@@ -75,12 +77,6 @@ def list_points(name: str, loaded: LoadedInput, within: Window) -> Iterator[Meas
         calm_seconds = calm_seconds or observed.activity.measure_calm_ready_seconds(observed.scrapes)
         if rebuilt := rebuild_point(name, observed.signals(part), activity, calm_seconds, random.Random):
             yield MeasuredPoint(rebuilt, part)
-
-
-def _split_at_gaps(scrapes: Sequence[float], usual_pause_seconds: float) -> list[Sequence[float]]:
-    gap_seconds = max(MIN_OBSERVED_SECONDS, LONGEST_PAUSE * usual_pause_seconds)
-    cuts = (index for index, (before, after) in enumerate(pairwise(scrapes), 1) if after - before > gap_seconds)
-    return [scrapes[start:end] for start, end in pairwise((0, *cuts, len(scrapes)))]
 
 
 def get_point_in_window(name: str, loaded: LoadedInput, within: Window) -> OperatingPoint | None:

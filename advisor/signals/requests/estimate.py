@@ -59,7 +59,7 @@ class OperatorSeries:
     def observed(self) -> list[Window]:
         """The times between the gaps that could hide an incident's end; a scrape that fails is no gap."""
         times = merge_times((self.scrapes, self.up.times))
-        return _divide_at_gaps(times, max(CALM_SECONDS, LONGEST_PAUSE * self._pause_seconds))
+        return divide_at_gaps(times, max(CALM_SECONDS, LONGEST_PAUSE * self._pause_seconds))
 
     @property
     def calm_seconds(self) -> float:
@@ -116,10 +116,11 @@ def select_unseen(waits: Sequence[LateWait], measure: Measure) -> list[LateWait]
 
 def list_observed(times: Sequence[float]) -> list[Window]:
     """Return the times that samples cover. They are divided by gaps that could hide a whole load."""
-    return _divide_at_gaps(times, max(MIN_OBSERVED_SECONDS, _GAP_PAUSES * get_usual_pause(times)))
+    return divide_at_gaps(times, max(MIN_OBSERVED_SECONDS, _GAP_PAUSES * get_usual_pause(times)))
 
 
-def _divide_at_gaps(times: Sequence[float], gap_seconds: float) -> list[Window]:
+def divide_at_gaps(times: Sequence[float], gap_seconds: float) -> list[Window]:
+    """Return the stretches of samples between the pauses that are longer than ``gap_seconds``."""
     gaps = [(before, after) for before, after in pairwise(times) if after - before > gap_seconds]
     starts, ends = [*times[:1], *(after for _, after in gaps)], [*(before for before, _ in gaps), *times[-1:]]
     return [Window(start, end) for start, end in zip(starts, ends, strict=True)]
