@@ -5,7 +5,7 @@ change. One that is found counts from the time in its objects, and only once the
 """
 
 import math
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from advisor.delay.blame import NOT_TRIED, SETTLE_SECONDS, Evidence, Verdict, Wait
@@ -209,7 +209,7 @@ class Ledger:
         """Return a key from the times in the objects; one that they have given before gets a number."""
         family = self._families.get(top)
         subject = family.owner if family is not None and family.owner and owed.subject == top else owed.actor
-        time = _find_key_time(subject, owed) or now
+        time = _find_key_time(subject, owed, () if family is None else family.list_clusters()) or now
         last_keys = self._last_keys.setdefault(top, {})
         last_time, count = last_keys.get((subject.kind, owed.category), (-math.inf, 0))
         last_keys[subject.kind, owed.category] = (max(time, last_time), count + 1)
@@ -263,12 +263,22 @@ def _count_pods(owed: Owed) -> int:
     return count_wanted_pods(owed.actor) if is_start and owed.actor.kind == "RayCluster" else owed.pod_count
 
 
-def _find_key_time(subject: ObjectChange, owed: Owed) -> float | None:
+def _find_key_time(subject: ObjectChange, owed: Owed, clusters: Iterable[ObjectChange]) -> float | None:
     """Return the time of the write that asked for a request; for a repair, that of the last status before it."""
-    if subject.deletion is not None:
+    is_start = owed.category is Category.START and owed.kind is not RequestKind.SCALE_UP
+    if is_start and _is_first_start(subject, clusters):
+        return subject.created_at  # however often the spec changes meanwhile
+    if subject.deletion is not None and not is_start:
         return subject.deletion.since
     if owed.category is Category.REPAIR:
         return get_details(subject).status_written_at
-    if owed.kind in (RequestKind.RAYCLUSTER, RequestKind.RAYSERVICE) and not subject.state:
-        return subject.created_at  # its first start, however often the spec changes meanwhile
     return get_spec_time(subject)
+
+
+def _is_first_start(subject: ObjectChange, clusters: Iterable[ObjectChange]) -> bool:
+    """Whether an object's creation has asked for its start, and no later change of its spec."""
+    if subject.kind == "RayJob":  # one that is resumed gets a new RayCluster
+        return any((cluster.created_at or math.inf) < (get_spec_time(subject) or 0.0) for cluster in clusters)
+    if subject.kind == "RayService":
+        return all(get_details(cluster).reached_at is None for cluster in clusters)
+    return not subject.state

@@ -113,6 +113,15 @@ def test_restarted_watcher_finds_the_same_request_with_its_time():
     assert (after.identity, after.waiting_since, after.is_lower_bound) == (before.identity, 100, False)
 
 
+@pytest.mark.parametrize(("kind", "state"), [("RayJob", "Initializing"), ("RayService", None)])
+def test_edit_during_a_first_start_keeps_its_identity_across_a_restart(kind, state):
+    new = ray(kind, "x", 100, "ADDED", created_at=100, spec_written_at=100)
+    edited = ray(kind, "x", 190, "EXISTING", state=state, cluster="a", created_at=100, spec_written_at=150)
+    (before,) = follow(new, until=200)
+    (after,) = follow(edited, cluster(190, "EXISTING", owner=f"{kind}/x", created_at=101), until=200)
+    assert after.identity == before.identity
+
+
 def test_pod_that_was_lost_before_the_observation_counts_from_first_sight():
     (request,) = follow(pod(50, "head", "EXISTING"), cluster(50, "EXISTING", state="ready"), until=200)
     assert (request.waiting_since, request.is_lower_bound, request.blame) == (50, True, Blame.OPERATOR)

@@ -5,16 +5,13 @@ from typing import Final
 from tests.lab.shift.inputs import read_watches
 from tests.lab.turns.changes import ChangeFinder
 from tests.lab.turns.run import read_run
-from tests.lab.turns.score import CHARGED, CHECKS, SAME, SEEN, STILL_CHARGED, format_misses, judge_run
+from tests.lab.turns.score import CHARGED, CHECKS, SEEN, STILL_CHARGED, format_misses, judge_run
 from tests.lab.turns.watchers import replay_watchers
 from tests.support import ROOT
 
 _FOLDER: Final = ROOT / "tests" / "data" / "turns"
-_KNOWN_MISSES: Final = {
-    *(("interactive-job-gets-its-id", check) for check in (SEEN, CHARGED, STILL_CHARGED)),  # only a Service is owed
-    ("sequences/drawn-11", SAME),  # a RayService is updated while its first start is open
-}
-"""The limits in docs/validation/turns.md. The misses must be exactly these."""
+_KNOWN_MISSES: Final = {("interactive-job-gets-its-id", check) for check in (SEEN, CHARGED, STILL_CHARGED)}
+"""Only the Service of a running job is owed, a limit in docs/validation/turns.md. The misses must be exactly these."""
 
 
 def test_what_was_owed_is_seen_and_nothing_stays_charged() -> None:
