@@ -24,7 +24,7 @@ from advisor.reasons.kinds import PAGES, get_owner
 from advisor.reasons.matching import find_fault
 
 if TYPE_CHECKING:
-    from advisor.delay.measure import Measure
+    from advisor.delay.measure import LateWait, Measure
 
 _MAX_HOLDERS: Final = 8
 _HOLDER_FACTOR: Final = 4.0
@@ -174,7 +174,9 @@ def _list_holders(diagnosis: Diagnosis, cause: Finding) -> tuple[str, ...]:
         return ()
     keys = [key for key in signals.keys if key.controller == controller.controller]
     needed_seconds = diagnosis.case.thresholds.hot_key_share * controller.busy_worker_seconds.or_else(0.0)
-    for count in range(1, min(_MAX_HOLDERS, len(keys) - 1) + 1):
+    # Several RayClusters with long reconciles are only those of a burst that were served first.
+    is_burst = controller.controller == "raycluster" and cause.code is not FindingCode.HOT_KEY
+    for count in range(1, min(1 if is_burst else _MAX_HOLDERS, len(keys) - 1) + 1):
         stand_out = keys[count - 1].busy_seconds >= _HOLDER_FACTOR * keys[count].busy_seconds
         if stand_out and sum(key.busy_seconds for key in keys[:count]) >= needed_seconds:
             return tuple(f"{format_kind(key.controller)} {key.namespace}/{key.name}" for key in keys[:count])
@@ -194,8 +196,9 @@ def rate_by_objective(diagnosis: Diagnosis, measure: "Measure", incidents: Seque
         others = [finding for finding in findings if finding.code is not cause.code and _agrees_with_delay(finding)]
         others = [_end_with(own.incident, finding) for finding in others]
         return replace(diagnosis, findings=(cause, *others))
-    if not (measure.delay.is_met or incidents):
-        return replace(diagnosis, findings=_warn_of_miss(findings, diagnosis, measure))
+    late = [wait for wait in measure.late if diagnosis.case.episode.window.overlap(wait.since, wait.until)]
+    if late and not (measure.delay.is_met or incidents):
+        return replace(diagnosis, findings=_warn_of_miss(findings, diagnosis, late))
     shared = [known.incident for known in incidents if _overlaps(known.incident, diagnosis.case.episode.window)]
     if shared:  # such as the catch-up after an outage, whose waits end with that incident
         return replace(diagnosis, findings=tuple(_end_with(shared[-1], finding) for finding in findings))
@@ -206,19 +209,25 @@ def rate_by_objective(diagnosis: Diagnosis, measure: "Measure", incidents: Seque
     return replace(diagnosis, findings=_settle_waits(findings))
 
 
-def _has_late_wait(diagnosis: Diagnosis, measure: "Measure") -> bool:
-    return any(diagnosis.case.episode.window.overlap(wait.since, wait.until) for wait in measure.late)
-
-
-def _warn_of_miss(findings: Sequence[Finding], diagnosis: Diagnosis, measure: "Measure") -> tuple[Finding, ...]:
-    """Return the findings of an episode with a warning first, if requests were late in it."""
-    if findings[0].severity is not Severity.INFO or not _has_late_wait(diagnosis, measure):
+def _warn_of_miss(findings: Sequence[Finding], diagnosis: Diagnosis, late: Sequence["LateWait"]) -> tuple[Finding, ...]:
+    """Return the findings of an episode with late requests: a warning first, which is over once none of them waits."""
+    if findings[0].severity is Severity.INFO:
+        others = list(filter(_agrees_with_delay, findings))
+        first = next((finding for finding in others if rule_for(finding.code).is_about_waits), None)
+        first = first or insufficient_data.leave_open(diagnosis.case, diagnosis.supported, diagnosis.open_causes)
+        warning = msgspec.structs.replace(first, severity=Severity.WARNING)
+        findings = (warning, *(finding for finding in others if finding.code is not first.code))
+    if any(wait.is_waiting for wait in late):
         return tuple(findings)
-    others = list(filter(_agrees_with_delay, findings))
-    first = next((finding for finding in others if rule_for(finding.code).is_about_waits), None)
-    first = first or insufficient_data.leave_open(diagnosis.case, diagnosis.supported, diagnosis.open_causes)
-    warning = msgspec.structs.replace(first, severity=Severity.WARNING)
-    return (warning, *(finding for finding in others if finding.code is not first.code))
+    until = round(max(wait.until for wait in late), 3)
+    return tuple(
+        msgspec.structs.replace(finding, until=until) if _warns_of_waits(finding) else finding for finding in findings
+    )
+
+
+def _warns_of_waits(finding: Finding) -> bool:
+    is_about_waits = finding.code is FindingCode.INSUFFICIENT_DATA or rule_for(finding.code).is_about_waits
+    return is_about_waits and finding.severity is not Severity.INFO
 
 
 def _end_with(incident: Incident, finding: Finding) -> Finding:

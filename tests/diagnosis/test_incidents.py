@@ -3,7 +3,7 @@
 import pytest
 from msgspec.structs import replace
 
-from advisor.delay.measure import Measure
+from advisor.delay.measure import LateWait, Measure
 from advisor.diagnosis.present import diagnose_observation
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.formatting import format_instant
@@ -21,8 +21,8 @@ def calm(window, *parts):
     return builders.case(builders.controller(workers=1.0, window=window), *parts, window=window)
 
 
-def busy(*parts, window=DURING, client=None):
-    controller = builders.saturated(window=window)
+def busy(*parts, window=DURING, client=None, name="raycluster"):
+    controller = builders.saturated(name, window=window)
     return builders.case(controller, client or builders.loaded_client(), *parts, window=window)
 
 
@@ -43,9 +43,9 @@ def stated(kind, since=105.0, **changed):
     return replace(reason, **changed)
 
 
-def judge(cases, *incidents, reasons=(), has_enough_data=True):
-    delay = Delay(objective=Objective(), origin=DelayOrigin.REQUESTS, met_ratio=1.0)
-    measure = Measure(delay, cases[-1].episode.window.end, (), lambda *_: 0.0, has_enough_data)
+def judge(cases, *incidents, reasons=(), has_enough_data=True, late=()):
+    delay = Delay(objective=Objective(), origin=DelayOrigin.REQUESTS, met_ratio=0.5 if late else 1.0)
+    measure = Measure(delay, cases[-1].episode.window.end, late, lambda *_: 0.0, has_enough_data)
     return diagnose_observation(cases, None, reasons, measure=measure, incidents=incidents)[2]
 
 
@@ -67,6 +67,18 @@ def test_incident_that_is_over_keeps_its_own_times():
 @pytest.mark.parametrize(("has_enough_data", "severity"), [(True, "info"), (False, "warning")])
 def test_wait_without_an_incident_is_never_critical(has_enough_data, severity):
     assert rate(judge([busy()], has_enough_data=has_enough_data)) == [("workers-saturated", severity)]
+
+
+@pytest.mark.parametrize("make_case", [busy, lambda: calm(DURING)], ids=["with a cause", "without"])
+@pytest.mark.parametrize("is_waiting", [True, False])
+def test_missed_objective_is_a_warning_that_lasts_while_a_late_request_waits(make_case, is_waiting):
+    present = judge([make_case()], late=[LateWait(120.0, 135.0, 15.0, 10.0, is_waiting)])
+    assert (present.findings[0].severity, present.state.is_ongoing) == (Severity.WARNING, is_waiting)
+
+
+def test_earlier_miss_makes_no_warning_of_waits_that_are_in_time():
+    present = judge([calm(BEFORE), busy()], late=[LateWait(20.0, 35.0, 15.0, 10.0, is_waiting=False)])
+    assert (present.findings[0].severity, present.findings[0].until) == (Severity.WARNING, 35.0)
 
 
 def test_incident_that_the_figures_do_not_explain_is_critical_with_an_open_cause():
@@ -128,10 +140,17 @@ def test_cause_of_busy_workers_is_what_has_changed(usual_seconds, usual_per_seco
 
 
 @pytest.mark.parametrize(
-    ("seconds", "holders"),
-    [((30, 30, 2, 1), ("RayCluster team/c0", "RayCluster team/c1")), ((20, 20, 20, 20), ()), ((10, 1, 1, 1), ())],
-    ids=["two stand out", "all alike", "one stands out, but takes little"],
+    ("controller", "seconds", "holders"),
+    [
+        ("rayjob", (30, 30, 2, 1), ("RayJob team/c0", "RayJob team/c1")),
+        ("raycluster", (60, 2, 2, 1), ("RayCluster team/c0",)),
+        ("raycluster", (30, 30, 2, 1), ()),
+        ("rayjob", (20, 20, 20, 20), ()),
+        ("rayjob", (10, 1, 1, 1), ()),
+    ],
+    ids=["two stand out", "one large cluster", "the first of a burst", "all alike", "one stands out, but takes little"],
 )
-def test_few_objects_that_occupy_the_workers_are_named(seconds, holders):
+def test_few_objects_that_occupy_the_workers_are_named(controller, seconds, holders):
     keys = [builders.key(f"c{place}", busy / 100, 5, busy_seconds=busy) for place, busy in enumerate(seconds)]
-    assert judge([calm(BEFORE), busy(*keys)], ONGOING).incidents[0].holders == holders
+    keys = [replace(key, controller=controller) for key in keys]
+    assert judge([calm(BEFORE), busy(*keys, name=controller)], ONGOING).incidents[0].holders == holders

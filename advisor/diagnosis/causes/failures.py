@@ -1,6 +1,8 @@
 """Whether failed reconciles and write conflicts make a load of their own."""
 
 from advisor.diagnosis.case import Case
+from advisor.model.finding import Severity
+from advisor.model.signal import divide
 
 MAX_CONFLICT_RATIO = 0.5
 """Largest share of failed reconciles that conflicts explain.
@@ -24,7 +26,20 @@ def errors_dominate(case: Case) -> bool | None:
     if case.is_excerpt:
         errors = ratio * sum(controller.counted_reconciles.or_else(0.0) for controller in case.signals.controllers)
     is_noise = errors is not None and errors < case.thresholds.fewest_errors
-    return ratio >= case.thresholds.error_ratio and not is_noise
+    return ratio >= case.thresholds.error_ratio and not is_noise and not _are_beside_backlog(case)
+
+
+def _are_beside_backlog(case: Case) -> bool:
+    """Whether the failures are not those of the controller whose keys wait, nor of writes, which all of them share.
+
+    Each controller has its own workers. That of RayServices, for example, fails until a new head answers.
+    """
+    waiting, client = case.longest_waiting, case.signals.client
+    if waiting is None or case.scrapes is None or case.harm_of(waiting) is Severity.INFO:
+        return False
+    failed_ratio = divide(waiting.errors_per_second.value, waiting.reconciles_per_second.value)
+    ratios = (failed_ratio, client.refused_ratio.value, client.server_error_ratio.value)
+    return all(ratio is not None and ratio < case.thresholds.error_ratio for ratio in ratios)
 
 
 def retries_dominate(case: Case) -> bool | None:

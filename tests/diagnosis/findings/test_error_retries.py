@@ -10,8 +10,10 @@ from tests.diagnosis.builders import (
     demand,
     examine,
     get_check_results,
+    loaded_client,
     log,
     must_find,
+    saturated,
     unknown_controller,
 )
 from tests.messages import Mentions
@@ -91,3 +93,12 @@ def test_lost_time_comes_from_unready_clusters() -> None:
 def test_unknown_figures_give_no_finding() -> None:
     assert examine(CODE, case(unknown_controller())) is None
     assert examine(CODE, case(unknown_controller(errors_per_second=2.0))) is None
+
+
+@pytest.mark.parametrize(("refused_ratio", "is_saturated"), [(0.0, True), (0.3, False)])
+def test_failures_of_another_controller_explain_no_backlog_unless_writes_fail(refused_ratio, is_saturated) -> None:
+    starting = controller("rayservice", reconciles_per_second=20.0, errors_per_second=12.0, error_ratio=0.6)
+    found = examine(
+        FindingCode.WORKERS_SATURATED, case(saturated(), starting, loaded_client(refused_ratio=refused_ratio))
+    )
+    assert (found is not None) == is_saturated
