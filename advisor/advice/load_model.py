@@ -102,8 +102,9 @@ class LoadModel:
     def get_outcome(self, sizing: Sizing) -> Outcome:
         """Return how the load goes with some settings."""
         seconds, strain = self._get_raw_outcome(self._drop_useless(sizing))
-        # No user gains from a clean-up that is quicker than the objective asks.
-        return Outcome(0.0 if self.load.is_cleanup else seconds, self._strain_factor * strain)
+        # A clean-up only has to keep itself, and the few other requests of its time, within the objective.
+        is_cleanup = self.kept is not None and self.kept.load.category is Category.CLEANUP
+        return Outcome(0.0 if is_cleanup else seconds, self._strain_factor * strain)
 
     def _get_raw_outcome(self, sizing: Sizing) -> Outcome:
         return self.calculated.get_outcome(sizing) if self.simulated is None else self._run(self.simulated, sizing)

@@ -169,7 +169,7 @@ def measure_requests(requests: Iterable[Request], start: float, now: float, obje
 
     Earlier requests only show when an incident began.
     """
-    turns = [(request, _get_longest_turn(request, now)) for request in requests if request.list_turns(now)]
+    turns = [(request, request.get_longest_turn(now)) for request in requests if request.list_turns(now)]
     recent = [request for request, (_, end) in turns if end >= start]
     if not recent:
         return None
@@ -216,17 +216,13 @@ def _count_between(times: Sequence[float], low: float, high: float) -> int:
     return bisect_right(times, high) - bisect_left(times, low)
 
 
-def _get_longest_turn(request: Request, now: float) -> tuple[float, float]:
-    return max(request.list_turns(now), key=lambda turn: turn[1] - turn[0])
-
-
 def _make_wait(request: Request, now: float, objective: Objective, served: Sequence[float]) -> LateWait:
     """Return the wait of a late request; ``served`` has the times at which others of its kind were served in time.
 
     One that a whole back-off later has still not followed them is stuck for a reason of its own. It is then a blocked
     object, and no longer keeps an incident open.
     """
-    since, until = _get_longest_turn(request, now)
+    since, until = request.get_longest_turn(now)
     allowed_seconds = objective.get_allowed_seconds(request.pod_count, request.category)
     is_waiting = request.waiting_since == since
     following = bisect_right(served, since + allowed_seconds)

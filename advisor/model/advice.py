@@ -200,7 +200,7 @@ class Occurrence(msgspec.Struct, frozen=True, kw_only=True):
     until: float
     settings: dict[str, float]  # those that it ran under, as far as they are known
     is_late: bool  # whether the share of its requests in time missed the objective
-    # The median operator delay of its requests. From metrics, the lower end of an incident's range, and else null.
+    # The median operator delay, by its requests' Pods. From metrics, the lower end of an incident's range, or null.
     delay_seconds: float | None = None
     slow_seconds: float | None = None  # the delay within which the objective's share of its requests was served
 

@@ -77,6 +77,10 @@ class Request(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
             return self.turns
         return (*self.turns, (self.waiting_since, max(now, self.waiting_since)))
 
+    def get_longest_turn(self, now: float) -> tuple[float, float]:
+        """Return start and end of the turn that stands for it in incidents and loads; it must have one."""
+        return max(self.list_turns(now), key=lambda turn: turn[1] - turn[0])
+
     def get_delay_seconds(self, now: float) -> float:
         """Return its operator delay up to ``now``."""
         return sum(end - start for start, end in self.list_turns(now))

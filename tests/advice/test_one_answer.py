@@ -30,7 +30,7 @@ TEN = tuple(Existing(f"team/serve-{number}", 1) for number in range(10))
 
 def record(folder, settings, seconds, *, has_objects=True, **parts):
     workload = Workload(**parts, duration_seconds=seconds)
-    record_simulation(WorkloadFile(workload, WORLD, settings, 1), folder, RecordingPlan(15.0))
+    record_simulation(WorkloadFile(workload, WORLD, settings, 1), folder, RecordingPlan(15.0, has_details=True))
     for path in () if has_objects else (*folder.glob("objects.*"), *folder.glob("operator.*")):
         path.unlink()
     # The recording states the workers of its start, which a rollout changes.
@@ -122,3 +122,37 @@ def test_metrics_show_what_a_change_did_to_a_scale_up(tmp_path):
         ).load_delays
 
     assert judge_delays(list_delays(1), list_delays(16), Options().comparison).deciding.trend is Trend.BETTER
+
+
+def test_scale_down_that_delays_other_requests_needs_no_more_qps_than_its_scale_up(tmp_path):
+    settings, advised = OperatorSettings(concurrency=8, qps=5.0, burst=10), []
+    jobs = tuple(job for number in range(6) for job in sweep(610 + 8 * number, 1, 1))
+    for down in ((), scale(605, 1)):
+        parts = {"existing": TEN, "arrivals": jobs, "scalings": scale(125, 40) + down}
+        report = make_report(record(tmp_path / str(len(down)), settings, 900.0, **parts), Options())
+        advised.append(report.advice.qps.value)
+    assert len(report.incidents) == 2
+    assert advised[0] == advised[1]
+
+
+def test_small_requests_beside_a_burst_do_not_hide_its_delay(tmp_path):
+    small = tuple(new for number in range(14) for new in sweep(121 + number / 4, 1, 0))
+    parts = {"existing": TEN, "arrivals": small, "scalings": scale(129, 50)}
+    report = make_report(record(tmp_path / "a", OperatorSettings(), 420.0, **parts), Options())
+    assert report.delay.median_seconds < 10.0 < report.recommendation.loads[0].worst.delay_seconds
+
+
+@pytest.mark.parametrize(("down_seconds", "is_load"), [(5.0, True), (200.0, False)])
+def test_requests_are_a_load_behind_the_work_of_a_start_but_not_behind_an_outage(down_seconds, is_load, tmp_path):
+    parts = {"existing": TEN, "scalings": scale(126, 60), "restarts": (Restart(125.0, down_seconds),)}
+    report = make_report(record(tmp_path / "a", OperatorSettings(), 600.0, **parts), Options())
+    assert report.incidents
+    assert bool(report.recommendation.needed) == is_load
+
+
+def test_load_has_the_delay_of_its_own_requests(tmp_path):
+    arrivals = sweep(20, 3) + sweep(245, 60) + sweep(500, 3)
+    loaded = record(tmp_path / "a", OperatorSettings(), 660.0, arrivals=arrivals)
+    own = [request.get_delay_seconds(0.0) for request in loaded.observed.requests if "new-245" in request.subject]
+    (late,) = [load for load in make_report(loaded, Options()).recommendation.loads if load.worst.is_late]
+    assert late.now_seconds == pytest.approx(sum(own) / 60, abs=0.01)

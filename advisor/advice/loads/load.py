@@ -16,6 +16,7 @@ from advisor.advice.loads.rulings import (
     lacks_capacity,
     may_fill_server,
     read_rulings,
+    set_resync_aside,
 )
 from advisor.advice.search import SETTINGS
 from advisor.diagnosis import causes
@@ -87,18 +88,15 @@ def make_load(
         diagnosis: of the episode.
         policy: the bounds of the advice.
         points: the episode in forms that can be simulated, the most precise first; read only as far as needed.
-        requests: those of the whole observation, if object changes show them.
+        requests: those of the episode, if object changes show them.
         is_late: whether it missed the objective, however short its single waits were.
         random: the source of the simulator's random numbers; without it nothing is simulated.
     """
+    if is_late and requests:
+        diagnosis = set_resync_aside(diagnosis)
     case, window = diagnosis.case, diagnosis.case.episode.window
-    own = [
-        request
-        for request in requests
-        if any(start < window.end and end >= window.start for start, end in request.list_turns(case.whole.window.end))
-    ]
     # No user waits for a clean-up, and the simulator does not time them.
-    own = [request for request in own if request.category is not Category.CLEANUP] or own
+    own = [request for request in requests if request.category is not Category.CLEANUP] or requests
     delays = [request.get_delay_seconds(case.whole.window.end) for request in own]
     points, again = tee(points)
     queueing = (point.measured.queueing_seconds for point in islice(again, 1))

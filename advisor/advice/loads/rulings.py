@@ -3,6 +3,7 @@
 This is the only place where findings call for a setting or forbid it. The search then chooses within these rulings.
 """
 
+import dataclasses
 import enum
 
 import msgspec
@@ -139,6 +140,12 @@ def is_resync(diagnosis: Diagnosis) -> bool:
     """Whether an episode is a start or a resync, which settings are not sized for."""
     is_named = any(finding.code is FindingCode.RESYNC_LOAD for finding in diagnosis.findings)
     return diagnosis.case.scrapes is not None and (is_named or diagnosis.case.episode.kind is EpisodeKind.STARTUP)
+
+
+def set_resync_aside(diagnosis: Diagnosis) -> Diagnosis:
+    """Return a diagnosis by its other findings, for a resync behind which measured requests were late."""
+    others = tuple(finding for finding in diagnosis.findings if finding.code is not FindingCode.RESYNC_LOAD)
+    return dataclasses.replace(diagnosis, findings=others or diagnosis.findings)
 
 
 def is_users_work(diagnosis: Diagnosis) -> bool:

@@ -218,7 +218,7 @@ class SimulatedLoad:
         """Forecast other settings: values from the whole load, intervals from the reduced one."""
         task = replace(self._task, settings=self._get_settings(sizing, is_limit_assumed=False))
         draws = max(_MIN_DRAWS, min(_DRAWS, _INTERVAL_EVENTS // max(1, self._run(sizing).events)))
-        if self._burst is not task.workload:  # the fewer events of a burst among polls are to save time
+        if self._reduced.poll_factor > 1:  # the runs of a sweep are long, and differ little
             draws = _MIN_DRAWS
         if self._reduced.factor == 1 and self.point.measured.polling is None:
             return forecast(replace(task, draws=draws), self._random)

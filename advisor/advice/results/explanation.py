@@ -48,7 +48,7 @@ def make_knob(name: str, ruling: Ruling, load: Load, chosen: Sizing, target: Tar
         step = "add the operator's arguments (--args)" if target.profile.qps.flag else "state it as a fact"
         return raise_setting(None, None, f"{ruling.reason}, but QPS is in no metric; {step}")
     if not is_sized and ruling.effect is Effect.NEEDED:
-        return raise_setting(current, None, "the burst has just begun; its size will show by how much")
+        return raise_setting(current, None, "the value follows once the whole burst is analysed")
     if name == "concurrency":
         return keep_setting(current, "more reconcile workers would hardly shorten the wait")
     return keep_setting(current, f"a higher value would gain little with {_count_workers(chosen)}")

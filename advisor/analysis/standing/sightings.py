@@ -5,11 +5,11 @@ a window of its own, unless an episode of the report is about the same.
 """
 
 from bisect import bisect_left, bisect_right
+from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from itertools import pairwise
+from itertools import accumulate, pairwise
 from random import Random
-from statistics import median
 from typing import Final
 
 import msgspec
@@ -40,6 +40,7 @@ LASTING_SECONDS: Final = 600.0
 """An incident of this length is a load without its begin or its end. A shorter one fits whole into the 15 minutes
 that a sidecar holds, with the calm time that ends it."""
 _MAX_NAMED: Final = 3
+_CORE_SHARE: Final = 0.9
 _MIN_LATE_COUNT: Final = 5
 """Fewer late requests are no load of their own, as long as all requests together meet the objective."""
 _CAUSE_KINDS: Final = {
@@ -125,13 +126,14 @@ class LoadFinder:
         requests = self._list_requests(window)
         others = [request for request in requests if request.category is not Category.CLEANUP]
         is_cleanup = sighting.load.category is Category.CLEANUP
-        is_cleanup &= not is_late_load(others, self._now, self._options.objective)
+        # Metrics show what a start would have waited behind it.
+        is_cleanup &= not (is_late_load(others, self._now, self._options.objective) if requests else is_late)
         simulates &= not is_cleanup
         model = make_load(
             self._diagnose(window),
             self._options.policy,
-            points=list_operating_points(self._loaded, self._episodes, window) if simulates else (),
-            requests=self._requests,
+            points=list_operating_points(self._loaded, self._episodes, self._find_core(window)) if simulates else (),
+            requests=requests,
             is_late=is_late,
             random=Random if simulates else None,
         )
@@ -181,6 +183,13 @@ class LoadFinder:
             return window
         return shared[0] if abs(shared[0].seconds - window.seconds) <= CALM_SECONDS else window
 
+    def _find_core(self, window: Window) -> Window:
+        """Return the episode within a load that has nearly all its waiting; the usual work around it blurs a fit."""
+        needed_seconds = _CORE_SHARE * self._diagnose(window).case.backlog_key_seconds
+        cases = (diagnosis.case for diagnosis in self._diagnosed.diagnoses)
+        cores = (case.episode.window for case in cases if case.backlog_key_seconds > needed_seconds)
+        return next((core for core in cores if core.start in window and core.end in window), window)
+
     def _find_ordinary(self, since: float) -> list[Window]:
         """Return the five minutes with most creations that are apart from all bursts, troubles and gaps, if any are."""
         free, reached = list[Window](), max(since, self._whole.start)
@@ -205,9 +214,9 @@ class LoadFinder:
         cause = explained.incident.cause
         if explained.reason is not None or (cause is not None and rule_for(cause).is_about_stuck_objects):
             return None
-        model, load = make_load(diagnosis, self._options.policy, is_late=True), self._describe(window, run)
-        if load is None:
+        if (load := self._describe(window, run)) is None:
             return None
+        model = make_load(diagnosis, self._options.policy, requests=self._list_requests(window), is_late=True)
         # The figures of a short burst may prove no shortage, which its simulation then finds.
         workers, is_burst = model.rulings.concurrency, load.kind is not LoadKind.STEADY
         if not (model.can_size or model.queued_seconds or workers.lower_value or (is_burst and workers.may_help)):
@@ -217,7 +226,7 @@ class LoadFinder:
         return replace(load, kind=load.kind if is_burst else kind, cause=cause)
 
     def _find_running_part(self, run: Incident) -> Window | None:
-        """Return the longest part of a late run with one process; None if that was mostly down or starting."""
+        """Return the longest part of a late run with one process; None if that was mostly not working."""
         scrapes = self._observed.scrapes
         first = scrapes[max(0, bisect_right(scrapes, run.since) - 1)]
         last = scrapes[min(len(scrapes) - 1, bisect_left(scrapes, run.last_late))]
@@ -226,7 +235,7 @@ class LoadFinder:
             first, last = min(first, burst.start), max(last, burst.end)
         restarts = (start for start in self._observed.starts if first < start < last)
         part = max((Window(*bounds) for bounds in pairwise((first, *restarts, last))), key=lambda part: part.seconds)
-        stops = (episode for episode in self._episodes if episode.is_outage or episode.kind is EpisodeKind.STARTUP)
+        stops = (diagnosis.case.episode for diagnosis in self._diagnosed.diagnoses if _is_stop(diagnosis, run))
         stopped_seconds = sum(part.overlap(stop.window.start, stop.window.end) for stop in stops)
         times = select_scrapes(scrapes, part)
         if not times[1:] or 2.0 * stopped_seconds >= part.seconds:
@@ -249,12 +258,13 @@ class LoadFinder:
         if 2.0 * looped_seconds > window.seconds:
             return None
         delays = [request.get_delay_seconds(self._now) for request in requests]
+        estimated_seconds = None if run is None else run.delay_seconds
         occurrence = Occurrence(
             since=window.start,
             until=window.end,
             settings=get_known_values(self._observed.settings(window)),
             is_late=is_late_load(requests, self._now, objective) if requests else run is not None,
-            delay_seconds=round(median(delays), 3) if delays else None if run is None else run.delay_seconds,
+            delay_seconds=_find_usual_delay(requests, self._now) if requests else estimated_seconds,
             slow_seconds=get_slow_seconds(delays, objective),
         )
         if (burst := self._bursts.describe(occurrence, requests)) is not None:
@@ -273,12 +283,9 @@ class LoadFinder:
         ]
 
     def _list_requests(self, window: Window) -> list[Request]:
-        """Return the requests that waited in a window."""
-        return [
-            request
-            for request in self._requests
-            if any(start < window.end and end >= window.start for start, end in request.list_turns(self._now))
-        ]
+        """Return the requests that waited longest in a window; the last steps of a burst make no load after it."""
+        turns = ((request, request.get_longest_turn(self._now)) for request in self._requests)
+        return [request for request, (start, end) in turns if start < window.end and end >= window.start]
 
     def _diagnose(self, window: Window) -> Diagnosis:
         if window not in self._diagnoses:
@@ -304,6 +311,24 @@ def _list_late_runs(measure: Measure) -> list[Incident]:
     min_count = _MIN_LATE_COUNT if measure.delay.is_met else 0
     mild = (group for group in groups if sum(wait.weight for wait in group) >= min_count)
     return sorted((*incidents, *map(measure.make_incident, mild)), key=lambda run: run.since)
+
+
+def _find_usual_delay(requests: Sequence[Request], now: float) -> float:
+    """Return the median delay by Pods, so that the small requests around a burst do not hide its own."""
+    awaited = [request for request in requests if request.category is not Category.CLEANUP] or requests
+    pairs = sorted((request.get_delay_seconds(now), 1 + request.pod_count) for request in awaited)
+    totals = list(accumulate(weight for _, weight in pairs))
+    return round(pairs[bisect_left(totals, totals[-1] / 2.0)][0], 3)
+
+
+def _is_stop(diagnosis: Diagnosis, run: Incident) -> bool:
+    """Whether an episode is an outage or a start, unless the start's own work is what made requests late."""
+    episode, controllers = diagnosis.case.episode, diagnosis.case.signals.controllers
+    if episode.is_outage or episode.kind is not EpisodeKind.STARTUP:
+        return episode.is_outage
+    utilisation = max((controller.utilisation.or_else(0.0) for controller in controllers), default=0.0)
+    is_mostly_work = 2.0 * utilisation * episode.window.seconds > run.last_late - run.since
+    return not (run.request_count and is_mostly_work)
 
 
 def _is_seen(run: Incident, seen: Seen) -> bool:
