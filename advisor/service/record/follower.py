@@ -115,6 +115,17 @@ class Follower:
         return self._progress.answered_at
 
     @property
+    def is_undecided(self) -> bool:
+        """Whether watches that have just begun show long waits, and cannot yet show whether that is an incident."""
+        began, now = self._progress.watched_since, self._progress.answered_at
+        if self.ongoing is not None or self.observed_until - began >= CALM_SECONDS:
+            return False
+        return any(
+            self.objective.is_late(request, now) or (request.waiting_since or math.inf) <= began
+            for request in self._requests.list_unjudged()
+        )
+
+    @property
     def needs_metrics_from(self) -> float:
         """The time from which it needs metrics to go on without a gap; an outage is measured from its begin."""
         begins = (wait.since - MIN_OBSERVED_SECONDS for wait in self._progress.estimated_waits)
@@ -186,8 +197,14 @@ class Follower:
         return self._make_entry(entry.incidents, (), entry.intervals)
 
     def _select_conclusive(self, measure: Measure) -> Sequence[Window]:
-        """Return the times that metrics can judge. They can confirm an incident of requests, but not its end."""
-        if self.ongoing is None or self.ongoing.request_count is None:
+        """Return the times that metrics can judge.
+
+        They end an incident of requests only if they have shown it too, and no request may still wait for its retry.
+        """
+        ongoing = self.ongoing
+        if ongoing is None or ongoing.request_count is None:
+            return measure.observed
+        if not ongoing.quote and any(wait.until > ongoing.last_late - CALM_SECONDS for wait in measure.late):
             return measure.observed
         if not any(wait.is_waiting for wait in measure.late):
             return ()

@@ -149,8 +149,9 @@ class Recorder:
             self._hurry(name)  # a load is sized when it is over
         elif was_silent and not watch.is_silent and self._sink.has_failed(name):
             self._hurry(name)  # the pauses between failed analyses have grown
+        stays_blind = self.get_reading(name).is_blind and follower.is_undecided
         watch.reading = Reading(
-            is_blind=0.0 < watch.heard_at < now - watch.patience_seconds,
+            is_blind=stays_blind or 0.0 < watch.heard_at < now - watch.patience_seconds,
             has_incident=follower.ongoing is not None,
             delay=self._store.record.read_share(
                 name, Window(now - target.context.last_seconds, now), follower.objective

@@ -60,7 +60,7 @@ def explain_outdated(service: Service, statuses: Iterable[OperatorStatus]) -> Ma
             outage = outages[status.operator]
             reasons[status.operator] = Outdated(f"no data since, {outage.error}", f"from {outage.url}: {outage.hint}")
         elif age_seconds > limit_seconds or service.reading(status.operator).is_blind:
-            why = "the last analysis failed" if status.failure is not None else "the source has no newer data"
+            why = "the last analysis failed" if status.failure is not None else "the source has too little new data"
             if watched and status.operator not in watched:
                 why = "it is not watched any more, or under another name"
             reasons[status.operator] = Outdated(why, "the page Data has the state of the source")

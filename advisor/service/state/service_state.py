@@ -81,7 +81,7 @@ class ScrapeState:
 class Reading:
     """The last reading of an operator's delay; ``delay`` is that of the time range of an analysis."""
 
-    is_blind: bool = False  # the record has had nothing new for longer than a calm time
+    is_blind: bool = False  # the record has had nothing conclusive for longer than a calm time
     has_incident: bool = False
     delay: Delay | None = None
 

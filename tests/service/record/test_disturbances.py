@@ -13,7 +13,7 @@ def test_undisturbed_run_finds_the_faults_of_the_shift(is_watcher):
     assert "client-throttled" in outcome.advice[-1]
 
 
-@pytest.mark.parametrize("seed", [1, 2, 3, 4, 6, 7, 1001, 1147])
+@pytest.mark.parametrize("seed", [1, 2, 3, 4, 6, 7, 1001, 1004, 1130, 1147])
 def test_disturbed_run_says_the_same(seed):
     outcome = run(plan := draw_plan(seed))
     assert [name for name, holds in list_checks(plan, outcome) if not holds] == [], describe(plan, outcome)

@@ -18,7 +18,7 @@ def test_operator_is_lost_only_after_the_grace_period():
     world.now += 1000.0
     assert lost.check(300.0) == {}
     world.now += 300.0
-    assert "no newer data" in lost.check(300.0)["eu"].reason
+    assert "too little new data" in lost.check(300.0)["eu"].reason
     world.store.add_failure("eu", world.now, failure())
     assert lost.check(300.0) == {"eu": Outdated("connection refused (http://store:9090)", "check the address")}
     world.analysed("eu", world.now)
