@@ -72,7 +72,7 @@
                         1 - sum by (cluster, namespace, category) (increase(kuberay_advisor_overdue_requests_total{{{watch}}}[$__range]))
                         / (sum by (cluster, namespace, category) (increase(kuberay_advisor_request_delay_seconds_count{{{watch}}}[$__range]))
                         + sum by (cluster, namespace, category) (kuberay_advisor_overdue_open_requests{{{watch}}}) > 0), 0))
-                        or on () min by (operator) (kuberay_advisor_objective_met_ratio{{{adv}}})
+                        or on () min by (operator) (kuberay_advisor_worst_met_ratio{{{adv}}})
                         or on () 1 - avg_over_time(operator:kuberay_requests_late:bool{{{rule}}}[$__range])
                         - avg_over_time(operator:kuberay_down:bool{{{rule}}}[$__range])
                         or on () 0 * max by (operator) (kuberay_advisor_operator_state{{{adv}}}) - 1

@@ -19,11 +19,12 @@ def make_incident_table(incidents: Iterable[Incident]) -> Table:
 
 def _make_row(incident: Incident) -> Row:
     cause = describe_cause(incident) + (f": {name_holders(incident)}" if incident.holders else "")
+    is_exact = incident.high_seconds is None and not incident.is_lower_bound
     return (
         Span(f"{format_utc(incident.since)} UTC", instant=format_instant(incident.since)),
         "ongoing" if incident.until is None else format_age(incident.until - incident.since),
         name_late_kinds(incident) or "not counted",
         format_delay(incident),
-        ("" if incident.high_seconds is None else "at least ") + format_age(incident.longest_seconds),
+        ("" if is_exact else "at least ") + format_age(incident.longest_seconds),
         cause,
     )

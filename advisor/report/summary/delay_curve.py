@@ -76,7 +76,8 @@ def _draw_axes(
         yield element("line", class_="grid", x2="100%", y1=height, y2=height)
         yield element("text", label, class_="tick value", x=-8, y=height, dy=4)
     taken: list[float] = []
-    for value in (curve.recommended, curve.current, *(point.value for point in curve.points)):
+    values = [seen.value for seen in curve.measured] + [point.value for point in curve.points]
+    for value in (curve.recommended, curve.current, *values):
         if value > 0.0 and all(abs(across(value) - other) >= _LABEL_PERCENT for other in taken):
             taken.append(across(value))
             yield element("text", f"{value:g}", class_="tick time", x=_percent(taken[-1]), y="100%", dy=18)

@@ -37,7 +37,7 @@ def describe_turn(recorded: RecordedIncident, time: float, report: Report | None
         severity=Severity.CRITICAL,
         title=_OPEN_TITLE if code is FindingCode.INSUFFICIENT_DATA else rule_for(code).title,
         summary=join_lines(headline, recorded.quote),
-        verdict=headline if report is None else report.verdict,
+        verdict=headline,
         time=time,
         affected=name_late_requests(incident),
         next_step=join_lines(explanation.next_step, explanation.command),

@@ -324,7 +324,7 @@ class Notifier:
         text = describe_recommendation(recommendation)
         notice = _make_notice(operator, NoticeKind.RECOMMENDATION, code, sent, text, time, report.verdict)
         values = {name: knob.value for name, knob in recommendation.advice.knobs() if knob.value is not None}
-        return (self._address(replace(notice, recommended=values)),)
+        return (self._address(replace(notice, recommended=values), "advisory"),)
 
     def follow_contact(self, operator: str, time: float, outdated: Outdated | None) -> tuple[Notice, ...]:
         """Return the notices about a lost operator; `outdated` is None if it has current data."""

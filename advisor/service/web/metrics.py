@@ -103,16 +103,18 @@ def _count_blocked(verdicts: list[tuple[str, FleetVerdict]]) -> Metric:
 
 
 def _collect_incidents(service: Service, statuses: Sequence[OperatorStatus]) -> Iterator[Metric]:
-    met = _gauge("kuberay_advisor_objective_met_ratio", "Share of requests in time, in the worst category.", "origin")
+    met = _gauge("kuberay_advisor_objective_met_ratio", "Share of all requests that were in time.", "origin")
+    worst = _gauge("kuberay_advisor_worst_met_ratio", "Share of requests in time, in the worst category.", "origin")
     since = _gauge("kuberay_advisor_incident_start_timestamp_seconds", "Begin of the ongoing incident.", "cause")
     for status in statuses:
         reading = service.reading(status.operator)
         if (delay := reading.delay) is not None and not reading.is_blind:
-            met.add_metric((status.operator, delay.origin.value), (delay.worst or delay).met_ratio)
+            met.add_metric((status.operator, delay.origin.value), delay.met_ratio)
+            worst.add_metric((status.operator, delay.origin.value), (delay.worst or delay).met_ratio)
         if status.incident is not None:
             incident = status.incident.incident
             since.add_metric((status.operator, incident.cause or "open"), incident.since)
-    yield from (met, since)
+    yield from (met, worst, since)
 
 
 def _collect_deliveries(deliveries: Iterable[DeliveryFigures]) -> Iterator[Metric]:

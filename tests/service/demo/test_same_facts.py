@@ -112,7 +112,7 @@ def test_state_and_its_headline(moments: list[Moment]) -> None:
 def test_share_in_time(moments: list[Moment]) -> None:
     for moment in moments:
         shown = float(moment.get_figure("overview", "share").removesuffix("%"))
-        assert shown == pytest.approx(100.0 * moment.get_series("objective_met_ratio", "origin")["requests"], abs=0.1)
+        assert shown == pytest.approx(100.0 * moment.get_series("worst_met_ratio", "origin")["requests"], abs=0.1)
         days = moment.read("advisory", "days").rows[1:]
         if len(days) == 1:  # but for a demo that runs over midnight
             assert days[0][1] == moment.get_figure("overview", "share")

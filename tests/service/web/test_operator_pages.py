@@ -13,11 +13,13 @@ from advisor.model.signal import Window
 from advisor.report.documents.recommendation import make_day_table
 from advisor.service.record.values import DeliveryState, RecordedIncident
 from advisor.service.state.incident_notices import describe_turn
+from advisor.service.state.service_state import Reading, Service
 from advisor.service.web.pages.components import resample
+from advisor.service.web.security import AccessPolicy
 from advisor.sources.recordings.sidecar import RecentRequests
 from tests.messages import Mentions
 from tests.service.web.drawn_history import QUOTE, STEP, add_recommendation, add_requests, explain_incidents
-from tests.service.web.running_service import NOW, World, report, target
+from tests.service.web.running_service import NOW, World, make_app, report, target
 from tests.service.web.test_exports import export_page
 from tests.service.web.test_pages import HOSTILE, ParsedPage, page
 
@@ -63,9 +65,17 @@ def make_world_with_late_repairs() -> World:
 class TestOverview:
     def test_quick_starts_do_not_hide_late_repairs(self) -> None:
         world = make_world_with_late_repairs()
-        assert page(world, "/operators/one").text == Mentions("0% ... of the repairs, 2 of 100 ... below the objective")
+        assert page(world, "/operators/one").text == Mentions("0% ... of 2 repairs ... below the objective")
         ((_, share, counted, verdict),) = make_day_table(world.store.record.list_days("one", NOW), Objective()).rows
         assert (share, counted, verdict.text) == ("0%", "the repairs, 2 of 100 requests", "missed")
+
+    def test_metrics_have_the_share_of_all_requests_and_that_of_the_worst_category(self) -> None:
+        store = make_world_with_late_repairs().store
+        reading = Reading(delay=store.record.read_share("one", Window(NOW - 600.0, NOW), Objective()))
+        app = make_app(Service(store, tuple, lambda: NOW, reading=lambda _: reading), AccessPolicy())
+        text = app.test_client().get("/metrics").text
+        assert 'objective_met_ratio{operator="one",origin="requests"} 0.98\n' in text
+        assert 'worst_met_ratio{operator="one",origin="requests"} 0.0\n' in text
 
     def test_past_incident_is_listed_and_marked_but_does_not_lead(self) -> None:
         seen = page(make_world(PAST), "/operators/one")

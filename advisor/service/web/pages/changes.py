@@ -68,7 +68,9 @@ def summarise_change(change: Change) -> str:
     wait, verdict = get_wait(change), _EFFECTS[change.outcome]
     if wait.before is None or wait.measured is None or change.outcome is Outcome.NOT_COMPARABLE:
         return verdict
-    return use_arrows(f"{verdict}: {format_seconds(wait.before)} -> {format_seconds(wait.measured)}")
+    pairs = () if change.measured is None else change.measured.comparison.delays
+    about = "about " if pairs and pairs[0].before.high_seconds is not None else ""  # the middle of a range
+    return use_arrows(f"{verdict}: {about}{format_seconds(wait.before)} -> {format_seconds(wait.measured)}")
 
 
 def make_view(service: Service, name: str) -> View:

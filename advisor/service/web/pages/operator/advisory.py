@@ -116,13 +116,14 @@ def _describe_effect(recommendation: Recommendation) -> tuple[str, str]:
         measured = load.occurrences[-1].delay_seconds
         return format_seconds(measured), "not measured" if measured is None else "as last measured"
     figure, note = format_seconds(load.then_seconds), "predicted mean"
-    if recommendation.status is Status.CHANGE and load.now_seconds is not None:
-        figure = use_arrows(f"{format_seconds(load.now_seconds)} -> {figure}")
     if curve is not None:
         interval = "80% interval" if curve.is_simulated else "calculated range"
         for point in curve.points:
             if point.value == curve.recommended:
+                figure = format_seconds(point.seconds)
                 note += f"; {interval} {format_seconds(point.low_seconds)} to {format_seconds(point.high_seconds)}"
+    if recommendation.status is Status.CHANGE and load.now_seconds is not None:
+        figure = use_arrows(f"{format_seconds(load.now_seconds)} -> {figure}")
     return figure, note
 
 

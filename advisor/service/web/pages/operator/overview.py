@@ -135,7 +135,7 @@ def _make_share_tile(delay: Delay | None, words: str) -> Section:
         return make_tile("share", f"Time without delays, {words}", share, ("from metrics; ", verdict))
     counted = f"of {delay.request_count:,}; "
     if (worst := delay.worst) is not None and worst.late_count and len(delay.categories) > 1:
-        counted = f"of the {worst.category}s, {worst.request_count:,} {counted}"
+        counted = f"of {worst.request_count:,} {worst.category}{'s' * (worst.request_count != 1)}; "
     return make_tile("share", f"Requests in time, {words}", share, (counted, verdict))
 
 

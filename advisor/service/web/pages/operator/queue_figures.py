@@ -1,5 +1,6 @@
 """The figures of one controller's queue by priority: charts, a table, and how exact they are."""
 
+import math
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
@@ -43,7 +44,9 @@ def name_priority(priority: str) -> str:
     return _NAMES.get(priority, priority)
 
 
-def list_charts(queue: ControllerPriorities, bounds: Sequence[float], limits: Values) -> Iterator[Chart]:
+def list_charts(
+    queue: ControllerPriorities, bounds: Sequence[float], limits: Values, scrape_seconds: float
+) -> Iterator[Chart]:
     """Yield active workers, depth and wait: by priority where that is known, and else of the whole queue."""
 
     def select(get: Callable[[_Figures], Values]) -> list[Line]:
@@ -55,12 +58,18 @@ def list_charts(queue: ControllerPriorities, bounds: Sequence[float], limits: Va
         pairs = zip(past.work.actives, limits, strict=False)
         return tuple(active and min(active, limit or active) for active, limit in pairs)
 
+    def list_p95_waits(past: _Figures) -> Values:
+        # Interpolation in a wide bucket can give far more than any key has waited.
+        oldest_seconds = past.oldest_peak_seconds if isinstance(past, PriorityPast) else None
+        max_seconds = math.inf if oldest_seconds is None else oldest_seconds + scrape_seconds
+        return tuple(seconds and min(seconds, max_seconds) for seconds in past.work.p95_waits)
+
     if actives := select(list_actives):
         limit = [Line("limit", "limit", limits)] if has_values(limits) else []
         yield Chart("Active workers", Unit.COUNT, bounds, [*actives, *limit])
     if depths := select(lambda past: past.depths):
         yield Chart("Queue depth", Unit.COUNT, bounds, depths)
-    if waits := select(lambda past: past.work.p95_waits):
+    if waits := select(list_p95_waits):
         yield Chart("Wait, p95", Unit.SECONDS, bounds, waits)
     elif waits := select(lambda past: past.waits):
         yield Chart("Wait, mean", Unit.SECONDS, bounds, waits)

@@ -57,7 +57,9 @@ def make_view(service: Service, name: str) -> View:
     else:
         blocks.insert(0, _make_controller_choice(queues, queue, name, span))
         limits = queue.limits if has_values(queue.limits) else _list_limits(service, name, queues, report)
-        charts = layout_charts(queue_figures.list_charts(queue, queues.bounds, limits), "queue")
+        charts = layout_charts(
+            queue_figures.list_charts(queue, queues.bounds, limits, _get_scrape_seconds(queues)), "queue"
+        )
         figures = [queue_figures.make_table(queue), *queue_figures.list_remarks(queue), *_quote_starvation(report)]
         sections = [Section("Over time", [charts], "over-time", "plots"), Section("By priority", figures, "priorities")]
     sections += _list_load(service, name, span, keys)
@@ -188,9 +190,13 @@ def _explain_missing(service: Service, name: str, span: TimeRange, missing: str)
     return Paragraph(text, style="empty")
 
 
+def _get_scrape_seconds(history: KeyHistory | PriorityHistory) -> float:
+    return history.window.seconds / (history.scrapes - 1)
+
+
 def _list_doubts(service: Service, name: str, history: KeyHistory | PriorityHistory | None) -> Iterator[Block]:
     """Yield a warning if the data are old, or new ones are not stored."""
-    pause = 0.0 if history is None else history.window.seconds / (history.scrapes - 1)
+    pause = 0.0 if history is None else _get_scrape_seconds(history)
     until = service.store.sampled_until(name) if history is None else history.window.end
     usual_seconds = service.stale_after() if service.kind(name) == "prometheus" else _STALE_SCRAPES * pause
     if until is not None and (age := service.clock() - until) > max(_MIN_STALE_SECONDS, usual_seconds):

@@ -52,7 +52,8 @@ def describe_present(
         return PresentState(health, summary.headline, NextStep(summary.next_step, summary.command))
     text = describe_problem(report, problem)
     first, *others = text.next_step.split("\n")
-    return PresentState(health, text.summary.partition("\n")[0], NextStep(first, next(filter(is_command, others), "")))
+    step = NextStep(first if is_command(first) else capitalise(first), next(filter(is_command, others), ""))
+    return PresentState(health, text.summary.partition("\n")[0], step)
 
 
 def summarise_incident(incident: Incident) -> str:
