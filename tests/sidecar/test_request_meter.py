@@ -15,6 +15,7 @@ from advisor.sidecar.keys.request_meter import DelayView, RequestMeter
 from advisor.sidecar.shadow.observer import ObserverSettings
 from advisor.simulator.queueing.informer import Change, ChangeType
 from advisor.sources.kubernetes.kinds import KINDS, ObservedObject
+from advisor.sources.metrics.exposition_parser import Exposition, Sample
 from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.sidecar import RecentRequests, parse_sidecar_url, read_requests
 from tests.ports import free_port
@@ -154,6 +155,18 @@ def test_change_of_the_clock_makes_no_request_late() -> None:
     data.reset_clock(4000.0)
     figures = view(data.requests, 4005.0)
     assert (figures.waiting, figures.late, figures.oldest_seconds) == (1, 0, 5.0)
+
+
+def test_time_whose_changes_were_dropped_is_left_to_the_metrics() -> None:
+    data = CollectedData(ObserverSettings(), lambda: KINDS)
+    for seconds in (100.0, 110.0, 120.0):
+        data.add_scrape(seconds, Exposition([Sample("workqueue_depth", (), 1.0)], {}, 0, ended=True))
+        created = ObservedObject(kind="RayCluster", namespace="a", name=str(seconds))
+        data.add_change(seconds, Change(ChangeType.CREATE, None, created))
+    held = data.held(lambda: 10.0)
+    assert held.setup().unwatched == ()
+    data.limit_changes(0.0)
+    assert held.setup().unwatched == ((100.0, 110.0),)
 
 
 def read(address: str, since: float = 0.0) -> RecentRequests | None:

@@ -278,7 +278,7 @@ class Setup(msgspec.Struct, frozen=True, kw_only=True):
     command_length: int | None = None  # words of ``args`` that are the container's ``command``
     has_sidecar: bool | None = None  # True if the advisor's sidecar was seen in its Pod
     switches: dict[str, bool] | None = None  # the environment variables that decide a step, as far as they are known
-    unwatched: tuple[tuple[float, float], ...] = ()  # start and end of the times in which a sidecar saw no requests
+    unwatched: tuple[tuple[float, float], ...] = ()  # start and end of the times for which a sidecar has no requests
 
     @property
     def is_stated(self) -> bool:

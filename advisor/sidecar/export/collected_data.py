@@ -193,9 +193,13 @@ class CollectedData:
 
     def _make_setup(self, outage_time: float | None) -> Setup:
         start, end = self._ring.span() or (None, None)
+        unwatched = self.blind_times.list_unwatched(outage_time or end or 0.0)
+        if (
+            start is not None and start < self._objects.dropped_until
+        ):  # on a busy platform, the samples reach further back
+            unwatched = ((start, self._objects.dropped_until), *unwatched)
         if outage_time is not None:
             start, end = max(self._since, outage_time - self._bounds.seconds), outage_time
-        unwatched = self.blind_times.list_unwatched(end or 0.0)
         setup = msgspec.structs.replace(
             self.pods.get_setup(), start=start, end=end, has_live_log=True, unwatched=unwatched
         )

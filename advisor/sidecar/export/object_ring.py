@@ -64,7 +64,8 @@ class ObjectRing:
         self._dropped: dict[tuple[str, str], dict[str, _Entry]] = {}  # the state at the history's beginning
         self._loops: dict[Hashable, Hashable] = {}  # also those that have ended, while their history is shorter
         self._cut_at: dict[Hashable, float] = {}  # where the history of each loop begins
-        self._begin = 0.0
+        self.dropped_until = 0.0
+        """Unix time of the last change that was dropped, apart from those of loops."""
         self._lock = threading.Lock()
 
     def resize(self, share: float) -> None:
@@ -82,7 +83,7 @@ class ObjectRing:
                 keys.append((loop.kind, loop.namespace, loop.name))
                 members.update(dict.fromkeys(keys, keys[0]))
         with self._lock:
-            self._cut_at = {loop: time for loop, time in self._cut_at.items() if time > self._begin}
+            self._cut_at = {loop: time for loop, time in self._cut_at.items() if time > self.dropped_until}
             self._loops = {key: loop for key, loop in self._loops.items() if self._is_apart(loop)} | members
             self._entries.set_loops(members)
 
@@ -93,7 +94,7 @@ class ObjectRing:
         for entry, loop in self._entries.shrink(self._limit):
             _apply(self._dropped, entry)
             if loop is None:
-                self._begin = entry.time
+                self.dropped_until = entry.time
             else:
                 self._cut_at[loop] = entry.time
 
