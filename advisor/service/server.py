@@ -317,6 +317,8 @@ class Advisor:
                 self._loads.summarise()
             except (StoreReadError, StoreWriteError) as error:
                 _LOG.warning("old history could not be deleted: %s", error)
+            except Exception:  # noqa: BLE001 - without this thread, the history would fill its disk
+                _LOG.exception("pruning")
 
 
 def _get_link_host(host: str) -> str:

@@ -27,6 +27,9 @@ class TestGauge:
     def test_mean_of_one_sample_is_that_sample(self) -> None:
         assert gauge(every(10, 3, 8, 4)).mean(Window(5, 14)) == 8.0
 
+    def test_mean_of_samples_with_one_time_is_the_last(self) -> None:
+        assert Gauge((10, 10), (3, 8)).mean(Window(5, 14)) == 8.0
+
     def test_window_includes_samples_at_both_ends(self) -> None:
         found = gauge(every(10, 9, 1, 2, 7))
         window = Window(10, 20)

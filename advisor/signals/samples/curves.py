@@ -98,8 +98,8 @@ class Gauge:
         times, values = self.slice(window)
         if not len(times):
             return None
-        if len(times) == 1:
-            return values[0]
+        if times[0] == times[-1]:
+            return values[-1]
         pauses = map(sub, islice(times, 1, None), times)
         pairs = map(add, islice(values, 1, None), values)
         area: float = sum(map(mul, pairs, pauses)) / 2.0
