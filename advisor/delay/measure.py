@@ -76,6 +76,7 @@ class Measure:
     calm_seconds: float = CALM_SECONDS
     observed: Sequence[Window] = ()  # the times that have data, in order; none if there is no gap
     vanished_at: float | None = None  # the last trace of an operator that counts as down only because it is missing
+    downtimes: Sequence[Window] = ()  # in which the operator answered no scrape
     begins: Mapping[Category, Sequence[float]] = field(default_factory=dict)  # of the requests, in order
 
     def find_incidents(self) -> tuple[Incident, ...]:

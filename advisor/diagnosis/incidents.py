@@ -1,6 +1,6 @@
 """The cause of each incident, and the severity that the objective gives to findings."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final
 
@@ -10,7 +10,7 @@ from advisor.diagnosis.case import Case
 from advisor.diagnosis.causes import write_seconds
 from advisor.diagnosis.causes.loops import LOOP_TITLE, find_delaying_loop
 from advisor.diagnosis.engine import Diagnosis, get_role, is_cause, rule_for
-from advisor.diagnosis.findings import insufficient_data
+from advisor.diagnosis.findings import insufficient_data, operator_fails
 from advisor.diagnosis.rule import Role
 from advisor.knowledge.logs import is_server_error
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
@@ -47,17 +47,28 @@ class Explained:
 
 
 def explain_incidents(
-    incidents: Sequence[Incident], diagnoses: Sequence[Diagnosis], reasons: Sequence[Reason]
+    incidents: Sequence[Incident],
+    diagnoses: Sequence[Diagnosis],
+    reasons: Sequence[Reason],
+    downtimes: Sequence[Window] = (),
 ) -> tuple[list[Explained], list[Reason]]:
-    """Return the incidents with their causes, and the reasons, of which one may have ended with its incident."""
+    """Return the incidents with their causes, and the reasons, of which a cause becomes the platform's."""
     explained, reasons = list[Explained](), list(reasons)
     for incident in incidents:
         reasons = [_give_to_platform(reason) if _is_quoted(reason, incident) else reason for reason in reasons]
-        explained.append(known := _explain(_close_if_idle(incident, diagnoses), diagnoses, reasons))
-        if known.reason is not None and _has_recovered(known, diagnoses[-1].case):
-            over = msgspec.structs.replace(known.reason, is_ongoing=False, last_seen=format_instant(incident.last_late))
-            reasons = [over if reason is known.reason else reason for reason in reasons]
-    return explained, sorted(reasons, key=lambda reason: not reason.is_ongoing)
+        explained.append(_explain(_close_if_idle(incident, diagnoses), diagnoses, reasons, downtimes))
+    return explained, reasons
+
+
+def end_exits(reasons: Sequence[Reason], incidents: Iterable[Incident], last: Case) -> list[Reason]:
+    """End the operator's exits with an incident after which it has run; its Pod goes on showing them."""
+    reasons = list(reasons)
+    for incident in (incident for incident in incidents if _has_recovered(incident, last)):
+        for place, reason in enumerate(reasons):
+            if reason.kind in _EXITS and _covers(reason, incident):
+                last_seen = format_instant(incident.last_late)
+                reasons[place] = msgspec.structs.replace(reason, is_ongoing=False, last_seen=last_seen)
+    return sorted(reasons, key=lambda reason: not reason.is_ongoing)
 
 
 def _give_to_platform(reason: Reason) -> Reason:
@@ -70,10 +81,10 @@ def _give_to_platform(reason: Reason) -> Reason:
     return msgspec.structs.replace(reason, owner=Owner.PLATFORM)
 
 
-def _has_recovered(known: Explained, last: Case) -> bool:
-    """Whether an operator that had exited has served all requests, and has run since; its Pod still shows the exit."""
-    incident, uptime_seconds = known.incident, last.signals.process.uptime_seconds.value
-    if known.reason is None or known.reason.kind not in _EXITS or incident.until is None or uptime_seconds is None:
+def _has_recovered(incident: Incident, last: Case) -> bool:
+    """Whether the operator's present process began in an incident that is over."""
+    uptime_seconds = last.signals.process.uptime_seconds.value
+    if incident.until is None or uptime_seconds is None:
         return False
     return incident.since <= last.episode.window.end - uptime_seconds <= incident.until
 
@@ -88,7 +99,9 @@ def _close_if_idle(incident: Incident, diagnoses: Sequence[Diagnosis]) -> Incide
     return incident
 
 
-def _explain(incident: Incident, diagnoses: Sequence[Diagnosis], reasons: Sequence[Reason]) -> Explained:
+def _explain(
+    incident: Incident, diagnoses: Sequence[Diagnosis], reasons: Sequence[Reason], downtimes: Sequence[Window]
+) -> Explained:
     """Find the one cause of an incident: what is stated for its time, or else what the figures of its time prove."""
     diagnosis = _choose_diagnosis(incident, diagnoses)
     causes = sorted(filter(_can_delay_requests, diagnosis.findings), key=lambda found: found.code in _CIRCUMSTANCES)
@@ -97,9 +110,12 @@ def _explain(incident: Incident, diagnoses: Sequence[Diagnosis], reasons: Sequen
         causes = [*_find_slower_server(diagnosis, earlier[-1]), *causes]
     reason = next((reason for reason in reasons if _stops_requests(reason, incident)), None)
     reason = reason or find_delaying_loop(incident, causes, reasons, diagnosis.case.thresholds.hot_key_share)
+    down_seconds = sum(window.overlap(incident.since, incident.last_late) for window in downtimes)
     if reason is not None:
         code = get_finding_code(reason)
         finding = make_stated_finding(reason, next((found for found in causes if found.code is code), None))
+    elif 2.0 * down_seconds > incident.last_late - incident.since and not diagnosis.case.episode.is_outage:
+        finding, causes = operator_fails.describe_silence(diagnosis.case, down_seconds), []
     elif causes:
         finding = causes[0]
     else:

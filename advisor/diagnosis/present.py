@@ -19,6 +19,7 @@ from advisor.diagnosis.engine import (
 )
 from advisor.diagnosis.incidents import (
     Explained,
+    end_exits,
     explain_incidents,
     get_finding_code,
     make_stated_finding,
@@ -70,7 +71,10 @@ def diagnose_observation(
     shorten waits that meet it.
     """
     diagnoses = [_name_drivers(diagnose(case), reasons) for case in cases]
-    explained, reasons = explain_incidents(incidents, diagnoses, reasons)
+    explained, reasons = explain_incidents(incidents, diagnoses, reasons, () if measure is None else measure.downtimes)
+    # The measure also has the incidents before a rollout, with which the cases may begin.
+    measured = () if measure is None else measure.find_incidents()
+    reasons = end_exits(reasons, (*(known.incident for known in explained), *measured), cases[-1])
 
     def rate(diagnosis: Diagnosis) -> Diagnosis:
         return diagnosis if measure is None else rate_by_objective(diagnosis, measure, explained)

@@ -48,6 +48,7 @@ from advisor.signals.requests.estimate import OperatorSeries, estimate_delay, li
 from advisor.signals.requests.estimated_loads import estimate_loads, list_late_bursts
 from advisor.signals.requests.loads import list_request_loads
 from advisor.signals.requests.periods import skip_handover
+from advisor.signals.requests.stops import find_downtimes
 from advisor.signals.samples.curves import Gauge, merge_times
 from advisor.signals.samples.instances import LEASE, Instances, is_foreign
 from advisor.signals.samples.series_names import CORE_SERIES, OBJECT_SERIES, VANISHED_LABEL
@@ -153,9 +154,13 @@ class Observations:
         series = replace(self._select_series(), scrapes=self._answered)
         measured = measure_requests(self.requests, scrapes[0], now, objective)
         if measured is None:
-            return self._estimate_delay(series, now, objective)
-        estimated = self._estimate_delay(series, now, objective) if self._unwatched else None
-        return add_estimate(measured, scrapes[0], list_failing_waits(series, objective), estimated, self._unwatched)
+            measured = self._estimate_delay(series, now, objective)
+        else:
+            estimated = self._estimate_delay(series, now, objective) if self._unwatched else None
+            failing = list_failing_waits(series, objective)
+            measured = add_estimate(measured, scrapes[0], failing, estimated, self._unwatched)
+        downtimes = [stop.window for stop in find_downtimes(self._up, self._answered)]
+        return None if measured is None else replace(measured, downtimes=downtimes)
 
     def _estimate_delay(self, series: OperatorSeries, now: float, objective: Objective) -> Measure | None:
         scrapes = self._all_scrapes

@@ -43,9 +43,9 @@ def stated(kind, since=105.0, **changed):
     return replace(reason, **changed)
 
 
-def judge(cases, *incidents, reasons=(), has_enough_data=True, late=()):
+def judge(cases, *incidents, reasons=(), has_enough_data=True, late=(), downtimes=()):
     delay = Delay(objective=Objective(), origin=DelayOrigin.REQUESTS, met_ratio=0.5 if late else 1.0)
-    measure = Measure(delay, cases[-1].episode.window.end, late, lambda *_: 0.0, has_enough_data)
+    measure = Measure(delay, cases[-1].episode.window.end, late, lambda *_: 0.0, has_enough_data, downtimes=downtimes)
     return diagnose_observation(cases, None, reasons, measure=measure, incidents=incidents)[2]
 
 
@@ -86,6 +86,12 @@ def test_incident_that_the_figures_do_not_explain_is_critical_with_an_open_cause
     assert (rate(present), present.incidents[0].cause) == ([("insufficient-data", "critical")], None)
 
 
+@pytest.mark.parametrize(("since", "cause"), [(115.0, "operator-fails"), (190.0, "workers-saturated")])
+def test_scrapes_that_fail_for_most_of_an_incident_are_its_cause(since, cause):
+    present = judge([calm(BEFORE), busy()], ONGOING, downtimes=[Window(since, 200.0)])
+    assert present.incidents[0].cause == cause
+
+
 def test_stated_failure_of_the_operators_writes_is_the_cause():
     reasons = [stated(ReasonKind.IMAGE_PULL_FAILED), stated(ReasonKind.WEBHOOK_UNREACHABLE)]
     present = judge([calm(BEFORE), busy()], ONGOING, reasons=reasons)
@@ -115,6 +121,12 @@ def test_exit_of_the_operator_ends_with_its_incident_unless_it_recurs(uptime_sec
     assert present.incidents[0].cause is FindingCode.MEMORY_LIMITED
     assert (present.state.is_ongoing, present.reasons[0].is_ongoing) == (is_ongoing, is_ongoing)
     assert present.findings[0].severity is Severity.CRITICAL
+
+
+def test_exit_also_ends_with_an_incident_from_before_the_analysed_time():
+    killed, late = stated(ReasonKind.OPERATOR_OOM_KILLED, is_operator=True), LateWait(110.0, 200.0, 90.0, 10.0, False)
+    present = judge([calm(AFTER, builders.process(uptime_seconds=110.0))], reasons=[killed], late=[late, late])
+    assert not present.reasons[0].is_ongoing
 
 
 def test_starvation_follows_from_a_backlog_and_is_not_its_cause():

@@ -93,3 +93,9 @@ def test_backoff_after_failures_is_assumed_only_without_watched_requests(seen, u
 @pytest.mark.parametrize(("labels", "vanished_at"), [({}, None), ({"vanished": "true"}, 570)])
 def test_vanished_operator_has_the_time_of_its_last_trace(labels, vanished_at):
     assert measure(*drop(IDLE, 20, 39), series("up", labels, dict.fromkeys(TIMES[20:], 0))).vanished_at == vanished_at
+
+
+@pytest.mark.parametrize("seen", [(), SERVED[:30]], ids=["metrics alone", "with requests"])
+def test_failed_scrapes_at_the_end_are_a_downtime(seen):
+    (downtime,) = measure(*drop(IDLE, 20, 39), failed_scrapes(20, 39), seen=seen).downtimes
+    assert (downtime.start, downtime.end) == (600, END)

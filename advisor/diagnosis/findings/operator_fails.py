@@ -91,6 +91,18 @@ def _describe_outage(case: Case) -> Finding:
     )
 
 
+def describe_silence(case: Case, seconds: float) -> Finding:
+    """Return the finding for failed scrapes at the begin or end of the data, where they make no episode."""
+    return finding(
+        case,
+        _PAGE,
+        title="The operator does not answer",
+        summary=f"For {format_age(seconds)} it answered no scrape.",
+        shown=(),
+        next_steps=("check that it has a running Pod, and read the Events of its Deployment", READ_PREVIOUS_LOG),
+    )
+
+
 def _suspect(case: Case) -> Candidate | None:
     """Likely after restarts that neither memory, the lease nor a load explains."""
     process = case.signals.process

@@ -21,7 +21,7 @@ def describe_incident(incident: Incident, now: float) -> str:
     """Say when it was, who waited how long, why, and which objects held up the others."""
     clock = format_clock(format_instant(incident.since), now)
     if incident.until is None:
-        time = f"Since {clock} ({format_age(now - incident.since)}, ongoing)"
+        time = f"Since {clock} ({format_age(max(now, incident.last_late) - incident.since)}, ongoing)"
     else:
         time = f"At {clock}, for {format_age(incident.until - incident.since)} (over)"
     return f"{time}, {describe_impact(incident)}: {describe_cause(incident)}.{_describe_holders(incident)}"
