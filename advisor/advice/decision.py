@@ -87,7 +87,7 @@ def advise(inputs: AdviceInputs, previous: Previous | None = None) -> Decision:
         needed = dict(previous.needed)  # forbidden for now, but no less needed
 
     advice = make_advice(choice, inputs)
-    if (change := inputs.harmful) is not None and _must_undo(change, advice, needed, previous):
+    if (change := inputs.harmful) is not None and _must_undo(change, advice, needed, previous, inputs):
         advice = advise_going_back(inputs.present, change.settings, inputs.target, inputs.findings.episode.subject)
         recommendation = recommend_going_back(advice, change, get_values(applied), inputs)
         return Decision(number_recommendation(recommendation, previous.recommendation, inputs), (), {}, needed, choice)
@@ -189,18 +189,31 @@ def _is_worth_restart(choice: Choice, sized: Sequence[LoadModel], inputs: Advice
     return max(gains, default=0.0) >= inputs.policy.noticed_gain_seconds
 
 
-def _must_undo(change: HarmfulChange, advice: Advice, needed: Mapping[str, Knob], previous: Previous) -> bool:
+def _must_undo(
+    change: HarmfulChange, advice: Advice, needed: Mapping[str, Knob], previous: Previous, inputs: AdviceInputs
+) -> bool:
     """Whether going back is better than the advice for the loads.
 
     Values that were chosen after a change rest on a forecast, whereas the old ones are known to work. But values that
     have stood since before it, and raise what it lowered, undo it as well.
     """
+    if _has_mended(change, inputs):
+        return False
     if not change.is_blamed:
         return not advice.changes_settings and is_at_least(get_old_values(change.settings), get_values(needed))
     last = previous.recommendation
     has_stood = last is not None and last.needed == get_values(needed) and last.since <= change.time
     raised = {name for name, knob in list_moves(advice).items() if name in needed and knob.direction is Direction.RAISE}
     return not (has_stood and raised & change.list_lowered())
+
+
+def _has_mended(change: HarmfulChange, inputs: AdviceInputs) -> bool:
+    """Whether a change, beside lowering one setting, has raised another that a late load lacked."""
+    before = Sizing.from_values(*map((inputs.present | get_old_values(change.settings)).get, SETTINGS))
+    raised = [name for name in SETTINGS if before.get(name) < inputs.current.get(name)]
+    late = [LoadModel(known.model, inputs, known) for known in inputs.loads if known.modelled.is_late]
+    is_mixed = not inputs.current.is_at_least(before)
+    return is_mixed and any(model.is_short_of(name, before) for model in late for name in raised)
 
 
 def _make_basis(inputs: AdviceInputs) -> str:

@@ -34,7 +34,7 @@ QUANTITIES = tuple(_RESIDUAL)
 # With enough workers, polled objects wait only while they are new, which the simulator models only roughly.
 _POLLED_RESIDUAL = {"queue_wait_seconds_mean": 2.0}
 # Metrics show neither the time of each arrival nor that of each Pod's start (docs/validation/regret.md).
-_REBUILT_RESIDUAL = {"delay_seconds_mean": 1.5, "ready_seconds_mean": 1.05, "queue_wait_seconds_mean": 2.5}
+_REBUILT_RESIDUAL = {"delay_seconds_mean": 2.0, "ready_seconds_mean": 1.05, "queue_wait_seconds_mean": 2.5}
 # Their mean queue wait may also be lower by this much, since events that no run has add short reconciles.
 _UNRESOLVED_WAIT_SECONDS = 0.1
 # The mean delay may be lower by this much: it counts ordinary requests around a load, which a run has only in part.

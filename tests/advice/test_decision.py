@@ -145,6 +145,13 @@ def test_it_stands_if_it_already_raises_what_was_lowered(beside):
     assert later.recommendation == first.recommendation
 
 
+def test_mixed_change_is_not_undone_to_a_value_that_a_late_load_lacked():
+    harmful = blame(("concurrency", 1, 16), ("qps", 100, 5))
+    advice = decide([burst()], {"concurrency": 16.0, "qps": 5.0, "burst": 10.0}, harmful=harmful).advice
+    assert advice.concurrency.value >= 16
+    assert advice.qps.value > 5
+
+
 def test_values_for_an_old_load_date_from_their_choice_and_give_way_to_going_back():
     load, lowered = burst(), {"concurrency": 16.0, "qps": 5.0, "burst": 10.0}
     first = decide([load])

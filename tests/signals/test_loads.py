@@ -61,6 +61,12 @@ def test_endless_arrivals_are_judged_by_their_last_minutes() -> None:
     assert (load.count, load.delay_seconds, load.is_complete) == (300, 2.0, True)
 
 
+def test_requests_that_waited_for_failing_writes_are_no_load() -> None:
+    refused = [replace(job, quote="denied request") for job in make_jobs(400.0, 12, 30.0, 100.0)]
+    (load,) = list_loads([*make_jobs(10.0, 8, 30.0, 1.0), *refused])
+    assert (load.count, load.is_late) == (8, False)
+
+
 def test_few_requests_are_no_load() -> None:
     assert list_loads(make_jobs(10.0, 4, 30.0, 1.0)) == []
 

@@ -144,7 +144,8 @@ def is_resync(diagnosis: Diagnosis) -> bool:
 
 def set_resync_aside(diagnosis: Diagnosis) -> Diagnosis:
     """Return a diagnosis by its other findings, for a resync behind which measured requests were late."""
-    others = tuple(finding for finding in diagnosis.findings if finding.code is not FindingCode.RESYNC_LOAD)
+    of_resync = (FindingCode.RESYNC_LOAD, FindingCode.PRIORITY_STARVATION)
+    others = tuple(finding for finding in diagnosis.findings if finding.code not in of_resync)
     return dataclasses.replace(diagnosis, findings=others or diagnosis.findings)
 
 

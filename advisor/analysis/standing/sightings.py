@@ -39,6 +39,8 @@ from advisor.signals.settings import get_known_values
 LASTING_SECONDS: Final = 600.0
 """An incident of this length is a load without its begin or its end. A shorter one fits whole into the 15 minutes
 that a sidecar holds, with the calm time that ends it."""
+_HANDOVER_SECONDS: Final = 17.0
+"""A new process may wait 15 s for the old one's lease, and asks for it every 2 s."""
 _MAX_NAMED: Final = 3
 _CORE_SHARE: Final = 0.9
 _MIN_LATE_COUNT: Final = 5
@@ -129,10 +131,11 @@ class LoadFinder:
         # Metrics show what a start would have waited behind it.
         is_cleanup &= not (is_late_load(others, self._now, self._options.objective) if requests else is_late)
         simulates &= not is_cleanup
+        core = self._find_core(window)
         model = make_load(
-            self._diagnose(window),
+            self._diagnose(core),
             self._options.policy,
-            points=list_operating_points(self._loaded, self._episodes, self._find_core(window)) if simulates else (),
+            points=list_operating_points(self._loaded, self._episodes, core) if simulates else (),
             requests=requests,
             is_late=is_late,
             random=Random if simulates else None,
@@ -234,13 +237,27 @@ class LoadFinder:
         for burst in [burst for burst in self._bursts.windows if burst.overlap(first, last)]:
             first, last = min(first, burst.start), max(last, burst.end)
         restarts = (start for start in self._observed.starts if first < start < last)
-        part = max((Window(*bounds) for bounds in pairwise((first, *restarts, last))), key=lambda part: part.seconds)
-        stops = (diagnosis.case.episode for diagnosis in self._diagnosed.diagnoses if _is_stop(diagnosis, run))
-        stopped_seconds = sum(part.overlap(stop.window.start, stop.window.end) for stop in stops)
+        parts = (Window(*bounds) for bounds in pairwise((first, *restarts, last)))
+        part = max(parts, key=lambda part: part.overlap(run.since, run.last_late))
         times = select_scrapes(scrapes, part)
-        if not times[1:] or 2.0 * stopped_seconds >= part.seconds:
+        if not times[1:]:
             return None
-        return self._fit_to_episode(Window(times[0], times[-1]))
+        window = Window(times[0], times[-1])
+        is_running = not self._is_mostly_stopped(part) or self._has_worked_through(run, window)
+        return self._fit_to_episode(window) if is_running else None
+
+    def _is_mostly_stopped(self, window: Window) -> bool:
+        """Whether the operator was down or starting for most of a time."""
+        stops = (episode for episode in self._episodes if episode.is_outage or episode.kind is EpisodeKind.STARTUP)
+        stopped_seconds = sum(window.overlap(stop.window.start, stop.window.end) for stop in stops)
+        handover_seconds = sum(window.overlap(start, start + _HANDOVER_SECONDS) for start in self._observed.starts)
+        return 2.0 * max(stopped_seconds, handover_seconds) >= window.seconds
+
+    def _has_worked_through(self, run: Incident, window: Window) -> bool:
+        """Whether measured requests waited mostly for busy workers, and not for a process or its lease."""
+        controllers = self._diagnose(window).case.signals.controllers
+        utilisation = max((controller.utilisation.or_else(0.0) for controller in controllers), default=0.0)
+        return bool(run.request_count) and 2.0 * utilisation * window.seconds > run.last_late - run.since
 
     def _describe_ordinary(self, window: Window) -> HardLoad | None:
         """Return the ordinary work of a window; None if the operator was idle."""
@@ -319,16 +336,6 @@ def _find_usual_delay(requests: Sequence[Request], now: float) -> float:
     pairs = sorted((request.get_delay_seconds(now), 1 + request.pod_count) for request in awaited)
     totals = list(accumulate(weight for _, weight in pairs))
     return round(pairs[bisect_left(totals, totals[-1] / 2.0)][0], 3)
-
-
-def _is_stop(diagnosis: Diagnosis, run: Incident) -> bool:
-    """Whether an episode is an outage or a start, unless the start's own work is what made requests late."""
-    episode, controllers = diagnosis.case.episode, diagnosis.case.signals.controllers
-    if episode.is_outage or episode.kind is not EpisodeKind.STARTUP:
-        return episode.is_outage
-    utilisation = max((controller.utilisation.or_else(0.0) for controller in controllers), default=0.0)
-    is_mostly_work = 2.0 * utilisation * episode.window.seconds > run.last_late - run.since
-    return not (run.request_count and is_mostly_work)
 
 
 def _is_seen(run: Incident, seen: Seen) -> bool:

@@ -27,6 +27,8 @@ _TRUNCATED_SECONDS: Final = 0.5
 """Mean excess of that duration, which counts from a creation timestamp in whole seconds."""
 _CALM_SHARE: Final = 0.15
 """A queue wait up to this share of the time until ready leaves most of that to the Pods."""
+_BATCH_FACTOR: Final = 1.1
+"""A new batch raises the number of RayJobs by more than this; single ones come at any time."""
 _POLLS_PER_POST: Final = 3.0
 """Polls that take as long to simulate as one POST request with all that follows it."""
 
@@ -101,7 +103,8 @@ class ActivitySeries:
                 costs[index] += (done[index] or 0.0) / _POLLS_PER_POST
                 # Polled objects may wait for ever. Only a batch that is still being started must not be cut.
                 is_starting = updates[index] > 2.0 * LEASE_WRITES_PER_SECOND * (times[index + 1] - times[index])
-                is_open[index] |= bool(backlogs[index]) and is_starting and jobs[index + 1] <= jobs[index]
+                is_same_batch = jobs[index + 1] <= _BATCH_FACTOR * jobs[index]
+                is_open[index] |= bool(backlogs[index]) and is_starting and is_same_batch
         cuts = [0, *(index for index in range(1, len(costs)) if not is_open[index]), len(costs)]
         first, last = _grow_around_worst(
             # Polls wait as long after a sweep as during it, but only the sweep shows what its requests need.

@@ -48,6 +48,8 @@ def list_request_loads(
     """
     by_kind: dict[RequestKind, list[_Arrival]] = {}
     for request in requests:
+        if request.quote:  # it waited for writes that failed, whatever the settings
+            continue
         if (turns := request.list_turns(period.end)) and turns[0][0] < period.end:
             is_open = _is_open(turns, period.end, is_unfinished=request in unfinished)
             by_kind.setdefault(request.kind, []).append(_Arrival(turns[0][0], request, is_open))
