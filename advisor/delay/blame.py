@@ -43,6 +43,7 @@ class Wait:
     changed_at: float  # when what is owed last changed; earlier evidence is about something else
     verdict: Verdict | None = NOT_TRIED  # None for a wait that was found, until there is evidence
     is_widespread: bool = False  # its step has succeeded for nobody
+    refusal: Verdict | None = None  # its team's, before a failure of the operator hid that
 
     @property
     def is_charged(self) -> bool:
@@ -67,7 +68,17 @@ class Evidence:
     served_at: dict[Step, float] = field(default_factory=dict)
 
     def find_failure(self, wait: Wait, now: float) -> Verdict | None:
-        """Return the verdict on the last failed attempt at a step, if it is known whose fault that was."""
+        """Return the verdict on the last failed attempt at a step, if it is known whose fault that was.
+
+        An object that was refused before an outage is its team's again when that is over: its long back-off is too.
+        """
+        verdict = self._find_last_failure(wait, now)
+        if wait.refusal is None or verdict is None or verdict.blame is not Blame.OPERATOR:
+            return verdict
+        is_over = self.served_at.get(wait.owed.step, -math.inf) > (verdict.last_at or math.inf)
+        return wait.refusal if is_over else verdict
+
+    def _find_last_failure(self, wait: Wait, now: float) -> Verdict | None:
         last = next(iter(self.log.list_last(wait.owed.actor.id, now)), None)
         if last is None or last.outcome is None or last.ended < wait.changed_at - _SKEW_SECONDS:
             return self._find_stated_failure(wait)

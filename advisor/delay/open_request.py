@@ -49,7 +49,7 @@ class OpenRequest:
         elif _get_demand(owed) == _get_demand(before):
             wait.owed = owed
         elif wait.is_charged or (wait.verdict is None and wait.may_be_charged):
-            wait.owed, wait.changed_at = owed, now
+            wait.owed, wait.changed_at, wait.refusal = owed, now, None
         else:
             self.wait = begin_wait(owed, now)
 
@@ -58,6 +58,7 @@ class OpenRequest:
         wait = self.wait
         if wait.verdict is not None and not wait.is_charged and verdict.blame is Blame.OPERATOR:
             wait.since = max(wait.since, verdict.last_at or now)  # until this failure it was not the operator's
+            wait.refusal = wait.verdict if wait.verdict.blame is Blame.TEAM else None
         if wait.is_widespread and verdict.blame is Blame.TEAM and not verdict.policy:
             self.interrupt(now)
         wait.verdict = verdict

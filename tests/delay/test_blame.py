@@ -67,6 +67,15 @@ def test_scale_up_behind_a_terminating_pod_is_its_teams(evidence):
     assert (request.blame, request.terminating_pod, request.get_delay_seconds(300)) == (Blame.TEAM, "w1", 0)
 
 
+@pytest.mark.parametrize(
+    ("others", "blame"), [((), Blame.OPERATOR), ((pod(200, "w1", namespace="other"),), Blame.TEAM)]
+)
+def test_refused_object_is_its_teams_again_once_an_outage_is_over(others, blame):
+    log = reconcile(11, QUOTA) + reconcile(100, WEBHOOK)
+    requests = follow(cluster(10, "ADDED"), *others, log=log, series=metrics(), until=300)
+    assert judge(requests) == [(blame, blame is Blame.OPERATOR)]
+
+
 def refuse_two_teams(error, *, between=(), after=(), log=()):
     log = [*reconcile(11, error), *reconcile(21, error, "second"), *log]
     changes = (cluster(10, "ADDED"), *between, cluster(20, "ADDED", namespace="second"), *after)
