@@ -16,6 +16,7 @@ from advisor.delay.state import Family, is_ray_pod
 from advisor.delay.steps import Behaviour, Owed, Step, list_owed
 from advisor.delay.steps.owed import get_details, get_spec_time
 from advisor.delay.steps.raycluster import count_wanted_pods
+from advisor.delay.steps.rayjob import UNSUBMITTED_STATES
 from advisor.model.incident import Blame, Category, Request, RequestKind
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import RAY_KINDS, ObjectId
@@ -278,7 +279,8 @@ def _find_key_time(subject: ObjectChange, owed: Owed, clusters: Iterable[ObjectC
 def _is_first_start(subject: ObjectChange, clusters: Iterable[ObjectChange]) -> bool:
     """Whether an object's creation has asked for its start, and no later change of its spec."""
     if subject.kind == "RayJob":  # one that is resumed gets a new RayCluster
-        return any((cluster.created_at or math.inf) < (get_spec_time(subject) or 0.0) for cluster in clusters)
+        is_edited = any((cluster.created_at or math.inf) < (get_spec_time(subject) or 0.0) for cluster in clusters)
+        return is_edited and subject.state in UNSUBMITTED_STATES
     if subject.kind == "RayService":
         return all(get_details(cluster).reached_at is None for cluster in clusters)
     return not subject.state

@@ -15,8 +15,8 @@ from benchmarks.regret.table import format_tables
 from benchmarks.regret.trial import Outcome, run_trial
 from benchmarks.regret.world import LEVELS
 
-PUBLISHED_SEEDS: Final = range(75030, 75047)
-"""The advice was developed with seeds below 100, and with 8415 to 8474."""
+PUBLISHED_SEEDS: Final = range(136717, 136762)
+"""The advice was developed with seeds below 100, 8415 to 8474, 75030 to 75059, and 96648 to 96692."""
 _ROOT: Final = Path(__file__).parents[2]
 _DOCUMENT: Final = _ROOT / "docs" / "validation" / "regret.md"
 _BEGIN, _END = "<!-- regret: begin -->\n", "<!-- regret: end -->\n"
