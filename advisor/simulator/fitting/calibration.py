@@ -123,7 +123,7 @@ class _Fit:
         measured = self._low.measured
         # First, so that the work after conflicts is not fitted as time of a reconcile.
         self._fit_watch_lag()
-        shows_quiet_writes = not (measured.is_limiter_hidden or self.first.queueing_seconds)
+        shows_quiet_writes = not (measured.is_limiter_hidden or self.first.added_seconds)
         has_request_times = bool(measured.api_seconds_by_verb)
         if shows_quiet_writes and has_request_times:
             self._fit_delay_by_request_time()

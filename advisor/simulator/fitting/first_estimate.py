@@ -64,13 +64,14 @@ class FirstEstimate:
         self.queueing_seconds = 0.0
         self.burst: BurstContention | None = None
         if not self.sees_contention:
-            if measured.queueing_seconds and trusts_queueing:
+            if measured.queueing_seconds and trusts_queueing and not measured.stopped_seconds:
                 self.queueing_seconds = measured.queueing_seconds
             else:
                 self.burst = measured.burst
 
-        # The time of a write that finds no queue.
-        self.write_seconds = (measured.write_seconds or _DEFAULT_WRITE_SECONDS) - self.queueing_seconds
+        # The time of a write that finds no queue, and no CPU quota.
+        self.added_seconds = self.queueing_seconds + measured.stopped_seconds
+        self.write_seconds = (measured.write_seconds or _DEFAULT_WRITE_SECONDS) - self.added_seconds
         if self.burst and measured.is_limiter_hidden:
             self.write_seconds -= self.burst.queue_seconds
         self.is_limited = (measured.limiter_wait_seconds_mean or 0.0) > _UNLIMITED_SHARE * self.write_seconds
@@ -145,7 +146,7 @@ class FirstEstimate:
     def _estimate_delays(self, work_seconds: float) -> dict[str, float]:
         """Return the delays outside the server's queue by verb, which give the measured times at the low point."""
         measured = self.low.measured
-        by_verb = dict(measured.api_seconds_by_verb)
+        by_verb = {} if measured.stopped_seconds else dict(measured.api_seconds_by_verb)
         pod_seconds = median(measured.interval_quantiles or (0.0,))
         are_pods_slower = pod_seconds > _SLOWER_POD_FACTOR * by_verb.get("POST", math.inf)
         if are_pods_slower and not self.is_limited:

@@ -22,6 +22,8 @@ _MIN_QUEUEING_WORKERS = 4
 _MAX_QUEUEING_SHARE = 0.85
 # Where a CPU quota or the limiter delays this share of the work, request times include more than the server's queue.
 _OFTEN_DELAYED_RATIO = 0.25
+# A CPU quota that stops this share of its periods decides the throughput alone.
+_EXHAUSTED_RATIO = 0.75
 # A run with poor settings is given up this long after the end of the trace.
 _LIMIT_SECONDS = 7200.0
 _ENDLESS_SECONDS = 1e9
@@ -63,6 +65,7 @@ class MeasuredFigures:
     queueing_seconds: float | None = None  # part of `write_seconds` that the load itself causes, where that shows
     polling: PollingFigures | None = None
     quick_bound_seconds: float | None = None  # lower quartile of the times from a Pod's creation to bound
+    stopped_seconds: float = 0.0  # part of `write_seconds` that arose under a CPU quota, with any queueing in it
 
     @property
     def waiting_key_seconds(self) -> float | None:
@@ -229,6 +232,7 @@ def _measure(signals: OperatorSignals, trace: DemandTrace) -> MeasuredFigures:
         burst=burst,
         quick_bound_seconds=bindings[len(bindings) // 4] if bindings else None,
         queueing_seconds=None if is_limiter_hidden else _measure_queueing(signals, bindings, write_seconds),
+        stopped_seconds=_measure_stopping(signals),
         polling=_measure_polling(signals) if trace.jobs or trace.services or trace.polled else None,
         queue_wait_seconds_mean=None if main is None else main.queue_wait_seconds_mean.value,
         busy_worker_seconds=None if main is None else main.busy_worker_seconds.value,
@@ -257,6 +261,18 @@ def _measure_queueing(signals: OperatorSignals, bindings: list[float], write_sec
     if seconds is None or seconds < _MIN_QUEUEING_SECONDS:
         return None
     return min(seconds, _MAX_QUEUEING_SHARE * write_seconds)
+
+
+def _measure_stopping(signals: OperatorSignals) -> float:
+    """Return how much longer a write took under a CPU quota than in quiet times; 0 if that is not known.
+
+    Workers that share an exhausted quota take equally long whatever the API server's latency, so no fit can find that.
+    """
+    client, is_parallel = signals.client, (signals.settings.concurrency.value or 1) >= _MIN_QUEUEING_WORKERS
+    if not (is_parallel and signals.process.cpu_throttled_ratio.at_least(_EXHAUSTED_RATIO)):
+        return 0.0
+    max_seconds = _MAX_QUEUEING_SHARE * client.write_api_seconds_mean.or_else(0.0)
+    return min(client.queueing_seconds_mean.or_else(0.0), max_seconds)
 
 
 def _measure_polling(signals: OperatorSignals) -> PollingFigures | None:
