@@ -5,6 +5,7 @@ and one with a sweep every 12 minutes. Time is virtual; scrapes, checks and the 
 The baseline is the same run in which every analysis searches for settings, as one of `analyze` does.
 """
 
+import os
 import sys
 import tempfile
 import threading
@@ -39,9 +40,9 @@ _HOUR_SECONDS = 3600
 _SWEEP_SECONDS = 720
 
 
-def _analyse(task: AnalysisTask) -> tuple[AnalysisResult, float]:
-    """Return the result, and the CPU seconds of its process with the start."""
-    return analyse_task(task), time.process_time()
+def _read_child_seconds() -> float:
+    times = os.times()
+    return times.children_user + times.children_system
 
 
 @dataclass
@@ -54,8 +55,9 @@ class _Meter:
     watched_seconds: float = 0.0
 
     def run(self, task: AnalysisTask, seconds: float, _stop: threading.Event) -> AnalysisResult:
-        result, used = run_in_worker(_analyse, replace(task, standing=None) if self.always_searches else task, seconds)
-        self.analyses.append(used)
+        before = _read_child_seconds()
+        result = run_in_worker(analyse_task, replace(task, standing=None) if self.always_searches else task, seconds)
+        self.analyses.append(_read_child_seconds() - before)
         return result
 
     def watch(self, watcher: Watcher, spec: OperatorSpec, steps: Iterable[float]) -> None:

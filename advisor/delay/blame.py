@@ -91,6 +91,8 @@ class Evidence:
         return self._find_stated_failure(wait) or (NOT_TRIED if wait.is_charged else None)
 
     def _find_stated_failure(self, wait: Wait) -> Verdict | None:
+        if not wait.owed.actor.statements:  # as for nearly all of a backlog, which is judged at each scrape
+            return None
         statements = (statement for statement in wait.owed.actor.statements if _is_about(statement, wait))
         verdicts = filter(None, map(self.find_fault, statements))
         return max(verdicts, key=lambda verdict: verdict.last_at or math.inf, default=None)
@@ -122,11 +124,12 @@ class Evidence:
     def _has_caught_up(self, wait: Wait, now: float) -> bool:
         """Whether the metrics show that the object is neither queued, nor being reconciled, nor in a back-off."""
         actor, failed_at = wait.owed.actor, self.health.failed_at
-        if wait.is_charged and self.log.shows_none(actor.id, wait.changed_at - SETTLE_SECONDS, now):
-            return False  # its cache lacks the change
         # The pause before a retry doubles, so it is at most as long as the wait before it.
         retry_at = failed_at + min(MAX_BACKOFF_SECONDS, failed_at - wait.since)
-        return self.health.get_drained_at(actor.kind) >= max(wait.changed_at, retry_at) + SETTLE_SECONDS
+        if self.health.get_drained_at(actor.kind) < max(wait.changed_at, retry_at) + SETTLE_SECONDS:
+            return False
+        # Without any reconcile since, its cache lacks the change.
+        return not (wait.is_charged and self.log.shows_none(actor.id, wait.changed_at - SETTLE_SECONDS, now))
 
     def list_widespread(self, waits: Iterable[Wait]) -> list[Wait]:
         """Return the waits of several teams for one step that one policy refuses, or that fails without a reason.
