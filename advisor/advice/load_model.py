@@ -30,6 +30,8 @@ _LATE_STRAIN: Final = 1.05
 """The least strain of a load that was measured to be late."""
 _MIN_LATE_STRAIN: Final = 0.5
 """A run of a late load with less strain lacks what held its requests up."""
+_MIN_ESTIMATE_SHARE: Final = 0.125
+"""The same for the delay from metrics. That is of the worst times and of a RayJob, so a mean may be far below it."""
 
 
 class Effects(NamedTuple):
@@ -72,10 +74,16 @@ class LoadModel:
         if (reproduction := Reproduction.decode(self.load.reproduction)) is None:
             return None
         simulated = SimulatedLoad(reproduction, self._inputs.random, self._objective, self._get_burst)
-        # Only requests show for certain that a load was late.
-        is_proven_late = self._is_of_late_run and self.load.request_count is not None
-        is_refuted = is_proven_late and self._run(simulated, self.measured).strain < _MIN_LATE_STRAIN
-        return None if is_refuted and self.load.can_size else simulated
+        return None if self._is_refuted(simulated) and self.load.can_size else simulated
+
+    def _is_refuted(self, simulated: "SimulatedLoad") -> bool:
+        """Whether the run of a late load lacks what held its requests up."""
+        if self.kept is None or not self._is_of_late_run:
+            return False
+        if self.load.request_count is not None:
+            return self._run(simulated, self.measured).strain < _MIN_LATE_STRAIN
+        seconds = simulated.present_delay_seconds
+        return seconds is not None and seconds < _MIN_ESTIMATE_SHARE * (self.kept.modelled.delay_seconds or 0.0)
 
     @cached_property
     def misses_objective(self) -> bool:

@@ -5,6 +5,7 @@ from random import Random
 
 import pytest
 from click.testing import CliRunner
+from msgspec.structs import replace
 
 from advisor.analysis import Options, load_source
 from advisor.analysis.comparing.change_history import ChangeHistory
@@ -156,3 +157,15 @@ def test_load_has_the_delay_of_its_own_requests(tmp_path):
     own = [request.get_delay_seconds(0.0) for request in loaded.observed.requests if "new-245" in request.subject]
     (late,) = [load for load in make_report(loaded, Options()).recommendation.loads if load.worst.is_late]
     assert late.now_seconds == pytest.approx(sum(own) / 60, abs=0.01)
+
+
+@pytest.mark.parametrize(("factor", "is_simulated"), [(1.0, True), (20.0, False)])
+def test_delay_from_metrics_outranks_a_model_that_is_far_below_it(factor, is_simulated, tmp_path):
+    loaded = record(tmp_path / "a", OperatorSettings(), 420.0, has_objects=False, arrivals=sweep(125, 100))
+    _, standing = follow_operator(loaded, Options(), Past(loaded, Standing(), ChangeHistory()))
+    kept = standing.loads[0]
+    kept = replace(kept, modelled=replace(kept.modelled, delay_seconds=factor * kept.modelled.delay_seconds))
+    past = Past(loaded, Standing(loads=(kept,), seen=standing.seen), ChangeHistory())
+    recommendation = follow_operator(loaded, Options(), past)[0].recommendation
+    assert recommendation.needed["concurrency"] > 1
+    assert recommendation.curve.is_simulated == is_simulated
