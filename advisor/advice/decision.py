@@ -141,14 +141,12 @@ def _select_deciding(models: Sequence[LoadModel], inputs: AdviceInputs) -> list[
 def _drop_parts(models: Sequence[LoadModel]) -> list[LoadModel]:
     """Return the loads of which enough was seen to size settings for them.
 
-    A part of a burst says little about the whole, so it does not count beside a harder load that is whole. If it has
-    just begun, the formulas would take its first backlog for a lasting load; a run replays only what has arrived.
+    A part of a burst says little about the whole, so it does not count beside a harder load that is whole.
     """
     selected: list[LoadModel] = []
     for model in models:
         follows_whole = any(other.load.can_size and not other.load.is_cut for other in selected)
-        is_calculable = model.load.can_size and not model.load.has_just_begun
-        if (model.simulated is not None or is_calculable) and not (model.load.is_cut and follows_whole):
+        if (model.simulated is not None or model.load.is_calculable) and not (model.load.is_cut and follows_whole):
             selected.append(model)
     return selected
 

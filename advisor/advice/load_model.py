@@ -74,7 +74,7 @@ class LoadModel:
         if (reproduction := Reproduction.decode(self.load.reproduction)) is None:
             return None
         simulated = SimulatedLoad(reproduction, self._inputs.random, self._objective, self._get_burst)
-        return None if self._is_refuted(simulated) and self.load.can_size else simulated
+        return None if self.load.is_calculable and self._is_refuted(simulated) else simulated
 
     def _is_refuted(self, simulated: "SimulatedLoad") -> bool:
         """Whether the run of a late load lacks what held its requests up."""

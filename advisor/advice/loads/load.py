@@ -72,6 +72,11 @@ class Load(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         has_shortage = self.rulings.concurrency.may_help and any(queue.is_short for queue in self.queues)
         return has_shortage or any(self.rulings.get(name).effect is Effect.NEEDED for name in SETTINGS)
 
+    @property
+    def is_calculable(self) -> bool:
+        """Whether the laws can size settings for it. They would take a burst's first backlog for a lasting load."""
+        return self.can_size and not self.has_just_begun
+
 
 def make_load(
     diagnosis: Diagnosis,
