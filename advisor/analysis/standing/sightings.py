@@ -43,6 +43,7 @@ _HANDOVER_SECONDS: Final = 17.0
 """A new process may wait 15 s for the old one's lease, and asks for it every 2 s."""
 _MAX_NAMED: Final = 3
 _CORE_SHARE: Final = 0.9
+"""An episode with this share of a load's waiting stands for the load in the simulator."""
 _MIN_LATE_COUNT: Final = 5
 """Fewer late requests are no load of their own, as long as all requests together meet the objective."""
 _CAUSE_KINDS: Final = {

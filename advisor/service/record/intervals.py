@@ -94,9 +94,9 @@ class IntervalCounter:
 
     def add_request(self, request: Request, now: float, objective: Objective) -> None:
         """Count a request, if it has waited for the operator."""
-        if not (turns := request.list_turns(now)):
+        if not request.list_turns(now):
             return
-        _, end = max(turns, key=lambda turn: turn[1] - turn[0])
+        _, end = request.get_longest_turn(now)
         seconds, one = request.get_delay_seconds(now), {request.category: 1}
         late = one if objective.is_late(request, now) else {}
         counted = Interval(one, late, {_get_bucket(seconds): 1}, longest_seconds=round(seconds, 3))
@@ -113,7 +113,9 @@ class IntervalCounter:
                     seconds, interval = earlier_seconds + bound - start, self._intervals[step, bound - step]
                     _add_counts(interval.waiting, {_get_bucket(seconds): 1})
                     interval.longest_seconds = max(interval.longest_seconds, round(seconds, 3))
-            earlier_seconds += end - start
+            # Its whole delay shows where the longest wait ends, and must not show again with a short one after that.
+            is_longest = (start, end) == request.get_longest_turn(window.end)
+            earlier_seconds = 0.0 if is_longest else earlier_seconds + end - start
 
     def add_estimates(self, window: Window, late: Sequence[LateWait], ranges: Iterable[DelayRange]) -> None:
         """Count a time that metrics have observed."""

@@ -37,7 +37,7 @@ class _Watch:
     losses: int = 0  # those of the store when it was loaded
     began: float = -math.inf  # the last reading, by the monotonic clock
     reports: deque[tuple[float, Report]] = field(default_factory=lambda: deque(maxlen=1))  # for the next reading
-    analysed_at: float = -math.inf  # for a begin or an end
+    analysed_at: float = -math.inf  # for a begin, an end or an open cause
     estimated_at: float = -math.inf
     heard_at: float = 0.0  # when the source last had anything new
     patience_seconds: float = CALM_SECONDS
@@ -138,7 +138,7 @@ class Recorder:
         if entry is None and follower.has_lost_trace(now):
             entry = follower.give_up()
         needs_report = has_turned and (analysed is None or bool(analysed[1].ongoing_incident) != bool(follower.ongoing))
-        if needs_report:
+        if needs_report or (entry is not None and analysed is None and self._is_cause_due(known, name, watch, now)):
             analysed = self._analyse(target, watch, stop) or analysed
         if self._store_reading(name, now, entry, analysed):
             watch.follower, watch.heard_at = follower, watch.heard_at if watch.is_silent else now
@@ -157,6 +157,13 @@ class Recorder:
                 name, Window(now - target.context.last_seconds, now), follower.objective
             ),
         )
+
+    def _is_cause_due(self, ongoing: Incident | None, name: str, watch: _Watch, now: float) -> bool:
+        """Whether an incident has no cause yet, and twice the data that it had when one was last looked for."""
+        if ongoing is None or now - watch.analysed_at < abs(watch.analysed_at - ongoing.since):
+            return False
+        recorded = self._store.record.get_ongoing(name).get(name)
+        return recorded is not None and recorded.incident.cause is None
 
     def _take_follower(self, target: OperatorTarget, watch: _Watch) -> Follower:
         """Take the follower away until its next entry is stored, since it is ahead of the record meanwhile."""

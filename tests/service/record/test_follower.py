@@ -165,3 +165,11 @@ def test_damaged_rows_are_counted_and_the_record_goes_on(table):
     followed.store._connections.writer.execute(f"UPDATE {table} SET data = x'00ff'")
     assert followed.read(requests, 255, 600).incidents == [(100, 400, Ending.OVER)]
     assert followed.store.unreadable.count_by_operator().total() > 0
+
+
+def test_short_last_turn_of_a_late_request_is_no_second_peak():
+    (request,) = make_requests(10, 100, 1)
+    request = replace(request, turns=(*request.turns, (BEGIN + 299.5, BEGIN + 300.5)))
+    followed = Followed().read([request], 330, 330)
+    longest = [seconds for seconds in followed.read_delay(330).chart.longest_seconds if seconds]
+    assert longest[-2:] == [91.0, 0.5]

@@ -155,6 +155,24 @@ def test_incident_without_a_trace_closes_after_six_hours(process, receiver):
     assert "for at least 30 s (end not observed)" in receiver.notices[1]["summary"]
 
 
+def test_open_cause_is_looked_for_again_each_time_that_the_incident_has_doubled(process):
+    asked = []
+
+    class Counting(Watcher):
+        def read_requests(self, since):
+            return make_answer(make_requests(30, 900), self.context.clock.wall(), since)
+
+        def analyse(self, stop):
+            asked.append(self.context.clock.wall() - BEGIN - 30)
+            return super().analyse(stop)
+
+    target = Counting(make_target(process).spec, process.make_context())
+    for seconds in range(0, 600, 30):
+        process.clock.now = BEGIN + seconds
+        process.recorder.read(target, GOING)
+    assert asked == [30, 60, 120, 240, 480]
+
+
 def test_incident_closes_when_its_operator_is_removed(process):
     act(process, 60)
     process.recorder.close_abandoned({NAME}, (), BEGIN + 70)
