@@ -17,7 +17,7 @@ from advisor.report.summary import load_wording
 from advisor.report.summary.delay_curve import draw_delay_curve
 from advisor.report.summary.entries import choose_patches, make_patch_code
 from advisor.report.summary.headline import capitalise
-from advisor.report.summary.incident_wording import format_share
+from advisor.report.summary.incident_wording import format_share, name_counted
 
 TITLE: Final = "Advisory report"
 SECTION: Final = "recommendation"
@@ -147,7 +147,7 @@ def make_day_table(days: Sequence[Day], objective: Objective) -> Table:
 def _make_day_row(day: Day, wanted_ratio: float) -> Row:
     counted = "the time, from metrics" if day.request_count is None else f"{day.request_count:,} requests"
     if (worst := day.worst) is not None and worst.late_count and worst.request_count != day.request_count:
-        counted = f"the {worst.category}s, {worst.request_count:,} of {counted}"
+        counted = f"{name_counted(worst)} among {counted}"
     met_ratio = (worst or day).met_ratio
     verdict: Line = "met" if met_ratio >= wanted_ratio else Span("missed", "badge", "warning")
     return day.day, format_share(met_ratio), counted, verdict

@@ -4,7 +4,7 @@ from typing import Final
 
 from advisor.diagnosis.engine import rule_for
 from advisor.model.formatting import format_age, format_clock, format_instant, format_value
-from advisor.model.incident import Category, Delay, DelayOrigin, Incident, RequestKind
+from advisor.model.incident import Category, CategoryShare, Delay, DelayOrigin, Incident, RequestKind
 from advisor.model.signal import Unit
 
 _NOUNS: Final = {
@@ -113,6 +113,11 @@ def _describe_holders(incident: Incident) -> str:
 
 def _count(count: int, noun: str) -> str:
     return f"{count:,} {noun}{'' if count == 1 else 's'}"
+
+
+def name_counted(share: CategoryShare) -> str:
+    """Name the requests that a share is of, such as "2 repairs"."""
+    return f"{share.request_count:,} {share.category}{'s' * (share.request_count != 1)}"
 
 
 def format_share(ratio: float) -> str:

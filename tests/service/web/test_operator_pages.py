@@ -67,7 +67,7 @@ class TestOverview:
         world = make_world_with_late_repairs()
         assert page(world, "/operators/one").text == Mentions("0% ... of 2 repairs ... below the objective")
         ((_, share, counted, verdict),) = make_day_table(world.store.record.list_days("one", NOW), Objective()).rows
-        assert (share, counted, verdict.text) == ("0%", "the repairs, 2 of 100 requests", "missed")
+        assert (share, counted, verdict.text) == ("0%", "2 repairs among 100 requests", "missed")
 
     def test_metrics_have_the_share_of_all_requests_and_that_of_the_worst_category(self) -> None:
         store = make_world_with_late_repairs().store

@@ -15,7 +15,7 @@ from advisor.model.signal import Window
 from advisor.report.document_model import Block, Entry, Headline, Paragraph, Row, Section, Span, Table
 from advisor.report.summary.delay_curve import SETTING_TITLES
 from advisor.report.summary.entries import make_step_blocks
-from advisor.report.summary.incident_wording import format_share
+from advisor.report.summary.incident_wording import format_share, name_counted
 from advisor.service.record.values import DelayHistory, RecordedIncident
 from advisor.service.state.change_log import Change, list_changes
 from advisor.service.state.freshness import Health, Outdated, explain_outdated
@@ -135,7 +135,7 @@ def _make_share_tile(delay: Delay | None, words: str) -> Section:
         return make_tile("share", f"Time without delays, {words}", share, ("from metrics; ", verdict))
     counted = f"of {delay.request_count:,}; "
     if (worst := delay.worst) is not None and worst.late_count and len(delay.categories) > 1:
-        counted = f"of {worst.request_count:,} {worst.category}{'s' * (worst.request_count != 1)}; "
+        counted = f"of {name_counted(worst)}; "
     return make_tile("share", f"Requests in time, {words}", share, (counted, verdict))
 
 
