@@ -34,7 +34,7 @@ _PAGE = Page(
         "`contributors/devel/sig-architecture/api-conventions.md`), and the operator reads from a cache that may be "
         "behind."
     ),
-    thresholds=("conflict_ratio", "fewest_errors", "passive_reconciles_per_write"),
+    thresholds=("conflict_ratio", "fewest_errors", "passive_reconciles_per_write", "wait_warning_seconds"),
 )
 _MAX_NAMED = 3
 _BY_OTHER_WRITER = (
@@ -61,8 +61,6 @@ def _examine(case: Case) -> Finding | None:
         next_steps.append("check whether two operators watch the same namespaces")
 
     is_harmless = not has_other_writer and _is_explained(case)
-    # Each conflict costs the reconcile that it ends.
-    reconcile_seconds = case.busy_seconds / case.reconciles if case.reconciles else 0.0
     return finding(
         case,
         _PAGE,
@@ -72,8 +70,13 @@ def _examine(case: Case) -> Finding | None:
         shown=_list_evidence(case),
         checks=tuple(checks),
         next_steps=tuple(next_steps),
-        lost_seconds=case.conflicts * reconcile_seconds,
+        lost_seconds=_count_lost_seconds(case),
     )
+
+
+def _count_lost_seconds(case: Case) -> float:
+    """Return the time of the reconciles that ended in a conflict."""
+    return case.conflicts * (case.busy_seconds / case.reconciles) if case.reconciles else 0.0
 
 
 def _are_too_few(case: Case) -> bool:
@@ -121,9 +124,12 @@ def _is_explained(case: Case) -> bool:
     """Whether the operator's own stale cache explains the conflicts: under load, or in few of its reconciles.
 
     A key that changed during a reconcile runs again immediately, so any steady creation of clusters has some.
+    So has a burst that is too small for a backlog, as when the Pods of a few clusters become ready together.
     """
     is_rare = 0.0 < case.conflicts < case.thresholds.conflict_ratio * case.reconciles
-    return is_rare or case.backlogged or bool(causes.is_congested(case))
+    is_passing = case.signals.window.seconds < case.whole.window.seconds
+    is_small_burst = is_passing and 0.0 < _count_lost_seconds(case) < case.thresholds.wait_warning_seconds
+    return is_rare or is_small_burst or case.backlogged or bool(causes.is_congested(case))
 
 
 def _count_failures(case: Case) -> float:

@@ -1,9 +1,11 @@
 import pytest
 
 from advisor.diagnosis import causes
-from advisor.diagnosis.engine import rule_for
+from advisor.diagnosis.engine import diagnose, rule_for
 from advisor.model.finding import Confidence, FindingCode, Severity
+from advisor.model.signal import Window
 from tests.diagnosis.builders import (
+    WINDOW,
     Given,
     adjusted,
     case,
@@ -15,6 +17,7 @@ from tests.diagnosis.builders import (
     log,
     must_find,
     saturated,
+    signals,
     unknown_controller,
 )
 from tests.messages import Mentions
@@ -73,6 +76,13 @@ def test_conflicts_under_load_are_info() -> None:
 @pytest.mark.parametrize(("per_second", "severity"), [(0.2, Severity.WARNING), (0.19, Severity.INFO)])
 def test_own_conflicts_without_load_are_a_warning_unless_rare(per_second: float, severity: Severity) -> None:
     assert must_find(CODE, case(controller(), conflicting(0.4, per_second, writes=30.0))).severity is severity
+
+
+@pytest.mark.parametrize(("per_second", "leading"), [(0.2, FindingCode.HEALTHY), (0.6, CODE)])
+def test_own_conflicts_of_a_burst_lead_only_if_they_cost_time(per_second: float, leading: FindingCode) -> None:
+    whole = signals(controller(), window=Window(WINDOW.start - 600.0, WINDOW.end))
+    burst = case(controller(), conflicting(0.4, per_second, writes=30.0), whole=whole)
+    assert diagnose(burst).primary.code is leading
 
 
 def test_unknown_conflicts_give_no_finding() -> None:
