@@ -81,10 +81,12 @@ def keys_view(*totals: KeyTotal, rest: float = 0.0, hot_keys: tuple[HotKey, ...]
     return SidecarView(keys=KeysView(totals=totals, rest=others, error_seconds={"raycluster": 0.5}), hot_keys=hot_keys)
 
 
-def queue_view(*rows: tuple[str, int, float, int], quality: Quality = Quality.ESTIMATED) -> SidecarView:
+def queue_view(
+    *rows: tuple[str, int, float, int], quality: Quality = Quality.ESTIMATED, wait_ms: int = 40
+) -> SidecarView:
     """Build a sidecar view of a queue.
 
-    Each row has: priority, depth, age of the oldest key, and number of keys served (each after a wait of 40 ms).
+    Each row has: priority, depth, age of the oldest key, and number of keys served (each after ``wait_ms``).
     """
     by_priority = {
         priority: PriorityView(
@@ -93,7 +95,7 @@ def queue_view(*rows: tuple[str, int, float, int], quality: Quality = Quality.ES
             active_workers=1,
             oldest_ready_seconds=age,
             blocked_keys=0,
-            wait=durations(*(40,) * served),
+            wait=durations(*(wait_ms,) * served),
             time=durations(*(40,) * served),
             results={"success": served, "error": 0, "requeue": 0, "requeue_after": 0},
             depth_error=1.0,

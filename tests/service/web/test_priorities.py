@@ -16,6 +16,7 @@ from tests.messages import Mentions
 from tests.service.web.running_service import NOW, World, report
 from tests.service.web.sidecar_history import queue_view, store_views
 from tests.service.web.test_exports import export_page
+from tests.service.web.test_operator_pages import read_charts
 from tests.service.web.test_pages import HOSTILE, ParsedPage, page
 from tests.service.web.test_routes import assert_matches_schema
 from tests.sidecar.sidecar_views import full, worst_case
@@ -90,6 +91,12 @@ class TestSidecar:
         assert seen.text == Mentions("Priority -100 of raycluster gets no worker ... starves now, 45 s ... up to 60 s")
         assert "priority-starvation: Keys of raycluster" in seen.text
         assert "/findings/priority-starvation" in seen.hrefs()
+
+    def test_percentile_in_a_wide_bucket_stays_within_a_scrape_of_the_oldest_key(self) -> None:
+        world = World(kind=SIDECAR)
+        store_views(world, [queue_view(("0", 2, 101.0, served), wait_ms=101_000) for served in (1, 20, 40)])
+        *_, waits = read_charts(page(world, "/queues/one"))
+        assert waits["lines"][0]["values"] == [101.0 + 15.0] * 2
 
     def test_worker_whose_reconcile_never_ends_is_active(self) -> None:
         world = World(kind=SIDECAR)
