@@ -33,6 +33,8 @@ _CIRCUMSTANCES: Final = (FindingCode.RESYNC_LOAD, FindingCode.SETTING_NOT_APPLIE
 """Findings that are the cause only if there is no other. The first two come with any rollout. Starvation follows from
 any long backlog, and holds up a request only if it was made while the operator was down."""
 _EXITS: Final = (ReasonKind.OPERATOR_OOM_KILLED, ReasonKind.OPERATOR_CRASHES)
+_RECOVERY_SECONDS: Final = 60.0
+"""After an exit, a new process takes the lease and lists all objects within this time, and its Pod becomes ready."""
 _MET_TITLE: Final = "Requests are served within the objective"
 
 
@@ -83,10 +85,21 @@ def _give_to_platform(reason: Reason) -> Reason:
 
 def _has_recovered(incident: Incident, last: Case) -> bool:
     """Whether the operator's present process began in an incident that is over."""
-    uptime_seconds = last.signals.process.uptime_seconds.value
-    if incident.until is None or uptime_seconds is None:
+    started_at = _get_process_start(last)
+    return incident.until is not None and started_at is not None and incident.since <= started_at <= incident.until
+
+
+def _is_earlier_exit(reason: Reason, incident: Incident, case: Case) -> bool:
+    """Whether a reason is an exit from which the operator had recovered when an incident began."""
+    if reason.kind not in _EXITS or (started_at := _get_process_start(case)) is None:
         return False
-    return incident.since <= last.episode.window.end - uptime_seconds <= incident.until
+    recovered_at = started_at + _RECOVERY_SECONDS
+    return reason.last_seen <= format_instant(recovered_at) and recovered_at < incident.since
+
+
+def _get_process_start(case: Case) -> float | None:
+    uptime_seconds = case.signals.process.uptime_seconds.value
+    return None if uptime_seconds is None else case.episode.window.end - uptime_seconds
 
 
 def _close_if_idle(incident: Incident, diagnoses: Sequence[Diagnosis]) -> Incident:
@@ -108,6 +121,7 @@ def _explain(
     earlier = [other for other in diagnoses if other.case.episode.window.end <= diagnosis.case.episode.window.start]
     if earlier and causes and causes[0].code is FindingCode.WORKERS_SATURATED:
         causes = [*_find_slower_server(diagnosis, earlier[-1]), *causes]
+    reasons = [reason for reason in reasons if not _is_earlier_exit(reason, incident, diagnosis.case)]
     reason = next((reason for reason in reasons if _stops_requests(reason, incident)), None)
     reason = reason or find_delaying_loop(incident, causes, reasons, diagnosis.case.thresholds.hot_key_share)
     down_seconds = sum(window.overlap(incident.since, incident.last_late) for window in downtimes)

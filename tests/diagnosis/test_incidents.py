@@ -129,6 +129,17 @@ def test_exit_also_ends_with_an_incident_from_before_the_analysed_time():
     assert not present.reasons[0].is_ongoing
 
 
+@pytest.mark.parametrize(
+    ("started_at", "killed_at", "cause"),
+    [(20.0, 10.0, "workers-saturated"), (90.0, 80.0, "memory-limited"), (20.0, 105.0, "memory-limited")],
+    ids=["had recovered", "had just started", "was killed again"],
+)
+def test_exit_explains_no_incident_that_began_after_the_recovery(started_at, killed_at, cause):
+    killed = stated(ReasonKind.OPERATOR_OOM_KILLED, 10.0, is_operator=True, last_seen=format_instant(killed_at))
+    during = busy(builders.process(uptime_seconds=DURING.end - started_at))
+    assert judge([calm(BEFORE), during], ONGOING, reasons=[killed]).incidents[0].cause == cause
+
+
 def test_starvation_follows_from_a_backlog_and_is_not_its_cause():
     starving = builders.saturated(window=DURING, depth_by_priority=builders.priorities(p0=6.0, m100=1800.0))
     (incident,) = judge([builders.case(starving, builders.loaded_client(), window=DURING)], ONGOING).incidents
