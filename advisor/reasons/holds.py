@@ -7,6 +7,7 @@ from typing import Final
 
 from msgspec import structs
 
+from advisor.knowledge.logs import ALREADY_EXISTS_TEXT
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import OPERATOR_KIND, Loop, ObjectId, ReasonKind, Statement, StatementSource
 from advisor.model.start import USUAL_NODE_SECONDS
@@ -290,7 +291,11 @@ def _ends(success: Statement, event: Statement, match: Match, *, is_pod: bool) -
         return is_bound or at > failed_at or (at == failed_at and match.stage not in _WITH_CONTAINER)
     achieved = event.reason.replace("FailedToCreate", "Created").replace("FailedCreate", "SuccessfulCreate")
     achieved = achieved.replace("FailedToUpdate", "Updated").replace("FailedToDelete", "Deleted")
-    return achieved != event.reason and success.reason == achieved and at > failed_at
+    if achieved == event.reason or success.reason != achieved:
+        return False
+    # A reconcile with a stale cache creates an object again, and the first retry of a failure follows after 5 ms.
+    is_passing = ALREADY_EXISTS_TEXT in event.message or (at == failed_at and event.count <= 1)
+    return at > failed_at or (is_passing and match.kind.is_vague)
 
 
 def _has_pod_passed(pod: ObjectChange, event: Statement, match: Match) -> bool:

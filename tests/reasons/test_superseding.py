@@ -6,6 +6,7 @@ from tests.sources.pastes.pasting import read
 
 NO_GPU = "Warning  FailedScheduling  9m  default-scheduler  0/3 nodes are available: 3 Insufficient nvidia.com/gpu."
 QUEUED = "Normal  Scheduling  9m  yunikorn  a/demo-head-x7k2p is queued and waiting for allocation"
+CREATED = "Normal  CreatedRayCluster  9m  rayjob-controller  Created RayCluster a/demo-x7k2p"
 POD = "pod demo-head-x7k2p"
 CASES = {
     "scale-up fails": (
@@ -40,6 +41,24 @@ CASES = {
         "",
         "Warning  Pending  30m  kueue-admission  insufficient unused quota for cpu in flavor a, 1 more needed",
         "Normal  QuotaReserved  20m  kueue-admission  Quota reserved in ClusterQueue q",
+    ),
+    "created twice from a stale cache": (
+        "rayjob demo",
+        "",
+        CREATED,
+        'Warning  FailedToCreateRayCluster  8m  rayjob-controller  rayclusters.ray.io "demo-x7k2p" already exists',
+    ),
+    "first retry succeeds": (
+        "rayjob demo",
+        "",
+        "Warning  FailedToCreateRayCluster  9m  rayjob-controller  odd",
+        CREATED,
+    ),
+    "fails after a success": (
+        "rayjob demo",
+        "no known kind",
+        CREATED,
+        "Warning  FailedToCreateRayCluster  8m  rayjob-controller  odd",
     ),
     "dashboard has answered": (
         "rayservice demo",
