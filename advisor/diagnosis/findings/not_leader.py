@@ -54,7 +54,8 @@ def _examine(case: Case) -> Finding | None:
 
 def _standby(case: Case) -> Finding:
     # In a rollout, the new process waits until the lease of the old one has expired.
-    is_handover = case.signals.window.seconds <= _HANDOVER_SECONDS and case.whole.process.leader.at_least(0.5)
+    follows_leader = case.episode.is_rollout or case.whole.process.leader.at_least(0.5)
+    is_handover = case.signals.window.seconds <= _HANDOVER_SECONDS and follows_leader
     return finding(
         case,
         _PAGE,

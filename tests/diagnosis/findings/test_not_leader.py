@@ -1,3 +1,5 @@
+import dataclasses
+
 import pytest
 from msgspec.structs import replace
 
@@ -81,3 +83,10 @@ def test_oom_kills_answer_the_memory_check(kills: Value, refuted: bool | None) -
 
 def test_standby_refuses_advice() -> None:
     assert must_find(CODE, case(NO_CONTROLLERS, process(leader=0.0))).refuses
+
+
+@pytest.mark.parametrize(("seconds", "severity"), [(20.0, Severity.INFO), (100.0, Severity.WARNING)])
+def test_new_process_of_a_rollout_may_wait_for_the_lease(seconds: float, severity: Severity) -> None:
+    standby = case(NO_CONTROLLERS, process(leader=0.0), window=Window(0.0, seconds))
+    rollout = dataclasses.replace(standby, episode=replace(standby.episode, is_rollout=True))
+    assert must_find(CODE, rollout).severity is severity
