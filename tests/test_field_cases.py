@@ -5,11 +5,13 @@ import sys
 
 import pytest
 from click.testing import CliRunner
+from msgspec.structs import replace
 
 from advisor.analysis.inputs.loading import load_source
 from advisor.analysis.owners import list_problems
 from advisor.analysis.pipeline import make_report
 from advisor.cli import main
+from advisor.model.incident import Incident
 from advisor.sources.recordings.recording import RecordingSource
 from tests.support import ROOT, SHARED, UNSIMULATED, import_file
 
@@ -61,6 +63,10 @@ def test_next_step_fits_the_cause_and_the_advice(case, step, capsys):
     assert step in next(line for line in capsys.readouterr().out.splitlines() if line.startswith("Do "))
 
 
-def test_worker_that_stays_terminating_is_no_problem_of_the_platform():
+def test_skipped_worker_group_is_a_problem_of_the_platform_only_in_an_incident():
+    def get_owner(report):
+        return {problem.finding.code: problem.owner for problem in list_problems(report)}["cache-lag"]
+
     report = make_report(load_source(RecordingSource(FIELD / "owed" / "one-worker-stays-terminating")), UNSIMULATED)
-    assert {problem.finding.code: problem.owner for problem in list_problems(report)}["cache-lag"] == "workload"
+    outage = Incident(since=0.0, until=None, last_late=report.data_until, delay_seconds=60.0, longest_seconds=60.0)
+    assert (get_owner(report), get_owner(replace(report, incidents=(outage,)))) == ("workload", "platform")

@@ -6,6 +6,7 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
+from advisor.delay.measure import CALM_SECONDS
 from advisor.diagnosis.engine import rule_for
 from advisor.diagnosis.incidents import get_finding_code
 from advisor.model.finding import Finding, FindingCode, Severity, get_highest_severity
@@ -43,7 +44,7 @@ def list_problems(report: Report) -> Iterator[Problem]:
             yield Problem(finding, get_owner(fixed))
         elif finding.code is FindingCode.CACHE_LAG and report.delay is not None and report.delay.request_count:
             # A cache that lags makes an incident of measured requests. Without one, the groups wait for their own Pods.
-            yield Problem(finding, Owner.WORKLOAD)
+            yield Problem(finding, Owner.PLATFORM if is_during_incident(report, finding) else Owner.WORKLOAD)
         elif ongoing and finding.until is None and rule_for(finding.code).lists_unready_clusters:
             yield Problem(finding, get_owner(ongoing[0]))  # the finding counts the objects that this reason blocks
         else:
@@ -56,6 +57,13 @@ def is_part_of_incident(report: Report, finding: Finding) -> bool:
         finding.until == incident.until and finding.code in (incident.cause, _OPEN, *incident.findings)
         for incident in report.incidents
     )
+
+
+def is_during_incident(report: Report, finding: Finding) -> bool:
+    """Whether an incident lasts, or a finding has ended in one."""
+    end = finding.until or 0.0
+    ended_in_one = any(known.since < end <= known.last_late + CALM_SECONDS for known in report.incidents)
+    return ended_in_one or report.ongoing_incident is not None
 
 
 def _find_fixed_failure(report: Report) -> Reason | None:

@@ -15,8 +15,7 @@ from urllib.parse import quote
 import msgspec
 from msgspec.structs import replace
 
-from advisor.analysis.owners import Problem, count_by_namespace, is_part_of_incident, list_problems
-from advisor.delay.measure import CALM_SECONDS
+from advisor.analysis.owners import Problem, count_by_namespace, is_during_incident, is_part_of_incident, list_problems
 from advisor.diagnosis.engine import rule_for
 from advisor.model.advice import Status
 from advisor.model.finding import Finding, FindingCode, Severity
@@ -252,10 +251,8 @@ def _by_key(report: Report) -> dict[str, Problem]:
     by_key: dict[str, Problem] = {}
     for problem in list_problems(report):
         finding = problem.finding
-        end = finding.until or 0.0
-        ended_in_one = any(known.since < end <= known.last_late + CALM_SECONDS for known in report.incidents)
-        is_during_incident = (ended_in_one or report.ongoing_incident is not None) and problem.owner is Owner.PLATFORM
-        if is_during_incident or is_part_of_incident(report, finding):
+        is_beside_incident = problem.owner is Owner.PLATFORM and is_during_incident(report, finding)
+        if is_beside_incident or is_part_of_incident(report, finding):
             continue
         known = by_key.get(key := _make_key(finding.code, problem.owner))
         is_worst = known is None or finding.severity.rank < known.finding.severity.rank
