@@ -117,7 +117,7 @@ def _count(count: int, noun: str) -> str:
 
 def name_counted(share: CategoryShare) -> str:
     """Name the requests that a share is of, such as "2 repairs"."""
-    return f"{share.request_count:,} {share.category}{'s' * (share.request_count != 1)}"
+    return _count(share.request_count, share.category)
 
 
 def format_share(ratio: float) -> str:

@@ -105,8 +105,10 @@ class IntervalCounter:
 
     def add_waiting(self, request: Request, window: Window) -> None:
         """Count a request at each end of an interval, within a window, at which it waited."""
-        earlier_seconds = 0.0
-        for start, end in request.list_turns(window.end):
+        if not (turns := request.list_turns(window.end)):
+            return
+        earlier_seconds, longest = 0.0, request.get_longest_turn(window.end)
+        for start, end in turns:
             for step in STEPS_SECONDS:
                 first = math.ceil(max(start, window.start, end - MAX_INTERVALS * step) / step) * step
                 for bound in range(first, math.ceil(min(end, window.end)), step):
@@ -114,8 +116,7 @@ class IntervalCounter:
                     _add_counts(interval.waiting, {_get_bucket(seconds): 1})
                     interval.longest_seconds = max(interval.longest_seconds, round(seconds, 3))
             # Its whole delay shows where the longest wait ends, and must not show again with a short one after that.
-            is_longest = (start, end) == request.get_longest_turn(window.end)
-            earlier_seconds = 0.0 if is_longest else earlier_seconds + end - start
+            earlier_seconds = 0.0 if (start, end) == longest else earlier_seconds + end - start
 
     def add_estimates(self, window: Window, late: Sequence[LateWait], ranges: Iterable[DelayRange]) -> None:
         """Count a time that metrics have observed."""
