@@ -8,6 +8,7 @@ from advisor.delay.ledger import Ledger
 from advisor.delay.steps import Behaviour
 from advisor.model.incident import Request
 from advisor.model.inputs.source_data import ObjectChange, SeriesStore, Setup
+from advisor.model.reason import FINISHED_STATES, RAY_KINDS
 
 
 class RecordedRequests:
@@ -18,11 +19,13 @@ class RecordedRequests:
         self._store = store
         self._scrapes: list[Scrape] | None = None  # the latest first; not made for a source without objects
         self._has_pods = False
+        self._implies_pods = False
         self._has_details = True
 
     def add(self, change: ObjectChange) -> None:
         """Add one change."""
         self._has_pods |= change.kind == "Pod"
+        self._implies_pods = self._implies_pods or _may_have_pods(change)
         self._has_details &= bool(change.details) or change.kind not in ("RayJob", "RayService")
         self._add_scrapes(change.t)
         self._ledger.add_change(change)
@@ -30,10 +33,10 @@ class RecordedRequests:
     def finish(self, end: float) -> tuple[list[Request], list[Request]]:
         """Return the finished requests, and those that are open at the end.
 
-        There are none without Pods, for which every start would seem to wait, and none in early recordings that do not
-        link a RayJob or RayService to its RayCluster.
+        There are none if Pods were left out, so that every start would seem to wait, and none in early recordings that
+        do not link a RayJob or RayService to its RayCluster.
         """
-        if not (self._has_pods and self._has_details):
+        if (self._implies_pods and not self._has_pods) or not self._has_details:
             return [], []
         self._add_scrapes(end)
         self._ledger.review(end)
@@ -44,6 +47,14 @@ class RecordedRequests:
             self._scrapes = list(_list_scrapes(self._store))
         while self._scrapes and self._scrapes[-1].time <= until:
             self._ledger.add_scrape(self._scrapes.pop())
+
+
+def _may_have_pods(change: ObjectChange) -> bool:
+    """Whether it is a Ray object that the operator may have begun to serve, and that has not ended."""
+    if change.kind not in RAY_KINDS or change.state in FINISHED_STATES:
+        return False
+    has_status = change.state or change.observed or change.desired is not None
+    return bool(has_status or not change.details or change.details.cluster)
 
 
 def _list_scrapes(store: SeriesStore) -> Iterator[Scrape]:

@@ -8,6 +8,8 @@ import msgspec
 OPERATOR_KIND: Final = "Operator"
 """Kind under which the operator's own Pods are recorded, so that they are not counted as Ray's."""
 WORKLOAD_KIND: Final = "Workload"
+FINISHED_STATES: Final = frozenset({"Complete", "Failed"})
+"""States of a RayJob after which nothing waits."""
 RAY_KINDS: Final = frozenset({"RayCluster", "RayJob", "RayService"})
 
 

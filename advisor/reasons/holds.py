@@ -9,15 +9,13 @@ from msgspec import structs
 
 from advisor.knowledge.logs import ALREADY_EXISTS_TEXT
 from advisor.model.inputs.source_data import ObjectChange
-from advisor.model.reason import OPERATOR_KIND, Loop, ObjectId, ReasonKind, Statement, StatementSource
+from advisor.model.reason import FINISHED_STATES, OPERATOR_KIND, Loop, ObjectId, ReasonKind, Statement, StatementSource
 from advisor.model.start import USUAL_NODE_SECONDS
 from advisor.reasons.component import Stage
 from advisor.reasons.components import kubelet, kueue, node_autoscalers
 from advisor.reasons.kinds import is_queueing
 from advisor.reasons.matching import Match, find_explanation, match_statement
 
-FINISHED_STATES: Final = frozenset({"Complete", "Failed"})
-"""States of a RayJob after which nothing waits."""
 REPLACED_PHASE: Final = "Replaced"
 """Stands for the phase Failed where the input shows that another Pod has taken a Pod's place."""
 HEAD_CONDITION: Final = "HeadPodReady"

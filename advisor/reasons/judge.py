@@ -12,6 +12,7 @@ from advisor.knowledge.logs import LEADER_LOST_TEXT, LOGGERS, SAME_LEASE_LOSS_SE
 from advisor.model.chain import LinkKind
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, Subject
 from advisor.model.reason import (
+    FINISHED_STATES,
     OPERATOR_KIND,
     RAY_KINDS,
     WORKLOAD_KIND,
@@ -25,7 +26,6 @@ from advisor.reasons.component import Stage
 from advisor.reasons.grouping import Blocked, group_reasons
 from advisor.reasons.holds import (
     BACKOFF_SECONDS,
-    FINISHED_STATES,
     HEAD_CONDITION,
     RETRY_SECONDS,
     Hold,

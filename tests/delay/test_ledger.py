@@ -189,6 +189,11 @@ def test_nothing_is_measured_if_pods_are_not_watched():
     assert follow(cluster(0, "ADDED"), cluster(60, state="ready"), has_pods=False) == []
 
 
+def test_first_start_of_an_idle_platform_is_measured_although_there_is_no_pod():
+    (request,) = follow(job(0, "EXISTING", state="Complete"), cluster(0, "ADDED"), until=60, has_pods=False)
+    assert (request.subject, request.get_delay_seconds(60)) == ("RayCluster team/a", 60)
+
+
 def test_cluster_without_details_waits_until_its_status_shows_that_it_has_all_pods():
     def bare(time, event="MODIFIED", **status):
         return ObjectChange(t=time, event=event, kind="RayCluster", namespace="team", name="a", **status)

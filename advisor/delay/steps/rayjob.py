@@ -7,6 +7,7 @@ from advisor.delay.state import Family
 from advisor.delay.steps.behaviour import Behaviour
 from advisor.delay.steps.owed import Owed, Step, get_details, get_spec_time, owe_cleanup, owe_start
 from advisor.model.inputs.source_data import DeletionPolicy, ObjectChange
+from advisor.model.reason import FINISHED_STATES
 
 _FINALIZER: Final = "ray.io/rayjob-finalizer"
 UNSUBMITTED_STATES: Final = ("Initializing", "WaitForDashboard", "WaitForDashboardReady")
@@ -19,7 +20,7 @@ def list_job_steps(job: ObjectChange, family: Family, behaviour: Behaviour) -> I
     if job.deletion is not None:
         if _FINALIZER in job.deletion.message:
             yield owe_cleanup(Step.REMOVE_FINALIZER, job, job.deletion.since)
-    elif job.state in ("Complete", "Failed"):
+    elif job.state in FINISHED_STATES:
         yield from _list_deletions(job, family, behaviour)
     elif job.state in ("Suspending", "Retrying"):
         yield _find_reset_step(job, family)

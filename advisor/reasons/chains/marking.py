@@ -14,6 +14,7 @@ from advisor.model.incident import Blame, Request
 from advisor.model.inputs.ray_state import RayReason
 from advisor.model.inputs.source_data import ObjectChange, Setup
 from advisor.model.reason import (
+    FINISHED_STATES,
     RAY_KINDS,
     WORKLOAD_KIND,
     ObjectId,
@@ -40,7 +41,7 @@ from advisor.reasons.chains.step import ANALYZE_COMMAND, Step
 from advisor.reasons.component import Pattern
 from advisor.reasons.explanation import explain
 from advisor.reasons.grouping import Blocked
-from advisor.reasons.holds import FINISHED_STATES, Hold
+from advisor.reasons.holds import Hold
 from advisor.reasons.judge import Judge
 from advisor.reasons.matching import Match
 from advisor.reasons.ranking import find_best_hold

@@ -13,7 +13,7 @@ from advisor.delay.steps.owed import get_details
 from advisor.delay.steps.rayjob import UNSUBMITTED_STATES
 from advisor.model.chain import LinkKind, LinkState
 from advisor.model.inputs.source_data import ObjectChange
-from advisor.model.reason import ObjectId, ReasonKind, StatementSource
+from advisor.model.reason import FINISHED_STATES, ObjectId, ReasonKind, StatementSource
 from advisor.reasons.chains.cluster_steps import list_cluster_steps, list_ray_pods
 from advisor.reasons.chains.owed_steps import make_owed_step
 from advisor.reasons.chains.snapshot import Snapshot
@@ -33,7 +33,7 @@ from advisor.reasons.chains.step import (
 )
 from advisor.reasons.component import Stage
 from advisor.reasons.explanation import explain
-from advisor.reasons.holds import FINISHED_STATES, Hold, list_holds
+from advisor.reasons.holds import Hold, list_holds
 
 _OPERATOR_TURNS: Final = {
     "Suspended": "it has not resumed the RayJob",

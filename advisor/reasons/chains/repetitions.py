@@ -6,10 +6,9 @@ from typing import Final
 from advisor.delay.steps.owed import get_details
 from advisor.model.chain import LinkKind, LinkState
 from advisor.model.inputs.source_data import ObjectChange
-from advisor.model.reason import Owner, StatementSource
+from advisor.model.reason import FINISHED_STATES, Owner, StatementSource
 from advisor.reasons.chains.snapshot import Snapshot
 from advisor.reasons.chains.step import Step, format_kubectl
-from advisor.reasons.holds import FINISHED_STATES
 from advisor.reasons.sequences.deletions import REDIS_CLEANUP_SECONDS, REDIS_FINALIZER, USUAL_DELETION_SECONDS
 from advisor.reasons.sequences.drivers import OLD_CLUSTERS, OLD_NAMES
 

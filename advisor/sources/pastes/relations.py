@@ -8,8 +8,16 @@ from typing import Final
 import msgspec
 
 from advisor.model.inputs.source_data import ObjectChange
-from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, ObjectId, Statement, StatementSource
-from advisor.reasons.holds import FINISHED_STATES, HEAD_CONDITION, REPLACED_PHASE
+from advisor.model.reason import (
+    FINISHED_STATES,
+    OPERATOR_KIND,
+    RAY_KINDS,
+    WORKLOAD_KIND,
+    ObjectId,
+    Statement,
+    StatementSource,
+)
+from advisor.reasons.holds import HEAD_CONDITION, REPLACED_PHASE
 from advisor.reasons.matching import match_statement
 from advisor.sources.pastes import names
 from advisor.sources.pastes.kubectl.parts import PastedObject, make_change

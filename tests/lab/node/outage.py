@@ -78,6 +78,7 @@ def compare_record(
         return [f"there are {len(incidents)} incidents"]
     (incident,) = incidents
     exact = {"id": first["id"], "since": first["since"], "ending": "over", "request_count": _CLUSTERS}
+    exact["cause"] = "operator-fails"
     faults = [f"{key} is {incident[key]}, not {value}" for key, value in exact.items() if incident[key] != value]
     errors = {"since": incident["since"] - since, "until": incident["until"] - until}
     return faults + [

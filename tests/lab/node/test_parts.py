@@ -135,7 +135,14 @@ def test_other_advice_for_two_replicas_is_a_fault(replicated, alone, fault_count
 
 
 def test_record_of_an_outage_must_be_one_incident_of_its_length():
-    incident = {"id": 1, "since": 100.0, "until": 400.0, "ending": "over", "request_count": 6}
+    incident = {
+        "id": 1,
+        "since": 100.0,
+        "until": 400.0,
+        "ending": "over",
+        "request_count": 6,
+        "cause": "operator-fails",
+    }
     assert compare_record([incident], incident, 101.0, 402.0) == []
     assert compare_record([incident], incident, 101.0, 460.0) == ["until is off by -60 s"]
     assert compare_record([incident | {"id": 2}], incident, 101.0, 402.0) == ["id is 2, not 1"]
