@@ -43,17 +43,17 @@ _FIRST: Final = (
 _BASES: Final = (
     """CREATE TABLE bases (operator_id INTEGER PRIMARY KEY, time REAL, data BLOB, missing TEXT NOT NULL)""",
 )
-_TOLD: Final = (
-    "CREATE TABLE told (operator_id INTEGER PRIMARY KEY, data BLOB NOT NULL)",
-    """CREATE TABLE IF NOT EXISTS load_parts (
-        operator TEXT, seconds INTEGER, start INTEGER, data BLOB NOT NULL, PRIMARY KEY (operator, seconds, start)
-    )""",
-)
+_TOLD: Final = ("CREATE TABLE told (operator_id INTEGER PRIMARY KEY, data BLOB NOT NULL)",)
 
 MIGRATIONS: Final[tuple[tuple[str, ...], ...]] = (_FIRST, _BASES, _TOLD)
 """Statements from each version to the next; released steps must never change."""
 
-_ADDITIONS: Final = ("CREATE TABLE IF NOT EXISTS standing (operator TEXT PRIMARY KEY, data BLOB NOT NULL)",)
+_ADDITIONS: Final = (
+    "CREATE TABLE IF NOT EXISTS standing (operator TEXT PRIMARY KEY, data BLOB NOT NULL)",
+    """CREATE TABLE IF NOT EXISTS load_parts (
+        operator TEXT, seconds INTEGER, start INTEGER, data BLOB NOT NULL, PRIMARY KEY (operator, seconds, start)
+    )""",
+)
 """Tables that earlier releases can ignore, and so need no new version. They name their operator, since such a release
 may give its id to another."""
 _RECORD: Final = {

@@ -3,11 +3,18 @@
 import json
 import lzma
 import shutil
+import sqlite3
+from contextlib import closing
 from pathlib import Path
+from unittest.mock import patch
 
+from advisor.model.signal import Window
 from advisor.service.scheduling.standing_store import StandingStore
 from advisor.service.state.history import load_sent_notices
+from advisor.service.state.load_history import LoadHistory
+from advisor.service.store.retention import HOUR
 from advisor.service.store.store import Store
+from tests.service.web.drawn_history import add_samples
 from tests.service.web.running_service import NOW, World
 from tests.support import ROOT
 
@@ -50,3 +57,37 @@ def test_history_of_a_shift_keeps_its_incidents_recommendation_and_verdict(tmp_p
             days = json.loads(client.get("/api/v1/operators/sidecar/recommendation").text)["days"]
             kept = StandingStore(store).list_days("sidecar", store.latest("sidecar").time)
             assert [day.request_count for day in kept] == [day["request_count"] for day in days] != []
+
+
+def copy_histories(shared: Path, folder: Path) -> list[Path]:
+    histories = sorted(shared.glob("released/*/*.db"))
+    assert histories
+    return [shutil.copyfile(path, folder / f"{path.parent.name}-{path.name}") for path in histories]
+
+
+def open_and_read_schema(path: Path) -> tuple[int, dict[str, list[str]]]:
+    Store.open(path, now=NOW).close()
+    with closing(sqlite3.connect(path)) as connection:
+        (version,) = connection.execute("PRAGMA user_version").fetchone()
+        rows = connection.execute("SELECT name, sql FROM sqlite_master")
+        return version, {name: (statement or "").split() for name, statement in rows}
+
+
+def test_upgraded_history_has_the_schema_of_a_new_one(all_shared: Path, tmp_path: Path) -> None:
+    new = open_and_read_schema(tmp_path / "new.db")
+    assert new[0] == 3, "earlier releases refuse a higher version, so a rollback would fail"
+    for path in copy_histories(all_shared, tmp_path):
+        assert open_and_read_schema(path) == new, path.name
+
+
+def test_overview_of_an_upgraded_history_reads_stored_parts(all_shared: Path, tmp_path: Path) -> None:
+    for path in copy_histories(all_shared, tmp_path):
+        with Store.open(path, now=NOW) as store:
+            world = World(store=store, kind="sidecar")
+            add_samples(store, "one", Window(NOW - 2 * HOUR, NOW), hot_since=NOW - 2400.0, scrape_seconds=300.0)
+            world.analysed("one")
+            LoadHistory(store, lambda: NOW).summarise()
+            with patch.object(store, "load_parts", wraps=store.load_parts) as parts:
+                assert world.client().get("/operators/one").status_code == 200
+            assert parts.read.called, path.name
+            assert not parts.add.called, f"{path.name}: a part was computed again"
