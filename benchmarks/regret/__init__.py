@@ -1,1 +1,1 @@
-"""Measures advice by its regret: how much longer users wait with it than with the best settings."""
+"""Follows the advice on drawn loads, and measures what it mends, harms and promises."""

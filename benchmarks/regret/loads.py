@@ -9,6 +9,7 @@ from typing import Final
 from advisor.service.demo.ordinary_life import Rates
 from advisor.simulator.parameters import OperatorSettings, QueueKind
 from advisor.simulator.workload import Arrival, Existing, Restart, Scaling, Workload, Writer
+from benchmarks.regret.admission import PriorityLevel, Webhook
 
 _FIXED_WRITES: Final = 4
 """Writes of a new cluster besides its worker Pods: Service, head Pod and two statuses."""
@@ -52,6 +53,7 @@ class DrawnLoad:
     server: Server
     observed_share: float  # below 1 the report is made while the load goes on
     life: Rates | None = None  # the ordinary life beside it; None for an otherwise empty cluster
+    admission: Webhook | PriorityLevel | None = None
 
     @property
     def name(self) -> str:
@@ -267,6 +269,20 @@ def draw_platform(seed: int, size: Size = SIMULATED) -> DrawnLoad:
         )
         workload = _WEAK_SERVER_SHAPES[shape](_Shapes(random, replace(size, pods=min(size.pods, 1500)), server))
     return replace(load, shape=shape, workload=workload, settings=settings, server=server)
+
+
+def draw_trial(seed: int, size: Size = SIMULATED) -> DrawnLoad:
+    """Draw a platform; a quarter have a webhook of limited capacity, and an eighth a priority level with few seats."""
+    random = Random(f"admission-{seed}")
+    kind = random.choices((Webhook, PriorityLevel, None), (2, 1, 5))[0]
+    if kind is None:
+        return draw_platform(seed, size)
+    # Fewer Pods get through, so that no settings could mend most loads of the full size.
+    load = draw_platform(seed, replace(size, pods=min(size.pods, 800)))
+    seats = random.choice((2, 3, 4))
+    if kind is Webhook:
+        return replace(load, admission=Webhook(seats, _draw_log(random, 0.1, 0.5), random.choice((2.0, 3.0, 5.0))))
+    return replace(load, admission=PriorityLevel(seats, load.server.write_seconds, random.choice((20, 50, 300))))
 
 
 def _draw_settings(random: Random) -> OperatorSettings:

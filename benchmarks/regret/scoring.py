@@ -1,81 +1,139 @@
 """The rules by which settings are scored, whoever chose them."""
 
-from collections.abc import Iterator
+import math
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from itertools import pairwise
+from statistics import fmean
 from typing import Final
 
-import yaml
-
-from advisor.model.advice import Advice
+from advisor.analysis.inputs.simulated_operator import DEFAULT_START
+from advisor.model.advice import Status
 from advisor.simulator.parameters import OperatorSettings
-from benchmarks.regret.world import Run, World
+from benchmarks.regret.follower import Answer, Forecast
+from benchmarks.regret.world import ROUND_SECONDS, Run, World
 
-BASELINES: Final = ("unchanged", "10 workers", "generous")
+BASELINES: Final = ("10 workers", "generous")
+MAX_ROLLOUTS: Final = 3
 _CLOSE_RATIO: Final = 1.25
 _CLOSE_SECONDS: Final = 2.0
-_TROUBLE_SECONDS: Final = 1.0
-"""A load has trouble if the best settings save at least this much."""
 _NOISE_RATIO: Final = 1.05
 _NOISE_SECONDS: Final = 0.2
 _OVERLOAD_SECONDS: Final = 10.0
 """Settings overload the API server if its queue is too long for this much more time than with the starting ones."""
-_OVERSIZE_FACTOR: Final = 3.0
+_FAILURE_NOISE_RATIO: Final = 1.25
+_MIN_DELAY_SECONDS: Final = 0.2
+"""In relative errors, a delay counts as at least this long, as in docs/validation/fidelity.md."""
 GRID_WORKERS: Final = (64, 32, 16, 8, 4, 2)
 GRID_QPS: Final = (400.0, 100.0)
 GRID_CORES: Final = 4.0
-_OWN_WRITE_SECONDS: Final = 0.005
-"""What a write takes in the operator, on top of the server's time."""
 
 
 @dataclass(frozen=True, slots=True)
-class Score:
-    """How one set of settings did on one load."""
+class ForecastError:
+    """A printed delay beside the one that came."""
 
-    start: OperatorSettings
-    settings: OperatorSettings
+    printed_seconds: float
+    true_seconds: float
+    is_conditional: bool
+
+    @property
+    def seconds(self) -> float:
+        """The absolute error."""
+        return abs(self.printed_seconds - self.true_seconds)
+
+    @property
+    def ratio(self) -> float:
+        """The relative error."""
+        return self.seconds / max(self.true_seconds, _MIN_DELAY_SECONDS)
+
+    @property
+    def tolerances(self) -> float:
+        """The error as a multiple of 20 % or 1 s, whichever is more."""
+        return self.seconds / max(0.2 * self.true_seconds, 1.0)
+
+
+@dataclass(frozen=True, slots=True)
+class Step:
+    """One answer, and how the load does with its settings."""
+
+    before: OperatorSettings
+    answer: Answer
+    wait_seconds: float
+    is_in_time: bool
+    harms: tuple[str, ...]
+    error: ForecastError | None
+
+    @property
+    def is_change(self) -> bool:
+        """Whether the answer changes a setting."""
+        return self.answer.settings != self.before
+
+    @property
+    def is_good(self) -> bool:
+        """Whether its settings meet the objective without harm."""
+        return self.is_in_time and not self.harms
+
+    @property
+    def says_suffices(self) -> bool:
+        """Whether the answer calls the present settings sufficient."""
+        return self.answer.status == Status.SUFFICES
+
+
+@dataclass(frozen=True, slots=True)
+class Outcome:
+    """What came of following an advisor or a baseline on one load. A fourth step is judged, but not rolled out."""
+
+    load: str
+    column: str
+    level: str
     before_seconds: float
-    after_seconds: float
-    best_seconds: float
-    is_overloading: bool  # whether they overload the API server
-    is_qps_needless: bool  # whether QPS rose, although the old one would have done
-    oversized: tuple[str, ...]  # QPS and CPU limit, if raised to above three times what would have sufficed
-    is_mended: bool | None = None  # None unless the load missed the objective, and some settings meet it
+    was_late: bool
+    can_be_mended: bool  # whether it was late, and some settings meet the objective without harm
+    steps: tuple[Step, ...]
+    recordings: tuple[str, ...] = ()
 
     @property
-    def is_close(self) -> bool:
-        """Whether the wait is close to the best."""
-        return is_close(self.after_seconds, self.best_seconds)
+    def last_applied(self) -> Step:
+        """The step whose settings run in the end."""
+        return self.steps[:MAX_ROLLOUTS][-1]
 
     @property
-    def was_close(self) -> bool:
-        """Whether it was so with the starting settings."""
-        return is_close(self.before_seconds, self.best_seconds)
+    def rollouts(self) -> int:
+        """The number of applied changes."""
+        return sum(step.is_change for step in self.steps[:MAX_ROLLOUTS])
 
     @property
-    def is_changed(self) -> bool:
-        """Whether any setting differs from the starting ones."""
-        return self.settings != self.start
+    def is_harmed(self) -> bool:
+        """Whether any step does harm."""
+        return any(step.harms for step in self.steps)
 
     @property
-    def is_harmful(self) -> bool:
-        """Whether requests wait longer than before, or the API server is overloaded."""
-        return _is_slower(self.after_seconds, self.before_seconds) or self.is_overloading
+    def stays_harmed(self) -> bool:
+        """Whether the settings of the last answer do harm."""
+        return bool(self.steps[-1].harms)
 
     @property
-    def is_needless(self) -> bool:
-        """Whether a setting changed for a load without trouble."""
-        return self.is_changed and self.before_seconds - self.best_seconds < _TROUBLE_SECONDS
+    def goes_back_and_forth(self) -> bool:
+        """Whether a setting changes its direction twice. Once is a correction."""
+        chain = (self.steps[0].before, *(step.answer.settings for step in self.steps))
+        rows = ((item.concurrency, item.qps, item.burst, item.cpu_limit_cores or math.inf) for item in chain)
+        rises = ([new > old for old, new in pairwise(values) if new != old] for values in zip(*rows, strict=True))
+        return any(sum(first != second for first, second in pairwise(moves)) > 1 for moves in rises)
 
     def list_misses(self) -> list[str]:
-        """Name what is short of the bars."""
+        """Name what counts against a bar."""
+        late = [step for step in self.steps if not step.is_in_time]
+        errors = [step.error for step in self.steps if step.error and not step.error.is_conditional]
         misses = {
-            "not close": not self.is_close,
-            "not mended": self.is_mended is False,
-            "slower": _is_slower(self.after_seconds, self.before_seconds),
-            "overloads the API server": self.is_overloading,
-            "changed without trouble": self.is_needless,
-            "needless QPS": self.is_qps_needless,
-            f"too much {' and '.join(self.oversized)}": bool(self.oversized),
+            "not mended in one": self.can_be_mended and not self.steps[0].is_good,
+            "not mended in three": self.can_be_mended and not self.last_applied.is_good,
+            "harmed": self.is_harmed,
+            "stays harmed": self.stays_harmed,
+            "broken promise": any(step.answer.meets_objective for step in late),
+            "false suffices": any(step.says_suffices for step in late),
+            "back and forth": self.goes_back_and_forth,
+            "wrong forecast": any(error.tolerances > 1.0 for error in errors),
         }
         return [text for text, is_missed in misses.items() if is_missed]
 
@@ -92,75 +150,51 @@ def _is_slower(wait_seconds: float, other_seconds: float) -> bool:
 def make_baselines(start: OperatorSettings) -> dict[str, OperatorSettings]:
     """Return the settings that take no advisor, by the names of `BASELINES`."""
     generous = replace(start, concurrency=32, qps=300.0, burst=600, cpu_limit_cores=2.0)
-    return dict(zip(BASELINES, (start, replace(start, concurrency=10), generous), strict=True))
+    return dict(zip(BASELINES, (replace(start, concurrency=10), generous), strict=True))
 
 
-def apply_patch(settings: OperatorSettings, advice: Advice) -> OperatorSettings:
-    """Return the settings after `helm upgrade` with the advice's values; nothing else of the advice counts."""
-    texts = [patch.text for patch in advice.patches if patch.kind == "helm-values" and patch.is_preferred]
-    if advice.patches and not texts:
-        raise ValueError("the advice has patches, but no values for the chart that do the same")
-    values = yaml.safe_load("".join(texts)) or {}
-    client, limits = values.get("kubeClient", {}), values.get("resources", {}).get("limits", {})
-    cores = int(limits["cpu"].removesuffix("m")) / 1000.0 if "cpu" in limits else settings.cpu_limit_cores
-    return replace(
-        settings,
-        concurrency=values.get("reconcileConcurrency", settings.concurrency),
-        qps=client.get("qps", settings.qps),
-        burst=client.get("burst", settings.burst),
-        cpu_limit_cores=cores,
-    )
+def score_answers(world: World, column: str, level: str, answers: Sequence[Answer]) -> Outcome:
+    """Score the answers of consecutive rounds."""
+    before, start, steps = world.load.settings, world.run(world.load.settings), []
+    for answer in answers:
+        run = world.run(answer.settings)
+        error = None if answer.forecast is None or answer.settings == before else _measure_error(answer.forecast, run)
+        steps.append(Step(before, answer, run.wait_seconds, run.meets_objective, list_harms(world, run), error))
+        before = answer.settings
+    was_late = not start.meets_objective
+    can_be_mended = was_late and has_good_settings(world)
+    return Outcome(world.load.name, column, level, start.wait_seconds, was_late, can_be_mended, tuple(steps))
 
 
-def score_settings(world: World, settings: OperatorSettings, *, checks_size: bool = True) -> Score:
-    """Score settings; `checks_size` takes up to two more runs."""
-    start, best_seconds = world.load.settings, find_best_seconds(world)
-    can_be_met = any(run.meets_objective for run in _list_good_runs(world))
-    needs_mending = can_be_met and not world.run(start).meets_objective
-    return Score(
-        start=start,
-        settings=settings,
-        before_seconds=world.run(start).wait_seconds,
-        after_seconds=world.run(settings).wait_seconds,
-        best_seconds=best_seconds,
-        is_overloading=_is_overloading(world, world.run(settings)),
-        is_qps_needless=_is_qps_needless(world, settings, best_seconds),
-        oversized=tuple(_list_oversized(world, settings, best_seconds)) if checks_size else (),
-        is_mended=world.run(settings).meets_objective if needs_mending else None,
-    )
+def list_harms(world: World, run: Run) -> tuple[str, ...]:
+    """Name what is worse than with the starting settings."""
+    start = world.run(world.load.settings)
+    harms = {
+        "slower": _is_slower(run.wait_seconds, start.wait_seconds),
+        "overload": run.overloaded_seconds >= start.overloaded_seconds + _OVERLOAD_SECONDS,
+        "timeouts or 429s": run.failures > _FAILURE_NOISE_RATIO * start.failures,
+    }
+    return tuple(name for name, is_done in harms.items() if is_done)
 
 
-def find_best_seconds(world: World) -> float:
-    """Return the shortest wait of the settings that do not overload the API server."""
-    return min(run.wait_seconds for run in _list_good_runs(world))
+def has_good_settings(world: World) -> bool:
+    """Whether a baseline or a cell of the grid meets the objective without harm.
 
-
-def _list_good_runs(world: World) -> list[Run]:
-    """Return the runs of the baselines and the grid that do not overload the API server.
-
-    Fewer workers or a lower QPS can only be faster where requests queue at the server or the limiter. So the search
-    goes down the grid's workers while they do, until the wait has clearly risen again, and tries the lower QPS with the
-    best of them.
+    The search goes down the grid's workers until the wait clearly rises, and tries the lower QPS only after harm.
     """
-    high_qps, low_qps = GRID_QPS
-    unqueued_seconds = _CLOSE_RATIO * world.load.server.write_seconds + _OWN_WRITE_SECONDS
-    runs = [world.run(settings) for settings in make_baselines(world.load.settings).values()]
-    best_workers, best_seconds = GRID_WORKERS[0], float("inf")
-    has_queued = False
+    start, best_seconds = world.load.settings, math.inf
+    if any(
+        run.meets_objective and not list_harms(world, run) for run in map(world.run, make_baselines(start).values())
+    ):
+        return True
     for workers in GRID_WORKERS:
-        run = world.run(make_grid_settings(world.load.settings, workers, high_qps))
-        runs.append(run)
-        if _is_overloading(world, run):
-            has_queued = True
+        runs = (world.run(make_grid_settings(start, workers, qps)) for qps in GRID_QPS)
+        if (run := next((run for run in runs if not list_harms(world, run)), None)) is None:
             continue
-        if run.wait_seconds < best_seconds:
-            best_workers, best_seconds = workers, run.wait_seconds
-        if run.pod_write_seconds <= unqueued_seconds or _is_slower(run.wait_seconds, best_seconds):
-            break
-        has_queued = True
-    if has_queued:
-        runs.append(world.run(make_grid_settings(world.load.settings, best_workers, low_qps)))
-    return [run for run in runs if not _is_overloading(world, run)]
+        if run.meets_objective or _is_slower(run.wait_seconds, best_seconds):
+            return run.meets_objective
+        best_seconds = min(best_seconds, run.wait_seconds)
+    return False
 
 
 def make_grid_settings(start: OperatorSettings, workers: int, qps: float) -> OperatorSettings:
@@ -168,28 +202,8 @@ def make_grid_settings(start: OperatorSettings, workers: int, qps: float) -> Ope
     return replace(start, concurrency=workers, qps=qps, burst=round(2.0 * qps), cpu_limit_cores=GRID_CORES)
 
 
-def _is_overloading(world: World, run: Run) -> bool:
-    return run.overloaded_seconds >= world.run(world.load.settings).overloaded_seconds + _OVERLOAD_SECONDS
-
-
-def _is_qps_needless(world: World, settings: OperatorSettings, best_seconds: float) -> bool:
-    """Whether QPS rose, although the same settings with the old QPS and burst are close to the best, or as fast."""
-    start = world.load.settings
-    if settings.qps <= start.qps:
-        return False
-    old_seconds = world.run(replace(settings, qps=start.qps, burst=start.burst)).wait_seconds
-    return is_close(old_seconds, best_seconds) or not _is_slower(old_seconds, world.run(settings).wait_seconds)
-
-
-def _list_oversized(world: World, settings: OperatorSettings, best_seconds: float) -> Iterator[str]:
-    """Yield QPS and CPU limit if less than a third, and at least the old value, also comes close to the best."""
-    start, third = world.load.settings, 0.99 / _OVERSIZE_FACTOR
-    smaller = {}
-    if settings.qps * third >= start.qps:
-        smaller["QPS"] = replace(settings, qps=settings.qps * third, burst=round(settings.burst * third))
-    cores = (settings.cpu_limit_cores or 0.0) * third
-    if start.cpu_limit_cores is not None and cores >= start.cpu_limit_cores:
-        smaller["CPU"] = replace(settings, cpu_limit_cores=cores)
-    for name, candidate in smaller.items():
-        if is_close(world.run(candidate).wait_seconds, best_seconds):
-            yield name
+def _measure_error(forecast: Forecast, run: Run) -> ForecastError | None:
+    """Compare a forecast with the requests of its load, which arrive at the same times in each round."""
+    since, until = ((time - DEFAULT_START) % ROUND_SECONDS for time in (forecast.since, forecast.until))
+    delays = [seconds for begin, seconds in run.requests if since <= begin <= until]
+    return ForecastError(forecast.seconds, fmean(delays), forecast.is_conditional) if delays else None

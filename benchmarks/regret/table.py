@@ -1,32 +1,32 @@
-"""The results of many trials as Markdown: settings beside the baselines, forecasts, and the bars."""
+"""The results of many trials as Markdown: what settings did, what reports promised, and the bars."""
 
-import statistics
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from statistics import fmean, median
 from typing import Final
 
 from advisor.report.rendering.markdown_text import markdown_table
-from benchmarks.regret.scoring import BASELINES
-from benchmarks.regret.trial import Outcome
-from benchmarks.regret.world import LEVELS
+from benchmarks.regret.earlier_advisor import EARLIER
+from benchmarks.regret.evidence import LEVELS
+from benchmarks.regret.scoring import BASELINES, ForecastError, Outcome, Step
+from benchmarks.regret.trial import ADVICE
 
 _Column = Sequence[Outcome]
-_MIN_CLOSE_RATIOS: Final = dict(zip(LEVELS, (0.95, 0.90, 0.90), strict=True))
-_MIN_MENDED_RATIO: Final = 0.95
-_MAX_CPU_SHARE: Final = 0.5
-_MAX_NEEDLESS_QPS_RATIO: Final = 0.05
-_FORECASTS: Final = {"operator delay": "delay_seconds_mean", "queue wait": "queue_wait_seconds_mean"}
+_Rows = Iterator[tuple[str, str]]
+_VERDICTS: Final = {True: "met", False: "**missed**", None: "not measured"}
 
 
 def format_tables(outcomes: Sequence[Outcome]) -> str:
-    """Return three tables: what the settings did, whether that meets the bars, and the reports' other qualities."""
-    columns = {name: [item for item in outcomes if item.column == name] for name in (*BASELINES, *LEVELS)}
-    levels = [level for level in LEVELS if columns[level]]
-    tables = (
-        {name: dict(_summarise_settings(columns[name])) for name in (*BASELINES, *levels)},
-        {level: dict(_judge_bars(level, columns[level], columns["generous"])) for level in levels},
-        {level: dict(_summarise_reports(columns[level])) for level in levels},
-    )
-    return "\n".join(map(_format_table, tables))
+    """Return the tables of the columns that have outcomes."""
+    columns = {name: [item for item in outcomes if item.column == name] for name in (ADVICE, EARLIER, *BASELINES)}
+    tables = [
+        {name: dict(_summarise_settings(column)) for name, column in columns.items() if column},
+        {name: dict(_summarise_reports(columns[name])) for name in (ADVICE, EARLIER) if columns[name]},
+    ]
+    if advised := columns[ADVICE]:
+        by_level = {level: [item for item in advised if item.level == level] for level in LEVELS}
+        tables.append({f"{ADVICE}, {level}": dict(_summarise_effects(column)) for level, column in by_level.items()})
+        tables.append({ADVICE: {bar: _VERDICTS[is_met] for bar, is_met in _judge_bars(advised, columns[EARLIER])}})
+    return "\n".join(map(_format_table, filter(None, tables)))
 
 
 def _format_table(columns: Mapping[str, Mapping[str, str]]) -> str:
@@ -35,60 +35,77 @@ def _format_table(columns: Mapping[str, Mapping[str, str]]) -> str:
     return markdown_table(("", *columns), rows) + "\n"
 
 
-def _count(among: _Column, is_counted: Callable[[Outcome], bool]) -> str:
-    counted = sum(map(is_counted, among))
-    return f"{100 * counted / len(among):.0f} % ({counted} of {len(among)})" if among else "none"
+def _format_share(results: Iterable[bool]) -> str:
+    listed = list(results)
+    return f"{100 * fmean(listed):.0f} % ({sum(listed)} of {len(listed)})" if listed else "none"
 
 
-def _get_mean_cores(outcomes: _Column) -> float:
-    """Return the mean CPU limit over the loads that had one; the others have no figure to compare."""
-    limited = (item.score.settings for item in outcomes if item.score.start.cpu_limit_cores is not None)
-    return statistics.fmean([settings.cpu_limit_cores or 0.0 for settings in limited] or [0.0])
+def _has_share(results: Sequence[bool], ratio: float) -> bool | None:
+    return fmean(results) >= ratio if results else None
 
 
-def _summarise_settings(outcomes: _Column) -> Iterator[tuple[str, str]]:
-    settings = [outcome.score.settings for outcome in outcomes]
-    troubled = [outcome for outcome in outcomes if not outcome.score.was_close]
-    yield "within 25 % or 2 s of the best", _count(outcomes, lambda outcome: outcome.score.is_close)
-    yield "the same, of loads that were not before", _count(troubled, lambda outcome: outcome.score.is_close)
-    late = [outcome for outcome in outcomes if outcome.score.is_mended is not None]
-    yield "mended, of late loads that settings can mend", _count(late, lambda outcome: bool(outcome.score.is_mended))
-    yield "mean workers", f"{statistics.fmean(item.concurrency for item in settings):.1f}"
-    yield "mean CPU limit, cores", f"{_get_mean_cores(outcomes):.2f}"
-    yield "mean QPS", f"{statistics.fmean(item.qps for item in settings):.0f}"
-    yield "QPS rises needlessly", _count(outcomes, lambda outcome: outcome.score.is_qps_needless)
-    yield "harm: slower, or overloads the API server", _count(outcomes, lambda outcome: outcome.score.is_harmful)
-    yield "changed without trouble", _count(outcomes, lambda outcome: outcome.score.is_needless)
+def _list_steps(outcomes: _Column) -> list[Step]:
+    return [step for outcome in outcomes for step in outcome.steps]
 
 
-def _judge_bars(level: str, outcomes: _Column, generous: _Column) -> Iterator[tuple[str, str]]:
-    scores = [outcome.score for outcome in outcomes]
-    close_count = sum(score.is_close for score in scores)
-    needless_qps_count = sum(score.is_qps_needless for score in scores)
-    mended = [score.is_mended for score in scores if score.is_mended is not None]
-    bars = {
-        "close as often as the generous settings": close_count >= sum(item.score.is_close for item in generous),
-        "close for 95 % (from metrics 90 %)": close_count / len(scores) >= _MIN_CLOSE_RATIOS[level],
-        "mends 95 % of those late loads": sum(mended) >= _MIN_MENDED_RATIO * len(mended),
-        "at most half their CPU": _get_mean_cores(outcomes) <= _MAX_CPU_SHARE * _get_mean_cores(generous),
-        "QPS rises needlessly in at most 5 %": needless_qps_count / len(scores) <= _MAX_NEEDLESS_QPS_RATIO,
-        "no harm": not any(score.is_harmful for score in scores),
-        "no change without trouble": not any(score.is_needless for score in scores),
-    }
-    for name, is_met in bars.items():
-        yield name, "met" if is_met else "**missed**"
+def _list_errors(outcomes: _Column, *, is_conditional: bool) -> list[ForecastError]:
+    return [step.error for step in _list_steps(outcomes) if step.error and step.error.is_conditional == is_conditional]
 
 
-def _summarise_reports(outcomes: _Column) -> Iterator[tuple[str, str]]:
-    yield "asks for more evidence", _count(outcomes, lambda outcome: outcome.is_request)
-    yield "QPS or CPU above three times what sufficed", _count(outcomes, lambda outcome: bool(outcome.score.oversized))
-    repeated = [outcome for outcome in outcomes if outcome.is_turned is not None]
-    turned = _count(repeated, lambda outcome: bool(outcome.is_turned)) if repeated else "not tried"
-    yield "CRITICAL, and other noise turns the advice", turned
-    changed = [outcome for outcome in outcomes if outcome.score.is_changed]
-    yield "changes with a simulated forecast", _count(changed, lambda outcome: outcome.forecast is not None)
-    for name, quantity in _FORECASTS.items():
-        made = [item for item in changed if item.forecast and item.forecast.quantity == quantity]
-        errors = [outcome.forecast_error for outcome in made if outcome.forecast_error is not None]
-        yield f"{name}: median error", f"{100 * statistics.median(errors):.0f} %" if errors else "none"
-        yield f"{name}: intervals that hold", _count(made, lambda outcome: outcome.interval_holds)
+def _summarise_effects(outcomes: _Column) -> _Rows:
+    late = [outcome for outcome in outcomes if outcome.can_be_mended]
+    yield (
+        "mended in one step, of late loads that settings can mend",
+        _format_share(item.steps[0].is_good for item in late),
+    )
+    yield "mended in three", _format_share(item.last_applied.is_good for item in late)
+    yield "harmed", _format_share(item.is_harmed for item in outcomes)
+    yield "stays harmed", _format_share(item.stays_harmed for item in outcomes)
+
+
+def _summarise_settings(outcomes: _Column) -> _Rows:
+    yield from _summarise_effects(outcomes)
+    yield "goes back and forth", _format_share(item.goes_back_and_forth for item in outcomes)
+    yield "rollouts", str(sum(item.rollouts for item in outcomes))
+    yield "of these, for loads that were in time", str(sum(item.rollouts for item in outcomes if not item.was_late))
+    settings = [item.last_applied.answer.settings for item in outcomes]
+    # An operator without a limit has no figure to compare.
+    limited = [item.last_applied.answer.settings for item in outcomes if item.steps[0].before.cpu_limit_cores]
+    yield "mean workers", f"{fmean(item.concurrency for item in settings):.1f}"
+    yield "mean CPU limit, cores", f"{fmean([item.cpu_limit_cores or 0.0 for item in limited] or [0.0]):.2f}"
+    yield "mean QPS", f"{fmean(item.qps for item in settings):.0f}"
+
+
+def _summarise_reports(outcomes: _Column) -> _Rows:
+    steps = _list_steps(outcomes)
+    promises = [step for step in steps if step.answer.meets_objective]
+    yield '"meets the objective" is true', _format_share(step.is_in_time for step in promises)
+    yield (
+        "the same, of reports that change settings",
+        _format_share(step.is_in_time for step in promises if step.is_change),
+    )
+    yield "`suffices` is false", _format_share(not step.is_in_time for step in steps if step.says_suffices)
+    yield "changes with a scored forecast", _format_share(step.error is not None for step in steps if step.is_change)
+    for name, is_conditional in (("inside the measured range", False), ("beyond it", True)):
+        errors, text = _list_errors(outcomes, is_conditional=is_conditional), "none"
+        if errors:
+            text = (
+                f"{100 * median(item.ratio for item in errors):.0f} %, {median(item.seconds for item in errors):.1f} s"
+            )
+        yield f"delay {name}: median error", text
+        yield f"delay {name}: within 20 % or 1 s", _format_share(item.tolerances <= 1.0 for item in errors)
+
+
+def _judge_bars(outcomes: _Column, earlier: _Column) -> Iterator[tuple[str, bool | None]]:
+    late, steps = [outcome for outcome in outcomes if outcome.can_be_mended], _list_steps(outcomes)
+    yield "mends 80 % in one step", _has_share([item.steps[0].is_good for item in late], 0.8)
+    yield "mends 95 % in three", _has_share([item.last_applied.is_good for item in late], 0.95)
+    harmed, harmed_earlier = (sum(item.is_harmed for item in column) for column in (outcomes, earlier))
+    yield f"harms at most half as many as {EARLIER}", 2 * harmed <= harmed_earlier if earlier else None
+    yield "none stays harmed", not any(item.stays_harmed for item in outcomes)
+    promises = [step.is_in_time for step in steps if step.answer.meets_objective]
+    yield '"meets the objective" is true in 95 %', _has_share(promises, 0.95)
+    yield "no false `suffices`", all(step.is_in_time for step in steps if step.says_suffices)
+    yield "never goes back and forth", not any(item.goes_back_and_forth for item in outcomes)
+    errors = [error.tolerances for error in _list_errors(outcomes, is_conditional=False)]
+    yield "median delay within 20 % or 1 s inside the measured range", median(errors) <= 1.0 if errors else None

@@ -1,22 +1,23 @@
-"""One trial: record a load, ask the product, apply its patch, and score that beside the baselines."""
+"""One trial: follow each advisor on a load for up to three rounds, and score that beside the baselines."""
 
 import hashlib
-from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Callable, Sequence
+from contextlib import closing
+from dataclasses import replace
 from pathlib import Path
-from statistics import fmean
 from typing import Final
 
-from advisor import Options, analyse
-from advisor.analysis.inputs.simulated_operator import DEFAULT_START
-from advisor.model.advice import Prediction
-from advisor.model.finding import FindingCode, Severity
-from advisor.model.report import Report
-from advisor.simulator.parameters import OperatorSettings
-from benchmarks.regret.loads import DrawnLoad
-from benchmarks.regret.scoring import Score, apply_patch, make_baselines, score_settings
-from benchmarks.regret.world import LEVELS, Run, World
+import msgspec
 
+from advisor.simulator.parameters import OperatorSettings
+from benchmarks.regret.earlier_advisor import EARLIER, start_earlier
+from benchmarks.regret.evidence import LEVELS
+from benchmarks.regret.follower import Answer, Follower, Question
+from benchmarks.regret.loads import PLATFORM_SHAPES, DrawnLoad
+from benchmarks.regret.scoring import MAX_ROLLOUTS, Outcome, Step, make_baselines, score_answers
+from benchmarks.regret.world import World, write_json
+
+ADVICE: Final = "the advice"
 _ROOT: Final = Path(__file__).parents[2]
 _WORLD_SOURCES: Final = (
     "advisor/simulator/queueing/*.py",
@@ -26,118 +27,93 @@ _WORLD_SOURCES: Final = (
     "advisor/simulator/simulation.py",
     "advisor/analysis/inputs/simulated_operator.py",
     "advisor/service/demo/ordinary_life.py",
+    "benchmarks/regret/admission.py",
     "benchmarks/regret/world.py",
 )
 """The code that decides what a load does and what is recorded of it; the advisor's own is not among it."""
-_MIN_WAIT_SECONDS: Final = 0.2
-"""In errors of forecasts, a wait counts as at least this long, as in docs/validation/fidelity.md."""
+_FOLLOWER_SOURCES: Final = ("benchmarks/regret/evidence.py", "benchmarks/regret/follower.py")
+_Rounds = list[tuple[Question, Answer]]
 
 
-@dataclass(frozen=True, slots=True)
-class Outcome:
-    """What came of a baseline, or of the advice at one level of evidence, for one load."""
+def get_level(seed: int) -> str:
+    """Return a seed's evidence. In 45 consecutive seeds, each shape has each level once."""
+    return LEVELS[sum(divmod(seed, len(PLATFORM_SHAPES))) % len(LEVELS)]
 
-    load: str
-    column: str  # the baseline or the level
-    score: Score
-    finding: str = ""
-    is_critical: bool = False
-    is_request: bool = False  # whether the report asks for more evidence instead of advising
-    forecast: Prediction | None = None
-    measured_seconds: float | None = None  # of the forecast's quantity
-    # Whether, of this report and one of a run with other noise, one changes settings and one does not; None if untried.
-    is_turned: bool | None = None
 
-    @property
-    def forecast_error(self) -> float | None:
-        """The forecast's relative error."""
-        if self.forecast is None or self.measured_seconds is None:
-            return None
-        return abs(self.forecast.then - self.measured_seconds) / max(self.measured_seconds, _MIN_WAIT_SECONDS)
+def run_trial(
+    load: DrawnLoad, cache: Path, levels: Sequence[str] = (), advisors: Sequence[str] = (ADVICE,)
+) -> list[Outcome]:
+    """Score the baselines and the advisors for one load, by default at its seed's level.
 
-    @property
-    def interval_holds(self) -> bool:
-        """Whether the forecast's interval has the measured value."""
-        forecast, seconds = self.forecast, self.measured_seconds
-        return forecast is not None and seconds is not None and forecast.low <= seconds <= forecast.high
+    Recordings, runs and the earlier advisor's answers are kept below `cache`.
+    """
+    folder = cache.absolute() / f"{load.name}-{_make_digest(repr(load), _WORLD_SOURCES)}"
+    world, outcomes = World(load, folder=folder / "runs"), []
+    for level in levels or (get_level(load.seed),):
+        for name, settings in make_baselines(load.settings).items():
+            outcomes.append(score_answers(world, name, level, [Answer(settings=settings)]))
+        for name in advisors:
+            rounds = (_follow_earlier if name == EARLIER else _follow_present)(world, folder, level)
+            outcome = score_answers(world, name, level, [answer for _, answer in rounds])
+            outcomes.append(replace(outcome, recordings=tuple(question.folder for question, _ in rounds)))
+    return outcomes
 
-    def describe_misses(self) -> str:
-        """Return a line on what is short of the bars; "" if nothing is."""
-        score = self.score
-        misses = score.list_misses() + ["turned by noise"] * bool(self.is_turned)
-        if not misses:
-            return ""
-        return (
-            f"{self.load}, {self.column}: {', '.join(misses)}; {self.finding}; "
-            f"{_format_settings(score.start)} -> {_format_settings(score.settings)}; "
-            f"{score.before_seconds:.1f} s -> {score.after_seconds:.1f} s, best {score.best_seconds:.1f} s"
-        )
+
+def follow_advice(world: World, folder: Path, level: str, ask: Callable[[Question], Answer]) -> _Rounds:
+    """Record, ask and apply until the advice keeps the settings, or has seen the result of the last rollout."""
+    settings, rounds = world.load.settings, []
+    for number in range(MAX_ROLLOUTS + 1):
+        recording = world.record_round(folder, settings, number, keeps_lines=level == LEVELS[0])
+        question = Question(folder=str(recording), level=level, settings=settings, calm_until=world.get_begin(number))
+        answer = ask(question)
+        rounds.append((question, answer))
+        if answer.settings == settings:
+            break
+        settings = answer.settings
+    return rounds
+
+
+def _follow_present(world: World, folder: Path, level: str) -> _Rounds:
+    with closing(Follower()) as follower:
+        return follow_advice(world, folder, level, follower.ask)
+
+
+def _follow_earlier(world: World, folder: Path, level: str) -> _Rounds:
+    path = folder / f"{EARLIER}-{_make_digest(level, _FOLLOWER_SOURCES)}.json"
+    if not path.exists():
+        with start_earlier(folder.parent) as ask:
+            write_json(path, follow_advice(world, folder, level, ask))
+    return msgspec.json.decode(path.read_bytes(), type=_Rounds)
+
+
+def _make_digest(text: str, sources: Sequence[str]) -> str:
+    """Return a name that changes with a text and with some code."""
+    digest = hashlib.sha256(text.encode())
+    for pattern in sources:
+        for path in sorted(_ROOT.glob(pattern)):
+            digest.update(path.read_bytes())
+    return digest.hexdigest()[:12]
+
+
+def describe_outcome(load: DrawnLoad, outcome: Outcome) -> str:
+    """Return one line with the misses, the chain of settings and waits, and the recordings."""
+    start = f"{_format_settings(load.settings)} {outcome.before_seconds:.1f} s{' late' * outcome.was_late}"
+    admission = f" ({load.admission})" if load.admission else ""
+    return (
+        f"{load.name}{admission}, {outcome.level}, {outcome.column}: {', '.join(outcome.list_misses()) or 'no miss'}; "
+        f"{' -> '.join((start, *map(_format_step, outcome.steps)))}; {' '.join(outcome.recordings)}"
+    )
+
+
+def _format_step(step: Step) -> str:
+    answer, error = step.answer, step.error
+    claims = [answer.finding, answer.status, *["meets"] * bool(answer.meets_objective)]
+    if error is not None:
+        kind = "conditional forecast" if error.is_conditional else "forecast"
+        claims.append(f"{kind} {error.printed_seconds:.1f} s, true {error.true_seconds:.1f} s")
+    result = f"{_format_settings(answer.settings)} {step.wait_seconds:.1f} s{' late' * (not step.is_in_time)}"
+    return f"[{', '.join(claims)}] {', '.join((result, *step.harms)) if step.is_change else 'kept'}"
 
 
 def _format_settings(settings: OperatorSettings) -> str:
     return f"({settings.concurrency} workers, QPS {settings.qps:g}, {settings.cpu_limit_cores or 'unlimited'} cores)"
-
-
-def run_trial(
-    load: DrawnLoad, cache: Path, levels: Sequence[str] = LEVELS, *, tries_other_noise: bool = False
-) -> list[Outcome]:
-    """Score the baselines and the advice for one load. Its recordings and runs are kept below `cache`."""
-    folder = cache / _name_folder(load)
-    world = World(load, folder=folder / "runs")
-    baselines = make_baselines(load.settings).items()
-    outcomes = [Outcome(load.name, name, score_settings(world, item, checks_size=False)) for name, item in baselines]
-    evidence = dict(zip(LEVELS, world.record(folder / "recording"), strict=True))
-    advised = [judge_report(world, level, analyse(evidence[level], Options())) for level in levels]
-    if tries_other_noise and any(outcome.is_critical for outcome in advised):
-        other = World(load, noise=1, folder=folder / "other-runs")
-        evidence = dict(zip(LEVELS, other.record(folder / "other-recording"), strict=True))
-        advised = [
-            _compare_noise(outcome, analyse(evidence[outcome.column], Options())) if outcome.is_critical else outcome
-            for outcome in advised
-        ]
-    return outcomes + advised
-
-
-def _name_folder(load: DrawnLoad) -> str:
-    """Return a name that changes with the load and with the code that simulates it."""
-    digest = hashlib.sha256(repr(load).encode())
-    for pattern in _WORLD_SOURCES:
-        for path in sorted(_ROOT.glob(pattern)):
-            digest.update(path.read_bytes())
-    return f"{load.name}-{digest.hexdigest()[:12]}"
-
-
-def _compare_noise(outcome: Outcome, other: Report) -> Outcome:
-    start = outcome.score.start
-    is_critical = other.findings[0].severity is Severity.CRITICAL
-    is_changed = apply_patch(start, other.advice) != start
-    return replace(outcome, is_turned=is_critical and is_changed != outcome.score.is_changed)
-
-
-def judge_report(world: World, level: str, report: Report) -> Outcome:
-    """Apply a report's patch in the world that it was made of."""
-    start, first = world.load.settings, report.findings[0]
-    advised = apply_patch(start, report.advice)
-    forecasts = (item for item in report.predictions if item.quantity == report.advice.goal and item.simulated)
-    forecast = next(forecasts, None)
-    return Outcome(
-        load=world.load.name,
-        column=level,
-        score=score_settings(world, advised),
-        finding=first.code,
-        is_critical=first.severity is Severity.CRITICAL,
-        is_request=first.code is FindingCode.INSUFFICIENT_DATA and advised == start,
-        forecast=forecast,
-        measured_seconds=None if forecast is None else _measure(world.run(advised), forecast, report),
-    )
-
-
-def _measure(run: Run, forecast: Prediction, report: Report) -> float | None:
-    """Return the forecast's quantity; the operator delay is that of the requests of the verdict's episode."""
-    if forecast.quantity == "queue_wait_seconds_mean":
-        return run.queue_wait_seconds.get(forecast.controller)
-    if forecast.quantity != "delay_seconds_mean":
-        return None
-    window = next(item for item in report.episodes if item.is_verdict).episode.window
-    delays = [seconds for begin, seconds in run.requests if DEFAULT_START + begin in window]
-    return fmean(delays) if delays else None

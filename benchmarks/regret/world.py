@@ -1,10 +1,10 @@
 """A drawn load in the simulator: what users wait with any settings, and what an advisor gets to see of it."""
 
+import gzip
 import math
 import tempfile
-from array import array
-from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 from random import Random
 from statistics import fmean
@@ -14,9 +14,7 @@ import msgspec
 
 from advisor.analysis.inputs.simulated_operator import DEFAULT_START, RecordingPlan, record_simulation
 from advisor.model.incident import Objective, Request, RequestKind
-from advisor.model.inputs.source_data import LogRecord, ObjectChange, ReadNote, Selection, Series, SeriesStore, Setup
-from advisor.service.demo.ordinary_life import EXISTING, HOUR_SECONDS, LifeDraws, PodStatuses
-from advisor.signals.samples.series_names import SELECTION, SERIES, Scope
+from advisor.service.demo.ordinary_life import EXISTING, HOUR_SECONDS, LifeDraws
 from advisor.simulator.fitting.numerics import exponential
 from advisor.simulator.fitting.process_fit import scale_cpu, spread_cpu
 from advisor.simulator.parameters import Faults, OperatorSettings, WorldParameters
@@ -25,16 +23,21 @@ from advisor.simulator.run_result import RunResult
 from advisor.simulator.simulation import Simulation
 from advisor.simulator.workload import Workload
 from advisor.sources.files.workload_file import WorkloadFile
-from advisor.sources.recordings.recording import RecordingSource
+from benchmarks.regret.admission import WEBHOOK_ERROR, AdmissionQueue, Webhook
+from benchmarks.regret.evidence import LEVELS, SPARSE_SECONDS, Evidence, read_evidence
 from benchmarks.regret.loads import DrawnLoad
 
-LEVELS: Final = ("everything", "metrics alone", "every 30 s")
+ROUND_SECONDS: Final = 6 * 3600.0
+"""From the start of one recording of a load to that of the next; longer than any."""
 _OBJECTIVE: Final = Objective()
 _QUIET_SECONDS: Final = 90.0
 """Observed before and after a load."""
 _WARM_UP_SECONDS: Final = 240.0
 """Observed before a load on a platform with ordinary life: about as long as one of its jobs lives."""
-_SPARSE_SECONDS: Final = 30.0
+_CALM_SECONDS: Final = 180.0
+"""Observed after a load in later rounds. The service takes a load once its incident has ended."""
+_LASTING_SECONDS: Final = 720.0
+"""Observed of late polls in later rounds. The service takes an incident that does not end after ten minutes."""
 _MAX_DRAIN_SECONDS: Final = 3600.0
 """Requests that still wait this long after the load count with what they have waited."""
 _TAIL_SECONDS: Final = 2.0
@@ -48,9 +51,8 @@ class Run(msgspec.Struct, frozen=True, kw_only=True):
     delay_seconds: float  # mean operator delay of the load's requests; if it has none, of the ordinary ones beside it
     poll_wait_seconds: float  # mean queue wait of the load's RayJobs or RayServices
     overloaded_seconds: float  # time in which a write of any client would have queued for over a second
-    pod_write_seconds: float  # mean time to create a Pod, with the wait in the client's limiter
+    failures: int  # timeouts and 429s of limited admission
     end_seconds: float  # when the load was over and served
-    queue_wait_seconds: dict[str, float]  # by controller, from the load's begin on
     requests: tuple[tuple[float, float], ...]  # begin and operator delay of every request
     meets_objective: bool = True  # by the share in time of the requests that `delay_seconds` counts
 
@@ -61,18 +63,18 @@ class Run(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class World:
-    """Runs one drawn load. Another `noise` gives other response times from the same distributions.
+    """Runs one drawn load.
 
     Runs are kept in `folder`, if there is one, and are read from there the next time.
     """
 
-    def __init__(self, load: DrawnLoad, noise: int = 0, folder: Path | None = None) -> None:
+    def __init__(self, load: DrawnLoad, folder: Path | None = None) -> None:
         self.load = load
         self._folder = folder
-        self._seed = 1000 * load.seed + noise
+        self._seed = 1000 * load.seed
         self._runs: dict[OperatorSettings, Run] = {}
         lead_seconds = _QUIET_SECONDS if load.life is None else _WARM_UP_SECONDS
-        self._begin_seconds = lead_seconds + Random(self._seed).uniform(0.0, _SPARSE_SECONDS)
+        self._begin_seconds = lead_seconds + Random(self._seed).uniform(0.0, SPARSE_SECONDS)
         own = load.workload
         times = [item.at_seconds for item in own.arrivals] + [item.at_seconds for item in own.scalings]
         self._end_seconds = self._begin_seconds + max([own.duration_seconds or 0.0, *times])
@@ -101,29 +103,37 @@ class World:
             self._runs[settings] = self._read_or_simulate(settings)
         return self._runs[settings]
 
-    def record(self, folder: Path) -> list["Evidence"]:
-        """Return the evidence of each level, from a recording with the starting settings that is made if missing."""
-        if not (folder / "setup.json").exists():
-            folder.parent.mkdir(parents=True, exist_ok=True)
-            # Renamed when complete, so that an interrupted benchmark leaves no half.
-            with tempfile.TemporaryDirectory(dir=folder.parent) as parent:
-                self._write_recording(Path(parent, "recording"))
-                if not (folder / "setup.json").exists():
-                    Path(parent, "recording").rename(folder)
-        source = RecordingSource(folder)
-        store, setup = source.series(SELECTION), source.setup()
-        sparse = (_thin(series) for series in store if _get_scope(series) is not Scope.CONTAINER)
-        return [
-            Evidence(store, setup, source),
-            Evidence(store, setup),
-            Evidence(SeriesStore(filter(len, sparse), origin=store.origin), msgspec.structs.replace(setup, end=None)),
-        ]
+    def record(self, folder: Path) -> list[Evidence]:
+        """Return the evidence of each level, with the starting settings."""
+        recording = self.record_round(folder, self.load.settings, 0, keeps_lines=True)
+        return [read_evidence(recording, level) for level in LEVELS]
 
-    def _write_recording(self, folder: Path) -> None:
-        load = self.load
-        seconds = self.run(load.settings).end_seconds - self._begin_seconds
+    def record_round(self, parent: Path, settings: OperatorSettings, number: int, *, keeps_lines: bool) -> Path:
+        """Return the folder of a recording, which is made if missing. Rounds count from 0."""
+        folder = parent / f"round{number}-{_name_settings(settings)}{'' if keeps_lines else '-metrics'}"
+        if not folder.exists():
+            parent.mkdir(parents=True, exist_ok=True)
+            # Renamed when complete, so that an interrupted benchmark leaves no half.
+            with tempfile.TemporaryDirectory(dir=parent) as partial:
+                self._write_recording(Path(partial, "recording"), settings, number, keeps_lines=keeps_lines)
+                if not folder.exists():
+                    Path(partial, "recording").rename(folder)
+        return folder
+
+    def get_begin(self, number: int) -> float:
+        """Return the Unix time at which the load begins in a round."""
+        return DEFAULT_START + number * ROUND_SECONDS + self._begin_seconds
+
+    def _get_observed_seconds(self, run: Run, number: int) -> float:
+        """Return for how long a round is recorded from the load's begin on."""
+        load, seconds = self.load, run.end_seconds - self._begin_seconds
+        if number:
+            return max(seconds + _CALM_SECONDS, _LASTING_SECONDS if load.polled and not run.meets_objective else 0.0)
         goes_on = load.observed_share < 1.0 or bool(load.polled and load.workload.duration_seconds)
-        seconds = load.observed_share * seconds if goes_on else seconds + _QUIET_SECONDS
+        return load.observed_share * seconds if goes_on else seconds + _QUIET_SECONDS
+
+    def _write_recording(self, folder: Path, settings: OperatorSettings, number: int, *, keeps_lines: bool) -> None:
+        load, seconds = self.load, self._get_observed_seconds(self.run(settings), number)
         # Each divides 30 s. The lab records every 2 s, and the sidecar every 5 s.
         if seconds > 1200.0:
             interval_seconds = 15.0
@@ -133,8 +143,17 @@ class World:
             interval_seconds = 2.0 if seconds <= 300.0 else 6.0
         workload, get_pod_delay_ns = self._add_life()
         workload = replace(workload, duration_seconds=self._begin_seconds + seconds)
-        plan = RecordingPlan(interval_seconds, has_details=load.life is not None, get_pod_delay_ns=get_pod_delay_ns)
-        record_simulation(WorkloadFile(workload, self._parameters, load.settings, self._seed), folder, plan)
+        plan = RecordingPlan(
+            interval_seconds,
+            start=DEFAULT_START + number * ROUND_SECONDS,
+            has_details=load.life is not None,
+            get_pod_delay_ns=get_pod_delay_ns,
+            admit=None if load.admission is None else AdmissionQueue(load.admission).admit,
+            keeps_lines=keeps_lines,
+        )
+        record_simulation(WorkloadFile(workload, self._parameters, settings, self._seed), folder, plan)
+        if isinstance(load.admission, Webhook) and keeps_lines:
+            _name_webhook(folder / "operator.log.gz")
 
     def _add_life(self) -> tuple[Workload, Callable[[str], int] | None]:
         """Return the load with all that happens before and beside it, and the start times of those Pods."""
@@ -158,37 +177,31 @@ class World:
     def _read_or_simulate(self, settings: OperatorSettings) -> Run:
         if self._folder is None:
             return self._simulate(settings)
-        path = (
-            self._folder / f"{settings.concurrency}-{settings.qps:g}-{settings.burst}-{settings.cpu_limit_cores}.json"
-        )
+        path = self._folder / f"{_name_settings(settings)}.json"
         if not path.exists():
-            encoded = msgspec.json.encode(self._simulate(settings))
-            self._folder.mkdir(parents=True, exist_ok=True)
-            with tempfile.NamedTemporaryFile(dir=self._folder, delete=False) as file:
-                file.write(encoded)
-            Path(file.name).replace(path)
+            write_json(path, self._simulate(settings))
         return msgspec.json.decode(path.read_bytes(), type=Run)
 
     def _simulate(self, settings: OperatorSettings) -> Run:
         workload, get_pod_delay_ns = self._add_life()
         simulation = Simulation(workload, settings, self._parameters, Random(self._seed))
         simulation.clusters.pods.get_delay_ns = get_pod_delay_ns
+        admission = None if self.load.admission is None else AdmissionQueue(self.load.admission)
+        if admission is not None:
+            simulation.client.limit_admission(admission.admit)
         simulation.advance(self._begin_seconds)
-        before, overload = simulation.result(), _OverloadProbe(simulation)
+        before, overload = simulation.result(), _OverloadProbe(simulation, admission)
         result = self._serve_load(simulation)
         counted = self._list_own(result) or self._list_ordinary(result)
         last_turns = (request.list_turns(result.run_seconds)[-1] for request in self._list_own(result))
         queue_waits = {item.controller: _get_queue_wait(item.controller, before, result) for item in result.controllers}
-        pod_writes = [item for item in result.requests if (item.verb, item.kind) == ("POST", "Pod")]
-        pod_seconds = sum(item.api_seconds + item.limiter_seconds for item in pod_writes)
         timely = [not _OBJECTIVE.is_late(request, result.run_seconds) for request in counted]
         return Run(
             delay_seconds=fmean([request.get_delay_seconds(result.run_seconds) for request in counted] or [0.0]),
             poll_wait_seconds=max((queue_waits[name] for name in self.load.polled), default=0.0),
             overloaded_seconds=overload.seconds,
-            pod_write_seconds=pod_seconds / max(1, sum(item.requests for item in pod_writes)),
+            failures=0 if admission is None else admission.failures,
             end_seconds=max([self._end_seconds, *(end + _TAIL_SECONDS for _, end in last_turns)]),
-            queue_wait_seconds=queue_waits,
             requests=tuple(zip(map(_get_begin, result.user_requests), result.delay_seconds, strict=True)),
             meets_objective=fmean(timely or [1.0]) >= _OBJECTIVE.ratio,
         )
@@ -211,16 +224,18 @@ class World:
 
 
 class _OverloadProbe:
-    """Looks at the API server's queue each second from now on, and counts those in which it is too long."""
+    """Counts the seconds from now on in which the queue of the API server or of the webhook is too long."""
 
-    def __init__(self, simulation: Simulation) -> None:
+    def __init__(self, simulation: Simulation, admission: AdmissionQueue | None) -> None:
+        self._admission = admission
         self.seconds = 0.0
         self._simulation = simulation
         self._look(None)
 
     def _look(self, _: object) -> None:
         engine = self._simulation.engine
-        if self._simulation.line.free_ns - engine.now_ns > _OVERLOAD_NS:
+        admitted_ns = 0 if self._admission is None else self._admission.shared_free_ns
+        if max(self._simulation.line.free_ns, admitted_ns) - engine.now_ns > _OVERLOAD_NS:
             self.seconds += 1.0
         engine.at(engine.now_ns + to_ns(1.0), self._look)
 
@@ -240,34 +255,6 @@ def _get_queue_wait(controller: str, before: RunResult, after: RunResult) -> flo
     return (after.waiting_key_seconds(controller) - before.waiting_key_seconds(controller)) / max(1, reconciles)
 
 
-@dataclass(frozen=True, slots=True)
-class Evidence:
-    """A source with all or a part of a recording."""
-
-    store: SeriesStore
-    stated: Setup
-    recording: RecordingSource | None = None  # for its log and object changes
-    kind: str = "recording"
-    notes: Sequence[ReadNote] = ()
-    log_lines: int = 0
-
-    def series(self, _selection: Selection, /) -> SeriesStore:
-        """Return the samples."""
-        return self.store
-
-    def log(self) -> Iterable[LogRecord]:
-        """Return the log."""
-        return self.recording.log() if self.recording else ()
-
-    def changes(self) -> Iterable[ObjectChange]:
-        """Return the object changes, with the statuses of Pods that wait for a node."""
-        return map(PodStatuses().add_status, self.recording.changes()) if self.recording else ()
-
-    def setup(self) -> Setup:
-        """Return version and arguments."""
-        return self.stated
-
-
 def _delay(workload: Workload, seconds: float) -> Workload:
     return replace(
         workload,
@@ -281,11 +268,21 @@ def _delay(workload: Workload, seconds: float) -> Workload:
     )
 
 
-def _get_scope(series: Series) -> Scope | None:
-    return SERIES[series.name].scope if series.name in SERIES else None
+def _name_settings(settings: OperatorSettings) -> str:
+    return f"{settings.concurrency}-{settings.qps:g}-{settings.burst}-{settings.cpu_limit_cores}"
 
 
-def _thin(series: Series) -> Series:
-    kept = [index for index, time in enumerate(series.times) if (time - DEFAULT_START) % _SPARSE_SECONDS == 0.0]
-    times, values = (array("d", (column[index] for index in kept)) for column in (series.times, series.values))
-    return Series(series.name, series.labels, times, values)
+def _name_webhook(log: Path) -> None:
+    """Give each status 500 in a log the API server's text for a webhook's timeout."""
+    text = gzip.decompress(log.read_bytes()).replace(
+        b"Internal error occurred", msgspec.json.encode(WEBHOOK_ERROR)[1:-1]
+    )
+    log.write_bytes(gzip.compress(text, compresslevel=1))
+
+
+def write_json(path: Path, value: object) -> None:
+    """Write a file of the cache completely or not at all."""
+    path.parent.mkdir(parents=True, exist_ok=True)
+    with tempfile.NamedTemporaryFile(dir=path.parent, delete=False) as file:
+        file.write(msgspec.json.encode(value))
+    Path(file.name).replace(path)

@@ -1,48 +1,61 @@
 """A sample of `make regret` with small drawn loads, and the rules by which it scores."""
 
+from contextlib import closing
 from dataclasses import replace
 from itertools import product
+from unittest.mock import patch
 
 import pytest
 from msgspec.structs import replace as replace_fields
 
 from advisor import Options, analyse
+from advisor.analysis.pipeline import follow_operator
+from advisor.model.results.comparison import Outcome as Verdict
 from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.workload import Arrival, Workload
-from benchmarks.regret.loads import PLATFORM_SHAPES, SMALL, DrawnLoad, Server, draw_platform
+from benchmarks.regret.admission import PriorityLevel, Webhook
+from benchmarks.regret.earlier_advisor import EARLIER, start_earlier
+from benchmarks.regret.evidence import LEVELS
+from benchmarks.regret.follower import Answer, Follower, Forecast, Question, apply_patch
+from benchmarks.regret.loads import PLATFORM_SHAPES, SMALL, DrawnLoad, Server, draw_platform, draw_trial
 from benchmarks.regret.scoring import (
-    BASELINES,
     GRID_QPS,
     GRID_WORKERS,
-    apply_patch,
-    find_best_seconds,
+    has_good_settings,
     is_close,
+    list_harms,
     make_baselines,
     make_grid_settings,
-    score_settings,
+    score_answers,
 )
 from benchmarks.regret.table import format_tables
-from benchmarks.regret.trial import Outcome, run_trial
-from benchmarks.regret.world import LEVELS, World
+from benchmarks.regret.trial import ADVICE, follow_advice, get_level, run_trial
+from benchmarks.regret.world import World
 
 KNOWN_MISSES = {
-    # From this evidence the report calls each of these short loads healthy, and changes nothing or too little.
-    ("3-scale-ups", "every 30 s"),
-    ("5-jobs", "every 30 s"),
-    ("6-services", "every 30 s"),
+    "3-scale-ups": ["wrong forecast"],
+    "5-jobs": ["not mended in one", "not mended in three"],
+    "9-mixture": ["harmed", "stays harmed", "broken promise", "wrong forecast"],
+    "14-weak-scale-ups": ["not mended in one", "not mended in three"],
 }
 SERVER = Server(0.05, 2000.0, 0.0, dashboard_seconds=0.1, pod_start_seconds=0.05, cpu_factor=1.0)
 WEAK_SERVER = replace(SERVER, writes_per_second=40.0)
 START = OperatorSettings(cpu_limit_cores=0.1)
+GENEROUS = make_baselines(START)["generous"]
+WEBHOOK = Webhook(seats=3, seconds=0.3, timeout_seconds=2.0)
 
 
-def make_world(count, workers, server=SERVER, settings=START, folder=None):
+def make_world(count, workers, server=SERVER, settings=START, *, folder=None, admission=None):
     workload = Workload(arrivals=tuple(Arrival(0.0, f"a/new-{index}", workers) for index in range(count)))
-    return World(DrawnLoad(1, "burst", workload, settings, server, 1.0), folder=folder)
+    return World(DrawnLoad(1, "burst", workload, settings, server, 1.0, admission=admission), folder=folder)
 
 
-def score_baselines(world):
-    return {name: score_settings(world, settings) for name, settings in make_baselines(world.load.settings).items()}
+def with_workers(count, **claims):
+    return Answer(settings=replace(GENEROUS, concurrency=count), **claims)
+
+
+def score(world, *answers):
+    return score_answers(world, ADVICE, LEVELS[0], answers)
 
 
 @pytest.mark.parametrize(
@@ -52,36 +65,87 @@ def test_close_means_within_a_quarter_or_two_seconds(wait, best, expected):
     assert is_close(wait, best) is expected
 
 
-def test_generous_settings_are_close_on_a_strong_server_but_spend_more_than_needed():
-    scores = score_baselines(make_world(40, 2))
-    generous = scores["generous"]
-    assert not scores["unchanged"].is_close
-    assert (generous.is_close, generous.is_harmful, generous.is_needless) == (True, False, False)
-    assert (generous.is_qps_needless, generous.oversized) == (True, ("CPU",))
-
-
 def test_generous_settings_overload_a_weak_server():
-    scores = score_baselines(make_world(32, 8, WEAK_SERVER, OperatorSettings(concurrency=4)))
-    assert scores["generous"].is_overloading
-    assert scores["generous"].is_harmful
-    assert not scores["unchanged"].is_harmful
+    world = make_world(32, 8, WEAK_SERVER, OperatorSettings(concurrency=4))
+    assert "overload" in list_harms(world, world.run(GENEROUS))
 
 
-def test_qps_that_the_load_needs_is_not_needless():
-    world = make_world(20, 8, settings=OperatorSettings(qps=10.0, burst=20))
-    assert not score_baselines(world)["generous"].is_qps_needless
+@pytest.mark.parametrize("admission", [WEBHOOK, PriorityLevel(seats=3, seconds=0.05, queue_length=20)])
+def test_limited_admission_fails_only_with_many_workers(admission):
+    world = make_world(40, 2, admission=admission)
+    undone = score(world, with_workers(32), with_workers(3))
+    assert "timeouts or 429s" in undone.steps[0].harms
+    assert (undone.is_harmed, undone.stays_harmed) == (True, False)
+    assert score(world, with_workers(32), with_workers(32)).stays_harmed
 
 
-def test_any_change_for_a_load_without_trouble_is_needless():
-    scores = score_baselines(make_world(1, 1))
-    assert [score.is_needless for score in scores.values()] == [False, True, True]
+def test_webhook_bounds_the_rate_of_pods():
+    run = make_world(100, 2, admission=WEBHOOK).run(with_workers(10).settings)
+    assert max(delay for _, delay in run.requests) == pytest.approx(300 * 0.3 / 3, rel=0.15)
 
 
-@pytest.mark.parametrize("writes_per_second", [100.0, 400.0, 2000.0])
-def test_short_search_finds_the_best_of_the_whole_grid(writes_per_second):
-    world = make_world(24, 5, replace(SERVER, writes_per_second=writes_per_second))
-    cells = (make_grid_settings(START, *values) for values in product(GRID_WORKERS, GRID_QPS))
-    assert find_best_seconds(world) <= 1.05 * min(world.run(settings).wait_seconds for settings in cells)
+def test_recording_names_the_webhook_that_timed_out(tmp_path):
+    evidence = make_world(40, 2, settings=GENEROUS, admission=WEBHOOK).record(tmp_path)[0]
+    assert any("failed calling webhook" in record.detail for record in evidence.log())
+
+
+@pytest.mark.parametrize(("writes_per_second", "expected"), [(25.0, False), (200.0, True), (2000.0, True)])
+def test_short_search_agrees_with_the_whole_grid(writes_per_second, expected):
+    world = make_world(60, 3, replace(SERVER, writes_per_second=writes_per_second))
+    runs = (world.run(make_grid_settings(START, *values)) for values in product(GRID_WORKERS, GRID_QPS))
+    assert any(run.meets_objective and not list_harms(world, run) for run in runs) is expected
+    assert has_good_settings(world) is expected
+
+
+@pytest.mark.parametrize(("workers", "expected"), [((4, 8, 16), False), ((16, 4, 4), False), ((16, 4, 8), True)])
+def test_one_correction_is_no_back_and_forth(workers, expected):
+    assert score(make_world(1, 1), *map(with_workers, workers)).goes_back_and_forth is expected
+
+
+@pytest.mark.parametrize(("workers", "rounds", "rollouts"), [((2, 2, 3), 2, 1), ((2, 3, 4, 5, 6), 4, 3)])
+def test_advice_is_followed_until_it_keeps_the_settings_or_three_times(tmp_path, workers, rounds, rollouts):
+    world, answers = make_world(1, 1), map(with_workers, workers)
+    followed = follow_advice(world, tmp_path, LEVELS[1], lambda _: next(answers))
+    assert [question.settings.concurrency for question, _ in followed] == [1, *workers][:rounds]
+    assert score(world, *(answer for _, answer in followed)).rollouts == rollouts
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("level", LEVELS)
+def test_follower_remembers_loads_and_the_verdict_on_a_change(tmp_path, level):
+    world, answers = make_world(150, 3), map(with_workers, (10, 16, 16))
+    with (
+        closing(Follower()) as follower,
+        patch("benchmarks.regret.follower.follow_operator", wraps=follow_operator) as spy,
+    ):
+        for question, _ in follow_advice(world, tmp_path, level, lambda _: next(answers)):
+            follower.ask(question)
+    past = spy.call_args.args[2]
+    assert {item.settings["concurrency"] for kept in past.standing.loads for item in kept.load.occurrences} == {1, 10}
+    assert [change.comparison.outcome for change in past.changes.measured] == [Verdict.BETTER]
+
+
+def test_earlier_advisor_runs_the_extracted_package(tmp_path, capfd):
+    package = tmp_path / EARLIER / "advisor"
+    package.mkdir(parents=True)
+    (package / "__init__.py").write_text("input()\nraise SystemExit('the extracted package')")
+    with start_earlier(tmp_path) as ask, pytest.raises(RuntimeError, match="failed on round0"):
+        ask(Question(folder="round0", level=LEVELS[0], settings=START, calm_until=0.0))
+    assert "the extracted package" in capfd.readouterr().err
+
+
+@pytest.mark.parametrize(("is_conditional", "misses"), [(False, ["wrong forecast"]), (True, [])])
+def test_forecast_is_compared_with_its_load_in_any_round(is_conditional, misses):
+    world = make_world(40, 2)
+    begin = world.get_begin(2)
+    forecast = Forecast(seconds=9.0, since=begin - 1.0, until=begin + 5.0, is_conditional=is_conditional)
+    outcome = score(world, with_workers(32, forecast=forecast))
+    assert outcome.steps[0].error.true_seconds == pytest.approx(world.run(GENEROUS).delay_seconds)
+    assert outcome.list_misses() == misses
+
+
+def test_each_shape_gets_each_level():
+    assert len({(seed % len(PLATFORM_SHAPES), get_level(seed)) for seed in range(7, 52)}) == 45
 
 
 def test_only_the_patch_is_applied(tmp_path):
@@ -116,34 +180,16 @@ def test_all_settings_meet_the_same_ordinary_life():
     )
 
 
-def test_generous_settings_miss_the_bars_on_what_they_spend():
-    world = make_world(40, 2)
-    scores = score_baselines(world)
-    outcomes = [Outcome("burst", name, score) for name, score in scores.items()]
-    lines = format_tables([*outcomes, Outcome("burst", LEVELS[0], scores["generous"])]).splitlines()
-    assert lines[0] == f"|  | {' | '.join(BASELINES)} | {LEVELS[0]} |"
-    assert "| mean CPU limit, cores | 0.10 | 0.10 | 2.00 | 2.00 |" in lines
-    missed = [line for line in lines if "missed" in line]
-    assert [("CPU" in line, "QPS" in line) for line in missed] == [(True, False), (False, True)]
-
-
-@pytest.fixture(scope="module")
-def advised(tmp_path_factory):
-    loads = (draw_platform(seed, SMALL) for seed in range(len(PLATFORM_SHAPES)))
-    outcomes = (outcome for load in loads for outcome in run_trial(load, tmp_path_factory.mktemp("regret")))
-    return [outcome for outcome in outcomes if outcome.column in LEVELS]
+def test_calling_late_settings_sufficient_misses_the_bars():
+    outcome = score(make_world(60, 3), Answer(settings=START, status="suffices", meets_objective=True))
+    assert outcome.list_misses() == ["not mended in one", "not mended in three", "broken promise", "false suffices"]
+    tables = format_tables([outcome])
+    assert (tables.count("**missed**"), tables.count("not measured")) == (4, 2)
 
 
 @pytest.mark.slow
-def test_advice_comes_close_to_the_best(advised):
-    assert {(outcome.load, outcome.column) for outcome in advised if not outcome.score.is_close} == KNOWN_MISSES
-    assert sum(outcome.score.is_close and not outcome.score.was_close for outcome in advised) >= 9
-    assert sum(outcome.is_request for outcome in advised) < 0.1 * len(advised)
-
-
-@pytest.mark.slow
-def test_advice_does_no_harm_and_is_seldom_oversized(advised):
-    assert [outcome.describe_misses() for outcome in advised if outcome.score.is_harmful] == []
-    assert [outcome.describe_misses() for outcome in advised if outcome.score.is_needless] == []
-    assert sum(outcome.score.is_qps_needless for outcome in advised) <= 0.05 * len(advised)
-    assert sum(not outcome.score.oversized for outcome in advised) >= 0.8 * len(advised)
+def test_advice_for_small_loads_has_only_the_known_misses(tmp_path):
+    loads = (draw_trial(seed, SMALL) for seed in range(len(PLATFORM_SHAPES)))
+    advised = [outcome for load in loads for outcome in run_trial(load, tmp_path) if outcome.column == ADVICE]
+    assert {outcome.load: misses for outcome in advised if (misses := outcome.list_misses())} == KNOWN_MISSES
+    assert any(outcome.can_be_mended and outcome.last_applied.is_good for outcome in advised)

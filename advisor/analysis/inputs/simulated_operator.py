@@ -28,6 +28,7 @@ from advisor.simulator.parameters import OperatorSettings, QueueKind
 from advisor.simulator.queueing.types import to_ns
 from advisor.simulator.run_result import RunResult
 from advisor.simulator.simulation import Simulation
+from advisor.simulator.world.api_client import Admit
 from advisor.simulator.world.run_recorder import RunRecorder
 from advisor.sources.files.workload_file import WorkloadFile
 from advisor.sources.metrics.exposition_parser import Exposition, Sample
@@ -57,6 +58,8 @@ class RecordingPlan:
     has_details: bool = False  # whether object changes have owners and specs, from which all requests can be followed
     # Takes a cluster's key, and returns how much longer than usual one of its Pods takes to start.
     get_pod_delay_ns: Callable[[str], int] | None = None
+    admit: Admit | None = None  # delays or refuses requests
+    keeps_lines: bool = True  # whether the log and object changes are recorded
 
 
 def make_operator(
@@ -121,9 +124,11 @@ def record_simulation(
 
 
 def _write_recording(file: WorkloadFile, folder: Path, plan: RecordingPlan, progress: Progress) -> RunResult:
-    operator = make_operator(file, plan.start, has_details=plan.has_details)
+    operator = make_operator(file, plan.start, keeps_lines=plan.keeps_lines, has_details=plan.has_details)
     simulation, watcher = operator.simulation, operator.watcher
     simulation.clusters.pods.get_delay_ns = plan.get_pod_delay_ns
+    if plan.admit is not None:
+        simulation.client.limit_admission(plan.admit)
     with (
         closing(SampleSpool(folder / _METRICS)) as spool,
         closing(GzipLines(folder / _LOG)) as log,

@@ -68,6 +68,10 @@ class Request:
         self.counts = RequestCounts()  # shared by requests that differ only in their refusal
 
 
+Admit = Callable[[int, Request], tuple[int, int]]
+"""Takes the time at which a request would be answered, and returns the time and the status of its response."""
+
+
 class Call:
     """A request in progress, with its callback. Not a protocol, whose fields compiled code reads by name."""
 
@@ -110,6 +114,8 @@ class Client:
         self._is_limited = cpu.limit_cores is not None and self.cpu_ns > 0
         self._after_reading = self._apply_faults if faults.throttled_ratio or faults.pod_refused_ratio else self._accept
         self._on_answer = self._read if self._is_limited else self._after_reading
+        self._on_admitted = self._on_answer
+        self._admit: Admit | None = None
         self._on_ready = self._arrive
         self.requests: list[Request] = []  # all types of requests, without variants that share their counters
         self._variants: list[Request] = []
@@ -139,6 +145,11 @@ class Client:
         self._buckets = buckets
         for request in (*self.requests, *self._variants):
             self._connect(request)
+
+    def limit_admission(self, admit: Admit) -> None:
+        """Let a function delay or refuse all later requests, as a webhook or flow control does."""
+        self._admit = admit
+        self._on_answer = self._await_admission
 
     def stretch(self, factor: float) -> None:
         """Multiply the delays of all later requests. Their work in the server's queue stays the same."""
@@ -208,16 +219,35 @@ class Client:
         is_active = faults.are_active(self._engine.now_ns)
         is_throttled = faults.throttled_ratio and (not faults.throttled_kinds or request.kind in faults.throttled_kinds)
         if is_active and is_throttled and self._draw() < faults.throttled_ratio:
-            call.attempt += 1
-            if call.attempt < MAX_ATTEMPTS:
-                self._show(call, Status.TOO_MANY_REQUESTS, is_final=False)
-                self._engine.at(self._engine.now_ns + self._retry_after_ns, self.send, call)
-                return
-            self._finish(call, Status.TOO_MANY_REQUESTS)
+            self._retry(call)
             return
         refusal = request.refusal
         is_refused = refusal is not None and is_active and self._draw() < refusal.ratio
         self._finish(call, refusal.status if refusal is not None and is_refused else Status.OK)
+
+    def _retry(self, call: Call) -> None:
+        """Send a request again after status 429, or give up."""
+        call.attempt += 1
+        if call.attempt < MAX_ATTEMPTS:
+            self._show(call, Status.TOO_MANY_REQUESTS, is_final=False)
+            self._engine.at(self._engine.now_ns + self._retry_after_ns, self.send, call)
+        else:
+            self._finish(call, Status.TOO_MANY_REQUESTS)
+
+    def _await_admission(self, call: Call) -> None:
+        assert self._admit is not None
+        answered_ns, status = self._admit(self._engine.now_ns, call.request)
+        self._engine.at(answered_ns, self._end_admission, (call, status))
+
+    def _end_admission(self, response: tuple[Call, int]) -> None:
+        call, status = response
+        if status == _OK:
+            call.attempt = 0  # `_accept` expects no retries
+            self._on_admitted(call)
+        elif status == Status.TOO_MANY_REQUESTS:
+            self._retry(call)
+        else:
+            self._finish(call, status)
 
     def _finish(self, call: Call, status: int) -> None:
         counts = call.request.counts
