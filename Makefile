@@ -241,7 +241,7 @@ lab-older: .venv-test/.stamp ## check verdicts, advice and forecasts on KubeRay 
 	$(if $(LAB_ARGS),,$(LAB).bugs)
 
 .PHONY: lab-one-step
-lab-one-step: .venv-test/.stamp ## follow the advice on twelve drawn loads and write the results (about 40 minutes)
+lab-one-step: .venv-test/.stamp ## follow the advice for up to three rounds on seven loads, and write the results (about 25 minutes)
 	$(LAB) one-step $(LAB_ARGS)
 
 SEEDS ?= 1

@@ -5,18 +5,21 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Sequence
-from functools import partial
+from contextlib import ExitStack
+from functools import cache, partial
 from pathlib import Path
 from typing import Any, Final
 
 import click
 
 from advisor.errors import AdvisorError
-from benchmarks.regret.loads import SMALL, draw_load
 from tests.lab.binaries import KUBERAY_RELEASES, BuildError, KubeRayRelease, build, toolbox
 from tests.lab.laboratory import Laboratory, laboratory
 from tests.lab.notices import check_notices
-from tests.lab.one_step import SEEDS, follow_advice, format_results, run_with_prometheus
+from tests.lab.one_step.loads import select_loads
+from tests.lab.one_step.rounds import run_trial
+from tests.lab.one_step.scores import count_misses
+from tests.lab.one_step.table import format_trials
 from tests.lab.processes import LabError
 from tests.lab.prometheus import start_prometheus
 from tests.lab.reporting import rewrite, tables
@@ -183,19 +186,22 @@ def _collect_faults(name: str, run: Callable[[], Sequence[str]]) -> list[str]:
 
 
 @main.command("one-step")
-@click.argument("seeds", nargs=-1, type=int)
+@click.option("--seeds", help="Seeds and first_step, with commas between them.  [default: the published ones]")
 @_out
-def one_step(seeds: tuple[int, ...], out: Path) -> None:
-    """Follow the advice for drawn loads; without seeds, for the usual twelve, and write the results."""
-    results = []
-    with laboratory(toolbox(), _say) as lab:
-        for load in (draw_load(seed, SMALL) for seed in seeds or SEEDS):
-            _say(load.name)
-            records = (partial(run_scenario, lab), partial(run_with_prometheus, lab))
-            results.append(follow_advice(load, out / "one-step" / load.name, *records))
-    click.echo(format_results(results))
-    if not seeds:
-        rewrite(_DOCUMENT, format_results(results), "one step")
+def one_step(seeds: str | None, out: Path) -> None:
+    """Follow the advice for up to three rounds; without --seeds, write the results into the manual."""
+    try:
+        loads = select_loads(seeds)
+    except ValueError as error:
+        raise click.BadParameter("expected numbers or first_step, with commas", param_hint="--seeds") from error
+    with ExitStack() as stack:
+        # Runs that are on disk need no lab.
+        get_lab = cache(lambda: stack.enter_context(laboratory(toolbox(), _say)))
+        trials = [run_trial(load, out / "one-step" / load.name, get_lab, _say) for load in loads]
+    click.echo(format_trials(trials), nl=False)
+    if seeds is None:
+        rewrite(_DOCUMENT, format_trials(trials), "one step")
+    sys.exit(1 if any(count_misses(trials).values()) else 0)
 
 
 @main.command()

@@ -31,6 +31,7 @@ class Cluster:
             verify=False,
             trust_env=False,
             timeout=60.0,
+            limits=httpx.Limits(max_connections=100, max_keepalive_connections=100),
         )
         self._last_unready: str | None = None
 
@@ -55,6 +56,13 @@ class Cluster:
 
     def get(self, path: str, **parameters: str | int) -> dict[str, Any]:
         return self._call("GET", path, params=parameters)
+
+    def read_metrics(self) -> str:
+        """Return the API server's own metrics as text."""
+        try:
+            return self._client.get("/metrics").raise_for_status().text
+        except httpx.HTTPError as error:
+            raise LabError(f"GET /metrics: {error}") from error
 
     def items(self, path: str, **parameters: str | int) -> list[dict[str, Any]]:
         """The objects of a list."""

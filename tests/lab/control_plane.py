@@ -23,6 +23,10 @@ from tests.lab.scenario import Faults
 from tests.ports import free_ports
 
 OPERATOR_NAMESPACE: Final = "kuberay"
+SERVER_SEATS: Final = 1200
+"""Requests that the API server handles at the same time; its priority levels share them."""
+_ACCOUNTS: Final = {"operator": OPERATOR_NAMESPACE, "bystander": "default"}
+"""The service accounts ``lab-NAME`` with their namespaces. Flow control exempts the administrator, but not them."""
 _DEFINITIONS: Final = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
 _NODES: Final = 20
 _START_SECONDS: Final = 120.0
@@ -58,11 +62,12 @@ class ControlPlane:
         self._folder = folder
         self._ports = _Ports(*free_ports(8))
         self._token = secrets.token_hex(16)
+        self._account_tokens = {name: secrets.token_hex(16) for name in _ACCOUNTS}
         self.processes = Processes()
         self.cluster = Cluster(self.api_address, self._token)
         self.kubeconfig = folder / "kubeconfig"
         self.operator_kubeconfig = folder / "kubeconfig-operator"
-        """Points to the fault proxy."""
+        """Points to the fault proxy, which sends all requests as the operator's service account."""
         self._kinds: KubeRayRelease | None = None
 
     @property
@@ -108,6 +113,10 @@ class ControlPlane:
         self.cluster.close()
         self.processes.stop_all()
 
+    def connect_bystander(self) -> Cluster:
+        """Return a new client for a service account other than the operator's."""
+        return Cluster(self.api_address, self._account_tokens["bystander"])
+
     def set_faults(self, faults: Faults) -> None:
         """Replace the proxy's active faults.
 
@@ -147,11 +156,19 @@ class ControlPlane:
 
     def _write_files(self) -> None:
         self._write_private("token", self._token)
-        self._write_private("tokens.csv", f'{self._token},admin,1,"system:masters"\n')
+        self._write_private("token-operator", self._account_tokens["operator"])
+        users = [f"{self._token},admin,1,system:masters\n"]
+        for name, namespace in _ACCOUNTS.items():
+            user = f"system:serviceaccount:{namespace}:lab-{name}"
+            users.append(f"{self._account_tokens[name]},{user},{name},system:serviceaccounts\n")
+        self._write_private("tokens.csv", "".join(users))
         key = self._folder / "service-accounts.key"
         subprocess.run(["openssl", "genrsa", "-out", key, "2048"], check=True, capture_output=True)
-        for path, server in ((self.kubeconfig, self.api_address), (self.operator_kubeconfig, self.proxy_address)):
-            self._write_private(path.name, yaml.safe_dump(_kubeconfig(server, self._token)))
+        for path, server, token in (
+            (self.kubeconfig, self.api_address, self._token),
+            (self.operator_kubeconfig, self.proxy_address, self._account_tokens["operator"]),
+        ):
+            self._write_private(path.name, yaml.safe_dump(_kubeconfig(server, token)))
 
     def _write_private(self, name: str, text: str) -> None:
         path = self._folder / name
@@ -190,8 +207,8 @@ class ControlPlane:
             # The ready-made etcd is too old for streamed lists. Unless they are refused, kwok retries them with a
             # growing pause and sees new Pods up to a minute late.
             "--feature-gates=WatchList=false",
-            "--max-requests-inflight=800",
-            "--max-mutating-requests-inflight=400",
+            f"--max-requests-inflight={2 * SERVER_SEATS // 3}",
+            f"--max-mutating-requests-inflight={SERVER_SEATS // 3}",
         )
 
     def _kwok(self) -> Sequence[str]:
@@ -205,7 +222,7 @@ class ControlPlane:
             f"-listen=127.0.0.1:{self._ports.proxy}",
             f"-admin=127.0.0.1:{self._ports.proxy_admin}",
             f"-target={self.api_address}",
-            f"-token-file={self._folder / 'token'}",
+            f"-token-file={self._folder / 'token-operator'}",
         )
 
     def _proxy_answers(self) -> bool:
@@ -215,6 +232,15 @@ class ControlPlane:
             return False
 
     def _install(self) -> None:
+        binding = {
+            "metadata": {"name": "lab-accounts"},
+            "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "cluster-admin"},
+            "subjects": [
+                {"kind": "ServiceAccount", "namespace": namespace, "name": f"lab-{name}"}
+                for name, namespace in _ACCOUNTS.items()
+            ],
+        }
+        self.cluster.post("/apis/rbac.authorization.k8s.io/v1/clusterrolebindings", binding, may_exist=True)
         self.serve_ray_kinds(KUBERAY_RELEASES[-1])
         for number in range(_NODES):
             self.cluster.post("/api/v1/nodes", make_node(f"node-{number}"))

@@ -4,6 +4,7 @@ import random
 import threading
 import time
 from collections.abc import Callable, Mapping
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Final
 
 from tests.lab.laboratory import Laboratory
@@ -13,6 +14,7 @@ from tests.lab.scenario import Create, Existing, Hold, Nudge, Part, Scale, Step,
 
 _EXISTING_SECONDS: Final = 300.0
 _SETTLE_SECONDS: Final = 8.0
+_MAX_CLIENTS: Final = 64
 _WORKERS_SELECTOR: Final = "ray.io/node-type=worker"
 _FINALIZER: Final = "lab.example.com/hold"
 
@@ -34,12 +36,28 @@ def take_step(lab: Laboratory, step: Step) -> None:
     _ACTIONS[kind](lab, what)
 
 
+def _submit(send: Callable[[int], None], count: int, pace: Create | Scale) -> None:
+    if not pace.at_fixed_times:
+        for number in range(count):
+            send(number)
+            time.sleep(pace.every_seconds)
+        return
+    start, answers = time.monotonic(), []
+    with ThreadPoolExecutor(_MAX_CLIENTS) as pool:
+        for number in range(count):
+            time.sleep(max(0.0, start + number * pace.every_seconds - time.monotonic()))
+            answers.append(pool.submit(send, number))
+    for answer in answers:
+        answer.result()
+
+
 def _create(lab: Laboratory, create: Create) -> None:
-    for number in range(create.count):
+    def send(number: int) -> None:
         namespace = create.namespaces[number % len(create.namespaces)]
         body = ray_object(create.kind, namespace, f"{create.prefix}-{number:03d}", create.workers)
         lab.cluster.create_ray(body)
-        time.sleep(create.every_seconds)
+
+    _submit(send, create.count, create)
 
 
 def _wait_ready(lab: Laboratory, seconds: float) -> None:
@@ -51,8 +69,7 @@ def _wait_ready(lab: Laboratory, seconds: float) -> None:
 
 
 def _scale(lab: Laboratory, scale: Scale) -> None:
-    for cluster in scale.clusters:
-        lab.cluster.scale(cluster, scale.workers)
+    _submit(lambda number: lab.cluster.scale(scale.clusters[number], scale.workers), len(scale.clusters), scale)
 
 
 def _names(lab: Laboratory) -> list[str]:

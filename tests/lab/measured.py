@@ -19,8 +19,11 @@ _Series = dict[tuple[str, str], list[tuple[float, float]]]
 
 def measure(folder: Path, load_start: float, end: float) -> dict[str, Any]:
     """Return the measured part of ``expected.json``; times are Unix seconds."""
-    found: dict[str, Any] = {"load_start": round(load_start, 3), **_ready_times(_objects(folder), load_start)}
-    found |= _scale_times(_objects(folder), load_start)
+    found: dict[str, Any] = {
+        "load_start": round(load_start, 3),
+        **_ready_times(read_object_changes(folder), load_start),
+    }
+    found |= _scale_times(read_object_changes(folder), load_start)
     counters = _Counters(_samples(folder), load_start, end)
     for controller in _CONTROLLERS:
         reconciles = counters.delta("workqueue_work_duration_seconds_count", name=controller)
@@ -126,7 +129,8 @@ def _lines(path: Path) -> Iterator[str]:
             yield from lines
 
 
-def _objects(folder: Path) -> Iterator[Mapping[str, Any]]:
+def read_object_changes(folder: Path) -> Iterator[Mapping[str, Any]]:
+    """Return the lines of a recording's object log."""
     return map(json.loads, _lines(folder / "objects.jsonl.gz"))
 
 

@@ -16,6 +16,7 @@ from typing import Any, Final
 
 import msgspec
 
+from tests.lab.admission import limit_admission
 from tests.lab.binaries import versions
 from tests.lab.laboratory import Laboratory
 from tests.lab.load import make_existing, take_step
@@ -24,6 +25,7 @@ from tests.lab.object_log import ObjectLog
 from tests.lab.operator import Operator
 from tests.lab.processes import LabError, wait_until
 from tests.lab.scenario import Faults, OperatorSettings, Scenario
+from tests.lab.side_effects import SideEffects, watch_side_effects
 
 PROGRAM: Final = (sys.executable, "-c", "from advisor.cli import main; main()")
 _MAX_RECORD_SECONDS: Final = 3600
@@ -95,7 +97,12 @@ def _run(lab: Laboratory, scenario: Scenario, out: Path, watch: Watch) -> dict[s
     lab.plane.set_faults(scenario.faults)
     operator = lab.start_operator(scenario.operator)
     phases = _Phases()
-    with watch(operator), _recorded(lab, scenario, operator, out):
+    with (
+        limit_admission(lab.cluster, scenario.webhook, scenario.priority_level),
+        watch(operator),
+        watch_side_effects(lab.plane, scenario.bystander_every_seconds) as effects,
+        _recorded(lab, scenario, operator, out),
+    ):
         phases.begin("before")
         time.sleep(scenario.before_seconds)
         load_start = phases.begin("load")
@@ -103,7 +110,7 @@ def _run(lab: Laboratory, scenario: Scenario, out: Path, watch: Watch) -> dict[s
             take_step(lab, step)
         phases.begin("after")
         time.sleep(scenario.after_seconds)
-    return _complete(lab, scenario, phases, load_start, out)
+    return _complete(lab, scenario, phases, load_start, effects, out)
 
 
 @contextlib.contextmanager
@@ -142,10 +149,12 @@ def _check_end(recorder: subprocess.Popen[str]) -> None:
         raise LabError(f"record ended with {recorder.returncode}: {output.strip()}")
 
 
-def _complete(lab: Laboratory, scenario: Scenario, phases: _Phases, load_start: float, out: Path) -> dict[str, Any]:
+def _complete(
+    lab: Laboratory, scenario: Scenario, phases: _Phases, load_start: float, effects: SideEffects, out: Path
+) -> dict[str, Any]:
     """Add the verbose log, scenario details and expected results to the recording."""
     setup = json.loads((out / "setup.json").read_text(encoding="utf-8"))
-    measured = measure(out, load_start, setup["end"])
+    measured = measure(out, load_start, setup["end"]) | {"side_effects": msgspec.to_builtins(effects)}
     if scenario.operator.log_level is not None:
         output_log = lab.plane.processes.get("operator").log
         with output_log.open("rb") as source, gzip.open(out / "operator.stdout.log.gz", "wb") as target:

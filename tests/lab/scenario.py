@@ -80,6 +80,21 @@ class Faults(_Record, frozen=True, kw_only=True):
     dashboard: Dashboard = Dashboard()
 
 
+class Webhook(_Record, frozen=True, kw_only=True):
+    """A real admission webhook for all new Pods, which reviews only ``at_a_time`` of them at the same time."""
+
+    seconds_per_pod: float
+    at_a_time: int
+    timeout_seconds: int = 10
+
+
+class PriorityLevel(_Record, frozen=True, kw_only=True):
+    """A real priority level for all service accounts; requests beyond its seats and its queue get a 429."""
+
+    seats: int
+    queue_length: int
+
+
 class Create(_Record, frozen=True, kw_only=True):
     """Creates ``count`` objects, ``every_seconds`` apart, named ``PREFIX-000`` and so on."""
 
@@ -89,6 +104,8 @@ class Create(_Record, frozen=True, kw_only=True):
     prefix: str = "rc"
     namespaces: tuple[str, ...] = _NAMESPACES
     every_seconds: float = 0.0
+    at_fixed_times: bool = False
+    """Whether each is sent on time, even if earlier ones have no answer yet."""
 
 
 class Scale(_Record, frozen=True, kw_only=True):
@@ -96,6 +113,8 @@ class Scale(_Record, frozen=True, kw_only=True):
 
     clusters: tuple[str, ...]
     workers: int
+    every_seconds: float = 0.0
+    at_fixed_times: bool = False
 
 
 class Nudge(_Record, frozen=True, kw_only=True):
@@ -194,6 +213,9 @@ class Scenario(_Record, frozen=True, kw_only=True):
     more_settings: tuple[tuple[int, float, int], ...] = ()
     existing: Existing | None = None
     faults: Faults = Faults()
+    webhook: Webhook | None = None
+    priority_level: PriorityLevel | None = None
+    bystander_every_seconds: float | None = None
     paused: tuple[str, ...] = ()
     before_seconds: float = 6.0
     after_seconds: float = 4.0

@@ -1,5 +1,6 @@
 import dataclasses
 import re
+import threading
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -18,6 +19,7 @@ from tests.lab.processes import LabError, Process
 from tests.lab.scenario import Existing, Faults, Rule, Step
 from tests.lab.stubs import PODS, RAYCLUSTERS, ApiServer, Request, api_server, connected, make_ready, pod, raycluster
 from tests.ports import free_ports
+from tests.support import HANG_SECONDS
 
 
 @pytest.fixture
@@ -257,3 +259,12 @@ class TestPartsAndFaults:
         take(lab, sleep_seconds=90.0)
         assert pauses == [90.0]
         assert server.requests == []
+
+
+def test_requests_at_fixed_times_do_not_wait_for_answers(lab: Laboratory, monkeypatch: pytest.MonkeyPatch) -> None:
+    all_sent, answered = threading.Barrier(3, timeout=HANG_SECONDS), []
+    for method in ("create_ray", "scale"):
+        monkeypatch.setattr(lab.cluster, method, lambda *_: answered.append(all_sent.wait()))
+    take(lab, create={"count": 3, "workers": 1, "at_fixed_times": True})
+    take(lab, scale={"clusters": ["a/a", "a/b", "a/c"], "workers": 2, "at_fixed_times": True})
+    assert len(answered) == 6
