@@ -19,6 +19,7 @@ RUNS: Final = 5
 _TESTS: Final = Path(__file__).parents[1] / "tests"
 _BURST: Final = _TESTS / "data" / "forecasts" / "sizing-1000x3"
 _SWEEPS: Final = _TESTS / "shared" / "field" / "standing"
+_POLLING: Final = _TESTS / "data" / "polling-14-minutes"
 _HEALTHY: Final = _TESTS / "shared" / "recordings" / "healthy-steady"
 _PROGRAM: Final = "import sys; from advisor.cli import main; sys.exit(main())"
 _WITHOUT_SIMULATION: Final = ("--set", "policy.most_simulated_pods=0")
@@ -41,7 +42,13 @@ def main() -> None:
         if not recordings:
             metrics = Path(folder) / f"{_BURST.name}-metrics"
             shutil.copytree(_BURST, metrics, ignore=shutil.ignore_patterns("objects.*"))
-            recordings = [_HEALTHY, _BURST, metrics, *(path.parent for path in sorted(_SWEEPS.glob("*/setup.json")))]
+            recordings = [
+                _HEALTHY,
+                _BURST,
+                metrics,
+                _POLLING,
+                *(path.parent for path in sorted(_SWEEPS.glob("*/setup.json"))),
+            ]
         for path in recordings:
             pairs = [(measure(path), measure(path, *_WITHOUT_SIMULATION)) for _ in range(runs)]
             seconds, plain_seconds = map(statistics.median, zip(*pairs, strict=True))

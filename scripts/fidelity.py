@@ -28,6 +28,7 @@ from advisor.simulator.fitting.calibration import calibrate
 from advisor.simulator.fitting.operating_point import MeasuredFigures, OperatingPoint
 from advisor.simulator.forecast import QUANTITIES, forecast, make_forecast_task
 from advisor.sources.recordings.recording import RecordingSource
+from scripts.printed_delays import format_pairs, list_pairs
 
 _ROOT: Final = Path(__file__).resolve().parent.parent
 PAGE = _ROOT / "docs" / "validation" / "fidelity.md"
@@ -46,6 +47,21 @@ has the method and the summary.
 _HEAD = """# Accuracy of forecasts
 
 This page compares forecasts with recordings of a real KubeRay operator and a real API server, which share two cores.
+
+## The delay that a report prints
+
+A report on one recording predicts the mean [operator delay](../incidents.md) for the settings of each other recording
+of the same load. It gets nothing else of that recording. The goal is a median error of at most 20% or 1 s inside the
+[measured range](../recommendation.md#steps), with the same arrivals. The operational laws are the baseline.
+
+{delays}
+
+The script that made these recordings creates one object after another, so a busy API server slows it down. Arrivals
+count as the same if they took as long in both runs, within 20% or 1 s. Beyond the measured range a forecast holds only
+if writes stay as quick as they were, and this small API server is full with about four workers.
+
+## The simulator's other figures
+
 The simulator is calibrated on one or two recordings. Of the others it gets only the settings and the load: the time
 and size of each new cluster. `kuberay-advisor backtest` makes [the same tables](../../benchmarks/results/fidelity.md)
 from your recordings.
@@ -57,11 +73,11 @@ leaves out forecasts of the calibration recordings themselves.
 {summary}
 
 **Forecasts that depend on an assumed capacity miss the goal.** If a recording shows no queue at the API server, nothing
-in it says how much more the server can handle. The report then states the capacity that it assumes, which is about
-that of these small servers. Rely on the interval, record again after the change, and calibrate on both.
+in it says how much more the server can handle. The simulated server then has no limit, and the forecast says so.
+Record again after the change, and calibrate on both.
 
 The held-out recordings have other loads and API server latencies. No constant was fitted to them, but
-`classic-200x3` informed the rule for the request time before KubeRay 1.7, and single runs of four the assumed capacity.
+`classic-200x3` informed the rule for the request time before KubeRay 1.7.
 
 ## Noise of equal runs
 
@@ -97,7 +113,7 @@ _SHORT_BURST: Final = (
     "The burst shows the API server under load for about a second, so its capacity is a rough estimate. Once it is "
     "saturated, Pods start late and cause many short reconciles, which lower the mean queue wait."
 )
-_NO_QUEUE: Final = "shows no queue at the API server, so its capacity is assumed."
+_NO_QUEUE: Final = "shows no queue at the API server, so the forecast assumes that there is none."
 DEFAULTS: Final = tuple(
     f"defaults-{load}"
     for load in (
@@ -117,8 +133,8 @@ DEFAULTS: Final = tuple(
 _DEFAULTS_TABLE: Final = Table(
     "From the chart's defaults",
     "One reconcile worker and 0.1 cores. The forecast gets only the other settings, as in a report, and is of the time "
-    "until ready, or of the queue wait of RayJobs and RayServices. The CPU model and the assumed capacity of the API "
-    "server were fitted to these single runs, so other loads and servers will be off by more.",
+    "until ready, or of the queue wait of RayJobs and RayServices. The CPU model "
+    "was fitted to these single runs, so other loads and servers will be off by more.",
     DEFAULTS,
     "",
     why="One reconcile worker shows nothing of the API server's capacity, and that of this one varies with the load of "
@@ -333,7 +349,7 @@ def make_pages(folders: Sequence[Path]) -> dict[Path, str]:
             known = [point(name + run, hides_requests=table.hides_requests) for name in table.calibrated_on]
             calibration = calibrate(known, Random)
             for name in list_targets(paths, table, run):
-                made = forecast(make_forecast_task(point(name).as_measured(), calibration, _DRAWS), Random)
+                made = forecast(make_forecast_task(point(name), calibration, _DRAWS), Random)
                 found = list(make_rows(point(name), made))
                 rows += found
                 if name.removesuffix(run) not in table.calibrated_on:
@@ -351,6 +367,7 @@ def make_pages(folders: Sequence[Path]) -> dict[Path, str]:
         "All others, held-out recordings only": held_out,
     }
     head = _HEAD.format(
+        delays=format_pairs(list(list_pairs(paths))),
         summary=markdown_table(_SUMMARY_HEADS, ((name, *summarise(rows, noise)) for name, rows in groups.items())),
         noise=markdown_table(
             ("quantity", "pairs of runs", "median", "most"),

@@ -14,6 +14,7 @@ from advisor.advice.loads.rulings import Effect
 from advisor.advice.patches import Target
 from advisor.advice.results.upgrade import find_qps_release
 from advisor.advice.search import SETTINGS, Sizing, get_highest, list_values, round_up, search_settings
+from advisor.advice.step import find_capacity_ceiling, get_step_qps, get_step_workers, take_first_step
 from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
 from advisor.model.inputs.policy import Policy
 
@@ -23,7 +24,8 @@ def list_forbidden(inputs: AdviceInputs) -> dict[str, Ceiling]:
     loads = [known.model for known in inputs.loads]
     if not any(_supersedes(known, inputs.findings.episode) for known in inputs.loads):
         loads.append(inputs.findings.episode)
-    ceilings: dict[str, Ceiling] = {}
+    at_capacity = find_capacity_ceiling(inputs)
+    ceilings = {} if at_capacity is None else {"concurrency": at_capacity}
     for load in loads:
         has_more_memory = inputs.present.get("memory_bytes", 0.0) > (load.settings.memory_limit_bytes.value or math.inf)
         for name in SETTINGS:
@@ -45,10 +47,7 @@ def search_within(
     models: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], standing: Sizing, inputs: AdviceInputs
 ) -> Sizing:
     """Return the settings for some loads: the present or the standing ones, unless others would gain noticeably."""
-    current, target, policy = inputs.current, inputs.target, inputs.policy
-    values = {name: inputs.candidates.get(name) or _list_values(name, models, target, policy) for name in SETTINGS}
-    for name in values.keys() & ceilings.keys():
-        values[name] = [value for value in values[name] if value <= ceilings[name].value] or [current.get(name)]
+    current, values = inputs.current, _list_allowed(models, ceilings, inputs)
     # A limit that is proven to bind rises in any case, unless a run shows that this would gain nothing.
     binding = [
         name
@@ -62,13 +61,39 @@ def search_within(
         and all(sizing.get(name) <= max(values[name][-1], current.get(name)) for name in SETTINGS)
     ]
     outcomes = [model.get_outcome for model in models] + ([] if inputs.planned is None else [inputs.planned])
-    lacks_workers = _is_short("concurrency", models, current)
-    chosen = search_settings(outcomes, values, policy, kept, lacks_workers=lacks_workers)
-    if chosen in kept or inputs.candidates or target.settings.cpu_limit_cores.known:
+    if _is_short("concurrency", models, current):
+        # With fewer workers than polls keep busy their queue never empties, even if its waits are short so far.
+        polling = inputs.policy.target_utilisation * max(model.polling_workers for model in models)
+        workers = values["concurrency"]
+        values["concurrency"] = [value for value in workers[1:] if value >= polling] or workers[-1:]
+    chosen = search_settings(outcomes, values, inputs.policy, kept)
+    return chosen if chosen in kept or inputs.candidates else _drop_needless_limit(chosen, values, inputs)
+
+
+def step_within(model: LoadModel, ceilings: Mapping[str, Ceiling], inputs: AdviceInputs) -> Sizing:
+    """Return the first step for a backlog."""
+    values = _list_allowed([model], ceilings, inputs)
+    return _drop_needless_limit(take_first_step(model, values, inputs), values, inputs)
+
+
+def _list_allowed(
+    models: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], inputs: AdviceInputs
+) -> dict[str, Sequence[float]]:
+    """Return the values that each setting may have, in rising order."""
+    target, policy = inputs.target, inputs.policy
+    values = {name: inputs.candidates.get(name) or _list_values(name, models, target, policy) for name in SETTINGS}
+    for name in values.keys() & ceilings.keys():
+        highest = max(inputs.current.get(name), min(values[name][-1], ceilings[name].value))
+        values[name] = [*(value for value in values[name] if value < highest), highest]
+    return values
+
+
+def _drop_needless_limit(chosen: Sizing, values: Mapping[str, Sequence[float]], inputs: AdviceInputs) -> Sizing:
+    """Set an unknown CPU limit only for what other settings add to its use: nothing shows that it binds now."""
+    if inputs.target.settings.cpu_limit_cores.known:
         return chosen
-    # Nothing shows that an unknown CPU limit binds now, so it is set only for what other settings add to its use.
     unlimited = chosen.with_value("cpu_cores", math.inf)
-    return chosen if unlimited != current and chosen.cpu_cores > values["cpu_cores"][0] else unlimited
+    return chosen if unlimited != inputs.current and chosen.cpu_cores > values["cpu_cores"][0] else unlimited
 
 
 def raise_to(current: Sizing, values: Mapping[str, float]) -> Sizing:
@@ -98,12 +123,17 @@ def _list_values(name: str, models: Sequence[LoadModel], target: Target, policy:
     highest = get_highest(name, value, policy, is_late=is_binding or _is_late(models, current), needed=needed)
     if name == "concurrency":
         keys = (queue.keys or math.inf for queue in queues if queue.is_short or queue.steady_speedup)
-        return list_values(name, value, min(highest, max(keys, default=math.inf)))
+        most_keys = math.inf if any(model.needs_first_step for model in models) else max(keys, default=math.inf)
+        return list_values(name, value, min(highest, most_keys, get_step_workers(models, policy)))
+    if name == "qps":
+        highest = min(highest, max(round_up(name, 2.0 * value), get_step_qps(models, current.concurrency, policy)))
     # A limit that binds rises with any change, but QPS only as far as a run shows that this is needed.
     if short and (name == "cpu_cores" or any(model.simulated is None for model in short)):
         # Without a wait that could be shortened, nothing shows how much is missing.
         is_sized = any(model.simulated is not None or model.main_queue is not None for model in short)
         value = min(highest, round_up(name, value * (2.0 if is_sized else policy.largest_step)))
+    elif name == "qps" and any(model.may_wait_in_limiter for model in models):
+        value = min(highest, round_up(name, 2.0 * value))
     return list_values(name, value, highest)
 
 

@@ -2,9 +2,11 @@
 
 1. The loads that are late with the present settings decide. If none was ever late, the one that queued most does, and
    its advice is only an offer: nothing is *needed*, and no notice is sent.
-2. The search finds the cheapest values with which they go about as well as they can. It stays below what the findings
-   forbid and what did worse before, and keeps the present or the standing values unless others gain noticeably.
-3. If the last change did harm, the advice is to undo it instead.
+2. The search finds the cheapest values with which they go about as well as they can within one step (`step.py`). It
+   stays below what the findings forbid and what did worse before, and keeps the present or the standing values unless
+   others gain noticeably. A backlog that has just begun needs no search: it gets a whole step.
+3. If a step has passed the API server's capacity, the advice is to step back to that.
+4. If the last change did other harm, the advice is to undo it.
 """
 
 import dataclasses
@@ -17,7 +19,7 @@ from typing import NamedTuple
 import msgspec
 from msgspec.structs import replace
 
-from advisor.advice.bounds import list_forbidden, raise_to, search_within
+from advisor.advice.bounds import list_forbidden, raise_to, search_within, step_within
 from advisor.advice.changes import (
     Ceiling,
     HarmfulChange,
@@ -36,10 +38,12 @@ from advisor.advice.search import (
     Sizing,
     size_burst,
 )
+from advisor.advice.step import find_step_to_capacity
 from advisor.advice.values import (
     get_values,
     is_at_least,
     list_moves,
+    lowers_workers,
     select_open,
 )
 from advisor.model.advice import (
@@ -77,17 +81,23 @@ class Previous:
 
 def advise(inputs: AdviceInputs, previous: Previous | None = None) -> Decision:
     """Decide which settings an operator should run with."""
-    previous = previous or Previous()
+    previous = _add_published(previous or Previous(), inputs)
     standing = select_open(previous.needed, inputs.present)
+    inputs = dataclasses.replace(inputs, is_applied=bool(previous.needed) and not standing)
     choice = _reuse_or_choose(inputs, standing, previous.choice)
     applied = {name: knob for name, knob in previous.needed.items() if name not in standing}
-    is_offer = all(is_served_with(known.load, inputs.present) for known in inputs.loads)
+    steps_back = lowers_workers(choice.advice)
+    is_offer = not steps_back and all(is_served_with(known.load, inputs.present) for known in inputs.loads)
     needed = applied if is_offer else applied | list_moves(choice.advice)
-    if not is_offer and not standing.keys().isdisjoint(list_forbidden(inputs)):
+    if not is_offer and inputs.capacity is None and not standing.keys().isdisjoint(list_forbidden(inputs)):
         needed = dict(previous.needed)  # forbidden for now, but no less needed
 
     advice = make_advice(choice, inputs)
-    if (change := inputs.harmful) is not None and _must_undo(change, advice, needed, previous, inputs):
+    if (
+        (change := inputs.harmful) is not None
+        and not steps_back
+        and _must_undo(change, advice, needed, previous, inputs)
+    ):
         advice = advise_going_back(inputs.present, change.settings, inputs.target, inputs.findings.episode.subject)
         recommendation = recommend_going_back(advice, change, get_values(applied), inputs)
         return Decision(number_recommendation(recommendation, previous.recommendation, inputs), (), {}, needed, choice)
@@ -97,12 +107,36 @@ def advise(inputs: AdviceInputs, previous: Previous | None = None) -> Decision:
     return Decision(recommendation, choice.predictions, choice.calibration, needed, choice)
 
 
+def _add_published(previous: Previous, inputs: AdviceInputs) -> Previous:
+    """Add the steps that a quick analysis has published, since that hands nothing else on.
+
+    A first step stands only while its backlog goes on. The search for the whole load does not prefer it, so that its
+    result does not depend on the time of the first look.
+    """
+    last = previous.recommendation
+    if last is None:
+        return previous
+    is_step_back = inputs.capacity is not None and lowers_workers(last.advice)
+    if not (last.is_provisional or is_step_back):
+        return previous
+    needed = {**previous.needed, **list_moves(last.advice)}
+    if not is_step_back and not any(known.model.has_just_begun for known in inputs.loads):
+        unapplied = select_open(needed, inputs.present)
+        needed = {name: knob for name, knob in needed.items() if name not in unapplied}
+    return dataclasses.replace(previous, needed=needed)
+
+
 def _reuse_or_choose(inputs: AdviceInputs, standing: Mapping[str, float], earlier: Choice | None) -> Choice:
     basis = _make_basis(inputs)
     # A new Pod shows no settings while it waits for the lease.
     is_blind = not inputs.target.settings.concurrency.known
     if earlier is not None and inputs.loads and (earlier.basis == basis or is_blind):
         return earlier if earlier.basis == basis else replace(earlier, basis="", curve=None)
+    # Without a new backlog, formulas would only overrule what the simulator has said of the same settings.
+    has_no_news = inputs.is_quick and not any(known.model.has_just_begun for known in inputs.loads)
+    is_kept = earlier is not None and not list_moves(earlier.advice) and Sizing.after(earlier.advice) == inputs.current
+    if earlier is not None and has_no_news and is_kept:
+        return replace(earlier, curve=None)
     return replace(_choose(inputs, standing), basis=basis)
 
 
@@ -110,6 +144,8 @@ def _choose(inputs: AdviceInputs, standing: Mapping[str, float]) -> Choice:
     """Choose the values for the loads; ``standing`` are those that were advised before, and are not applied yet."""
     models = [LoadModel(known.model, inputs, known) for known in inputs.loads]
     sized, ceilings = _drop_parts(_select_deciding(models, inputs)), list_forbidden(inputs)
+    if (reaching := find_step_to_capacity(models, standing, inputs)) is not None:
+        return make_choice(models, sized, reaching, ceilings, inputs)
     chosen = _find_values(sized, ceilings, standing, inputs)
     while (worse := find_ceilings(inputs.present, _list_wanted(chosen, inputs), inputs.changes)).keys() - ceilings:
         ceilings = worse | ceilings
@@ -141,12 +177,15 @@ def _select_deciding(models: Sequence[LoadModel], inputs: AdviceInputs) -> list[
 def _drop_parts(models: Sequence[LoadModel]) -> list[LoadModel]:
     """Return the loads of which enough was seen to size settings for them.
 
-    A part of a burst says little about the whole, so it does not count beside a harder load that is whole.
+    A part of a burst says little about the whole, so it does not count beside a harder load that is whole, unless
+    only the part has been late with the present settings.
     """
     selected: list[LoadModel] = []
     for model in models:
         follows_whole = any(other.load.can_size and not other.load.is_cut for other in selected)
-        if (model.simulated is not None or model.load.is_calculable) and not (model.load.is_cut and follows_whole):
+        is_news = model.is_late_now and not any(other.is_late_now for other in selected)
+        is_minor_part = model.load.is_cut and follows_whole and not is_news
+        if (model.simulated is not None or model.load.can_size) and not is_minor_part:
             selected.append(model)
     return selected
 
@@ -157,7 +196,15 @@ def _find_values(
     """Search, unless all late loads are now in time. Only a measurement withdraws the standing values."""
     allowed = {name: value for name, value in standing.items() if name not in ceilings or value <= ceilings[name].value}
     stays = raise_to(inputs.current, allowed)
-    if inputs.is_quick:
+    if backlog := next((model for model in sized if model.needs_first_step and model.measured == inputs.current), None):
+        # Values that have been advised stay until the whole load is known.
+        return stays if stays != inputs.current else step_within(backlog, ceilings, inputs)
+    sized = [model for model in sized if not model.needs_first_step]
+    # Once a step is taken, only its result calls for another.
+    is_untried = all(
+        model.was_late and not model.is_late_now and inputs.current.is_at_least(model.measured) for model in sized
+    )
+    if inputs.is_quick or (inputs.is_applied and is_untried):
         return stays
     if inputs.planned is not None or any(model.misses_objective or not model.was_late for model in sized):
         # Each load costs its own runs, and what serves the major ones mostly serves the minor ones too.
@@ -179,12 +226,18 @@ def _list_wanted(chosen: Sizing, inputs: AdviceInputs) -> dict[str, float]:
 def _is_worth_restart(choice: Choice, sized: Sequence[LoadModel], inputs: AdviceInputs) -> bool:
     """Whether a finding or the objective calls for a change, or its forecast shows a gain that users would notice.
 
-    The search compares single runs. The forecast also allows for what the data leaves open, and may expect less.
+    The search compares single runs. The slow end of the forecast also allows for what the data leaves open.
     """
-    if not sized or any(model.load.can_size or not model.is_served_now for model in sized):
+    if not sized or any(map(_calls_for_change, sized)):
         return True
-    gains = (delay.now_seconds - delay.seconds for delay in choice.delays.values())
+    gains = (delay.now_seconds - delay.high_seconds for delay in choice.delays.values())
     return max(gains, default=0.0) >= inputs.policy.noticed_gain_seconds
+
+
+def _calls_for_change(model: LoadModel) -> bool:
+    """Whether a load is late, or has a finding of shortage while the API server is not known to be full."""
+    is_at_limit = model.is_known_in_time and model.simulated is not None and model.load.is_at_server_capacity
+    return not model.is_served_now or (model.load.can_size and not is_at_limit)
 
 
 def _must_undo(
@@ -195,7 +248,9 @@ def _must_undo(
     Values that were chosen after a change rest on a forecast, whereas the old ones are known to work. But values that
     have stood since before it, and raise what it lowered, undo it as well.
     """
-    if _has_mended(change, inputs):
+    capacity, old_workers = inputs.capacity, get_old_values(change.settings).get("concurrency", 0.0)
+    was_overloading = capacity is not None and capacity.is_harmful and old_workers >= capacity.tried_workers
+    if was_overloading or _has_mended(change, inputs):
         return False
     if not change.is_blamed:
         return not advice.changes_settings and is_at_least(get_old_values(change.settings), get_values(needed))
@@ -226,6 +281,8 @@ def _make_basis(inputs: AdviceInputs) -> str:
     can_offer = inputs.findings.allows_offer and not any(known.load.worst.is_late for known in inputs.loads)
     basis = (
         loads,
+        [(known.modelled.until, known.model.has_just_begun) for known in inputs.loads],
+        inputs.capacity,
         can_offer,
         present,
         inputs.target.settings.version,

@@ -12,6 +12,7 @@ from advisor.advice.patches import Target
 from advisor.advice.search import SETTINGS, Model, Sizing
 from advisor.knowledge.profiles import KUBERAY
 from advisor.model.advice import (
+    Capacity,
     Day,
 )
 from advisor.model.incident import Objective
@@ -38,6 +39,7 @@ class AdviceInputs:
     changes: Sequence[MeasuredChange] = ()  # the newest first
     harmful: HarmfulChange | None = None
     days: tuple[Day, ...] = ()
+    is_applied: bool = False  # whether the values of the last decision run now; `advise` sets it
     is_quick: bool = False  # simulate and search nothing, so that nothing slow holds up the report of an incident
 
     @classmethod
@@ -77,3 +79,8 @@ class AdviceInputs:
     def current(self) -> Sizing:
         """Those of them that limit throughput."""
         return Sizing.from_settings(self.target.settings)
+
+    @property
+    def capacity(self) -> Capacity | None:
+        """The latest capacity of the API server that a load has met."""
+        return max(filter(None, (known.load.capacity for known in self.loads)), key=lambda met: met.time, default=None)

@@ -1,5 +1,6 @@
 """How one load goes with any settings. What was measured outranks what a model says."""
 
+import math
 from functools import cached_property
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -7,19 +8,20 @@ from msgspec.structs import replace
 
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.loads.capacity import CalculatedLoad, Queue
-from advisor.advice.loads.kept import KeptLoad, is_late_with, is_served_with
+from advisor.advice.loads.kept import KeptLoad, get_last_with, is_late_with, is_served_with
 from advisor.advice.loads.load import Load
 from advisor.advice.loads.rulings import Effect
+from advisor.advice.loads.server_capacity import CLEAR_FACTOR, SAME_FACTOR
 from advisor.advice.search import SETTINGS, Outcome, Sizing, size_burst
-from advisor.advice.values import (
-    is_same,
-)
 from advisor.diagnosis import causes
 from advisor.model.advice import (
     DelayForecast,
     Prediction,
+    Writes,
 )
+from advisor.model.formatting import format_value
 from advisor.model.incident import Category
+from advisor.model.signal import Unit
 
 if TYPE_CHECKING:
     from advisor.advice.loads.simulated_predictions import SimulatedLoad
@@ -103,6 +105,85 @@ class LoadModel:
         """The queue that lacked workers most, of those whose workers the setting changes."""
         return next((queue for queue in self.queues if queue.is_short or queue.steady_speedup), None)
 
+    @property
+    def is_known_in_time(self) -> bool:
+        """Whether its requests were measured, and never late."""
+        return self.load.request_count is not None and self.is_served_now and not self.was_late
+
+    @property
+    def needs_first_step(self) -> bool:
+        """Whether it is a backlog of which too little was seen for any model."""
+        return self.load.has_just_begun and self.load.can_size and self.simulated is None
+
+    @property
+    def is_burst(self) -> bool:
+        """Whether it is work beyond the usual arrivals."""
+        return self.kept is not None and self.kept.load.is_burst
+
+    @property
+    def only_polls(self) -> bool:
+        """Whether more workers would send hardly more writes at the same time."""
+        short = [queue for queue in self.queues if queue.is_short or queue.steady_speedup]
+        return bool(short) and not self.is_burst and all(queue.mostly_reads for queue in short)
+
+    @property
+    def polling_workers(self) -> float:
+        """The workers that its polls need. In a burst their controllers mostly write, unless calls are slow."""
+        queues = [queue for queue in self.queues if queue.waits_for_calls or (queue.mostly_reads and not self.is_burst)]
+        busy = (
+            (queue.utilisation or 0.0) * queue.working_workers / self._policy.target_utilisation for queue in queues
+        )
+        return max((0.0, *busy, *(queue.steady_workers for queue in queues)))
+
+    @cached_property
+    def _widest_writes(self) -> Writes | None:
+        """Of all its occurrences, the writes of which most were under way at the same time."""
+        occurrences = () if self.kept is None else self.kept.load.occurrences
+        return max(filter(None, (seen.writes for seen in occurrences)), key=lambda made: made.parallel, default=None)
+
+    @property
+    def parallel_writes(self) -> float:
+        """The most writes that it was measured to send at the same time."""
+        if self._widest_writes is not None:
+            return self._widest_writes.parallel
+        busy = (queue for queue in self.queues if (queue.is_short or queue.steady_speedup) and not queue.mostly_reads)
+        return max((1.0, *(queue.working_workers for queue in busy)))
+
+    @property
+    def write_seconds(self) -> float | None:
+        """The time that each of these took at the API server; None if that is not known."""
+        if (writes := self._widest_writes) is not None:
+            # A CPU quota stops a single worker for at most one period in each write.
+            is_nearly_true = self.measured.concurrency == 1.0 and self.load.rates.write_seconds_mean is not None
+            return None if writes.is_distorted and not is_nearly_true else writes.seconds
+        return None if self.load.rulings.cpu_cores.effect is Effect.NEEDED else self.load.rates.write_seconds_mean
+
+    @property
+    def has_slowed_down(self) -> bool:
+        """Whether these took longer than those of an occurrence with fewer."""
+        occurrences, seconds = () if self.kept is None else self.kept.load.occurrences, self.write_seconds or 0.0
+        fewer = (
+            seen.writes
+            for seen in occurrences
+            if seen.writes and CLEAR_FACTOR * seen.writes.parallel <= self.parallel_writes
+        )
+        return any(seconds >= SAME_FACTOR * writes.seconds for writes in fewer)
+
+    @property
+    def may_wait_in_limiter(self) -> bool:
+        """Whether it is late with creations that may have used up QPS, in a release that hides the limiter's wait."""
+        writes = None if self.kept is None else self.kept.modelled.writes
+        is_hidden = self.is_late_now and self.load.rates.write_seconds_mean is None and self.load.rulings.qps.may_help
+        return is_hidden and writes is not None and writes.per_second >= self.measured.qps
+
+    def is_unproven(self, sizing: Sizing) -> bool:
+        """Whether some settings allow clearly more parallel writes than were measured."""
+        occurrences = () if self.kept is None else self.kept.load.occurrences
+        tried = (self.measured, *(Sizing.from_values(*map(seen.settings.get, SETTINGS)) for seen in occurrences))
+        if self.only_polls or any(other.is_at_least(sizing) for other in tried):
+            return False
+        return sizing.concurrency >= SAME_FACTOR * self.parallel_writes
+
     def is_short_of(self, name: str, current: Sizing) -> bool:
         """Whether a finding shows that a setting is short, and it has not been raised since."""
         return self.load.rulings.get(name).effect is Effect.NEEDED and current.get(name) <= self.measured.get(name)
@@ -130,8 +211,45 @@ class LoadModel:
     def predict(self, current: Sizing, chosen: Sizing) -> Effects:
         """Return how the load goes with the chosen settings."""
         sizing = self._drop_useless(chosen)
+        if self.needs_first_step:
+            return Effects((), (), None)
+        if self.is_late_now and sizing == self._drop_useless(current):
+            return Effects((), (), self._repeat_measurement(current))
         if self.simulated is not None:
             return self._simulate_effects(self.simulated, current, sizing)
+        return self._add_condition(self._calculate_effects(current, sizing), sizing, None)
+
+    def _repeat_measurement(self, current: Sizing) -> DelayForecast:
+        """Return the measured delay in the place of a forecast, for settings that change nothing for a late load."""
+        seen = None if self.kept is None else get_last_with(self.kept.load, self._inputs.present)
+        seconds = self._get_present_delay(current)
+        if seen is not None and seen.delay_seconds is not None and self.load.delay_seconds is None:
+            seconds = max(seconds, seen.delay_seconds)  # from metrics, that is a lower bound
+        return DelayForecast(
+            now_seconds=seconds,
+            seconds=seconds,
+            low_seconds=seconds,
+            high_seconds=seconds,
+            meets_objective=False,
+            is_simulated=self.simulated is not None,
+        )
+
+    def _add_condition(self, effects: Effects, sizing: Sizing, writes_per_second: float | None) -> Effects:
+        """Name what the predictions assume beyond the measured range; the writes are those of a fully used server."""
+        if not self.is_unproven(sizing):
+            return effects
+        if writes_per_second is not None:
+            condition = f"if the API server handles {writes_per_second:,.0f} writes a second"
+        elif self.write_seconds:
+            condition = f"if writes stay at {format_value(self.write_seconds, Unit.SECONDS)}"
+        else:
+            condition = "if writes get no slower"
+        return effects._replace(
+            predictions=tuple(replace(made, condition=condition) for made in effects.predictions),
+            forecast=effects.forecast and replace(effects.forecast, condition=condition, headroom=None),
+        )
+
+    def _calculate_effects(self, current: Sizing, sizing: Sizing) -> Effects:
         predictions, notes = tuple(self.calculated.list_predictions(sizing, self.load.rates)), tuple[str, ...]()
         if self.load.hides_request_time:
             from advisor.simulator.fitting.calibration_result import UNKNOWN_REQUEST_SECONDS
@@ -139,7 +257,7 @@ class LoadModel:
             predictions, notes = (), (UNKNOWN_REQUEST_SECONDS,)
         if self.load.delay_seconds is None and not self.queues:
             return Effects(predictions, notes, None)
-        seconds = self.get_delay_seconds(chosen)
+        seconds = self.get_delay_seconds(sizing)
         # Formulas do not show the API server's limit, so their range reaches to no gain.
         low, high = sorted((seconds, self.get_delay_seconds(self.measured)))
         forecast = DelayForecast(
@@ -147,21 +265,18 @@ class LoadModel:
             seconds=seconds,
             low_seconds=low,
             high_seconds=high,
-            meets_objective=self.get_outcome(chosen).strain <= 1.0,
+            meets_objective=self.get_outcome(sizing).strain <= 1.0,
             is_simulated=False,
             headroom=self.calculated.estimate_headroom(sizing),
         )
         return Effects(predictions, notes, forecast)
 
     def _simulate_effects(self, simulated: "SimulatedLoad", current: Sizing, sizing: Sizing) -> Effects:
-        from advisor.simulator.fitting.calibration_result import describe_assumed_capacity
-
         made = simulated.forecast(sizing)
         predictions = tuple(map(self._start_from_figures, simulated.list_predictions(made, self.load.delay_seconds)))
-        notes = (describe_assumed_capacity(simulated.calibration.world),) if made.assumes_capacity else ()
         # A load without requests has only the waits of its polls.
         if (delay := made.estimate(DELAY) or made.estimate(QUEUE_WAIT)) is None:
-            return Effects(predictions, notes, None)
+            return Effects(predictions, (), None)
         forecast = DelayForecast(
             now_seconds=self._get_present_delay(current),
             seconds=delay.value,
@@ -171,21 +286,29 @@ class LoadModel:
             is_simulated=True,
             headroom=simulated.estimate_headroom(made) / self._strain_factor,
         )
-        return Effects(predictions, notes, forecast)
+        return self._add_condition(
+            Effects(predictions, (), forecast), sizing, simulated.get_capacity_if_reached(sizing)
+        )
 
     def _get_present_delay(self, current: Sizing) -> float:
         """Return the mean operator delay with the present settings: as measured, if it was measured with them."""
         if current != self.measured:
-            occurrences = () if self.kept is None else reversed(self.kept.load.occurrences)
-            delays = (seen.delay_seconds for seen in occurrences if is_same(seen.settings, self._inputs.present))
-            return next(delays, None) or self.get_delay_seconds(current)
+            seen = None if self.kept is None else get_last_with(self.kept.load, self._inputs.present)
+            return (None if seen is None else seen.delay_seconds) or self.get_delay_seconds(current)
         reproduced = None if self.simulated is None else self.simulated.present_delay_seconds
         return self.load.delay_seconds or reproduced or self.get_delay_seconds(current)
 
     def _drop_useless(self, sizing: Sizing) -> Sizing:
-        """Return the settings without the increases from which the findings expect no gain."""
+        """Return the settings without the increases from which the findings or a learnt capacity expect no gain."""
+        capacity, is_full = self._inputs.capacity, False
+        if capacity is not None and self.is_burst and not self.polling_workers:
+            served = min(capacity.workers, float(math.ceil(capacity.served_writes)))
+            is_full = self.measured.concurrency >= served
+            if sizing.concurrency >= served:
+                sizing = sizing.with_value("concurrency", max(served, self.measured.concurrency))
         for name in SETTINGS:
-            if not self.load.rulings.get(name).may_help:
+            ruling = self.load.rulings.get(name)
+            if not ruling.may_help or (is_full and ruling.effect is not Effect.NEEDED):
                 sizing = sizing.with_value(name, min(sizing.get(name), self.measured.get(name)))
         return sizing
 

@@ -2,7 +2,7 @@
 
 The costs decide its order. QPS takes protection from the API server, so it is the first to come down from the highest
 settings. CPU costs money, so it is next. Idle workers cost almost nothing: they make up for the other two as far as
-they can, and end one step above what suffices.
+they can, and come down last.
 """
 
 import math
@@ -27,8 +27,9 @@ _COARSE_VALUES: Final = {
 """The values to advise. They are far apart, so that runs which differ by chance get the same advice."""
 _QPS_RATIO_FACTOR: Final = 2.0
 _QPS_SECONDS_FACTOR: Final = 3.0
-"""QPS rises only for this many times the gain that more CPU has to bring. With the default policy, the losses of all
-settings together then stay at about the 25 % or 2 s that count as close to the best (docs/validation/regret.md)."""
+"""QPS rises only for this many times the gain that more CPU has to bring."""
+_AMPLE_STRAIN: Final = 0.5
+"""Beyond a first step, workers suffice once a load twice as large would meet the objective."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,6 +89,11 @@ def round_up(name: str, value: float) -> float:
     return next((coarse for coarse in _COARSE_VALUES[name] if coarse >= value * (1.0 - 1e-9)), value)
 
 
+def round_down(name: str, value: float) -> float:
+    """Return the largest coarse value of a setting that is at most this value; below all of them, a whole number."""
+    return max((coarse for coarse in _COARSE_VALUES[name] if coarse <= value), default=value // 1.0)
+
+
 def get_highest(name: str, current: float, policy: Policy, *, is_late: bool, needed: float = 0.0) -> float:
     """Return the highest value to advise for a setting.
 
@@ -115,8 +121,6 @@ def search_settings(
     values: Mapping[str, Sequence[float]],
     policy: Policy,
     kept: Sequence[Sizing] = (),
-    *,
-    lacks_workers: bool = False,
 ) -> Sizing:
     """Return the cheapest settings with which all loads go about as well as with the highest.
 
@@ -125,13 +129,10 @@ def search_settings(
         values: the values that each setting may have, in rising order.
         policy: says which loss is small.
         kept: settings that are returned instead unless a load would gain noticeably, the preferred first.
-        lacks_workers: whether a finding shows that the lowest number of workers leaves no room.
     """
     chosen = Sizing(*(values[name][-1] for name in SETTINGS))
     for name in _SEARCH_ORDER:
         chosen = _lower(models, chosen, name, values[name], policy)
-    if lacks_workers or chosen.concurrency > values["concurrency"][0]:
-        chosen = _add_workers(models, chosen, values["concurrency"], policy)
     for sizing in kept:
         if sizing == chosen or not any(is_noticed_gain(model(sizing), model(chosen), policy) for model in models):
             return sizing
@@ -150,19 +151,15 @@ def _lower(models: Sequence[Model], start: Sizing, name: str, values: Sequence[f
     """Lower one setting as far as all loads stay close to how they go at the start."""
 
     def is_close(value: float) -> bool:
-        return _is_close(models, start.with_value(name, value), start, _get_tolerance(name, policy))
+        sizing = start.with_value(name, value)
+        is_far = name == "concurrency" and value > policy.first_step_workers
+        short = [model for model in models if not (is_far and model(sizing).strain <= _AMPLE_STRAIN)]
+        return _is_close(short, sizing, start, _get_tolerance(name, policy))
 
     # Most loads need neither more QPS nor more CPU, which a single run shows.
     if len(values) == 1 or (name != "concurrency" and is_close(values[0])):
         return start.with_value(name, values[0])
     return start.with_value(name, values[bisect_left(values, True, hi=len(values) - 1, key=is_close)])
-
-
-def _add_workers(models: Sequence[Model], sufficient: Sizing, values: Sequence[float], policy: Policy) -> Sizing:
-    """Go one step higher for the next, larger load; but where the API server is full, more workers are slower."""
-    workers = next((value for value in values if value > sufficient.concurrency), sufficient.concurrency)
-    more = sufficient.with_value("concurrency", workers)
-    return more if _is_close(models, more, sufficient, _get_tolerance("concurrency", policy)) else sufficient
 
 
 def _get_tolerance(name: str, policy: Policy) -> tuple[float, float]:

@@ -44,6 +44,11 @@ def list_moves(advice: Advice) -> dict[str, Knob]:
     }
 
 
+def lowers_workers(advice: Advice) -> bool:
+    """Whether an advice is for fewer reconcile workers."""
+    return advice.concurrency.direction is Direction.LOWER
+
+
 def get_values(moves: Mapping[str, Knob]) -> dict[str, float]:
     """Return the values to set."""
     return {name: knob.value for name, knob in moves.items() if knob.value is not None}

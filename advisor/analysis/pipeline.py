@@ -37,8 +37,9 @@ class Past:
     whole: LoadedInput  # the observation, also from before that rollout
     standing: "Standing | None"  # None if no loads are kept from one analysis to the next
     changes: "ChangeHistory"
-    is_quick: bool = False  # take no new load and simulate nothing, so that nothing slow holds up the report
+    is_quick: bool = False  # keep no new load and simulate nothing, so that nothing slow holds up the report
     days: tuple[Day, ...] = ()  # from its record
+    is_last: bool = False  # whether no later analysis will see the end of this observation again
 
 
 def analyse(source: Source, options: Options, progress: Progress = ignore_progress) -> Report:
@@ -122,7 +123,7 @@ def _add_loads(
 ) -> tuple["Standing", AdviceInputs]:
     """Add the hardest loads of this observation and of earlier ones."""
     # Imported here: facts have no loads over time, and their reports are faster without.
-    from advisor.analysis.standing.collecting import Standing, collect_loads
+    from advisor.analysis.standing.collecting import Standing, add_provisional, collect_loads
     from advisor.analysis.standing.days import list_days
     from advisor.analysis.standing.sightings import LoadFinder
 
@@ -130,14 +131,13 @@ def _add_loads(
     standing = kept or Standing()
     if past is not None and past.whole.info.window != loaded.info.window and not is_quick:
         loaded, diagnosed = past.whole, diagnose_input(past.whole, _accept_recommended(options, past))
-    finder = LoadFinder(loaded, diagnosed, options, is_last=kept is None)
+    finder = LoadFinder(loaded, diagnosed, options, is_last=past is None or kept is None or past.is_last)
     if not is_quick:
         standing = collect_loads(standing, finder, loaded, options)
-    findings = dataclasses.replace(inputs.findings, is_load_open=finder.has_open_load(standing.seen))
     days = () if past is None else past.days
     if not days and diagnosed.measure is not None:
         days = list_days(diagnosed.measure, loaded.info.window.start)
-    return standing, dataclasses.replace(inputs, findings=findings, loads=standing.loads, days=days, is_quick=is_quick)
+    return standing, dataclasses.replace(inputs, loads=add_provisional(standing, finder), days=days, is_quick=is_quick)
 
 
 def _describe(loaded: LoadedInput, diagnosed: Diagnosed, target: Target, options: Options) -> Report:

@@ -66,7 +66,8 @@ class Prediction(msgspec.Struct, frozen=True, kw_only=True):
     """Predicted effect of a change on one quantity, with an interval.
 
     ``simulated`` means that the simulator predicted it, with an 80 % interval. Formulas give only a range, and ``then``
-    is its far end. ``controller`` is the one whose queue wait is meant.
+    is its far end. ``controller`` is the one whose queue wait is meant. With a ``condition`` it is unproven: the
+    settings go beyond what was measured.
     """
 
     quantity: str
@@ -78,6 +79,7 @@ class Prediction(msgspec.Struct, frozen=True, kw_only=True):
     method: str
     simulated: bool = False
     controller: str = ""
+    condition: str = ""  # as in "if writes stay at 300 ms"
 
 
 class DelayForecast(msgspec.Struct, frozen=True, kw_only=True):
@@ -93,6 +95,7 @@ class DelayForecast(msgspec.Struct, frozen=True, kw_only=True):
     meets_objective: bool
     is_simulated: bool
     headroom: float | None = None  # the estimated factor by which the load can grow until it misses the objective
+    condition: str = ""  # as in `Prediction`
 
 
 class Contribution(msgspec.Struct, frozen=True, kw_only=True):
@@ -161,6 +164,8 @@ class Advice(msgspec.Struct, frozen=True, kw_only=True):
     upgrade: Upgrade | None = None  # only where the release lacks the setting that would help; predictions include it
     # The value of `cpu_cores` where the present limit is not known: a limit that is higher already can stay.
     min_cpu_cores: float | None = None
+    arithmetic: str = ""  # a sentence with the calculation behind the value
+    timing: str = ""  # during a backlog, a sentence on whether a restart now is quicker than waiting
 
     @property
     def changes_settings(self) -> bool:
@@ -193,6 +198,37 @@ class LoadKind(enum.StrEnum):
     STEADY = "steady"
 
 
+class Writes(msgspec.Struct, frozen=True, kw_only=True):
+    """How the API server answered the operator's creations of Pods and other objects."""
+
+    parallel: float  # how many were under way at the same time
+    seconds: float  # the usual time of one that succeeded
+    count: int  # of those that succeeded
+    failed_count: int = 0  # answered with 429 or 5xx, which includes a webhook's timeout
+    is_distorted: bool = False  # whether that time includes waits for the CPU quota or the client limiter
+
+    @property
+    def per_second(self) -> float:
+        """How many succeeded each second, by Little's law."""
+        return self.parallel / self.seconds * self.count / (self.count + self.failed_count)
+
+
+class Capacity(msgspec.Struct, frozen=True, kw_only=True):
+    """The limit that a load met at the API server: more parallel writes only made each of them slower."""
+
+    time: float  # Unix time of the occurrence that showed it
+    tried_workers: float  # of that occurrence
+    before: Writes  # with fewer in parallel
+    after: Writes
+    workers: float  # the fewest that reach it
+    is_harmful: bool  # whether writes failed, or got so slow that other clients notice
+
+    @property
+    def served_writes(self) -> float:
+        """How many writes are served at the same time."""
+        return self.after.per_second * self.before.seconds
+
+
 class Occurrence(msgspec.Struct, frozen=True, kw_only=True):
     """One time at which a load came, in Unix seconds, and how the operator served it."""
 
@@ -203,6 +239,8 @@ class Occurrence(msgspec.Struct, frozen=True, kw_only=True):
     # The median operator delay, by its requests' Pods. From metrics, the lower end of an incident's range, or null.
     delay_seconds: float | None = None
     slow_seconds: float | None = None  # the delay within which the objective's share of its requests was served
+    is_doubtful: bool = False  # from metrics: whether it may have been late, although they do not prove that
+    writes: Writes | None = None  # null if it had too few creations
 
 
 class HardLoad(msgspec.Struct, frozen=True, kw_only=True):
@@ -225,7 +263,13 @@ class HardLoad(msgspec.Struct, frozen=True, kw_only=True):
     # The predicted mean operator delay with the present and with the recommended settings; null if there is none.
     now_seconds: float | None = None
     then_seconds: float | None = None
-    meets_objective: bool | None = None  # with the recommended settings
+    meets_objective: bool | None = None  # with the recommended settings; null if only an unproven forecast says so
+    capacity: Capacity | None = None
+
+    @property
+    def is_burst(self) -> bool:
+        """Whether it is work beyond the usual arrivals."""
+        return self.kind in (LoadKind.RAYJOBS, LoadKind.RAYSERVICES, LoadKind.RAYCLUSTERS, LoadKind.PODS)
 
     @property
     def worst(self) -> Occurrence:
@@ -250,6 +294,7 @@ class CurvePoint(msgspec.Struct, frozen=True, kw_only=True):
     low_seconds: float
     high_seconds: float
     meets_objective: bool  # by the share of the requests in time, which the mean does not show
+    is_unproven: bool = False  # whether it has more parallel writes than were measured
 
 
 class MeasuredDelay(msgspec.Struct, frozen=True, kw_only=True):
@@ -281,9 +326,9 @@ class Status(enum.StrEnum):
 
     CHANGE = "change"
     SUFFICES = "suffices"  # the present settings meet the objective on all loads
-    NEAREST = "nearest"  # they do not, but no other settings would come nearer
-    PENDING = "pending"  # a load misses the objective, and cannot be sized yet
-    UNKNOWN = "unknown"  # no load has been seen
+    NEAREST = "nearest"  # they do not, but nothing shows that other settings would come nearer
+    PENDING = "pending"  # a setting is too low, and the data lacks what its value follows from
+    UNKNOWN = "unknown"  # no load has been seen, or metrics leave open whether one was late
 
 
 class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
@@ -301,9 +346,11 @@ class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
     since: float
     why: str
     objective: Objective
-    meets_objective: bool | None = None  # on all loads, with the recommended settings; null if it is not predicted
+    meets_objective: bool | None = None  # on all loads, with the recommended settings; null without evidence
     headroom: float | None = None  # the factor by which the loads may then grow
     loads: tuple[HardLoad, ...] = ()  # the hardest first
     days: tuple[Day, ...] = ()  # in order of time
     curve: DelayCurve | None = None  # null if no load has a predicted delay
     assumes: tuple[str, ...] = ()  # the unknown settings that the predictions take to be no limit: qps, cpu_cores
+    condition: str = ""  # on which the loads are expected to meet the objective, where that is unproven
+    is_provisional: bool = False  # whether it is the first step for a backlog, which its whole load may refine

@@ -202,9 +202,10 @@ def check_cells(finding: Finding) -> Iterator[tuple[str, str, str, str]]:
 
 def prediction_origin(predictions: Sequence[Prediction]) -> str:
     """Say how the expected effect was computed."""
+    condition = next((f"; only {prediction.condition}" for prediction in predictions if prediction.condition), "")
     if any(prediction.simulated for prediction in predictions):
-        return "simulated; low and high are an 80 % interval"
-    return "a range from formulas, not simulated"
+        return f"simulated; low and high are an 80 % interval{condition}"
+    return f"a range from formulas, not simulated{condition}"
 
 
 def prediction_cells(prediction: Prediction) -> tuple[str, str, str, str, str]:

@@ -55,6 +55,7 @@ from advisor.signals.samples.series_names import CORE_SERIES, OBJECT_SERIES, VAN
 from advisor.signals.samples.signal_factory import SignalFactory
 from advisor.signals.settings import (
     apply_pod_values,
+    fill_cpu_limit,
     get_flag_concurrency,
     get_known_values,
     get_measured_values,
@@ -90,6 +91,7 @@ class Observations:
         self._digest = digest
         self._objects = timeline
         self._setup = setup
+        self._stated_cpu_limit: Setting | None = None
         self.traces = traces or TraceBuilder()
         self._instances = Instances(store)
         self.controllers, self.controllers_left_out = controller_series(store, self._instances)
@@ -309,7 +311,13 @@ class Observations:
             cpu_limit=self._process.limit("cpu", window),
             memory_limit=self._process.limit("memory", window),
         )
-        return apply_pod_values(settings, pod.values)
+        return fill_cpu_limit(apply_pod_values(settings, pod.values), self._stated_cpu_limit)
+
+    def with_cpu_limit(self, limit: Setting) -> "Observations":
+        """Return the observations with a CPU limit for the times in which they show none."""
+        limited = copy(self)
+        limited._stated_cpu_limit = limit  # noqa: SLF001 - its own class
+        return limited
 
     def _get_prevailing_cpu_limit(self, window: Window, last: Setting) -> Setting:
         """Return the limit against which a window's CPU use is judged; ``last`` is the one at its end.

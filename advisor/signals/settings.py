@@ -221,6 +221,13 @@ def apply_pod_values(settings: Settings, values: Mapping[str, float]) -> Setting
     )
 
 
+def fill_cpu_limit(settings: Settings, limit: Setting | None) -> Settings:
+    """Return settings with a stated CPU limit, unless they have one."""
+    if limit is None or settings.cpu_limit_cores.known:
+        return settings
+    return msgspec.structs.replace(settings, cpu_limit_cores=limit)
+
+
 def select_gap_fillers(seen: Setup, stated: Setup) -> Setup:
     """Return those of the stated version and arguments that fill a gap in the setup of the operator's Pod."""
     version = stated.version if parse_release(seen.version or "") is None else None

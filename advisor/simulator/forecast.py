@@ -35,19 +35,10 @@ QUANTITIES = tuple(_RESIDUAL)
 _POLLED_RESIDUAL = {"queue_wait_seconds_mean": 2.0}
 # Metrics show neither the time of each arrival nor that of each Pod's start (docs/validation/regret.md).
 _REBUILT_RESIDUAL = {"delay_seconds_mean": 2.0, "ready_seconds_mean": 1.05, "queue_wait_seconds_mean": 2.5}
-# Their mean queue wait may also be lower by this much, since events that no run has add short reconciles.
-_UNRESOLVED_WAIT_SECONDS = 0.1
-# The mean delay may be lower by this much: it counts ordinary requests around a load, which a run has only in part.
-# From metrics it may also be higher by this much, since requests may have come closer together than scrapes show.
-_UNRESOLVED_DELAY_SECONDS = 0.5
 # Bound of the 80 % interval of a standard normal number.
 _Z80 = 1.2816
 # Beyond this factor of the calibrated workers a forecast is a guess about contention.
 _TRUSTED_FACTOR = 4.0
-# An interval is wide if an end differs from the value by this factor, which exceeds the noise of equal runs. If Pods
-# start slowly, a saturated API server shows only in the queue wait.
-_WIDE_FACTORS = {"ready_seconds_mean": 1.3, "queue_wait_seconds_mean": 2.0}
-_NOISE_SECONDS = 0.2
 OFF = -1.0
 """QPS of a client without limiter."""
 AXES = ("concurrency", "qps", "burst", "cpu_limit_cores")
@@ -94,7 +85,7 @@ class Forecast:
     result: RunResult
     is_beyond: bool  # whether the settings are too far outside the calibrated range to trust the forecast
     is_unknown: bool = False  # whether the calibration does not allow a forecast; there are no estimates then
-    assumes_capacity: bool = False  # whether the intervals are wide because the API server's capacity is unknown
+    assumes_capacity: bool = False  # whether it holds only if more parallel writes are no slower
 
     def estimate(self, quantity: str) -> Estimate | None:
         """Return the estimate of a quantity, None if it did not occur."""
@@ -144,33 +135,17 @@ def forecast(task: ForecastTask, random: RandomSource, cache: RunCache | None = 
     source = random(task.seed)
     residual = _RESIDUAL | (_REBUILT_RESIDUAL if task.is_rebuilt else {})
     residual |= {} if task.controller == "raycluster" else _POLLED_RESIDUAL
-    columns = [_draw_normals(task.draws, source) for _ in range(2 + len(calibration.parameters))]
-    for draw, (noise, *normals, pace) in enumerate(zip(*columns, strict=True), 1):
-        # Users create their objects anywhere between all in parallel and strictly one after another.
-        share = 2.0 * NormalDist().cdf(pace) * task.workload.arrival_wait_share
-        drawn = replace(task, workload=replace(task.workload, arrival_wait_share=share))
-        result = cache.run(drawn, draw, _draw_world(calibration, normals), random)
+    columns = [_draw_normals(task.draws, source) for _ in range(1 + len(calibration.parameters))]
+    for draw, (noise, *normals) in enumerate(zip(*columns, strict=True), 1):
+        result = cache.run(task, draw, _draw_world(calibration, normals), random)
         for quantity, value in _quantities(result, task.controller):
             samples[quantity].append(value * math.exp(noise * math.log(residual[quantity]) / _Z80))
     estimates = tuple(_estimate(name, value, samples[name]) for name, value in _quantities(central, task.controller))
-    if task.draws and (task.is_rebuilt or task.controller != "raycluster"):
-        estimates = _extend_down(estimates, "queue_wait_seconds_mean", _UNRESOLVED_WAIT_SECONDS)
-    if task.draws:
-        estimates = _extend_down(estimates, "delay_seconds_mean", _UNRESOLVED_DELAY_SECONDS)
-    if task.draws and task.is_rebuilt:
-        estimates = tuple(
-            replace(made, high=made.high + _UNRESOLVED_DELAY_SECONDS) if made.quantity == "delay_seconds_mean" else made
-            for made in estimates
-        )
     most_trusted_workers = _TRUSTED_FACTOR * calibration.most_workers
     is_beyond = not calibration.fewest_trusted_workers <= settings.concurrency <= most_trusted_workers
-    assumes = calibration.is_capacity_assumed and any(
-        estimate.high > _NOISE_SECONDS
-        and (estimate.high > factor * estimate.value or estimate.value > factor * estimate.low)
-        for estimate in estimates
-        if (factor := _WIDE_FACTORS.get(estimate.quantity))
+    return Forecast(
+        settings, estimates, central, is_beyond=is_beyond, assumes_capacity=calibration.assumes_capacity(settings)
     )
-    return Forecast(settings, estimates, central, is_beyond=is_beyond, assumes_capacity=assumes)
 
 
 def _quantities(result: RunResult, controller: str) -> list[tuple[str, float]]:
@@ -192,13 +167,6 @@ def _estimate(quantity: str, value: float, samples: list[float]) -> Estimate:
     return Estimate(quantity, value, min(value, _quantile(ordered, 0.1)), max(value, _quantile(ordered, 0.9)))
 
 
-def _extend_down(estimates: Iterable[Estimate], quantity: str, seconds: float) -> tuple[Estimate, ...]:
-    return tuple(
-        replace(estimate, low=max(0.0, estimate.low - seconds)) if estimate.quantity == quantity else estimate
-        for estimate in estimates
-    )
-
-
 def _quantile(ordered: list[float], share: float) -> float:
     position = max(0.0, share * len(ordered) - 0.5)
     index = int(position)
@@ -209,13 +177,8 @@ def _quantile(ordered: list[float], share: float) -> float:
 def _draw_world(calibration: Calibration, normals: Sequence[float]) -> WorldParameters:
     """Place each parameter within its bounds by a standard normal number."""
     parameters = zip(calibration.parameters, normals, strict=True)
-    return make_world(calibration, {parameter.name: _draw(parameter, normal) for parameter, normal in parameters})
-
-
-def make_world(calibration: Calibration, values: Mapping[str, float]) -> WorldParameters:
-    """Return the calibrated world with other values for some parameters."""
+    drawn = {parameter.name: _draw(parameter, normal) for parameter, normal in parameters}
     world = calibration.world
-    drawn = {parameter.name: values.get(parameter.name, parameter.value) for parameter in calibration.parameters}
     middle = calibration.parameter("request_seconds").value
     factor = drawn["request_seconds"] / middle if middle > 0.0 else 1.0
     # The time of a request without load is measured, so more work in the server's queue means less delay outside it.

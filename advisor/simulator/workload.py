@@ -111,6 +111,4 @@ class Workload:
     duration_seconds: float | None = None
     tail_seconds: float = 2.0
     limit_seconds: float = 7200.0  # maximum length of a run without `duration_seconds`
-    # Users who create one object after another are slowed by a busy API server: an arrival follows the previous one
-    # no sooner than this share of the server's backlog. With 0 each is on time.
-    arrival_wait_share: float = 0.0
+    arrival_wait_share: float = 0.0  # a key of stored snapshots, without effect

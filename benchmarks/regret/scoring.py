@@ -15,8 +15,6 @@ from benchmarks.regret.world import ROUND_SECONDS, Run, World
 
 BASELINES: Final = ("10 workers", "generous")
 MAX_ROLLOUTS: Final = 3
-_CLOSE_RATIO: Final = 1.25
-_CLOSE_SECONDS: Final = 2.0
 _NOISE_RATIO: Final = 1.05
 _NOISE_SECONDS: Final = 0.2
 _OVERLOAD_SECONDS: Final = 10.0
@@ -136,11 +134,6 @@ class Outcome:
             "wrong forecast": any(error.tolerances > 1.0 for error in errors),
         }
         return [text for text, is_missed in misses.items() if is_missed]
-
-
-def is_close(wait_seconds: float, best_seconds: float) -> bool:
-    """Whether a wait is within 25 % or 2 s of the best."""
-    return wait_seconds <= max(best_seconds * _CLOSE_RATIO, best_seconds + _CLOSE_SECONDS)
 
 
 def _is_slower(wait_seconds: float, other_seconds: float) -> bool:

@@ -74,15 +74,15 @@ def test_applied_advice_needs_no_further_change():
     applied = settings(concurrency=advice.concurrency.value, qps=advice.qps.value, burst=advice.burst.value)
     later = choose_for([burst()], applied)
     assert not later.advice.changes_settings
-    assert later.recommendation.meets_objective
-    assert later.recommendation.headroom > 1.0
+    assert (later.recommendation.status, later.recommendation.meets_objective) == ("suffices", None)
+    assert later.recommendation.condition
 
 
 def test_earlier_advice_stays_while_it_suffices():
     load = burst()
-    earlier = decision.Previous(needed={"concurrency": Knob(direction=Direction.RAISE, current=1, value=32)})
-    assert choose_for([load]).advice.concurrency.value == 16
-    assert choose_for([load], previous=earlier).advice.concurrency.value == 32
+    earlier = decision.Previous(needed={"concurrency": Knob(direction=Direction.RAISE, current=1, value=10)})
+    assert choose_for([load]).advice.concurrency.value == 8
+    assert choose_for([load], previous=earlier).advice.concurrency.value == 10
 
 
 def test_shedding_server_in_one_load_bounds_workers_and_qps_for_all():
@@ -122,9 +122,10 @@ def begun_burst():
     return load_of(saturated(depth_end=50.0, oldest_wait_seconds_peak=90.0), loaded_client(), whole=whole)
 
 
-def test_burst_that_has_just_begun_gets_a_direction_but_no_value():
-    advice = choose_for([begun_burst()]).advice
-    assert (advice.concurrency.direction, advice.patches, advice.is_settled) == (Direction.RAISE, (), False)
+def test_burst_that_has_just_begun_gets_a_whole_step_with_qps_and_cpu_but_no_forecast():
+    decided = choose_for([begun_burst()])
+    assert get_changes(decided.advice) == {"concurrency": 10, "qps": 200, "burst": 400, "cpu_cores": 0.5}
+    assert (decided.recommendation.is_provisional, decided.predictions) == (True, ())
 
 
 def test_cut_burst_does_not_size_beside_a_harder_whole_one():
@@ -147,6 +148,6 @@ def test_cut_burst_does_not_size_beside_a_harder_whole_one():
 )
 def test_open_cause_gets_more_workers_only_if_they_help_under_every_candidate(rival, scrapes, is_raised):
     candidates = tuple(Candidate(code, 0.5, "", ()) for code in (FindingCode.WORKERS_SATURATED, rival))
-    episode = case(saturated(workers=2.0), loaded_client(), scrapes=scrapes)
+    episode = case(saturated(workers=4.0), loaded_client(), scrapes=scrapes)
     undecided = Diagnosis(episode, (a_finding(FindingCode.INSUFFICIENT_DATA, refuses=True),), candidates, candidates)
     assert advise(undecided).concurrency.moves is is_raised

@@ -99,7 +99,7 @@ def test_controller_with_fixed_workers_does_not_affect_the_flag() -> None:
     assert (advice.direction, advice.value) == (Direction.KEEP, 4.0)
     assert "does not reach raycluster-mtls" in advice.reason
     busy = saturated(workers=4.0, oldest_wait_seconds_peak=2.0)
-    assert advise_saturated(mtls, busy, settings(concurrency=4.0)) == (Direction.RAISE, 4.0, 32.0)
+    assert advise_saturated(mtls, busy, settings(concurrency=4.0)) == (Direction.RAISE, 4.0, 16.0)
 
 
 def test_flag_is_kept_if_all_controllers_have_fixed_workers() -> None:
@@ -173,8 +173,8 @@ def test_unknown_busy_time_gives_no_number() -> None:
     ],
 )
 def test_other_findings_keep_concurrency_with_their_reason(code: FindingCode, reason: str) -> None:
-    advice = advise_workers(make_diagnosis(a_finding(code), of=case(saturated(workers=2.0))), POLICY)
-    assert (advice.direction, advice.current, advice.value) == (Direction.KEEP, 2.0, 2.0)
+    advice = advise_workers(make_diagnosis(a_finding(code), of=case(saturated(workers=4.0))), POLICY)
+    assert (advice.direction, advice.current, advice.value) == (Direction.KEEP, 4.0, 4.0)
     assert reason in advice.reason
 
 
@@ -217,7 +217,7 @@ def test_an_unknown_setting_is_not_lowered() -> None:
 
 def test_diagnosed_saturation_raises_concurrency() -> None:
     advice = advise_workers(diagnose(case(saturated(), loaded_client())), POLICY)
-    assert (advice.direction, advice.current, advice.value) == (Direction.RAISE, 1.0, 16.0)
+    assert (advice.direction, advice.current, advice.value) == (Direction.RAISE, 1.0, 8.0)
 
 
 CONTENTION = a_finding(FindingCode.CONTENTION, Severity.CRITICAL)
@@ -355,6 +355,11 @@ def test_warning_of_a_slow_api_server_forbids_a_raise(severity: Severity, direct
         a_finding(FindingCode.API_SERVER_SLOW, severity),
     )
     assert (
-        advise_workers(make_diagnosis(*findings, of=case(saturated("rayjob", workers=2.0))), POLICY).direction
+        advise_workers(make_diagnosis(*findings, of=case(saturated("rayjob", workers=4.0))), POLICY).direction
         is direction
     )
+
+
+def test_two_workers_cannot_show_a_queue_at_a_slow_api_server_and_get_a_step() -> None:
+    diagnosis = make_diagnosis(a_finding(FindingCode.API_SERVER_SLOW), of=case(saturated(workers=2.0)))
+    assert advise_workers(diagnosis, POLICY).value == 10.0

@@ -92,7 +92,8 @@ def test_curve_falls_through_the_forecast(shape, workers):
 
 
 def test_promise_names_the_unknown_setting_that_it_rests_on():
-    standing = decide([make_late((20.0, 500.0), {"concurrency": 1.0, "qps": None, "burst": None})]).recommendation
+    polls = load_of(saturated("rayjob"), loaded_client(), settings(concurrency=1.0, qps=None, burst=None))
+    standing = decide([polls]).recommendation
     assert standing.meets_objective
     assert "QPS" in describe_status(standing)
     assert "QPS" in describe_headroom(standing)

@@ -61,11 +61,11 @@ def with_server(episode, write_seconds=None, **given):
 def test_workers_rise_with_the_qps_and_cpu_that_they_need():
     advice, predictions, _ = plan(case(LONG_WAITS, loaded_client(), CHART))
     changes = get_changes(advice)
-    assert changes["concurrency"] >= 10
-    assert changes["qps"] == 300
+    assert changes["concurrency"] == 8
+    assert changes["qps"] == 200
     assert changes["burst"] == 2 * changes["qps"]
     assert changes["cpu_cores"] >= 1.0
-    assert predictions[advice.goal].then < 0.1 * predictions[advice.goal].now
+    assert predictions[advice.goal].then < 0.15 * predictions[advice.goal].now
     assert advice.patches
 
 
@@ -118,7 +118,7 @@ def test_fixed_qps_bounds_the_workers():
     old = settings(version="1.4.2", concurrency=1.0, qps=20.0, burst=30.0)
     few = loaded_client(requests_per_second=4.0, write_requests_per_second=4.0, post_requests_per_second=3.0)
     advice = plan(case(saturated(), few, old))[0]
-    assert get_changes(advice) == {"concurrency": 16}
+    assert get_changes(advice) == {"concurrency": 8}
     assert "QPS" in advice.next_limit
 
 
@@ -126,15 +126,16 @@ def test_there_are_no_more_workers_than_objects():
     assert get_changes(plan(case(saturated(), loaded_client(), objects(5)))[0])["concurrency"] == 5
 
 
-def test_steady_load_gets_more_workers_than_a_burst_would():
-    steady = saturated(adds_per_second=10.0, work_seconds_mean=5.0, reconciles_per_second=0.2)
+@pytest.mark.parametrize(("name", "workers"), [("rayjob", 128), ("raycluster", 10)])
+def test_steady_polls_get_the_workers_that_they_need_and_writes_a_step(name, workers):
+    steady = saturated(name, adds_per_second=10.0, work_seconds_mean=5.0, reconciles_per_second=0.2)
     few = loaded_client(requests_per_second=0.4, write_requests_per_second=0.4, post_requests_per_second=0.2)
-    assert get_changes(plan(case(steady, few))[0])["concurrency"] >= 50 / 0.7
+    assert get_changes(plan(case(steady, few))[0])["concurrency"] == workers
 
 
 def test_stated_overload_is_sized_for_its_arrivals_however_short_the_wait():
     growing = saturated(adds_per_second=4.0, queue_wait_seconds_mean=1.2, oldest_wait_seconds_peak=None)
-    assert get_changes(plan(case(growing, loaded_client(), scrapes=None))[0]) == {"concurrency": 8}
+    assert get_changes(plan(case(growing, loaded_client(), scrapes=None))[0]) == {"concurrency": 4}
 
 
 def test_polls_do_not_get_more_frequent_than_their_timer():
@@ -178,7 +179,7 @@ def test_risk_has_the_values_to_go_back_to():
 def test_api_server_latency_without_queueing_raises_concurrency():
     advice, _, findings = plan(slow_server(0.0))
     assert findings[0].code is FindingCode.API_SERVER_SLOW
-    assert get_changes(advice)["concurrency"] > 16
+    assert get_changes(advice)["concurrency"] == 16
 
 
 @pytest.mark.parametrize(

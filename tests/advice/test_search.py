@@ -39,14 +39,14 @@ def search(*models, kept=(CHART,)):
 def test_only_the_settings_that_limit_a_load_rise():
     assert search(burst(100.0)) == Sizing(32.0, 100.0, 0.1)
     assert search(burst(100.0, cpu_seconds=3.0)) == Sizing(32.0, 100.0, 1.0)
-    assert search(burst(100.0, requests=3000.0)) == Sizing(32.0, 300.0, 0.1)
+    assert search(burst(100.0, requests=3000.0)) == Sizing(16.0, 300.0, 0.1)
 
 
-def test_workers_end_one_step_above_what_suffices():
+def test_workers_end_at_what_suffices():
     def trickle(sizing):
         return Outcome(1.0 if sizing.concurrency >= 3 else 20.0, 0.1)
 
-    assert search(trickle).concurrency == 8.0
+    assert search(trickle).concurrency == 4.0
 
 
 def test_workers_get_no_further_step_if_that_would_overload_the_server():

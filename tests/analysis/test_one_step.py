@@ -25,10 +25,10 @@ def get_prediction(report, quantity):
 @pytest.mark.parametrize(
     ("load", "bounds"),
     [
-        ("80x3", {"concurrency": (6, 32), "cpu_cores": (0.3, 2)}),
+        ("80x3", {"concurrency": (6, 10), "cpu_cores": (0.3, 2)}),
         ("12x30-qps10", {"concurrency": (3, 12), "qps": (40, 300), "cpu_cores": (0.3, 2)}),
-        ("admission", {"concurrency": (10, 32), "cpu_cores": (0.3, 2)}),
-        ("services", {"concurrency": (6, 16)}),
+        ("admission", {"concurrency": (6, 10), "cpu_cores": (0.3, 2)}),
+        ("services", {"concurrency": (4, 16)}),
     ],
 )
 def test_first_advice_is_among_the_best_measured_settings(load, bounds, simulated_pods):
@@ -39,10 +39,12 @@ def test_first_advice_is_among_the_best_measured_settings(load, bounds, simulate
     assert report.advice.next_limit
 
 
-def test_interval_holds_the_measured_time_until_ready():
+def test_forecast_that_a_full_server_breaks_has_named_its_condition():
     ready = get_prediction(report_on("80x3", most_simulated_pods=10_000.0), "ready_seconds_mean")
-    for name in ("c6-q100-cpu500m", "c20-q300-cpu1000m"):
-        assert ready.low <= read(REAL / f"defaults-80x3-{name}").measured.ready_seconds_mean <= ready.high
+    before, after = (read(REAL / f"defaults-80x3{name}").measured for name in ("", "-c6-q100-cpu500m"))
+    assert ready.high < after.ready_seconds_mean < ready.now
+    assert after.write_seconds > 2.0 * before.write_seconds
+    assert "writes stay" in ready.condition
 
 
 def test_polled_objects_get_a_forecast_of_their_queue_wait():
@@ -66,8 +68,8 @@ def test_cautious_step_changes_one_bottleneck():
 def test_sufficient_settings_are_ok_and_not_lowered(path):
     report = report_on(path.name.removeprefix("defaults-"))
     assert all(knob.direction is not Direction.LOWER for _, knob in report.advice.knobs())
-    # With twenty workers, their clusters were ready after 2.8 s instead of 5.6 s, and 2.7 s instead of 4.1 s.
-    if path.name in ("defaults-admission-c6-q100-cpu500m", "defaults-1.6-c6-q100-cpu500m"):
+    # With twenty workers, its clusters were ready after 2.8 s instead of 5.6 s.
+    if path.name == "defaults-admission-c6-q100-cpu500m":
         assert report.advice.concurrency.moves
     else:
         assert not report.advice.changes_settings

@@ -109,7 +109,7 @@ def test_long_load_is_simulated_by_its_worst_part(tmp_path):
 @pytest.mark.slow
 @pytest.mark.parametrize("arrivals", [clusters(300, 4), clusters(6, 250)], ids=["many", "large"])
 def test_reduced_run_stands_for_the_whole_load(tmp_path, arrivals):
-    point = get_point(observe(tmp_path, Workload(arrivals=arrivals), EVERYTHING)).as_measured()
+    point = get_point(observe(tmp_path, Workload(arrivals=arrivals), EVERYTHING))
     load, settings = ReducedLoad(point, Random), replace(NEW, concurrency=4)
     inputs = (point.workload, settings, load.calibration.world)
     whole, reduced = simulate(*inputs, Random(1)), simulate(*load.reduce(*inputs), Random(1))

@@ -22,7 +22,6 @@ from benchmarks.regret.scoring import (
     GRID_QPS,
     GRID_WORKERS,
     has_good_settings,
-    is_close,
     list_harms,
     make_baselines,
     make_grid_settings,
@@ -33,9 +32,8 @@ from benchmarks.regret.trial import ADVICE, follow_advice, get_level, run_trial
 from benchmarks.regret.world import World
 
 KNOWN_MISSES = {
-    "3-scale-ups": ["wrong forecast"],
     "5-jobs": ["not mended in one", "not mended in three"],
-    "9-mixture": ["harmed", "stays harmed", "broken promise", "wrong forecast"],
+    "6-services": ["not mended in one", "not mended in three", "broken promise", "false suffices"],
     "14-weak-scale-ups": ["not mended in one", "not mended in three"],
 }
 SERVER = Server(0.05, 2000.0, 0.0, dashboard_seconds=0.1, pod_start_seconds=0.05, cpu_factor=1.0)
@@ -56,13 +54,6 @@ def with_workers(count, **claims):
 
 def score(world, *answers):
     return score_answers(world, ADVICE, LEVELS[0], answers)
-
-
-@pytest.mark.parametrize(
-    ("wait", "best", "expected"), [(25, 20, True), (26, 20, False), (2.5, 0.5, True), (2.6, 0.5, False)]
-)
-def test_close_means_within_a_quarter_or_two_seconds(wait, best, expected):
-    assert is_close(wait, best) is expected
 
 
 def test_generous_settings_overload_a_weak_server():

@@ -65,11 +65,11 @@ class TestMeasure:
 
     def test_predictions_are_checked(self) -> None:
         advised = make_example(
-            {f"{CONTROLLER}queue_wait_seconds_mean": 3.0}, known={"concurrency": 4.0}, load_delays=(make_load(8.0),)
+            {f"{CONTROLLER}queue_wait_seconds_mean": 2.0}, known={"concurrency": 4.0}, load_delays=(make_load(8.0),)
         )
         by_name = {prediction.quantity: prediction for prediction in compare_with_example(advised).predictions}
         wait = by_name["queue_wait_seconds_mean"]
-        assert (wait.measured, wait.result.value) == (3.0, "inside")
+        assert (wait.measured, wait.result.value) == (2.0, "inside")
 
     def test_less_load_is_not_comparable(self) -> None:
         quiet = make_example(

@@ -110,4 +110,4 @@ def test_polling_rayjobs_on_classic_queue_are_external_call_slow() -> None:
     diagnosis = diagnose(case(jobs, requests, settings(version="1.6.1", concurrency=2.0), queue="classic"))
     assert diagnosis.primary.code is FindingCode.EXTERNAL_CALL_SLOW
     advice = advise(diagnosis)
-    assert (advice.concurrency.direction, advice.concurrency.value) == (Direction.RAISE, 32.0)
+    assert (advice.concurrency.direction, advice.concurrency.value) == (Direction.RAISE, 16.0)

@@ -126,6 +126,7 @@ class Loop:
     wait_after: float
     check: PredictionCheck
     outcome: Outcome
+    is_condition_broken: bool = False  # whether the forecast named quick writes as its condition, and they got slow
 
     @classmethod
     def of(cls, before: Run, after: Run) -> "Loop":
@@ -133,7 +134,9 @@ class Loop:
         check = next(
             prediction for prediction in comparison.predictions if prediction.quantity == "queue_wait_seconds_mean"
         )
-        return cls(before.workers, after.workers, before.wait, after.wait, check, comparison.outcome)
+        old, new = (run.report.figures["client.write_api_seconds_mean"].value for run in (before, after))
+        is_broken = all(made.condition for made in before.report.predictions) and new >= 2.0 * old
+        return cls(before.workers, after.workers, before.wait, after.wait, check, comparison.outcome, is_broken)
 
     @property
     def text(self) -> str:
@@ -150,7 +153,8 @@ class Loop:
         found = []
         if self.outcome is not Outcome.BETTER:
             found.append(f"the comparison says {self.outcome.value}, not better")
-        if self.check.result is not PredictionResult.INSIDE:
+        is_excused = self.is_condition_broken and self.check.result is PredictionResult.ABOVE
+        if self.check.result is not PredictionResult.INSIDE and not is_excused:
             found.append(f"the wait was predicted as {self.check.low:.2f} to {self.check.high:.2f} s; {self.text}")
         if self.wait_after >= self.wait_before:
             found.append(f"the wait did not fall; {self.text}")

@@ -144,10 +144,11 @@ class TestLoop:
         assert (loop.workers_before, loop.workers_after) == (1, 10)
         assert (loop.wait_before, loop.wait_after) == (8.25, 1.75)
         assert loop.outcome is Outcome.BETTER
-        # Four workers were advised, but the second run used ten.
+        # Ten workers filled the API server, so the condition of the forecast did not hold.
         assert loop.check.quantity == "queue_wait_seconds_mean"
-        assert loop.check.result is PredictionResult.NOT_CHECKED
-        assert len(loop.faults) == 1
+        assert loop.check.result is PredictionResult.ABOVE
+        assert loop.faults == []
+        assert len(dataclasses.replace(loop, is_condition_broken=False).faults) == 1
 
 
 class TestClosedLoop:

@@ -14,6 +14,7 @@ from hypothesis import strategies as st
 import advisor.model
 from advisor.model.advice import (
     Advice,
+    Capacity,
     Contribution,
     CurvePoint,
     Day,
@@ -32,6 +33,7 @@ from advisor.model.advice import (
     Risk,
     Status,
     Upgrade,
+    Writes,
 )
 from advisor.model.chain import Cause, Chain, ChainReport, ChainState, Link, LinkKind, LinkState
 from advisor.model.finding import Check, Confidence, Evidence, Finding, FindingCode, PossibleCause, Question, Severity
@@ -407,6 +409,14 @@ EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
                 kind=LoadKind.RAYJOBS,
                 size=300.0,
                 occurrences=(Occurrence(since=1.0, until=30.0, settings={"concurrency": 1.0}, is_late=True),),
+                capacity=Capacity(
+                    time=1.0,
+                    tried_workers=32.0,
+                    before=Writes(parallel=1.0, seconds=0.2, count=800),
+                    after=Writes(parallel=32.0, seconds=2.0, count=800, failed_count=12),
+                    workers=4.0,
+                    is_harmful=True,
+                ),
             ),
         ),
         days=(Day(day="2026-01-31", met_ratio=0.9),),

@@ -63,14 +63,14 @@ def test_refusal_markdown_matches_golden(refused: Comparison, golden: Golden) ->
 def test_checked_predictions_are_a_table(golden: Golden) -> None:
     settings = {"concurrency": 4.0, "qps": 100.0, "burst": 200.0}
     after = msgspec.structs.replace(
-        make_example({f"{CONTROLLER}queue_wait_seconds_mean": 3.0, "process.cpu_cores": None}, known=settings),
+        make_example({f"{CONTROLLER}queue_wait_seconds_mean": 2.0, "process.cpu_cores": None}, known=settings),
         episodes=example().episodes,
     )
     result = compare_reports(example(), after, ComparisonRules())
     golden.check("comparison/predictions.txt", plain_comparison(result, width=WIDTH))
     golden.check("comparison/predictions.md", comparison_markdown(result))
     html = render_comparison_html(result)
-    assert re.search(r">[\d.]+ s</td><td[^>]*>[\d.]+ s</td><td[^>]*>3 s</td>", html)
+    assert re.search(r">[\d.]+ s</td><td[^>]*>[\d.]+ s</td><td[^>]*>2 s</td>", html)
     assert '<span class="word">inside</span>' in html
 
 

@@ -51,8 +51,10 @@ def measured(result: RunResult) -> MeasuredFigures:
     )
 
 
-def point(settings: OperatorSettings, workload: Workload = BURST, name: str = "") -> OperatingPoint:
-    result = simulate_point(settings, workload)
+def point(
+    settings: OperatorSettings, workload: Workload = BURST, name: str = "", world: WorldParameters = TRUTH
+) -> OperatingPoint:
+    result = simulate_point(settings, workload, world)
     return OperatingPoint(
         name=name or f"c{settings.concurrency}-q{settings.qps:g}",
         settings=settings,

@@ -35,13 +35,11 @@ def test_every_parameter_has_bounds_and_an_origin(two_points: Calibration) -> No
         assert "c1-q100" in parameter.origin or "c16-q100" in parameter.origin
 
 
-def test_one_worker_leaves_server_work_at_a_wide_default() -> None:
+def test_one_worker_shows_no_queue_at_the_server() -> None:
     found = calibrate([point(ONE)], random.Random)
     work = found.parameter("server_work_seconds")
     assert work.origin.startswith("default")
-    assert work.high / work.low > 2
-    # Binding a Pod is one write: it takes no less than the server's work.
-    assert work.high <= TRUTH.pod_work_seconds + TRUTH.watch_lag_seconds
+    assert (work.low, work.high) == (0.0, 0.0)
     assert "shows nothing" in found.notes[0]
     assert found.world.request_seconds["POST"] + found.world.server_work_seconds == pytest.approx(0.056, rel=0.05)
 
@@ -75,7 +73,7 @@ def test_limiter_wait_is_not_taken_for_server_time() -> None:
 def test_point_without_figures_gets_positive_defaults() -> None:
     found = calibrate([replace(point(ONE), measured=MeasuredFigures())], random.Random)
     assert found.world.request_seconds["POST"] > 0.0
-    assert found.world.server_work_seconds > 0.0
+    assert found.is_capacity_assumed
 
 
 def test_measured_share_of_429_becomes_a_parameter() -> None:

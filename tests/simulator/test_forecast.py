@@ -59,12 +59,11 @@ def test_interval_contains_the_value(two_points: Calibration) -> None:
         assert estimated.low <= estimated.value <= estimated.high
 
 
-def test_one_point_gives_wider_interval_for_more_workers(one_point: Calibration, two_points: Calibration) -> None:
-    narrow, wide = (
-        estimate(forecast_burst(fitted, MANY, draws=16), "makespan_seconds") for fitted in (two_points, one_point)
-    )
-    assert wide.high - wide.low > 1.5 * (narrow.high - narrow.low)
-    assert wide.low <= (simulate_point(MANY).makespan_seconds or 0.0) <= wide.high
+def test_more_workers_need_a_second_point_or_a_condition(one_point: Calibration, two_points: Calibration) -> None:
+    measured, assumed = (forecast_burst(fitted, MANY, draws=16) for fitted in (two_points, one_point))
+    assert (measured.assumes_capacity, assumed.assumes_capacity) == (False, True)
+    makespan = estimate(measured, "makespan_seconds")
+    assert makespan.low <= (simulate_point(MANY).makespan_seconds or 0.0) <= makespan.high
 
 
 def test_interval_is_narrow_when_limiter_sets_the_pace(two_points: Calibration) -> None:

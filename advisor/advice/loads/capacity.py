@@ -16,7 +16,7 @@ from advisor.diagnosis import causes
 from advisor.diagnosis.case import Case
 from advisor.knowledge.profile import Profile
 from advisor.knowledge.profiles import KUBERAY
-from advisor.model.advice import Prediction
+from advisor.model.advice import Prediction, Writes
 from advisor.model.finding import Severity
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
@@ -88,6 +88,9 @@ class Queue(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     max_rate_factor: float | None = None  # a polled key returns only when its timer ends
     max_server_speedup: float | None = None
     waits_for_calls: bool = False  # whether calls to other services take its time
+    poll_seconds: float | None = None  # the pause between two polls of an object
+    polled_count: float | None = None  # the objects that are polled, by Little's law
+    left_seconds: float | None = None  # the time that the keys need which wait at the end of the data
 
     def list_speedups(self, sizing: Sizing) -> dict[str, float]:
         """Return the factor by which each setting would let waits shrink, if nothing else limited it."""
@@ -101,9 +104,19 @@ class Queue(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         return speedups
 
     @property
+    def working_workers(self) -> float:
+        """Its workers, without those that wait for the client limiter or the CPU quota."""
+        return self.usage["concurrency"] or self.workers
+
+    @property
+    def mostly_reads(self) -> bool:
+        """Whether it polls, or waits for other services than the API server."""
+        return self.waits_for_calls or self.max_rate_factor is not None
+
+    @property
     def steady_workers(self) -> float:
         """The workers that a steady load needs once nothing else holds them up."""
-        return self.steady_speedup * (self.usage["concurrency"] or 0.0)
+        return self.steady_speedup * self.working_workers
 
 
 class Rates(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
@@ -115,6 +128,7 @@ class Rates(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     cpu_cores: float | None = None
     limiter_wait_seconds_mean: float | None = None
     write_seconds_mean: float | None = None
+    update_seconds_mean: float | None = None  # of PUT requests, which webhooks for Pods do not see
 
 
 def measure_rates(case: Case) -> Rates:
@@ -131,7 +145,25 @@ def measure_rates(case: Case) -> Rates:
         cpu_cores=signals.process.cpu_cores.value,
         limiter_wait_seconds_mean=signals.client.limiter_wait_seconds_mean.value,
         write_seconds_mean=signals.client.write_api_seconds_mean.value,
+        update_seconds_mean=next(
+            (verb.api_seconds_mean.value for verb in signals.client.verbs if verb.verb == "PUT"), None
+        ),
     )
+
+
+def refine_writes(writes: Writes, case: Case, *, is_burst: bool) -> Writes:
+    """Add what an episode shows of its writes. While a burst queues all workers write, which sparse scrapes blur."""
+    clusters, workers = case.signals.controller("raycluster"), case.signals.settings.concurrency.value
+    if clusters is None or not workers:
+        return writes
+    working = max(1.0, round(workers / _estimate_stretch(case, workers), 1))
+    parallel = working if is_burst and case.has_backlog(clusters) else min(working, writes.parallel)
+    may_be_limited = (
+        causes.limiter_bound(case) or parallel / writes.seconds >= Sizing.from_settings(case.signals.settings).qps
+    )
+    has_hidden_limiter = may_be_limited and not case.signals.client.write_api_seconds_mean.known
+    is_distorted = bool(has_hidden_limiter or causes.cpu_bound(case))
+    return msgspec.structs.replace(writes, parallel=parallel, is_distorted=is_distorted)
 
 
 def measure_queues(case: Case, policy: Policy, *, lacks_capacity: bool, is_late: bool = False) -> tuple[Queue, ...]:
@@ -166,10 +198,13 @@ def measure_queues(case: Case, policy: Policy, *, lacks_capacity: bool, is_late:
 def _measure_queue(case: Case, controller: ControllerSignals, workers: float, policy: Policy) -> Queue:
     stretch = _estimate_stretch(case, workers)
     work_seconds = controller.work_seconds_mean.or_else(0.0)
-    max_rate_factor = None
+    max_rate_factor = polled_count = None
     if (timer := _get_poll_seconds(controller, case.signals.profile)) is not None:
         cycle_seconds = timer + work_seconds + controller.queue_wait_seconds_mean.or_else(0.0)
         max_rate_factor = cycle_seconds / (timer + work_seconds / stretch)
+        polled_count = cycle_seconds * controller.reconciles_per_second.or_else(0.0)
+    is_last = case.scrapes is not None and case.episode.window.end >= case.whole.window.end
+    left_keys = controller.depth_end.or_else(0.0)
     objects = case.signals.demand.objects.get(controller.controller)
     return Queue(
         controller=controller.controller,
@@ -183,6 +218,9 @@ def _measure_queue(case: Case, controller: ControllerSignals, workers: float, po
         max_rate_factor=max_rate_factor,
         max_server_speedup=_estimate_server_speedup(case),
         waits_for_calls=controller in case.external_controllers and bool(causes.external_bound(case)),
+        poll_seconds=timer,
+        polled_count=polled_count,
+        left_seconds=left_keys * work_seconds / workers if is_last and left_keys > workers else None,
     )
 
 

@@ -18,6 +18,7 @@ from advisor.advice.loads.rulings import (
     keep_everything,
     lacks_capacity,
 )
+from advisor.diagnosis import causes
 from advisor.diagnosis.engine import Diagnosis, rule_for
 from advisor.diagnosis.present import Present
 from advisor.model.advice import (
@@ -49,7 +50,6 @@ class Findings:
     actions: tuple[str, ...] = ()
     is_killed_for_memory: bool = False
     allows_offer: bool = True  # as the function of that name says
-    is_load_open: bool = False  # whether a late load goes on, which a later analysis will see whole
 
     @classmethod
     def for_planned_load(cls, settings: Settings) -> "Findings":
@@ -84,7 +84,8 @@ def read_findings(
 def allows_offer(decisive: Diagnosis, present: Present) -> bool:
     """Whether to offer a gain that no late load calls for. Beside a problem of another sort it would only distract."""
     is_no_obstacle = not decisive.refuses and rule_for(decisive.primary.code).yields_to_bottleneck
-    return not present.overrules and (has_queued(decisive) or is_calm(decisive) or is_no_obstacle)
+    is_failing = present.overrules or causes.writes_mostly_fail(decisive.case)
+    return not is_failing and (has_queued(decisive) or is_calm(decisive) or is_no_obstacle)
 
 
 def find_decisive(diagnoses: Sequence[Diagnosis], verdict: Diagnosis, present: Present) -> Diagnosis:

@@ -31,6 +31,17 @@ class KeptLoad(msgspec.Struct, frozen=True, kw_only=True):
         return f"{self.load.kind} {self.modelled.since}"
 
 
+def get_last_with(load: HardLoad, values: Mapping[str, float]) -> Occurrence | None:
+    """Return the last occurrence of a load with these settings."""
+    return next((seen for seen in reversed(load.occurrences) if is_same(seen.settings, values)), None)
+
+
+def is_doubtful_with(load: HardLoad, values: Mapping[str, float]) -> bool:
+    """Whether metrics leave open that a load was late when it last ran with these settings."""
+    last = get_last_with(load, values)
+    return last is not None and last.is_doubtful
+
+
 def is_late_with(load: HardLoad, values: Mapping[str, float]) -> bool:
     """Whether a load has missed the objective with these settings."""
     return any(seen.is_late and is_same(seen.settings, values) for seen in load.occurrences)

@@ -11,6 +11,7 @@ from advisor.advice.loads.capacity import Queue, Rates, measure_queues, measure_
 from advisor.advice.loads.rulings import (
     Effect,
     Rulings,
+    allow_workers_beside_hot_key,
     has_queued,
     is_calm,
     lacks_capacity,
@@ -46,7 +47,7 @@ class Load(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     rulings: Rulings
     delay_seconds: float | None = None  # mean operator delay of its requests; None where only metrics were seen
     request_count: int | None = None
-    has_just_begun: bool = False  # whether it is a burst whose backlog was still there when the data ended
+    has_just_begun: bool = False  # whether its backlog was still there when the data ended, and may grow
     lacks_beginning: bool = False  # whether it is a burst that was under way when the data began
     queues: tuple[Queue, ...] = ()
     rates: Rates = Rates()
@@ -85,6 +86,7 @@ def make_load(
     points: Iterable["OperatingPoint"] = (),
     requests: Sequence[Request] = (),
     is_late: bool = False,
+    has_new_objects: bool = False,
     random: "RandomSource | None" = None,
 ) -> Load:
     """Return the load of an episode.
@@ -95,9 +97,10 @@ def make_load(
         points: the episode in forms that can be simulated, the most precise first; read only as far as needed.
         requests: those of the episode, if object changes show them.
         is_late: whether it missed the objective, however short its single waits were.
+        has_new_objects: whether it created far more than usual, which neither a resync nor a hot key does.
         random: the source of the simulator's random numbers; without it nothing is simulated.
     """
-    if is_late and requests:
+    if is_late and (requests or has_new_objects):
         diagnosis = set_resync_aside(diagnosis)
     case, window = diagnosis.case, diagnosis.case.episode.window
     # No user waits for a clean-up, and the simulator does not time them.
@@ -118,12 +121,15 @@ def make_load(
     )
     is_burst = case.scrapes is not None and case.backlogged and window.seconds < _MAX_BURST_SECONDS
     is_first, is_last = window.start <= case.whole.window.start, window.end >= case.whole.window.end
+    rulings = read_rulings(diagnosis, policy, is_simulated=bool(reproduction))
+    if is_late and has_new_objects and reproduction:
+        rulings = allow_workers_beside_hot_key(rulings, diagnosis)
     return Load(
         window=window,
         cause=diagnosis.primary.code,
         subject=diagnosis.primary.subject if case.signals.controller(diagnosis.primary.subject) else "",
         settings=_get_settings(case, queues),
-        rulings=read_rulings(diagnosis, policy, is_simulated=bool(reproduction)),
+        rulings=rulings,
         delay_seconds=fmean(delays) if delays else None,
         request_count=len(delays) or None,
         has_just_begun=is_burst and is_last and not is_first and _ends_with_backlog(case, queues),

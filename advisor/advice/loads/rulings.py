@@ -143,10 +143,18 @@ def is_resync(diagnosis: Diagnosis) -> bool:
 
 
 def set_resync_aside(diagnosis: Diagnosis) -> Diagnosis:
-    """Return a diagnosis by its other findings, for a resync behind which measured requests were late."""
+    """Return a diagnosis by its other findings, for a resync behind which requests were late."""
     of_resync = (FindingCode.RESYNC_LOAD, FindingCode.PRIORITY_STARVATION)
     others = tuple(finding for finding in diagnosis.findings if finding.code not in of_resync)
     return dataclasses.replace(diagnosis, findings=others or diagnosis.findings)
+
+
+def allow_workers_beside_hot_key(rulings: Rulings, diagnosis: Diagnosis) -> Rulings:
+    """Leave the workers to a simulation if other objects queued while one large object took the time."""
+    is_beside = diagnosis.primary.code is FindingCode.HOT_KEY and diagnosis.case.backlogged
+    if not is_beside or rulings.concurrency.effect is not Effect.USELESS:
+        return rulings
+    return msgspec.structs.replace(rulings, concurrency=Ruling(Effect.POSSIBLE, rulings.concurrency.reason))
 
 
 def is_users_work(diagnosis: Diagnosis) -> bool:

@@ -21,7 +21,7 @@ from advisor.simulator.fitting.calibration_result import Calibration
 from advisor.simulator.fitting.operating_point import OperatingPoint, PollingFigures
 from advisor.simulator.fitting.process_fit import scale_cpu, spread_cpu
 from advisor.simulator.fitting.reduced_load import ReducedLoad, drop_stragglers, list_sizes
-from advisor.simulator.forecast import OFF, Estimate, Forecast, forecast, make_forecast_task, make_world
+from advisor.simulator.forecast import OFF, Estimate, Forecast, forecast, make_forecast_task
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
 from advisor.simulator.run_result import RunResult
 from advisor.simulator.simulation import simulate
@@ -72,9 +72,11 @@ class Reproduction:
     def decode(cls, text: str) -> "Reproduction | None":
         """Read it from JSON; None if another version of the simulator wrote that."""
         try:
-            return msgspec.json.decode(text, type=cls)
+            stored = msgspec.json.decode(text, type=cls)
         except msgspec.MsgspecError:
             return None
+        has_guessed_capacity = stored.calibration.is_capacity_assumed and stored.calibration.world.server_work_seconds
+        return None if has_guessed_capacity else stored
 
 
 def reproduce_load(
@@ -94,7 +96,7 @@ def reproduce_load(
         ):
             continue
         calibration = ReducedLoad(point, random).calibration
-        workload = make_forecast_task(point.as_measured(), calibration, 0).workload
+        workload = make_forecast_task(point, calibration, 0).workload
         now = simulate(workload, point.settings, calibration.world, random(1))
         if _reproduces_work(now, point) and _reproduces_delay(now, delays):
             found = _make_reproduction(point, calibration, now)
@@ -157,7 +159,6 @@ class SimulatedLoad:
         self._get_burst = get_burst
         self._task = replace(make_forecast_task(point, self.calibration, 0), controller=self.controller)
         self._burst = drop_stragglers(self._task.workload) if point.measured.polling else self._task.workload
-        self._measured_load = replace(self._burst, arrival_wait_share=0.0)
         kept_share = max(1, len(list_sizes(self._burst))) / max(1, len(list_sizes(point.workload)))
         self._held_up_ratio = min(1.0, reproduction.held_up_ratio / kept_share)
         self._pod_counts = {f"{item.kind} {item.key}": item.workers + 1 for item in point.workload.arrivals}
@@ -212,7 +213,11 @@ class SimulatedLoad:
         is_full = result.server_requests * work_seconds >= _FULL_SERVER_RATIO * (
             result.makespan_seconds or result.run_seconds
         )
-        return 1.0 / work_seconds if is_full and self.point.measured.polling is None else None
+        return (
+            float(f"{1.0 / work_seconds:.2g}")
+            if work_seconds and is_full and self.point.measured.polling is None
+            else None
+        )
 
     def forecast(self, sizing: Sizing) -> Forecast:
         """Forecast other settings: values from the whole load, intervals from the reduced one."""
@@ -230,7 +235,7 @@ class SimulatedLoad:
             _widen(estimate, spread.estimate(estimate.quantity) or estimate, self._reduced.factor)
             for estimate in whole.estimates
         )
-        return replace(whole, estimates=estimates, assumes_capacity=spread.assumes_capacity)
+        return replace(whole, estimates=estimates)
 
     def list_predictions(self, made: Forecast, delay_seconds: float | None) -> Iterator[Prediction]:
         """Yield the predictions of a forecast; ``delay_seconds`` is the measured mean operator delay, if known."""
@@ -268,33 +273,23 @@ class SimulatedLoad:
             yield _between("cpu_cores", "cores", cores, cores * then.cpu_seconds / then.run_seconds / now.cpu_cores)
 
     def _run(self, sizing: Sizing) -> RunResult:
-        """Run the reduced load with other settings.
-
-        Objects arrive at their measured times. Otherwise settings that overload the API server would delay the
-        creation of objects, and so seem to shorten their waits.
-        """
+        """Run the reduced load with other settings."""
         for other, result in self._runs.items():
             # A run in which no request waited for the limiter is the same with a higher QPS.
             is_unlimited = other.qps < sizing.qps and result.limiter_wait_seconds_mean == 0.0
             if is_unlimited and other.with_value("qps", sizing.qps) == sizing:
                 return result
         if sizing not in self._runs:
-            world = self._limited_world if self._is_limit_new(sizing) else self._world
-            inputs = self._reduced.reduce(self._measured_load, self._get_settings(sizing, is_limit_assumed=True), world)
+            world = self._limited_world if self._is_limit_new(sizing) else self.calibration.world
+            inputs = self._reduced.reduce(self._burst, self._get_settings(sizing, is_limit_assumed=True), world)
             self._runs[sizing] = simulate(*inputs, self._random(1))
         return self._runs[sizing]
 
     @cached_property
-    def _world(self) -> WorldParameters:
-        """The world of the search. Its API server is as fast as the data allows, which asks most of the operator."""
-        work_seconds = self.calibration.parameter("server_work_seconds").low
-        return make_world(self.calibration, {"server_work_seconds": work_seconds})
-
-    @cached_property
     def _limited_world(self) -> WorldParameters:
-        """That world with the measured CPU time, which a calibration without a CPU limit has not fitted."""
-        world = spread_cpu(self._world)
-        usual_seconds = self._reduced.estimate_cpu_seconds(self.point.as_measured(), world)
+        """The world with the measured CPU time, which a calibration without a CPU limit has not fitted."""
+        world = spread_cpu(self.calibration.world)
+        usual_seconds = self._reduced.estimate_cpu_seconds(self.point, world)
         return scale_cpu(world, (self.point.measured.cpu_seconds or 0.0) / usual_seconds)
 
     def _is_limit_new(self, sizing: Sizing) -> bool:

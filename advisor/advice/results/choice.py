@@ -17,9 +17,11 @@ from advisor.advice.load_model import DELAY, QUEUE_WAIT, Effects, LoadModel
 from advisor.advice.loads.load import Load
 from advisor.advice.loads.rulings import Effect
 from advisor.advice.patches import Target, add_patches
+from advisor.advice.results.arithmetic import advise_timing, explain_step_back, explain_value
 from advisor.advice.results.curve import make_curve
 from advisor.advice.results.explanation import (
     API_SERVER_IS_LIMIT,
+    describe_full_server,
     describe_next_limit,
     describe_risk,
     list_contributions,
@@ -30,6 +32,7 @@ from advisor.advice.results.upgrade import upgrade_for_qps
 from advisor.advice.search import SETTINGS, Sizing
 from advisor.advice.values import (
     list_moves,
+    lowers_workers,
 )
 from advisor.model.advice import (
     Advice,
@@ -54,6 +57,7 @@ class Choice(msgspec.Struct, frozen=True, kw_only=True):
     curve: DelayCurve | None = None
     subject: str = ""  # as in `Load`
     has_reasons: bool = False  # whether a load says why the settings stay; otherwise the findings do
+    is_provisional: bool = False  # as in `Recommendation`
 
 
 def make_choice(
@@ -66,14 +70,14 @@ def make_choice(
     """Explain and predict the chosen settings; ``sized`` are the loads that they were chosen for."""
     current, episode = inputs.current, LoadModel(inputs.findings.episode, inputs)
     short = (model for model in (*sized, *models) if model.load.can_size or model.was_late)
-    leading = next(iter((*short, *sized, *models)), episode)
-    advice = _make_knobs(
-        leading.load, chosen, ceilings, inputs, is_sized=leading in sized or not leading.load.has_just_begun
-    )
+    late = (model for model in (*sized, *models) if model.is_late_now and (model in sized or inputs.capacity))
+    leading = next(iter((*late, *short, *sized, *models)), episode)
+    advice = _make_knobs(leading.load, chosen, ceilings, inputs)
     chosen = Sizing.after(advice)
     effects = {model: model.predict(current, chosen) for model in models}
     predictions, notes, forecast = effects.get(leading, Effects((), (), None))
-    if chosen == current:
+    is_raised = chosen != current and not lowers_workers(advice)
+    if not is_raised:
         predictions, notes = (), ()
     factors = find_factors(predictions, inputs.changes)
     predictions = tuple(scale_prediction(made, factors.get(made.quantity)) for made in predictions)
@@ -84,16 +88,20 @@ def make_choice(
             forecast, seconds=delay.then, low_seconds=delay.low, high_seconds=delay.high
         )
     advice = replace(_explain(advice, predictions, leading, inputs.target), actions=notes)
-    advice = upgrade_for_qps(advice, inputs.target)
+    advice = upgrade_for_qps(_explain_values(advice, leading, inputs), inputs.target)
+    # The usual work never uses many workers, which makes no forecast for a burst less sure.
+    is_unproven = any(made.condition for model, made in forecasts.items() if model.is_burst or not model.is_served_now)
+    headrooms = [made.headroom for made in forecasts.values() if made.headroom]
     return Choice(
         advice=replace(advice, risk=describe_risk(advice, leading.load, predictions)),
         predictions=predictions,
         delays={model.kept.name: made for model, made in forecasts.items() if model.kept is not None},
-        headroom=min((made.headroom for made in forecasts.values() if made.headroom), default=None),
+        headroom=None if is_unproven else min(headrooms, default=None),
         calibration=factors,
         curve=None if forecast is None else make_curve(leading, forecast, chosen, advice, inputs),
         subject=leading.load.subject,
         has_reasons=leading is not episode and (leading in sized or leading.load.can_size),
+        is_provisional=is_raised and any(model.needs_first_step for model in sized),
     )
 
 
@@ -102,10 +110,11 @@ def make_advice(choice: Choice, inputs: AdviceInputs) -> Advice:
     findings, advice, subject = inputs.findings, choice.advice, choice.subject
     episode = findings.episode
     if not list_moves(advice):
-        if findings.is_load_open or not (choice.has_reasons and (episode.can_size or episode.queued_seconds)):
-            advice = _make_knobs(episode, inputs.current, _list_unfounded(inputs), inputs, is_sized=False)
+        if not (choice.has_reasons and (episode.can_size or episode.queued_seconds)):
+            advice = _make_knobs(episode, inputs.current, _list_unfounded(inputs), inputs)
             advice, subject = replace(advice, next_limit=choice.advice.next_limit), episode.subject
         advice = replace(advice, concurrency=_lower_workers(advice.concurrency, inputs))
+    advice = replace(advice, timing=advise_timing(Sizing.after(advice), inputs))
     # A new Pod shows no settings while it waits for the lease.
     unseen = {name: replace(knob, current=None) for name, knob in advice.knobs() if name not in inputs.present}
     advice = replace(advice, **unseen)
@@ -116,28 +125,29 @@ def make_advice(choice: Choice, inputs: AdviceInputs) -> Advice:
             advice, risk=replace(advice.risk, rollback=advice.risk.rollback | {"memory_bytes": memory.current})
         )
     if episode.is_at_server_capacity and not advice.changes_settings:
-        advice = replace(advice, is_settled=True, next_limit=API_SERVER_IS_LIMIT)
+        limit = API_SERVER_IS_LIMIT if inputs.capacity is None else describe_full_server(inputs.capacity)
+        advice = replace(advice, is_settled=True, next_limit=limit)
     return add_patches(advice, inputs.target, subject)
 
 
 def _list_unfounded(inputs: AdviceInputs) -> dict[str, Ceiling]:
     """Return the settings that the findings call for, although their waits are no load: those after an outage, say."""
     episode = inputs.findings.episode
-    if inputs.findings.is_load_open or not episode.can_size:
+    if not episode.can_size:
         return {}
     names = (name for name in SETTINGS if episode.rulings.get(name).may_help)
     return {name: Ceiling(inputs.current.get(name), "no load calls for another value") for name in names}
 
 
-def _make_knobs(
-    load: Load, chosen: Sizing, ceilings: Mapping[str, Ceiling], inputs: AdviceInputs, *, is_sized: bool
-) -> Advice:
+def _make_knobs(load: Load, chosen: Sizing, ceilings: Mapping[str, Ceiling], inputs: AdviceInputs) -> Advice:
     """Return the advice on the sized settings, with the reasons of one load."""
     knobs, measured = {}, Sizing.from_settings(load.settings)
     for name in SETTINGS:
         now, ruling = inputs.current.get(name), load.rulings.get(name)
-        knobs[name] = knob = make_knob(name, ruling, load, chosen, inputs.target, is_sized=is_sized)
-        if not knob.moves and name in ceilings:
+        knobs[name] = knob = make_knob(name, ruling, load, chosen, inputs.target)
+        if name in ceilings and chosen.get(name) < now < math.inf:
+            knobs[name] = replace(knob, direction=Direction.LOWER, reason=ceilings[name].reason)
+        elif not knob.moves and name in ceilings:
             knobs[name] = keep_setting(knob.current, ceilings[name].reason)
         elif not knob.moves and ruling.effect is Effect.NEEDED and measured.get(name) < now and knob.current:
             knobs[name] = keep_setting(knob.current, f"it has been raised from {measured.get(name):g} since that load")
@@ -161,7 +171,7 @@ def _advise_memory(advice: Advice, inputs: AdviceInputs) -> KnobAdvice:
             return keep_setting(limit, "it has been raised since")
         return advise_memory_after_kill(limit, inputs.policy, is_kuberay=target.profile.is_kuberay)
     if not (ruling := episode.rulings.memory_bytes).may_help:
-        return make_knob("memory_bytes", ruling, episode, inputs.current, target, is_sized=False)
+        return make_knob("memory_bytes", ruling, episode, inputs.current, target)
     has_more_workers = advice.concurrency.moves and advice.concurrency.direction is Direction.RAISE
     return advise_memory(limit, [episode], inputs.policy, has_more_workers=has_more_workers)
 
@@ -182,6 +192,16 @@ def _lower_workers(advice: KnobAdvice, inputs: AdviceInputs) -> KnobAdvice:
             return keep_setting(advice.current, worse["concurrency"].reason)
         return KnobAdvice(direction=Direction.LOWER, current=advice.current, value=value, reason=ruling.reason)
     return advice
+
+
+def _explain_values(advice: Advice, leading: LoadModel, inputs: AdviceInputs) -> Advice:
+    """Return the advice with the calculation behind its values, and with a learnt capacity that bounds them."""
+    capacity, chosen = inputs.capacity, Sizing.after(advice)
+    if capacity is not None and 2.0 * chosen.concurrency > capacity.workers and not leading.only_polls:
+        advice = replace(advice, next_limit=describe_full_server(capacity))
+    if capacity is not None and lowers_workers(advice):
+        return replace(advice, arithmetic=explain_step_back(capacity))
+    return replace(advice, arithmetic=explain_value(leading, inputs.current, chosen))
 
 
 def _explain(advice: Advice, predictions: Sequence[Prediction], leading: LoadModel, target: Target) -> Advice:

@@ -20,8 +20,6 @@ from advisor.model.advice import (
 
 _LOWER_VALUES: Final = 2
 """Values below the recommended one that get a point. The search has mostly run them already."""
-_BACKLOG_FACTOR: Final = 1.25
-"""The uncertainty of the delay that a lower value adds: a simulated load may differ from the measured one by this."""
 
 
 def make_curve(
@@ -32,12 +30,13 @@ def make_curve(
     changed = [name for name in SETTINGS if chosen.get(name) != current.get(name) != math.inf]
     short = [name for name in SETTINGS if model.load.rulings.get(name).effect is Effect.NEEDED]
     name = next(iter((*(part.setting for part in advice.contributions), *changed, *short)), "concurrency")
-    if model.kept is None or current.get(name) == math.inf or not (model.simulated or model.main_queue):
+    has_model = bool(model.simulated or model.main_queue)
+    if model.kept is None or current.get(name) == math.inf or not (has_model or model.kept.load.capacity):
         return None
     now, then = current.get(name), chosen.get(name)
-    lowest = min(now, model.measured.get(name))
+    lowest = min(now, then, model.measured.get(name))
     values = {lowest, now, then, *list_values(name, lowest, then)[-1 - _LOWER_VALUES :]}
-    if len(values) <= _LOWER_VALUES:
+    if len(values) <= _LOWER_VALUES and inputs.capacity is None:
         values.add(round_up(name, 2.0 * max(values)))
     return DelayCurve(
         setting=name,
@@ -60,10 +59,17 @@ def _make_point(model: LoadModel, forecast: DelayForecast, chosen: Sizing, name:
     seconds = share * forecast.seconds + added_seconds
     low, high = seconds, max(seconds, forecast.high_seconds)
     if forecast.is_simulated:
-        low = share * forecast.low_seconds + added_seconds / _BACKLOG_FACTOR
-        high = forecast.high_seconds + added_seconds * _BACKLOG_FACTOR
+        low = share * forecast.low_seconds + added_seconds
+        high = share * forecast.high_seconds + added_seconds
     is_met = forecast.meets_objective if sizing == chosen else model.get_outcome(sizing).strain <= 1.0
-    return CurvePoint(value=value, seconds=seconds, low_seconds=low, high_seconds=high, meets_objective=is_met)
+    return CurvePoint(
+        value=value,
+        seconds=seconds,
+        low_seconds=low,
+        high_seconds=high,
+        meets_objective=is_met,
+        is_unproven=model.is_unproven(sizing),
+    )
 
 
 def add_measured(curve: DelayCurve, load: HardLoad) -> DelayCurve:

@@ -12,6 +12,7 @@ from advisor.advice.search import SETTINGS, Sizing
 from advisor.diagnosis import causes
 from advisor.model.advice import (
     Advice,
+    Capacity,
     Contribution,
     Direction,
     KnobAdvice,
@@ -31,8 +32,8 @@ _ATTRIBUTES = {"cpu_cores": "cpu_limit_cores", "memory_bytes": "memory_limit_byt
 """The names in `Settings` that differ from those in `Advice`."""
 
 
-def make_knob(name: str, ruling: Ruling, load: Load, chosen: Sizing, target: Target, *, is_sized: bool) -> KnobAdvice:
-    """Return the advice on one setting with its reason; ``is_sized``: the values were chosen for this load."""
+def make_knob(name: str, ruling: Ruling, load: Load, chosen: Sizing, target: Target) -> KnobAdvice:
+    """Return the advice on one setting with its reason."""
     current: float | None = getattr(target.settings, _ATTRIBUTES.get(name, name)).value
     if name in SETTINGS and chosen.get(name) != Sizing.from_settings(target.settings).get(name):
         value = chosen.get(name) if chosen.get(name) < math.inf else _NO_LIMIT
@@ -47,19 +48,17 @@ def make_knob(name: str, ruling: Ruling, load: Load, chosen: Sizing, target: Tar
     elif current is None:
         step = "add the operator's arguments (--args)" if target.profile.qps.flag else "state it as a fact"
         return raise_setting(None, None, f"{ruling.reason}, but QPS is in no metric; {step}")
-    if not is_sized and ruling.effect is Effect.NEEDED:
-        return raise_setting(current, None, "the value follows once the whole burst is analysed")
     if name == "concurrency":
         return keep_setting(current, "more reconcile workers would hardly shorten the wait")
-    return keep_setting(current, f"a higher value would gain little with {_count_workers(chosen)}")
+    return keep_setting(current, f"a higher value would gain little with {count_workers(chosen)}")
 
 
 def _explain_increase(name: str, ruling: Ruling, load: Load, chosen: Sizing, current: float | None) -> str:
-    workers, is_short = _count_workers(chosen), ruling.effect is Effect.NEEDED
+    workers, is_short = count_workers(chosen), ruling.effect is Effect.NEEDED
     if name == "concurrency":
         main = next((queue for queue in load.queues if queue.is_short), None)
         if not load.can_size:
-            return "requests of a burst wait for each other, if only for seconds"
+            return "requests of a burst wait for each other"
         if main is None or main.wait_seconds_mean is None:
             return "the load keeps the reconcile workers nearly always busy"
         return f"{format_kind(main.controller)}s wait {format_value(main.wait_seconds_mean, 'seconds')} on average"
@@ -95,7 +94,8 @@ def _explain_unsized_workers(ruling: Ruling, load: Load, target: Target) -> Knob
     return None
 
 
-def _count_workers(sizing: Sizing) -> str:
+def count_workers(sizing: Sizing) -> str:
+    """Name the workers of some settings, as in "4 reconcile workers"."""
     if sizing.concurrency == math.inf:
         return "the present reconcile workers"
     return f"{sizing.concurrency:g} reconcile worker{'' if sizing.concurrency == 1 else 's'}"
@@ -129,8 +129,7 @@ def describe_next_limit(
 ) -> str:
     """Say what limits a load with the chosen settings; the writes are given if the API server is then fully used."""
     if server_writes_per_second is not None:
-        writes = float(f"{server_writes_per_second:.2g}")
-        return f"The API server limits next, if it handles about {writes:,.0f} writes a second of all clients."
+        return f"The API server limits next, at about {server_writes_per_second:,.0f} writes a second of all clients."
     speedups, release = queue.list_speedups(chosen), find_qps_release(target.settings)
     is_fixed = chosen.qps == target.settings.qps.value and (release is not None or not load.rulings.qps.may_help)
     if is_fixed and speedups["qps"] < _NEARLY_REACHED * speedups["concurrency"]:
@@ -143,12 +142,20 @@ def describe_next_limit(
     return "The API server or the number of reconcile workers limits next; only a measurement can show which."
 
 
+def describe_full_server(capacity: Capacity) -> str:
+    """Say that a measured capacity limits a load, and what would raise it."""
+    return (
+        f"The limit is the API server's capacity of about {capacity.after.per_second:,.0f} creations a second. "
+        "To go faster, give its admission webhooks, the operator's priority level or the server more room first."
+    )
+
+
 def describe_risk(advice: Advice, load: Load, predictions: Sequence[Prediction]) -> Risk | None:
     """Return the risk of raised settings; None if none is raised."""
     raised = {name for name, knob in advice.knobs() if knob.moves and knob.direction is Direction.RAISE}
     if raised.isdisjoint(SETTINGS):
         return None
-    dangers = ["the API server is close to its capacity"]
+    dangers = ["the API server or an admission webhook is close to its capacity"]
     if "concurrency" in raised and any(queue.waits_for_calls for queue in load.queues):
         dangers.append("the services that reconciles call cannot answer several calls at the same time")
     summary = f"It may get worse if {', or if '.join(dangers)}."
@@ -161,6 +168,6 @@ def describe_risk(advice: Advice, load: Load, predictions: Sequence[Prediction])
     now = "" if goal is None else f" (now {format_value(goal.now, 'seconds')})"
     return Risk(
         summary=summary,
-        watch=f"the {figure}{now} and 429 responses",
+        watch=f"the {figure}{now}, webhook timeouts and 429 responses",
         rollback={name: knob.current for name, knob in advice.knobs() if knob.moves and knob.current is not None},
     )

@@ -9,13 +9,15 @@ from advisor.advice.changes import (
     HarmfulChange,
 )
 from advisor.advice.inputs import AdviceInputs
-from advisor.advice.loads.kept import is_late_with, is_served_with
-from advisor.advice.loads.naming import describe_occurrence
+from advisor.advice.loads.kept import is_doubtful_with, is_late_with, is_served_with
+from advisor.advice.loads.naming import describe_occurrence, format_time
+from advisor.advice.loads.server_capacity import describe_capacity
 from advisor.advice.results.choice import Choice
 from advisor.advice.results.curve import add_measured
 from advisor.advice.values import (
     get_values,
     list_moves,
+    lowers_workers,
     select_open,
 )
 from advisor.model.advice import (
@@ -40,6 +42,12 @@ def make_recommendation(
     is_met = False if False in verdicts else True if verdicts == {True} else None
     status = _get_status(advice, inputs, is_met=is_met)
     since, why = _explain(advice, inputs)
+    unproven = (
+        choice.delays.get(known.name)
+        for known, load in zip(inputs.loads, loads, strict=True)
+        if not load.meets_objective
+    )
+    conditions = ["" if delay is None or not delay.meets_objective else delay.condition for delay in unproven]
     return Recommendation(
         status=status,
         advice=advice,
@@ -51,6 +59,8 @@ def make_recommendation(
         headroom=choice.headroom,
         loads=loads,
         days=inputs.days,
+        condition=conditions[0] if conditions and all(conditions) else "",
+        is_provisional=choice.is_provisional,
         curve=choice.curve and add_measured(choice.curve, loads[choice.curve.load]),
         assumes=tuple(
             name
@@ -82,16 +92,19 @@ def number_recommendation(new: Recommendation, previous: Recommendation | None, 
     if previous is None:
         return replace(new, revision=int(asks))
     is_withdrawn = not asks and bool(select_open(list_moves(previous.advice), inputs.present))
-    if new.needed == previous.needed or not (asks or is_withdrawn):
+    turns_back = lowers_workers(new.advice) and not lowers_workers(previous.advice)
+    asks_the_same = asks and bool(previous.needed) and list_moves(new.advice) == list_moves(previous.advice)
+    if asks_the_same or (new.needed == previous.needed and not turns_back) or not (asks or is_withdrawn):
         is_first_miss = previous.why == _NEVER_MISSED != new.why
-        dated = new if is_first_miss else previous
+        dated = new if is_first_miss or (previous.is_provisional and not new.is_provisional) else previous
         return replace(new, revision=previous.revision, since=dated.since, why=dated.why)
     now, revision = inputs.findings.window.end, previous.revision + 1
     if new.objective != previous.objective:
         return replace(new, revision=revision, since=now, why="The objective has changed.")
     if is_withdrawn:
         return replace(new, revision=revision, since=now, why=_explain_withdrawal(inputs))
-    is_predicted = inputs.harmful is None and not any(is_late_with(load, inputs.present) for load in new.loads)
+    is_harm = inputs.harmful is not None or lowers_workers(new.advice)
+    is_predicted = not is_harm and not any(is_late_with(load, inputs.present) for load in new.loads)
     return replace(new, revision=revision, since=now, why=_WOULD_MISS if is_predicted else new.why)
 
 
@@ -102,11 +115,10 @@ def _list_loads(choice: Choice, inputs: AdviceInputs) -> Iterator[HardLoad]:
         load, delay = known.load, choice.delays.get(known.name)
         if delay is not None:
             then_seconds = delay.now_seconds if keeps_settings else delay.seconds
-            load = replace(
-                load, now_seconds=delay.now_seconds, then_seconds=then_seconds, meets_objective=delay.meets_objective
-            )
-        if is_served_with(load, inputs.present):
-            load = replace(load, meets_objective=True)
+            is_met = None if delay.meets_objective and delay.condition else delay.meets_objective
+            load = replace(load, now_seconds=delay.now_seconds, then_seconds=then_seconds, meets_objective=is_met)
+        if is_served_with(load, inputs.present) and not lowers_workers(choice.advice):
+            load = replace(load, meets_objective=None if is_doubtful_with(load, inputs.present) else True)
         elif keeps_settings and is_late_with(load, inputs.present):
             load = replace(load, meets_objective=False)
         yield load
@@ -117,15 +129,20 @@ def _get_status(advice: Advice, inputs: AdviceInputs, *, is_met: bool | None) ->
         return Status.CHANGE
     if any(knob.should_change for _, knob in advice.knobs()):
         return Status.PENDING
-    if not inputs.loads:
-        return Status.UNKNOWN
-    return Status.NEAREST if is_met is False else Status.SUFFICES
+    if is_met is False:
+        return Status.NEAREST
+    is_open = not inputs.loads or any(is_doubtful_with(known.load, inputs.present) for known in inputs.loads)
+    return Status.UNKNOWN if is_open else Status.SUFFICES
 
 
 def _explain(advice: Advice, inputs: AdviceInputs) -> tuple[float, str]:
     """Return the Unix time and the reason from which a recommendation follows."""
+    if inputs.capacity is not None and lowers_workers(advice):
+        return inputs.capacity.time, f"A load has met the API server's capacity: {describe_capacity(inputs.capacity)}."
     late = [known for known in inputs.loads if known.load.worst.is_late]
     if cause := max(late, key=lambda known: known.modelled.until, default=None):
+        if cause.model.has_just_begun and not cause.load.is_burst:  # it may still turn out to be one
+            return cause.modelled.until, f"A backlog from {format_time(cause.modelled.since)} misses the objective."
         return cause.modelled.until, f"A load missed the objective: {describe_occurrence(cause.load, cause.modelled)}."
     if list_moves(advice) and not all(is_served_with(known.load, inputs.present) for known in inputs.loads):
         return (

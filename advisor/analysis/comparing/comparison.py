@@ -8,6 +8,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from advisor.advice.loads.server_capacity import describe_capacity, has_new_failures
 from advisor.analysis.comparing.delays import DelayVerdict, choose_origin, find_busiest, is_similar, judge_delays
 from advisor.analysis.comparing.figures import EVERYTHING, Obstacle, judge_figures, list_obstacles, list_refusals
 from advisor.analysis.comparing.notes import list_costs, list_notes
@@ -65,11 +66,23 @@ def compare_by_delay(
     outcome, reason = _OUTCOMES[deciding.trend], describe_delay_change(deciding)
     if objection := _object_to_gain(deciding, comparison.quantities):
         outcome, reason = Outcome.NO_CLEAR_CHANGE, f"{objection}, although {reason}"
+    if overload := _find_overload(before, after):
+        outcome, reason = Outcome.WORSE, f"{overload}; {reason}"
     return replace(
         with_outcome(comparison, outcome, reason, *reasons),
         quantities=(_make_delay_quantity(deciding, rules), *comparison.quantities),
         delays=(deciding, *others),
     )
+
+
+def _find_overload(before: Report, after: Report) -> str:
+    """Describe the failures that came with more workers; no shorter delay makes up for these."""
+    old, new = (report.settings.concurrency.value or 0.0 for report in (before, after))
+    for load in () if after.recommendation is None else after.recommendation.loads:
+        capacity = load.capacity
+        if capacity and old < capacity.tried_workers == new and has_new_failures(capacity.before, capacity.after):
+            return describe_capacity(capacity)
+    return ""
 
 
 def _object_to_gain(deciding: DelayChange, quantities: Sequence[Quantity]) -> str:

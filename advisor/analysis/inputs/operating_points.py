@@ -192,7 +192,7 @@ def backtest(
     calibration = calibrate(calibrated_on, random.Random)
     for target in targets:
         progress(f"predicting {target.name}")
-        task = make_forecast_task(target.as_measured(), calibration, draws)
+        task = make_forecast_task(target, calibration, draws)
         yield from make_rows(target, forecast(task, random.Random))
 
 

@@ -1,7 +1,9 @@
 """What a burst consists of: its kind, category and size."""
 
+import math
 from collections import Counter
 from collections.abc import Sequence
+from statistics import quantiles
 from typing import Final
 
 from advisor.model.advice import HardLoad, LoadKind, Occurrence
@@ -23,6 +25,9 @@ _OBJECT_KINDS: Final = {
 }
 _MAX_CREATIONS_PER_OBJECT: Final = 100.0
 """With more for each new object, a burst is one of Pods."""
+_MIN_BUNCHED_COUNT: Final = 50
+_BUNCHED_SHARE: Final = 0.2
+"""At an even pace, the middle half of so many requests comes within half of the time, and never within this share."""
 
 
 class Bursts:
@@ -37,13 +42,28 @@ class Bursts:
     def describe(self, occurrence: Occurrence, requests: Sequence[Request]) -> HardLoad | None:
         """Return the load of a time with these requests; None if it is no burst."""
         window = Window(occurrence.since, occurrence.until)
-        if size := self.creations.count_excess(window):
+        if size := self.count_creations(window, requests):
             kind, category, count = _count_requested(requests) or self._count_new(window, size)
         elif size := self._deletions.count_excess(window):
             kind, category, count = LoadKind.PODS, Category.CLEANUP, None
         else:
             return None
         return HardLoad(kind=kind, category=category, size=round(size), object_count=count, occurrences=(occurrence,))
+
+    def count_creations(self, window: Window, requests: Sequence[Request]) -> float:
+        """Return the creations of a burst; 0 if a time with these requests is none.
+
+        A backlog that fills the data leaves no usual rate to compare with. But its requests came close together.
+        """
+        if excess := self.creations.count_excess(window):
+            return excess
+        starts = [
+            request.list_turns(math.inf)[0][0] for request in requests if request.category is not Category.CLEANUP
+        ]
+        if len(starts) < _MIN_BUNCHED_COUNT:
+            return 0.0
+        first, _, third = quantiles(starts, n=4)
+        return self.creations.count(window) if third - first < _BUNCHED_SHARE * window.seconds else 0.0
 
     def _count_new(self, window: Window, creations: float) -> tuple[LoadKind, Category, int | None]:
         """Return the kind of object that a burst brought, and their number, by the series that count objects."""

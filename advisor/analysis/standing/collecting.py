@@ -49,6 +49,12 @@ def collect_loads(standing: Standing, finder: LoadFinder, loaded: LoadedInput, o
     return replace(standing, loads=loads, seen=seen)
 
 
+def add_provisional(standing: Standing, finder: LoadFinder) -> tuple[KeptLoad, ...]:
+    """Return the kept loads with the late ones that go on. These are neither simulated nor handed on."""
+    picks = hardest.pick_hardest(standing.loads, finder.list_provisional(standing.seen))
+    return tuple(hardest.make_kept(pick, simulates=False) for pick in picks)
+
+
 def _simulate_deciding(picks: Sequence[hardest.Pick], present: Mapping[str, float]) -> tuple[KeptLoad, ...]:
     """Return the loads, and save the calibration of those that cannot decide with the present settings."""
     loads = [hardest.make_kept(pick, simulates=False) for pick in picks]

@@ -7,13 +7,14 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from advisor.advice.loads.kept import KeptLoad
+from advisor.advice.loads.server_capacity import has_new_failures, is_exceeded, measure_capacity
 from advisor.advice.values import is_same
 from advisor.analysis.diagnosing import diagnose_input
 from advisor.analysis.inputs.loading import LoadedInput
 from advisor.analysis.options import Options
 from advisor.analysis.standing.sightings import LoadFinder, Seen, Sighting
 from advisor.delay.measure import CALM_SECONDS
-from advisor.model.advice import KEPT_SECONDS, HardLoad, LoadKind, Occurrence
+from advisor.model.advice import KEPT_SECONDS, Capacity, HardLoad, LoadKind, Occurrence
 from advisor.model.incident import Category, Objective
 from advisor.model.signal import Window
 
@@ -26,7 +27,6 @@ _REFIT_FACTOR: Final = 2.0
 _MAX_OCCURRENCES: Final = 8
 _MARGIN_SECONDS: Final = 600.0
 """Read before and after a load: coarse samples show its ends only roughly, and this time shows the usual arrivals."""
-_BURSTS: Final = frozenset({LoadKind.RAYJOBS, LoadKind.RAYSERVICES, LoadKind.RAYCLUSTERS, LoadKind.PODS})
 
 
 class Pick(NamedTuple):
@@ -41,8 +41,39 @@ def pick_hardest(kept: Iterable[KeptLoad], sightings: Iterable[Sighting]) -> lis
     """Return the loads to keep, the hardest first."""
     picks = [Pick(known.load, known.modelled, known) for known in kept]
     for sighting in sightings:
-        picks = _add(picks, Pick(sighting.load, sighting.load.occurrences[0], sighting))
+        capacity, seen = _find_capacity(sighting, picks), sighting.load.occurrences[0]
+        is_overload = capacity is not None and has_new_failures(capacity.before, capacity.after)
+        if is_overload or not sighting.has_failed:
+            picks = _add(picks, Pick(sighting.load, seen, sighting))
+            picks = [
+                _learn(pick, capacity, seen) if _has_alike_writes(pick.load, sighting.load) else pick for pick in picks
+            ]
     return picks
+
+
+def _has_alike_writes(load: HardLoad, other: HardLoad) -> bool:
+    """Whether two loads are bursts of one kind, or of one size: metrics may give the same burst another kind."""
+    return load.is_burst and other.is_burst and (load.kind is other.kind or _has_same_size(load, other))
+
+
+def _has_same_size(load: HardLoad, other: HardLoad) -> bool:
+    return max(load.size, other.size) <= _SAME_FACTOR * min(load.size, other.size)
+
+
+def _find_capacity(sighting: Sighting, picks: Iterable[Pick]) -> Capacity | None:
+    """Compare the writes of a burst with those of earlier ones. Without a burst, slow writes have another cause."""
+    load = sighting.load
+    earlier = [seen for pick in picks if _has_alike_writes(pick.load, load) for seen in pick.load.occurrences]
+    earlier += filter(None, (sighting.before_restart,))
+    return measure_capacity(load.occurrences[0], earlier, sighting.around) if load.is_burst else None
+
+
+def _learn(pick: Pick, capacity: Capacity | None, seen: Occurrence) -> Pick:
+    """Return a load with the capacity that a burst of its kind has met, or without one that it has exceeded."""
+    known = pick.load.capacity
+    if capacity is None and known is not None and not is_exceeded(known, seen):
+        return pick
+    return pick._replace(load=replace(pick.load, capacity=capacity))
 
 
 def pick_from_close(
@@ -124,6 +155,7 @@ def _add(picks: Sequence[Pick], new: Pick) -> list[Pick]:
         return [_add_repeat(pick, new) if pick in covering and _repeats(new, pick) else pick for pick in picks]
     replaced = [pick for pick in picks if _is_no_harder(pick.load, new.load)]
     for pick in replaced:
+        new = new._replace(load=replace(new.load, capacity=new.load.capacity or pick.load.capacity))
         if _repeats(pick, new) or _overlaps(pick.load.occurrences[-1], new.modelled):
             new = _add_repeat(new._replace(load=_take_history(new.load, pick.load)), new)
     others = [pick for pick in picks if pick not in replaced]
@@ -161,10 +193,9 @@ def _is_no_harder(load: HardLoad, other: HardLoad) -> bool:
 
 def _repeats(new: Pick, known: Pick) -> bool:
     """Whether two loads of one kind are the same. A burst that was timely because it came more slowly is another."""
-    has_same_size = max(new.load.size, known.load.size) <= _SAME_FACTOR * min(new.load.size, known.load.size)
     seconds, known_seconds = (pick.modelled.until - pick.modelled.since for pick in (new, known))
-    is_spread_out = new.load.kind in _BURSTS and seconds > _SAME_FACTOR * known_seconds + CALM_SECONDS
-    return has_same_size and (new.modelled.is_late or not is_spread_out)
+    is_spread_out = new.load.is_burst and seconds > _SAME_FACTOR * known_seconds + CALM_SECONDS
+    return _has_same_size(new.load, known.load) and (new.modelled.is_late or not is_spread_out)
 
 
 def _add_repeat(known: Pick, new: Pick) -> Pick:

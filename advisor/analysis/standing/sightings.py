@@ -4,9 +4,9 @@ A platform with running jobs is never idle, and a burst that is served in time h
 a window of its own, unless an episode of the report is about the same.
 """
 
+import dataclasses
 from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
-from dataclasses import dataclass
 from functools import cached_property
 from itertools import accumulate, pairwise
 from random import Random
@@ -15,17 +15,20 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
+from advisor.advice.loads.capacity import refine_writes
 from advisor.advice.loads.load import Load, make_load
 from advisor.advice.loads.rulings import has_queued, is_users_work
+from advisor.advice.loads.server_capacity import is_outage
 from advisor.analysis.diagnosing import Diagnosed, list_operating_points
 from advisor.analysis.inputs.loading import LoadedInput
 from advisor.analysis.options import Options
 from advisor.analysis.standing.bursts import Bursts
 from advisor.delay.measure import CALM_SECONDS, MIN_OBSERVED_SECONDS, LateWait, Measure
+from advisor.diagnosis import causes
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import Diagnosis, diagnose, rule_for
 from advisor.diagnosis.incidents import explain_incidents
-from advisor.model.advice import HardLoad, LoadKind, Occurrence
+from advisor.model.advice import HardLoad, LoadKind, Occurrence, Writes
 from advisor.model.finding import FindingCode
 from advisor.model.incident import Category, Incident, Request
 from advisor.model.signal import Window
@@ -41,6 +44,8 @@ LASTING_SECONDS: Final = 600.0
 that a sidecar holds, with the calm time that ends it."""
 _HANDOVER_SECONDS: Final = 17.0
 """A new process may wait 15 s for the old one's lease, and asks for it every 2 s."""
+_MIN_PASSES: Final = 2
+"""A start passes the queue for its Pods, and again for its status."""
 _MAX_NAMED: Final = 3
 _CORE_SHARE: Final = 0.9
 """An episode with this share of a load's waiting stands for the load in the simulator."""
@@ -71,12 +76,17 @@ class Seen(msgspec.Struct, frozen=True, kw_only=True):
         )
 
 
-@dataclass(frozen=True, slots=True)
+@dataclasses.dataclass(frozen=True, slots=True)
 class Sighting:
     """One occurrence of a load, and the data that shows it."""
 
     load: HardLoad
     finder: "LoadFinder"
+    is_provisional: bool = False  # whether a later analysis will take it whole
+    # Whether writes failed. That is an outage and no load, unless its own parallel writes made them fail.
+    has_failed: bool = False
+    before_restart: Occurrence | None = None  # the part of its backlog that an earlier process served
+    around: tuple[Writes, ...] = ()  # the writes before and after a burst, where there were enough
 
     @property
     def window(self) -> Window:
@@ -106,7 +116,6 @@ class LoadFinder:
         episodes = self._find_queued(max(seen.incidents, seen.bursts, seen.episodes))
         ordinary = self._find_ordinary(seen.ordinary)
         loads = [
-            *map(self._describe_late, runs),
             *map(self._describe, dict.fromkeys((*map(self._fit_to_episode, bursts), *episodes))),
             *map(self._describe_ordinary, ordinary),
         ]
@@ -116,12 +125,26 @@ class LoadFinder:
             ordinary=max((seen.ordinary, *(window.end for window in ordinary))),
             episodes=max((seen.episodes, *(window.end for window in episodes))),
         )
-        sightings = (Sighting(load, self) for load in loads if load is not None)
+        sightings = (*filter(None, map(self._sight_late, runs)), *map(self._sight, filter(None, loads)))
         return sorted(sightings, key=lambda sighting: sighting.window.start), now_seen
 
-    def has_open_load(self, seen: Seen) -> bool:
-        """Whether requests have been late since the last load that was taken."""
-        return not all(_is_seen(run, seen) for run in self._runs)
+    def list_provisional(self, seen: Seen) -> list[Sighting]:
+        """Return the late loads that no analysis has taken yet, as far as they have come."""
+        sightings = (self._sight_late(run) for run in self._runs if not _is_seen(run, seen))
+        return [dataclasses.replace(sighting, is_provisional=True) for sighting in sightings if sighting]
+
+    def _sight(self, load: HardLoad) -> Sighting:
+        since, until = load.worst.since, load.worst.until
+        sides = (
+            (Window(since - LASTING_SECONDS, since), Window(until, until + LASTING_SECONDS)) if load.is_burst else ()
+        )
+        return Sighting(load, self, around=tuple(filter(None, map(self._measure_writes, sides))))
+
+    def _has_new_objects(self, window: Window) -> bool:
+        return self._bursts.count_creations(window, self._list_requests(window)) > 0.0
+
+    def _measure_writes(self, window: Window) -> Writes | None:
+        return self._observed.activity.measure_writes(select_scrapes(self._observed.scrapes, window))
 
     def make_model(self, sighting: Sighting, *, simulates: bool) -> Load:
         """Return a load as the advice needs it; one that can be simulated takes a calibration."""
@@ -131,7 +154,7 @@ class LoadFinder:
         is_cleanup = sighting.load.category is Category.CLEANUP
         # Metrics show what a start would have waited behind it.
         is_cleanup &= not (is_late_load(others, self._now, self._options.objective) if requests else is_late)
-        simulates &= not is_cleanup
+        simulates &= not (is_cleanup or sighting.has_failed)
         core = self._find_core(window)
         model = make_load(
             self._diagnose(core),
@@ -139,9 +162,10 @@ class LoadFinder:
             points=list_operating_points(self._loaded, self._episodes, core) if simulates else (),
             requests=requests,
             is_late=is_late,
+            has_new_objects=self._has_new_objects(window),
             random=Random if simulates else None,
         )
-        return replace(model, is_cleanup=is_cleanup)
+        return replace(model, is_cleanup=is_cleanup, has_just_begun=model.has_just_begun or sighting.is_provisional)
 
     def name_busiest(self, load: HardLoad, window: Window) -> HardLoad:
         """Return a load with the keys and namespaces that kept the workers busiest in a window."""
@@ -209,25 +233,36 @@ class LoadFinder:
             reached = max(reached, end + CALM_SECONDS)
         return sorted(free, key=self._bursts.creations.count)[-1:]
 
-    def _describe_late(self, run: Incident) -> HardLoad | None:
-        """Return the load behind late requests; None for an outage, a loop, and whatever else no setting helps."""
-        if (window := self._find_running_part(run)) is None:
+    def _sight_late(self, run: Incident) -> Sighting | None:
+        """Return the load behind late requests; None for a loop, a stop, and whatever else no setting decides."""
+        if (window := self._find_running_part(run)) is None or (load := self._describe(window, run)) is None:
             return None
         diagnosis = self._diagnose(window)
         (explained,), _ = explain_incidents((run,), (diagnosis,), self._loaded.reasons)
         cause = explained.incident.cause
-        if explained.reason is not None or (cause is not None and rule_for(cause).is_about_stuck_objects):
-            return None
-        if (load := self._describe(window, run)) is None:
-            return None
+        is_stuck = explained.reason is not None or (cause is not None and rule_for(cause).is_about_stuck_objects)
+        is_stuck |= load.worst.writes is not None and is_outage(load.worst.writes)
         model = make_load(diagnosis, self._options.policy, requests=self._list_requests(window), is_late=True)
-        # The figures of a short burst may prove no shortage, which its simulation then finds.
-        workers, is_burst = model.rulings.concurrency, load.kind is not LoadKind.STEADY
-        if not (model.can_size or model.queued_seconds or workers.lower_value or (is_burst and workers.may_help)):
-            return None
-        kind = _CAUSE_KINDS.get(cause, LoadKind.STEADY) if cause is not None else LoadKind.STEADY
-        kind = LoadKind.HELD_WORKERS if explained.incident.holders else kind
-        return replace(load, kind=load.kind if is_burst else kind, cause=cause)
+        workers = model.rulings.concurrency
+        depends_on_settings = bool(model.can_size or model.queued_seconds or workers.lower_value)
+        if not load.is_burst:
+            kind = _CAUSE_KINDS.get(cause, LoadKind.STEADY) if cause is not None else LoadKind.STEADY
+            load = replace(load, kind=LoadKind.HELD_WORKERS if explained.incident.holders else kind, cause=cause)
+            return Sighting(load, self) if depends_on_settings and not is_stuck else None
+        # A burst that queued is late whatever the finding, and the figures of a short one may prove no shortage.
+        has_backlog = diagnosis.case.backlogged and not causes.server_sheds_load(diagnosis.case)
+        has_failed = is_stuck or not (depends_on_settings or workers.may_help or has_backlog)
+        earlier = self._describe_before_restart(run, window)
+        return dataclasses.replace(
+            self._sight(replace(load, cause=cause)), has_failed=has_failed, before_restart=earlier
+        )
+
+    def _describe_before_restart(self, run: Incident, window: Window) -> Occurrence | None:
+        """Return the first part of a late run, if its window begins after a restart."""
+        restart = next((start for start in self._observed.starts if run.since < start <= window.start), run.since)
+        times = select_scrapes(self._observed.scrapes, Window(run.since, restart))
+        load = self._describe(Window(times[0], times[-1]), run) if times[1:] else None
+        return None if load is None else load.occurrences[0]
 
     def _find_running_part(self, run: Incident) -> Window | None:
         """Return the longest part of a late run with one process; None if that was mostly not working."""
@@ -255,10 +290,11 @@ class LoadFinder:
         return 2.0 * max(stopped_seconds, handover_seconds) >= window.seconds
 
     def _has_worked_through(self, run: Incident, window: Window) -> bool:
-        """Whether measured requests waited mostly for busy workers, and not for a process or its lease."""
+        """Whether requests waited mostly for busy workers, and not for a process or its lease."""
         controllers = self._diagnose(window).case.signals.controllers
         utilisation = max((controller.utilisation.or_else(0.0) for controller in controllers), default=0.0)
-        return bool(run.request_count) and 2.0 * utilisation * window.seconds > run.last_late - run.since
+        has_requests = bool(run.request_count) or self._has_new_objects(window)
+        return has_requests and 2.0 * utilisation * window.seconds > run.last_late - run.since
 
     def _describe_ordinary(self, window: Window) -> HardLoad | None:
         """Return the ordinary work of a window; None if the operator was idle."""
@@ -277,6 +313,9 @@ class LoadFinder:
             return None
         delays = [request.get_delay_seconds(self._now) for request in requests]
         estimated_seconds = None if run is None else run.delay_seconds
+        if (writes := self._measure_writes(window)) is not None:
+            writes = refine_writes(writes, self._diagnose(window).case, is_burst=self._has_new_objects(window))
+        may_be_late = _estimate_longest_delay(self._diagnose(window).case) >= objective.delay_seconds
         occurrence = Occurrence(
             since=window.start,
             until=window.end,
@@ -284,6 +323,8 @@ class LoadFinder:
             is_late=is_late_load(requests, self._now, objective) if requests else run is not None,
             delay_seconds=_find_usual_delay(requests, self._now) if requests else estimated_seconds,
             slow_seconds=get_slow_seconds(delays, objective),
+            is_doubtful=may_be_late and not requests and run is None and self._has_new_objects(window),
+            writes=writes,
         )
         if (burst := self._bursts.describe(occurrence, requests)) is not None:
             return burst
@@ -337,6 +378,14 @@ def _find_usual_delay(requests: Sequence[Request], now: float) -> float:
     pairs = sorted((request.get_delay_seconds(now), 1 + request.pod_count) for request in awaited)
     totals = list(accumulate(weight for _, weight in pairs))
     return round(pairs[bisect_left(totals, totals[-1] / 2.0)][0], 3)
+
+
+def _estimate_longest_delay(case: Case) -> float:
+    """Return the seconds that a request may have waited if it met each queue and reconcile at its longest."""
+    return sum(
+        _MIN_PASSES * queue.oldest_wait_seconds_peak.or_else(0.0) + queue.longest_running_seconds.or_else(0.0)
+        for queue in case.served
+    )
 
 
 def _is_seen(run: Incident, seen: Seen) -> bool:

@@ -87,6 +87,10 @@ def analyze(
     answer = FirstAnswerPrinter(options, isinstance(given.live, KubernetesSpec) and given.live.seconds is None)
     with delayed_progress("reading") as progress:
         loaded = open_source(given, StderrReporter(progress), answer=answer)
+        if patched is not None:
+            from advisor.cli.analyzing.write_patch import add_cpu_limit
+
+            loaded = add_cpu_limit(loaded, patched)
         report = make_report(loaded, options)
     if patched is None or out is not None:
         show_result(report, form, make_report_document, partial(render, form="json"), verbose=verbose, file=out)

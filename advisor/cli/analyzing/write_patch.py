@@ -3,15 +3,18 @@
 import os
 import shlex
 from collections.abc import Iterator
+from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 
 import click
 
+from advisor.analysis.inputs.loading import LoadedInput
 from advisor.cli.inject import read_manifest
 from advisor.errors import SettingsError
 from advisor.manifests.settings.checkout import Checkout
 from advisor.model.inputs.placement import UNKNOWN_PLACEMENT, Placement
+from advisor.model.inputs.settings import Setting, SettingSource
 from advisor.model.report import Report
 from advisor.report.atomic_write import write_whole
 from advisor.report.documents.patch_summary import render_patch_summary
@@ -32,6 +35,17 @@ def _list_folder(name: str) -> list[str]:
         return [entry.name for entry in Path(name).iterdir()]
     except (OSError, ValueError):
         return []
+
+
+def add_cpu_limit(loaded: LoadedInput, path: Path) -> LoadedInput:
+    """Return an input with the CPU limit of the file to change, if it shows the use of CPU but no limit."""
+    signals = loaded.observed.signals(loaded.info.window)
+    if signals.settings.cpu_limit_cores.known or not signals.process.cpu_cores.known:
+        return loaded
+    cores = open_checkout(path).read_cpu_limit(signals.settings.version, loaded.args, loaded.placement)
+    if not cores:
+        return loaded
+    return replace(loaded, observed=loaded.observed.with_cpu_limit(Setting(cores, SettingSource.STATED, path.name)))
 
 
 def write_patch(

@@ -9,6 +9,8 @@ from advisor.diagnosis.causes.cpu import cpu_bound
 from advisor.diagnosis.causes.external_calls import external_bound
 from advisor.diagnosis.causes.limiter import limiter_bound
 
+_FEW_WORKERS = 2.0
+
 
 def api_slow(case: Case) -> bool | None:
     """Whether slow or refused writes take most of the busy worker time."""
@@ -120,5 +122,7 @@ def is_latency(case: Case) -> bool:
         return False
     congested = is_congested(case)
     if congested is None:
-        return one_at_a_time(case)
+        # Two workers have too few requests in flight to show a queue, or to make much of one.
+        is_sampled = case.scrapes is not None and case.signals.client.write_api_seconds_mean.known
+        return one_at_a_time(case) or (is_sampled and case.signals.settings.concurrency.value == _FEW_WORKERS)
     return not congested

@@ -9,7 +9,7 @@ from functools import partial
 from typing import Final
 
 from advisor.advice.patches import format_advised_values
-from advisor.errors import InputFormatError, InputNotFoundError, NothingToAnalyseError, SettingsError
+from advisor.errors import AdvisorError, InputFormatError, InputNotFoundError, NothingToAnalyseError, SettingsError
 from advisor.manifests.quantity import parse_kubernetes_quantity
 from advisor.manifests.settings.files import Files
 from advisor.manifests.settings.helm.gitops import YAML_SUFFIXES, list_releases
@@ -78,6 +78,14 @@ class Checkout:
     def changed_texts(self) -> dict[str, str]:
         """The new text of each changed file."""
         return self._files.changed_texts
+
+    def read_cpu_limit(self, version_text: str | None, args: tuple[str, ...], placement: Placement) -> float | None:
+        """Return the cores that the files limit the operator to; None if they set no limit, or hide it."""
+        try:
+            slot = _recognise(self._files, self._name, PatchRequest({}, version_text, args, placement))("cpu_cores")
+        except AdvisorError:
+            return None  # `apply` reports it, if the limit has to change
+        return parse_kubernetes_quantity(slot.present)
 
     def apply(
         self, advice: Advice, version_text: str | None, args: tuple[str, ...], placement: Placement = UNKNOWN_PLACEMENT

@@ -30,6 +30,12 @@ class Policy(msgspec.Struct, frozen=True, kw_only=True):
     """Fraction of what users wait for that new settings have to save, or else the wait target."""
     noticed_gain_seconds: float = 1.0
     """Time that new settings have to save at least: a change costs a restart of the operator."""
+    first_step_workers: Positive = 10.0
+    """Workers that may be advised before any parallel writes were measured: the example in Ray's manual
+    (ray-project/ray#55236)."""
+    max_write_seconds: Positive = 1.0
+    """Time that the creation of a Pod may take after a step, if the API server or a webhook turns out to be full
+    already: Kubernetes' own objective for writes. So slow writes make a step smaller."""
     max_workers: float = 32.0
     """Most workers to advise for a burst, unless it is late with more than half as many. With 30 ms for a write they
     can send 1,000 requests a second."""
@@ -42,8 +48,8 @@ class Policy(msgspec.Struct, frozen=True, kw_only=True):
     target_utilisation: Factor = 0.7
     """Alias of `thresholds.target_utilisation`."""
     largest_step: Factor = 4.0
-    """Largest factor of a cautious step, and of one beyond the limits: a single measurement does not show how
-    contention grows with the workers."""
+    """Largest factor by which a step exceeds the measured parallel writes, or a cautious one the present values: a
+    single measurement does not show how contention grows with the workers."""
     smallest_gain_ratio: float = 0.05
     """Fraction of the wait target by which more workers have at least to shorten the operator delay to be worth it."""
     qps_headroom: Factor = 1.3

@@ -32,7 +32,7 @@ class SettingsCell(msgspec.Struct, frozen=True, kw_only=True):
     cpu_limit_cores: float | None
     is_now: bool
     is_beyond: bool  # outside the calibrated range, or above its CPU limit: the prediction is a guess
-    assumes_capacity: bool = False  # whether the intervals are wide because the API server's capacity is unknown
+    assumes_capacity: bool = False  # whether it holds only if more parallel writes are no slower
     is_complete: bool  # whether everything created became ready within the run; if not, means omit the slowest objects
     no_gain: tuple[str, ...]  # settings whose next smaller value is as good, with the others unchanged
     estimates: tuple[Interval, ...]

@@ -41,6 +41,7 @@ def make_recommendation_section(recommendation: Recommendation | None) -> Sectio
 def make_recommendation_blocks(recommendation: Recommendation, *, has_patch: bool = True) -> Iterator[Block]:
     """Yield all that a review needs to decide on the settings."""
     yield Paragraph(Span(load_wording.describe_status(recommendation), "strong"))
+    yield Paragraph(recommendation.advice.arithmetic if has_patch else "")
     yield Paragraph(load_wording.describe_headroom(recommendation))
     yield Paragraph(load_wording.describe_standing(recommendation))
     if has_patch or recommendation.status is not Status.CHANGE:  # a report shows its patch elsewhere
@@ -110,7 +111,7 @@ def _make_settings(recommendation: Recommendation) -> Iterator[Block]:
 def _make_load_row(load: HardLoad) -> Row:
     worst, last = load.worst, load.occurrences[-1]
     measured = [_describe_measured(seen) for seen in ((worst,) if last is worst else (worst, last))]
-    verdicts = {True: "met", False: "missed", None: UNKNOWN}
+    verdicts = {True: "met", False: "missed", None: UNKNOWN if load.then_seconds is None else "unproven"}
     return (
         capitalise(naming.name_load(load)),
         f"{load.count} x",

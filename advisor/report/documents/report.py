@@ -92,7 +92,8 @@ def _make_advice(report: Report) -> Iterator[Block]:
     actions = list_other_actions(report, report.reasons[:_MAX_REASONS])
     yield Bullets([Span(action, "command") if is_command(action) else action for action in actions])
     if report.predictions:
-        yield model.Heading("Expected effect", wording.prediction_origin(report.predictions))
+        yield model.Heading("Expected effect")
+        yield model.Paragraph(f"({wording.prediction_origin(report.predictions)})", is_note=True)
         effects = list(map(wording.prediction_cells, report.predictions))
         yield Table("Expected effect", wording.PREDICTION_HEADS, effects, range(1, 5))
     if report.advice.patches:

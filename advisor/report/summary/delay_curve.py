@@ -45,9 +45,13 @@ def draw_delay_curve(curve: DelayCurve, title: str, *, is_from_metrics: bool) ->
 
     highs = trace((point.value, point.high_seconds) for point in points)
     lows = trace((point.value, point.low_seconds) for point in reversed(points))
-    paths = (
-        element("path", class_="area first", d=f"M{highs}L{lows}Z"),
-        element("path", class_="line first", d=f"M{trace((point.value, point.seconds) for point in points)}"),
+    proven = [point for point in points if not point.is_unproven]
+    lines = {"first": proven, "first unproven": points[max(0, len(proven) - 1) :] if proven != points else []}
+    paths = [element("path", class_="area first", d=f"M{highs}L{lows}Z")]
+    paths += (
+        element("path", class_=f"line {style}", d=f"M{trace((point.value, point.seconds) for point in part)}")
+        for style, part in lines.items()
+        if part
     )
     objective = _percent(up(curve.allowed_seconds))
     parts = [
@@ -58,7 +62,9 @@ def draw_delay_curve(curve: DelayCurve, title: str, *, is_from_metrics: bool) ->
         *_draw_points(curve, measured, across, up, "at least " if is_from_metrics else ""),
     ]
     interval = "80% interval" if curve.is_simulated else "calculated range"
-    names = (("first", "predicted mean"), ("interval", interval))
+    names = [("first", "predicted mean"), ("interval", interval)]
+    if proven != points:
+        names.insert(1, ("first unproven", "unproven: beyond what was measured"))
     legend = element(
         "figcaption",
         element("span", title, class_="legend"),
@@ -90,8 +96,11 @@ def _draw_points(
     """Draw all points; of those measured with one value, the latest has the label."""
     latest = {seen.value: seen for seen in sorted(measured, key=lambda seen: seen.time)}
     chosen = next((point for point in curve.points if 0.0 < point.value == curve.recommended), None)
+    if curve.recommended == curve.current and curve.current in latest:
+        chosen = None  # the measurement takes the place of the forecast
     if chosen is not None:
         word = "predicted" if curve.recommended == curve.current else "recommended"
+        word += ", unproven" if chosen.is_unproven else ""
         is_below = chosen.value not in latest or latest[chosen.value].seconds >= chosen.seconds
         label = f"{word}: {_format(chosen.seconds)}"
         yield _draw_point((across(chosen.value), up(chosen.seconds)), "chosen", label, label, is_below=is_below)

@@ -170,9 +170,11 @@ def _make_change(report: Report) -> Iterator[Block]:
         f"{steps.name_setting(report, part.setting)}: {format_value(part.without_seconds, Unit.SECONDS)}"
         for part in advice.contributions
     )
+    yield Entry("Why", [Paragraph(advice.arithmetic)], rank=_IMPORTANT)
     yield Entry("Expect", [Paragraph(_describe_gain(report))])
     yield Entry("Needed", [Paragraph(parts and f"Without the change of {parts}.")], rank=_EXTRA)
-    yield Entry("Limit", [Paragraph(advice.next_limit and steps.make_sentence(advice.next_limit))], rank=_EXTRA)
+    limit = Paragraph(advice.next_limit and steps.make_sentence(advice.next_limit))
+    yield Entry("Limit", [limit], rank=_IMPORTANT if steps.is_step_back(report) else _EXTRA)
     if risk := advice.risk:
         back = steps.describe_values(report, risk.rollback)
         text = f"{steps.make_sentence(risk.summary)} Watch {risk.watch}{back and '; to go back, set '}{back}."
@@ -200,6 +202,7 @@ def _describe_gain(report: Report) -> str:
     now, then, low, high = (format_value(value, gain.unit) for value in (gain.now, gain.then, gain.low, gain.high))
     effect = f"{then} (simulated, 80 % interval {low} to {high})"
     effect = effect if gain.simulated else f"between {low} and {high} (a range from formulas)"
+    effect = f"{effect} {gain.condition}".strip()
     return headline.capitalise(
         f"{describe_quantity(gain.quantity)} {now} -> {effect}{describe_assumed(report.recommendation)}."
     )

@@ -2,10 +2,12 @@
 
 from typing import Final
 
-from advisor.advice.loads.kept import is_served_with
+from advisor.advice.loads.kept import is_late_with, is_served_with
 from advisor.advice.loads.naming import format_time
 from advisor.advice.values import get_present_values
 from advisor.model.advice import Recommendation, Status
+from advisor.model.formatting import format_value
+from advisor.model.signal import Unit
 from advisor.report.report_wording import format_setting_changes
 
 _ASSUMED: Final = {"qps": "QPS", "cpu_cores": "the CPU limit"}
@@ -16,6 +18,8 @@ def describe_status(recommendation: Recommendation) -> str:
     count, advice = len(recommendation.loads), recommendation.advice
     loads = "the hardest load" if count == 1 else f"the {count} hardest loads"
     condition = describe_assumed(recommendation)
+    condition = f" {recommendation.condition}{condition}" if recommendation.condition else condition
+    present = get_present_values(advice)
     match recommendation.status:
         case Status.CHANGE:
             changes = format_setting_changes(advice)
@@ -23,29 +27,56 @@ def describe_status(recommendation: Recommendation) -> str:
             step = ", and ".join(steps) or "go back to the earlier release"
             if is_offer(recommendation):
                 return f"No load has missed the objective. You may {step}."
-            effects = {
-                True: f" That meets the objective on {loads}{condition}.",
-                False: f" That comes nearest on {loads}.",
-            }
-            effect = "" if recommendation.meets_objective is None else effects[recommendation.meets_objective]
-            return f"{step[0].upper()}{step[1:]}.{effect}"
+            return f"{step[0].upper()}{step[1:]}. {_describe_effect(recommendation, loads + condition)}".strip()
         case Status.SUFFICES:
-            is_measured = all(is_served_with(load, get_present_values(advice)) for load in recommendation.loads)
+            is_measured = all(is_served_with(load, present) for load in recommendation.loads)
             verdict = f"suffice for {loads}" if is_measured else f"are expected to suffice for {loads}{condition}"
             return f"Change nothing: the present settings {verdict}."
+        case Status.NEAREST if not any(is_late_with(load, present) or load.capacity for load in recommendation.loads):
+            return (
+                f"Change nothing yet: the present settings may still miss the objective on {loads}. "
+                "The next such load will show whether a further step is safe."
+            )
         case Status.NEAREST:
             limit = advice.next_limit or f"The reconcile workers stay: {advice.concurrency.reason}."
-            return f"The present settings miss the objective, but no others come nearer on {loads}. {limit}"
+            reachable = _describe_reachable(recommendation)
+            return f"The present settings miss the objective, but no others come nearer on {loads}{reachable}. {limit}"
         case Status.PENDING:
             reason = next((knob.reason for _, knob in advice.knobs() if knob.should_change), "a load goes on")
-            return f"A setting is too low, and has no value yet: {reason}."
+            return f"A setting is too low, and has no value: {reason}."
+        case Status.UNKNOWN if recommendation.loads:
+            return (
+                "Change nothing: the metrics prove no late request, but a burst came close to the objective's limit. "
+                "The sidecar measures each request."
+            )
         case Status.UNKNOWN:
             return "Change nothing: no load that settings decide has been seen so far."
 
 
+def _describe_effect(recommendation: Recommendation, loads: str) -> str:
+    """Say what the new values do for the objective, as far as there is evidence."""
+    if recommendation.is_provisional:
+        return "That is a first step; it may be refined once the whole load is known."
+    if recommendation.meets_objective is None:
+        return f"That is unproven, but should meet the objective on {loads}." if recommendation.condition else ""
+    if recommendation.meets_objective:
+        return f"That meets the objective on {loads}."
+    limit = recommendation.advice.next_limit
+    return f"That is not expected to meet the objective{_describe_reachable(recommendation)}. {limit}"
+
+
+def _describe_reachable(recommendation: Recommendation) -> str:
+    """Give the delay of the loads that stay late, as the end of a sentence."""
+    late = (load for load in recommendation.loads if load.meets_objective is False)
+    seconds = max((load.then_seconds or 0.0 for load in late), default=0.0)
+    return f": at best, the mean operator delay is about {format_value(seconds, Unit.SECONDS)}" if seconds else ""
+
+
 def is_offer(recommendation: Recommendation) -> bool:
     """Whether it proposes other values, although no load has missed the objective."""
-    is_needed = recommendation.needed or not recommendation.meets_objective or recommendation.advice.memory_bytes.moves
+    loads, present = recommendation.loads, get_present_values(recommendation.advice)
+    is_in_time = recommendation.meets_objective or (loads and all(is_served_with(load, present) for load in loads))
+    is_needed = recommendation.needed or not is_in_time or recommendation.advice.memory_bytes.moves
     return recommendation.status is Status.CHANGE and not is_needed
 
 

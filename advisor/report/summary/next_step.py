@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
 from advisor.advice.loads.naming import format_time, name_load
-from advisor.advice.values import get_present_values
+from advisor.advice.values import get_present_values, lowers_workers
 from advisor.diagnosis.engine import is_cause, rule_for
 from advisor.knowledge.defaults import FLAGS
 from advisor.knowledge.known_bugs import RELEASES
@@ -90,12 +90,18 @@ def _make_own_step(report: Report) -> NextStep:
     first = report.findings[0]
     if report.change is not None and is_going_back(report, report.change.settings):
         return NextStep(describe_going_back(report, report.change.settings), changes_settings=True)
+    if _is_about_overload(report):
+        return NextStep(
+            make_sentence(f"{describe_changes(report)}: more only overload the API server or a webhook"),
+            changes_settings=True,
+        )
     if (changes := describe_changes(report)) and _is_advice_for_first_finding(report):
         lead = "nothing is urgent; you may " if first.severity is Severity.INFO else ""
         lead = lead if first.until is None else "for the next such load, "
         if (load := _get_other_load(report)) is not None:
             lead = f"before the next load like {name_load(load)} at {format_time(load.worst.since)}, "
-        return NextStep(make_sentence(lead + changes), changes_settings=True)
+        timing = report.advice.timing if first.until is None else ""
+        return NextStep(f"{make_sentence(lead + changes)} {timing}".strip(), changes_settings=True)
     if applied := _describe_applied(report):
         return NextStep(f"Nothing more: since then the operator has been given {applied}.")
     if reason := get_leading_reason(report):
@@ -116,10 +122,25 @@ def _make_own_step(report: Report) -> NextStep:
     return NextStep(" ".join(filter(None, parts)) or "Collect more data.", command)
 
 
+def is_step_back(report: Report) -> bool:
+    """Whether the advice is for fewer workers, because a load has met the API server's capacity."""
+    loads = () if report.recommendation is None else report.recommendation.loads
+    return lowers_workers(report.advice) and any(load.capacity for load in loads)
+
+
+def _is_about_overload(report: Report) -> bool:
+    """Whether the advice steps back, and the leading incident is that of the load which has met the capacity."""
+    incident = get_leading_incident(report)
+    if incident is None or report.recommendation is None or not is_step_back(report):
+        return False
+    occurrences = (seen for load in report.recommendation.loads if load.capacity for seen in load.occurrences)
+    return any(seen.since < incident.last_late and incident.since < seen.until for seen in occurrences)
+
+
 def _describe_applied(report: Report) -> str:
-    """Describe the values that were raised after the load of a first finding that is over, if they suffice for it."""
+    """Describe the values that were raised after the load of a first finding that is over, unless it stays late."""
     first, standing = report.findings[0], report.recommendation
-    if first.until is None or standing is None or standing.status is not Status.SUFFICES:
+    if first.until is None or standing is None or standing.status not in (Status.SUFFICES, Status.UNKNOWN):
         return ""
     then = next((load.worst.settings for load in standing.loads if load.cause is first.code), {})
     now = get_present_values(report.advice)

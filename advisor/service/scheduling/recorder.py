@@ -223,12 +223,14 @@ class Recorder:
 
     def _analyse(self, target: OperatorTarget, watch: _Watch, stop: threading.Event) -> tuple[float, Report] | None:
         """Look for the cause. A notice without one is better than none, so nothing that fails here stops it."""
-        watch.analysed_at = target.context.clock.wall()
+        started_at = target.context.clock.wall()
         try:
-            return watch.analysed_at, target.without_forecast().analyse(stop)
+            return started_at, target.without_forecast().analyse(stop)
         except Exception as error:  # noqa: BLE001 - the regular analysis reports it
             _LOG.debug("%s: its incident was not analysed: %s", target.name, error)
             return None
+        finally:  # an analysis that has started meanwhile does not know of this one's advice
+            watch.analysed_at = target.context.clock.wall()
 
 
 def _has_turned(ongoing: Incident | None, entry: Entry) -> bool:

@@ -78,7 +78,8 @@ def describe_forecast(prediction: Prediction) -> str:
     then, low, high = (
         format_value(value, prediction.unit) for value in (prediction.then, prediction.low, prediction.high)
     )
-    return f"{then} (80 % interval: {low} to {high})" if prediction.simulated else f"{low} to {high} (calculated range)"
+    text = f"{then} (80 % interval: {low} to {high})" if prediction.simulated else f"{low} to {high} (calculated range)"
+    return f"{text} {prediction.condition}".strip()
 
 
 def explain_verdict(change: Change) -> str:

@@ -7,6 +7,7 @@ from msgspec.structs import replace
 
 from advisor.analysis.owners import get_platform_problem
 from advisor.diagnosis.engine import rule_for
+from advisor.model.advice import Status
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.formatting import format_age, format_clock, format_instant
 from advisor.model.report import Report
@@ -18,6 +19,7 @@ from advisor.report.summary.incident_wording import (
     describe_incident,
     name_late_requests,
 )
+from advisor.report.summary.load_wording import describe_status
 from advisor.service.record.values import RecordedIncident
 from advisor.service.state.change_wording import format_patches
 from advisor.service.state.notice_wording import describe_end, join_lines
@@ -50,6 +52,9 @@ def describe_turn(recorded: RecordedIncident, time: float, report: Report | None
         if report is not None and report.ongoing_incident is None and get_platform_problem(report) is not None:
             return replace(notice, summary=join_lines(text, describe_end(report).summary), next_step="")
         return replace(notice, summary=text, next_step="" if summary is None else summary.next_step)
+    standing = None if report is None else report.recommendation
+    if not notice.next_step and standing is not None and standing.needed and standing.status is Status.CHANGE:
+        notice = replace(notice, next_step=f"The recommendation stands: {describe_status(standing)}")
     if report is None or summary is None:
         return notice
     patch = format_patches(report.advice.patches if report.change else ())

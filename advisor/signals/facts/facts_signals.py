@@ -5,6 +5,7 @@ means but no window, so counts are those of one hour.
 """
 
 from collections.abc import Mapping, Sequence
+from copy import copy
 from functools import cache
 from typing import Final, TypeVar
 
@@ -39,7 +40,7 @@ from advisor.signals.facts.stated_figures import FACTS_FILE, Origins, fill_gaps
 from advisor.signals.laws import complete
 from advisor.signals.metrics.time_budget import inferred_write_seconds, time_budget, with_external_share
 from advisor.signals.operator_signals import OperatorSignals
-from advisor.signals.settings import apply_arguments
+from advisor.signals.settings import apply_arguments, fill_cpu_limit
 
 _Group = TypeVar("_Group", bound=msgspec.Struct)
 
@@ -98,6 +99,17 @@ class FactsObservation:
     def signals(self, window: Window) -> OperatorSignals:
         """Return all signals."""
         return self._signals if self.stated is None else fill_gaps(self._signals, self.stated, "", [])
+
+    def with_cpu_limit(self, limit: Setting) -> "FactsObservation":
+        """Return the observation with a CPU limit, for one that states none."""
+        cores = _signal(FACTS_FILE, limit.value, "cpu_limit_cores", "process.cpu_limit_cores")
+        process = msgspec.structs.replace(
+            self._signals.process, cpu_limit_cores=msgspec.structs.replace(cores, origin=limit.detail)
+        )
+        settings = fill_cpu_limit(self._signals.settings, limit)
+        limited = copy(self)
+        limited._signals = msgspec.structs.replace(self._signals, settings=settings, process=process)  # noqa: SLF001 - its own class
+        return limited
 
     @property
     def window(self) -> Window:

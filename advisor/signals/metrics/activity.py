@@ -1,16 +1,18 @@
 """What the metrics show of a load from scrape to scrape: objects, reconciles and requests."""
 
 import math
+from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from itertools import pairwise
+from itertools import accumulate, pairwise
 from statistics import fmean
 from typing import Final
 
 from advisor.knowledge.defaults import LEASE_WRITES_PER_SECOND, RAYJOB_POLL_SECONDS, RAYSERVICE_POLL_SECONDS
 from advisor.knowledge.reconcile_programs import WRITE_VERBS
+from advisor.model.advice import Writes
 from advisor.model.inputs.source_data import Series, SeriesStore
-from advisor.model.signal import Window
+from advisor.model.signal import Window, divide
 from advisor.signals.metrics.client import ClientSeries
 from advisor.signals.metrics.controllers import ControllerSeries
 from advisor.signals.samples.curves import increase, increases
@@ -29,6 +31,15 @@ _CALM_SHARE: Final = 0.15
 """A queue wait up to this share of the time until ready leaves most of that to the Pods."""
 _BATCH_FACTOR: Final = 1.1
 """A new batch raises the number of RayJobs by more than this; single ones come at any time."""
+_STEADY_SECONDS: Final = 55.0
+"""Of a steady load, this much shows all: nearly twenty rounds of polls, and two of Prometheus' usual intervals."""
+_STEADY_SHARE: Final = 0.67
+_MANY_POLLED: Final = 100
+"""A time is steady if that share of its RayJobs runs throughout. Fewer than these are quick to simulate anyway."""
+_MAX_POSTS_PER_POLLED: Final = 5.0
+"""A new RayJob takes about ten creations, so this is the work of half as many new jobs as are running."""
+_MIN_CREATIONS: Final = 20
+"""Those of a few small clusters. Fewer may lack Pods, which admission makes the slowest."""
 _POLLS_PER_POST: Final = 3.0
 """Polls that take as long to simulate as one POST request with all that follows it."""
 
@@ -83,6 +94,34 @@ class ActivitySeries:
             ready_seconds_mean=self._measure_ready_seconds(times),
         )
 
+    def measure_writes(self, times: Sequence[float]) -> Writes | None:
+        """Return how the creations between scrapes went; None if there were too few.
+
+        Time and parallelism are those of the interval with the median creation that succeeded. So neither the quiet
+        ends of a burst count, nor an outage after which it was served quickly.
+        """
+        main = self._controllers.get("raycluster")
+        if main is None or len(times) < 2:  # an interval has two ends
+            return None
+        counts = self._client.list_creations(times, lambda code: code.startswith("2"))
+        failures = self._client.list_creations(times, lambda code: code == "429" or code.startswith("5"))
+        if self._client.exposes_durations:
+            durations = self._client.list_creation_seconds(times)
+        else:  # a worker that creates objects does little else
+            durations = list(map(divide, main.busy_seconds_each(times), counts))
+        rows = zip(durations, counts, pairwise(times), strict=True)
+        intervals = sorted((seconds, count, end - start) for seconds, count, (start, end) in rows if seconds)
+        totals = list(accumulate(count for _, count, _ in intervals))
+        if not totals or totals[-1] < _MIN_CREATIONS:
+            return None
+        seconds, count, interval_seconds = intervals[bisect_left(totals, totals[-1] / 2.0)]
+        return Writes(
+            parallel=round(max(1.0, count * seconds / interval_seconds), 1),
+            seconds=float(f"{seconds:.3g}"),
+            count=round(totals[-1]),
+            failed_count=round(sum(failures)),
+        )
+
     def find_worst_part(self, times: Sequence[float], max_posts: float) -> Window:
         """Return the part of a long load in which keys waited most, weighted by the creations that they held up.
 
@@ -112,7 +151,25 @@ class ActivitySeries:
             [sum(costs[low:high]) for low, high in pairwise(cuts)],
             max_posts,
         )
-        return Window(times[cuts[first]], times[cuts[last + 1]])
+        low, high = cuts[first], cuts[last + 1]
+        return self._shorten_steady(times[low : high + 1], posts[low:high])
+
+    def _shorten_steady(self, times: Sequence[float], posts: Sequence[float]) -> Window:
+        """Return the time of some scrapes; only its busiest part if many RayJobs run, and that part has no burst."""
+        whole = Window(times[0], times[-1])
+        if whole.seconds < 2.0 * _STEADY_SECONDS:
+            return whole
+        polled = self._count_polled("RayJob", times, None)
+        totals = [0.0, *accumulate(posts)]
+        parts = ((bisect_right(times, end - _STEADY_SECONDS) - 1, last) for last, end in enumerate(times))
+        # Both the number of waiting jobs and the wait of each grow with those that are polled.
+        first, last = max(
+            ((first, last) for first, last in parts if first >= 0),
+            key=lambda part: polled[part[0]] ** 2 * (1.0 + totals[part[1]] - totals[part[0]]),
+        )
+        has_burst = totals[last] - totals[first] > _MAX_POSTS_PER_POLLED * polled[first]
+        is_steady = polled[first] >= max(_MANY_POLLED, _STEADY_SHARE * polled[last]) and not has_burst
+        return Window(times[first], times[last]) if is_steady else whole
 
     def _count(self, series: Iterable[Series], times: Sequence[float]) -> list[float]:
         """Return the number of objects at each time."""

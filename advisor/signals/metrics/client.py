@@ -86,6 +86,15 @@ class ClientSeries:
         """Return the POST requests with an accepted code in each interval between consecutive times."""
         return self.list_requests("POST", times, accept)
 
+    def list_creation_seconds(self, times: Sequence[float]) -> list[float | None]:
+        """Return the mean time of a POST request at the API server in each interval between consecutive times."""
+        series = (self._duration_sum, self._limiter_sum, self._duration_count)
+        columns = (increases(curves.get("POST", ()), times) for curves in series)
+        return [
+            divide(max(0.0, (total or 0.0) - (waited or 0.0)), count)
+            for total, waited, count in zip(*columns, strict=True)
+        ]
+
     def signals(self, window: Window, *, limiter_off: bool) -> ClientSignals:
         """Return all client signals of one window."""
         make = SignalFactory(window, self._origin)

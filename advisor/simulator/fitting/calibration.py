@@ -22,7 +22,7 @@ from advisor.simulator.fitting.calibration_result import (
     Parameter,
     describe_assumed_capacity,
 )
-from advisor.simulator.fitting.first_estimate import MANY_STARTERS, MIN_RECONCILE_SECONDS, MIN_WORK_SHARE, FirstEstimate
+from advisor.simulator.fitting.first_estimate import MANY_STARTERS, MIN_RECONCILE_SECONDS, FirstEstimate
 from advisor.simulator.fitting.numerics import adjust, solve
 from advisor.simulator.fitting.operating_point import OperatingPoint
 from advisor.simulator.fitting.process_fit import fit_dashboard, scale_cpu
@@ -40,8 +40,6 @@ _FITTED_PROCESS_RATIO: Final = 0.05
 """The same for CPU time and the time of polls. They depend on the number of reconciles, which differs by 3 % between
 simulated runs with nearly equal parameters."""
 _ROUNDS: Final = 2
-_FASTER_FACTOR: Final = 3.0
-"""A server may well be this many times as fast as assumed: a binding's time is mostly not its work."""
 _MAX_FITTED_WORK_SHARE: Final = 0.9
 """Even where contention shows, a part of a write's time is the way to the server and back."""
 _MIN_EXPLAINED_SHARE: Final = 0.5
@@ -54,9 +52,6 @@ _NEGLIGIBLE_RECONCILES_SHARE: Final = 0.1
 """A load with few reconciles, such as one large scale-up, needs its conflicts: one more changes each mean."""
 _MAX_WATCH_SHARE: Final = 1.5
 _STARTERS: Final = (1, 2, 3, 4, 5, 6, 7, 8, 10, 12, 16, 24, 32, 64, MANY_STARTERS)
-_SATURATED_WRITES: Final = 2.0
-"""With a longer queue, in writes, the API server certainly was at its capacity. A wait of a write or two also arises
-where etcd commits in batches."""
 
 
 def calibrate(points: Sequence[OperatingPoint], random: RandomSource, *, poll_timer_share: float = 1.0) -> Calibration:
@@ -70,7 +65,6 @@ def calibrate(points: Sequence[OperatingPoint], random: RandomSource, *, poll_ti
     """
     if not points:
         raise ValueError("a calibration needs at least one operating point")
-    points = [point.as_measured() for point in points]
     fit = _Fit(FirstEstimate(points), random, poll_timer_share)
     if fit.is_queueing_unexplained():
         fit = _Fit(FirstEstimate(points, trusts_queueing=False), random, poll_timer_share)
@@ -106,6 +100,8 @@ class _Fit:
         """Fit the parameters one by one, in several rounds, since they depend on each other."""
         if self.first.burst:
             self._fit_burst(self.first.burst)
+        elif self.first.sees_contention:
+            self._fit_server_work(self._high)
         for _ in range(_ROUNDS):
             self._fit_low_point()
             self._fit_server()
@@ -139,7 +135,7 @@ class _Fit:
         if self.first.sees_contention:
             self._fit_contention()
             self._fit_watch_share()
-        elif self.first.queueing_seconds or self._is_server_queue_too_long():
+        elif self.first.queueing_seconds:
             self._fit_server_work(self._low)
 
     def _fit_watch_lag(self) -> None:
@@ -171,7 +167,9 @@ class _Fit:
         simulated = self._simulate(self._low, self.world).request_seconds_mean
         if not (wanted and simulated) or _is_fitted(simulated, wanted):
             return
-        delays = {verb: max(0.0, delay + wanted - simulated) for verb, delay in self.world.request_seconds.items()}
+        room_seconds = max(0.0, max(self.world.request_seconds.values()) - self._get_least_delay())
+        shift = max(wanted - simulated, -room_seconds)
+        delays = {verb: max(0.0, delay + shift) for verb, delay in self.world.request_seconds.items()}
         self.world = replace(self.world, request_seconds=delays)
 
     def _fit_delay_by_busy_time(self) -> None:
@@ -186,8 +184,13 @@ class _Fit:
         def get_busy_seconds(delay_seconds: float) -> float:
             return self._simulate(self._low, with_delay(delay_seconds)).busy_worker_seconds("raycluster")
 
-        start, bounds = self.world.request_seconds["POST"], (0.0, 2.0 * self.first.write_seconds)
+        start, bounds = self.world.request_seconds["POST"], (self._get_least_delay(), 2.0 * self.first.write_seconds)
         self.world = with_delay(adjust(get_busy_seconds, wanted, _FITTED_RATIO * wanted, start, bounds))
+
+    def _get_least_delay(self) -> float:
+        """Return the delay of the quickest Pods under a CPU quota, where a shorter one would fit equally well."""
+        quickest_seconds = min(self._low.measured.interval_quantiles, default=0.0) if self.first.has_quota else 0.0
+        return max(0.0, min(quickest_seconds, self.first.write_seconds) - self.world.server_work_seconds)
 
     def _fit_process(self) -> None:
         """Fit CPU times under a quota by the CPU time of the process, and the dashboards by their callers' time."""
@@ -220,14 +223,6 @@ class _Fit:
         if not _is_fitted(self.world.reconcile_seconds, seconds, _FITTED_PROCESS_RATIO):
             self.world = replace(self.world, reconcile_seconds=seconds)
 
-    def _is_server_queue_too_long(self) -> bool:
-        """Return whether requests take longer than measured even without a delay outside the server's queue."""
-        measured = self._low.measured
-        has_delay = self.world.request_seconds["POST"] > 0.0
-        if has_delay or measured.is_limiter_hidden or not measured.write_seconds:
-            return False
-        return (self._simulate(self._low, self.world).request_seconds_mean or 0.0) > measured.write_seconds
-
     def _fit_server_work(self, point: OperatingPoint) -> None:
         """Fit the work of a request by the time of requests at a point, or else by its busy time."""
         has_request_times = bool(point.measured.api_seconds_by_verb)
@@ -241,8 +236,7 @@ class _Fit:
                 return result.request_seconds_mean or 0.0
             return result.busy_worker_seconds("raycluster")
 
-        start = self.world.server_work_seconds
-        bounds = (MIN_WORK_SHARE * self.first.write_seconds, self._max_work_seconds)
+        start, bounds = self.world.server_work_seconds, (0.0, self._max_work_seconds)
         self.world = self._with_work(adjust(get_seconds, wanted, _FITTED_RATIO * wanted, start, bounds))
 
     def _fit_burst(self, burst: BurstContention) -> None:
@@ -304,11 +298,15 @@ class _Fit:
         self.world = replace(self.world, watch_share=solve(count_conflicts, wanted, 0.0, _MAX_WATCH_SHARE))
 
     def _with_work(self, work_seconds: float) -> WorldParameters:
-        """Return the world with this server work per request; the request time without load stays the same."""
+        """Return the world with this server work per request; times without load stay the same."""
         shift = work_seconds - self.world.server_work_seconds
         delays = {verb: max(0.0, delay - shift) for verb, delay in self.world.request_seconds.items()}
         return replace(
-            self.world, request_seconds=delays, server_work_seconds=work_seconds, pod_work_seconds=work_seconds
+            self.world,
+            request_seconds=delays,
+            server_work_seconds=work_seconds,
+            pod_work_seconds=work_seconds,
+            pod_start_seconds=self.first.estimate_pod_start(work_seconds, self.world.watch_lag_seconds),
         )
 
 
@@ -326,7 +324,7 @@ def _run_pod_requests(run: Simulation, to_seconds: float | None) -> tuple[int, f
 def _make_calibration(first: FirstEstimate, world: WorldParameters) -> Calibration:
     """Return the fitted parameters with their bounds."""
     low = first.low
-    is_capacity_assumed = not (first.sees_contention or first.burst or first.queueing_seconds)
+    is_capacity_assumed = not first.shows_capacity
     return Calibration(
         world=world,
         parameters=(
@@ -343,6 +341,7 @@ def _make_calibration(first: FirstEstimate, world: WorldParameters) -> Calibrati
         notes=tuple(_list_notes(first, world)),
         only_settings=low.settings if _is_request_time_unknown(low) else None,
         is_capacity_assumed=is_capacity_assumed,
+        limiting_qps=low.settings.qps if first.is_limited or low.measured.is_limiter_hidden else None,
         fewest_trusted_workers=_count_parallel_requests(first) if is_capacity_assumed else 0.0,
     )
 
@@ -381,13 +380,9 @@ def _bound_server_work(first: FirstEstimate, world: WorldParameters) -> Paramete
         return _widen(name, seconds, _describe_request_times(first.high), noises=2)
     if first.queueing_seconds:
         return _widen(name, seconds, f"busy and quiet times ({first.low.name})", noises=3)
-    fast_seconds = min(seconds / _FASTER_FACTOR, math.sqrt(first.min_work_seconds * first.max_work_seconds))
-    if first.burst is None:
-        slow_seconds = max(seconds, first.max_work_seconds)
-        return Parameter(name, seconds, fast_seconds, slow_seconds, "default: a share of a request")
-    fitted = _widen(name, seconds, f"the first seconds of the load ({first.low.name})", noises=3)
-    was_saturated = first.burst.queue_seconds > _SATURATED_WRITES * first.burst.quiet_bound_seconds
-    return fitted if was_saturated else replace(fitted, low=min(fitted.low, fast_seconds))
+    if first.burst:
+        return _widen(name, seconds, f"the first seconds of the load ({first.low.name})", noises=3)
+    return Parameter(name, seconds, seconds, seconds, "default: no queue")
 
 
 def _bound_reconcile_time(first: FirstEstimate, world: WorldParameters) -> Parameter:

@@ -16,18 +16,6 @@ MANY_STARTERS: Final = 1000
 """Stands for no limit on the Pods that start at the same time."""
 MIN_RECONCILE_SECONDS: Final = 0.001
 """Least time between two reconciles of a cluster: the way through queue and cache."""
-MIN_WORK_SHARE: Final = 0.01
-_MAX_WORK_SHARE: Final = 0.3
-"""Bounds of the share of a write's time that is work of the API server, without data on contention."""
-_WORK_SHARE_OF_BINDING: Final = 0.95
-_WORK_SHARE_OF_WRITE: Final = 0.18
-"""These two shares are those of the servers whose capacity was measured (docs/validation/fidelity.md); larger servers
-are faster."""
-_LIKELY_WORK_SECONDS: Final = 0.002
-_MAX_WORK_SECONDS: Final = 0.008
-"""Work of a write where no Pod shows it. The lab's server, on two shared cores, takes about 6 ms."""
-_MAX_BINDING_SECONDS: Final = 0.012
-"""Twice the work of the lab's server. A slower binding waited for the scheduler, and says nothing about the server."""
 _UNKNOWN_LAG_SECONDS: Final = 0.0006
 """Watch lag if no conflicts were measured. About one in five changes then reaches the cache too late for the next
 reconcile, as in recordings of clusters that arrive at a steady pace (docs/validation/fidelity.md)."""
@@ -51,7 +39,8 @@ class FirstEstimate:
 
     Contention at the API server is taken from the first of these that exists: two points with different workers
     (``sees_contention``), the difference between busy and quiet times (``queueing_seconds``), and the first seconds of
-    a load (``burst``). With ``trusts_queueing`` False the second is ignored.
+    a load (``burst``). With ``trusts_queueing`` False the second is ignored. Without any of them the server
+    has no queue: writes take as long as they did, however many there are, and forecasts name that condition.
     """
 
     def __init__(self, points: Sequence[OperatingPoint], *, trusts_queueing: bool = True) -> None:
@@ -75,26 +64,25 @@ class FirstEstimate:
         if self.burst and measured.is_limiter_hidden:
             self.write_seconds -= self.burst.queue_seconds
         self.is_limited = (measured.limiter_wait_seconds_mean or 0.0) > _UNLIMITED_SHARE * self.write_seconds
-
-        self._binding_seconds = measured.quick_bound_seconds
-        if self._binding_seconds is not None and self._binding_seconds > _MAX_BINDING_SECONDS:
-            self._binding_seconds = None
-        self.max_work_seconds = self._find_max_work()
-        self.min_work_seconds = min(MIN_WORK_SHARE * self.write_seconds, self.max_work_seconds / 2.0)
         self._starters = infer_starters(measured.pod_bound_seconds, measured.pod_running_seconds)
+
+    @property
+    def shows_capacity(self) -> bool:
+        """Whether writes were measured to slow down under load."""
+        return bool(self.sees_contention or self.burst or self.queueing_seconds)
 
     def make_world(self) -> WorldParameters:
         """Return the parameters of the first run."""
-        measured, work_seconds = self.low.measured, self._estimate_work()
+        measured = self.low.measured
         throttled_ratio = max(point.measured.throttled_ratio or 0.0 for point in self.points)
         # Behind a limiter, the intervals between Pods show its pace and not the server's.
         intervals = () if self.is_limited else measured.interval_quantiles
         world = WorldParameters(
-            request_seconds=self._estimate_delays(work_seconds),
+            request_seconds=self._estimate_delays(),
             request_spread=shape(intervals),
-            server_work_seconds=work_seconds,
-            pod_work_seconds=work_seconds,
-            pod_start_seconds=self.estimate_pod_start(work_seconds, _UNKNOWN_LAG_SECONDS),
+            server_work_seconds=0.0,
+            pod_work_seconds=0.0,
+            pod_start_seconds=self.estimate_pod_start(0.0, _UNKNOWN_LAG_SECONDS),
             pod_start_spread=shape(measured.running_quantiles),
             pod_starters=self._starters or MANY_STARTERS,
             watch_lag_seconds=_UNKNOWN_LAG_SECONDS,
@@ -122,29 +110,8 @@ class FirstEstimate:
             return 0.0  # Pods without containers only wait for the API server
         return max(0.0, (running_seconds or 0.0) - work_seconds - lag_seconds)
 
-    def _find_max_work(self) -> float:
-        """Return the greatest work of a write, without data on contention."""
-        bounds = [_MAX_WORK_SHARE * self.write_seconds]
-        if self._binding_seconds is None:
-            bounds.append(_MAX_WORK_SECONDS)
-        else:
-            # Binding a Pod is a write by a client close to the server.
-            bounds += [point.measured.pod_bound_seconds or math.inf for point in self.points]
-        if self.low.measured.is_limiter_hidden:
-            # Measured while every worker sent requests, which the server handles one after another.
-            bounds.append(self.write_seconds / self.low.settings.concurrency)
-        return min(bounds)
-
-    def _estimate_work(self) -> float:
-        """Return the likely work of a write, without data on contention."""
-        if self.low.measured.is_limiter_hidden:
-            # The request time was measured during a burst and includes queueing, so only the bounds are known.
-            return math.sqrt(self.min_work_seconds * self.max_work_seconds)
-        binding_seconds = min(self._binding_seconds or _LIKELY_WORK_SECONDS, self.max_work_seconds)
-        return min(_WORK_SHARE_OF_BINDING * binding_seconds, _WORK_SHARE_OF_WRITE * self.write_seconds)
-
-    def _estimate_delays(self, work_seconds: float) -> dict[str, float]:
-        """Return the delays outside the server's queue by verb, which give the measured times at the low point."""
+    def _estimate_delays(self) -> dict[str, float]:
+        """Return by verb the time of a write that finds no queue."""
         measured = self.low.measured
         by_verb = {} if measured.stopped_seconds else dict(measured.api_seconds_by_verb)
         pod_seconds = median(measured.interval_quantiles or (0.0,))
@@ -158,7 +125,7 @@ class FirstEstimate:
             # A verb that was mostly sent in quiet times had less than the mean queue.
             least_seconds = min(seconds, self.write_seconds)
             quiet_seconds[verb] = max(seconds - self.queueing_seconds, least_seconds)
-        return {verb: max(0.0, seconds - work_seconds) for verb, seconds in quiet_seconds.items()}
+        return quiet_seconds
 
 
 def _select_points(points: Sequence[OperatingPoint]) -> tuple[list[OperatingPoint], list[OperatingPoint]]:

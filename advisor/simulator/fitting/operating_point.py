@@ -1,6 +1,6 @@
 """Operating points: settings, load and measured figures, from which the simulator is calibrated."""
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from statistics import median, median_high
 
 from advisor.model.inputs.demand_trace import DemandTrace
@@ -12,8 +12,6 @@ from advisor.simulator.workload import Arrival, Deletion, Existing, Scaling, Wor
 
 _MAIN = "raycluster"
 _POLLING = ("rayjob", "rayservice")
-# Fitted to a client that creates RayClusters one by one (docs/validation/fidelity.md).
-_ARRIVAL_WAIT_SHARE = 0.55
 # A lease is written faster than a status, so a smaller difference between quiet and busy times shows no queue.
 _MIN_QUEUEING_SECONDS = 0.03
 # Fewer workers cause no queue at the API server that bindings show.
@@ -64,7 +62,7 @@ class MeasuredFigures:
     burst: BurstContention | None = None  # only where the first seconds show a queue at the API server
     queueing_seconds: float | None = None  # part of `write_seconds` that the load itself causes, where that shows
     polling: PollingFigures | None = None
-    quick_bound_seconds: float | None = None  # lower quartile of the times from a Pod's creation to bound
+    quick_bound_seconds: float | None = None  # a key of stored snapshots, without effect
     stopped_seconds: float = 0.0  # part of `write_seconds` that arose under a CPU quota, with any queueing in it
 
     @property
@@ -84,10 +82,6 @@ class OperatingPoint:
     measured: MeasuredFigures
     look_on_seconds: float = 0.0  # mean time that a measurement continues after the last ready cluster
     is_rebuilt: bool = False  # whether the load follows from metrics instead of object changes
-
-    def as_measured(self) -> "OperatingPoint":
-        """Return the point for runs with its own settings: its arrivals already contain their delays."""
-        return replace(self, workload=replace(self.workload, arrival_wait_share=0.0))
 
 
 def make_operating_point(
@@ -165,7 +159,6 @@ def make_workload(trace: DemandTrace) -> Workload:
         duration_seconds=None if ends_when_ready else trace.seconds,
         limit_seconds=trace.seconds + _LIMIT_SECONDS,
         tail_seconds=0.0 if last_ready_seconds is None else max(0.0, trace.seconds - last_ready_seconds),
-        arrival_wait_share=_ARRIVAL_WAIT_SHARE,
     )
 
 
@@ -230,7 +223,6 @@ def _measure(signals: OperatorSignals, trace: DemandTrace) -> MeasuredFigures:
         interval_quantiles=() if is_limiter_hidden else trace.pods.interval_quantiles,
         running_quantiles=trace.pods.running_quantiles,
         burst=burst,
-        quick_bound_seconds=bindings[len(bindings) // 4] if bindings else None,
         queueing_seconds=None if is_limiter_hidden else _measure_queueing(signals, bindings, write_seconds),
         stopped_seconds=_measure_stopping(signals),
         polling=_measure_polling(signals) if trace.jobs or trace.services or trace.polled else None,
@@ -246,7 +238,8 @@ def _measure_queueing(signals: OperatorSignals, bindings: list[float], write_sec
     The scheduler's bindings show it too: the quickest found no queue. They are used if no series has request
     times, or if a CPU quota or the limiter distorts those. Bindings that take longer than a write wait for nodes.
     """
-    if not write_seconds:
+    # A single worker does not queue behind itself, so what slows its writes shows nothing of the capacity.
+    if not write_seconds or signals.settings.concurrency.value == 1:
         return None
     seconds = signals.client.queueing_seconds_mean.value
     binding_seconds = median(bindings) - min(bindings) if bindings else 0.0

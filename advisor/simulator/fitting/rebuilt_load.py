@@ -79,8 +79,7 @@ def rebuild_point(
             interval_quantiles=tuple(factor * work.pod_seconds for factor in shape(()) if work.pod_seconds),
             running_quantiles=_POD_START_SPREAD,
         )
-        # Arrivals that are known only by their scrape were not delayed by the API server.
-        return replace(point, measured=measured, is_rebuilt=True).as_measured()
+        return replace(point, measured=measured, is_rebuilt=True)
 
     point = make_point(_USUAL_EARLINESS)
     if not work.sizes:

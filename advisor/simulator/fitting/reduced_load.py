@@ -9,6 +9,7 @@ from dataclasses import replace
 from itertools import pairwise
 from typing import Final
 
+from advisor.knowledge.defaults import RAYJOB_POLL_SECONDS
 from advisor.model.signal import divide
 from advisor.simulator.fitting.calibration import RandomSource, calibrate
 from advisor.simulator.fitting.calibration_result import Calibration
@@ -30,6 +31,10 @@ FIXED_WRITES: Final = 4
 """Writes of a new cluster besides its worker Pods: Service, head Pod and two statuses."""
 _BURST_PAUSE_SECONDS: Final = 5.0
 """A script that submits objects one by one is faster."""
+_RUNNING_JOBS: Final = 64
+"""Of many running RayJobs, a reduced load keeps twice as many as the workers that are tried."""
+_MAX_POLL_SHARE: Final = 0.125
+"""Of the reduced pause between two polls, what a poll may take. The rate of polls is too low by up to this share."""
 _MIN_JOBS: Final = 20
 _MAX_POLL_FACTOR: Final = 3
 _QUICK_POLL_SECONDS: Final = 0.25
@@ -146,8 +151,12 @@ def _list_kinds(workload: Workload) -> set[str]:
 
 
 def _choose_poll_factor(point: OperatingPoint) -> int:
-    """Return the n for a sweep of RayJobs whose Pods take long to start, so that a run would mostly poll; else 1."""
+    """Return the n for a run that would mostly poll: many running RayJobs, or a sweep whose Pods start slowly."""
     measured, arrivals = point.measured, point.workload.arrivals
+    running_count = sum(item.kind == "RayJob" for item in point.workload.existing)
+    if measured.polling and running_count >= 2 * max(_RUNNING_JOBS, len(list_sizes(point.workload))):
+        quick_factor = _MAX_POLL_SHARE * RAYJOB_POLL_SECONDS / measured.polling.reconcile_seconds_mean
+        return max(1, min(running_count // _RUNNING_JOBS, int(quick_factor), len(arrivals) or running_count))
     job_count = sum(arrival.kind == "RayJob" for arrival in arrivals)
     is_sweep = job_count >= (1.0 - _MINOR_SHARE) * len(arrivals) and _choose_factor(point.workload) == 1
     has_quick_polls = measured.polling is not None and measured.polling.reconcile_seconds_mean < _QUICK_POLL_SECONDS
@@ -157,11 +166,14 @@ def _choose_poll_factor(point: OperatingPoint) -> int:
 
 
 def _reduce_jobs(workload: Workload, factor: int) -> Workload:
-    """Keep every n-th of the running RayJobs, and let all run for an n-th of their time."""
+    """Keep every n-th of the running RayJobs and idle clusters, and let all jobs run for an n-th of their time."""
     if factor == 1:
         return workload
     running = [item for item in workload.existing if item.kind == "RayJob"][factor // 2 :: factor]
-    others = (item for item in workload.existing if item.kind != "RayJob")
+    changed = {item.key for item in workload.scalings} | {item.key for item in workload.deletions}
+    idle = [item.key for item in workload.existing if item.kind == "RayCluster" and item.key not in changed]
+    dropped = set(idle) - set(idle[::factor])
+    others = (item for item in workload.existing if item.kind != "RayJob" and item.key not in dropped)
     return replace(
         workload,
         existing=(*others, *(replace(item, run_seconds=divide(item.run_seconds, factor)) for item in running)),

@@ -28,7 +28,6 @@ class WorkloadDriver:
         self._clusters = world.clusters
         self._owners = owners
         self._on_deleted = on_deleted
-        self._wait_share = 0.0
 
     def start(self, workload: Workload) -> None:
         """Create existing objects and schedule everything else."""
@@ -37,13 +36,8 @@ class WorkloadDriver:
                 self._owners[existing.kind].exist(existing)
             else:
                 self._clusters.add_ready(_cluster(existing, 0))
-        if workload.arrival_wait_share and workload.arrivals:
-            self._wait_share = workload.arrival_wait_share
-            pending = sorted(workload.arrivals, key=lambda arrival: arrival.at_seconds)[::-1]
-            self._at(pending[-1].at_seconds, self._arrive_in_turn, pending)
-        else:
-            for arrival in workload.arrivals:
-                self._at(arrival.at_seconds, self._arrive, arrival)
+        for arrival in workload.arrivals:
+            self._at(arrival.at_seconds, self._arrive, arrival)
         for scaling in workload.scalings:
             self._at(scaling.at_seconds, self._scale, scaling)
         for deletion in workload.deletions:
@@ -53,16 +47,6 @@ class WorkloadDriver:
 
     def _at(self, seconds: float, callback: Callable[..., None], argument: object) -> None:
         self._engine.at(to_ns(seconds), callback, argument)
-
-    def _arrive_in_turn(self, pending: list[Arrival]) -> None:
-        """Create the last of the pending objects, and schedule the next; simultaneous arrivals do not wait."""
-        arrival, now_ns = pending.pop(), self._engine.now_ns
-        backlog_ns = max(0, self._line.free_ns - now_ns)
-        self._arrive(arrival)
-        if pending:
-            due_seconds = pending[-1].at_seconds
-            wait_ns = int(backlog_ns * self._wait_share) if due_seconds > arrival.at_seconds else 0
-            self._engine.at(max(to_ns(due_seconds), now_ns + wait_ns), self._arrive_in_turn, pending)
 
     def _arrive(self, arrival: Arrival) -> None:
         if arrival.kind in self._owners:

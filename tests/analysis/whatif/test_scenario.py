@@ -116,12 +116,12 @@ def choose_among(scenario, axes, wait_target_seconds=5.0, **given):
     return None if result.smallest is None else result.cells[result.smallest]
 
 
-def test_choice_is_that_of_the_report_and_has_its_limits() -> None:
+def test_choice_among_stated_values_may_exceed_the_reports_step_but_not_the_limits() -> None:
     loaded = load_recording()
     scenario = scenario_from_inputs([("x", loaded)], None, lambda _: None)
     advice, axes = make_report(loaded, Options()).advice, GridAxes((8, 16, 32, 64), (50.0, 100.0, OFF))
     chosen = choose_among(scenario, axes)
-    assert advice.concurrency.value / 2 <= chosen.concurrency <= advice.concurrency.value
+    assert (advice.concurrency.value, chosen.concurrency, chosen.assumes_capacity) == (10, 16, True)
     assert chosen.qps == advice.qps.value
     assert choose_among(scenario, GridAxes((4, 8), (100.0,)), policy=Policy(max_workers=4.0)).concurrency == 4
 

@@ -101,7 +101,7 @@ def test_other_pods_count_like_those_of_ray() -> None:
 def test_polls_decide_the_workers_for_rayjobs() -> None:
     """50 polls of 0.1 s in every 3.1 s keep 1.6 workers busy."""
     found = size_operator(JOBS)
-    assert (found.advised.concurrency, found.advised.qps) == (16, 100.0)
+    assert (found.advised.concurrency, found.advised.qps) == (8, 100.0)
     assert found.advised.poll_wait_seconds_mean < 0.1 < 1.5 < found.defaults.poll_wait_seconds_mean
     assert JOBS.pod_start_seconds < found.advised.ready_seconds_mean < found.defaults.ready_seconds_mean
     quick = size_operator(replace(JOBS, dashboard_seconds=0.01))

@@ -1,5 +1,6 @@
 """``analyze --write-patch``, alone and in the jobs that open a pull request."""
 
+import json
 import os
 import shlex
 import subprocess
@@ -13,7 +14,7 @@ from tests.support import ROOT, UNSIMULATED_FLAG, run
 
 EXAMPLE = str(ROOT / "advisor" / "examples" / "saturated-one-worker")
 JOBS = ROOT / "helm" / "gitops" / "pull-request"
-BEFORE, AFTER = b"reconcileConcurrency: 1 # default\r\n", b"reconcileConcurrency: 32 # default\r\n"
+BEFORE, AFTER = b"reconcileConcurrency: 1 # default\r\n", b"reconcileConcurrency: 10 # default\r\n"
 
 
 @pytest.fixture(autouse=True)
@@ -31,8 +32,8 @@ def test_summary_has_forecast_and_runnable_check(values: Path, shared: Path, cap
     assert analyze("--output", "json", "--out", "old report.json") == 0
     assert values.read_bytes() == AFTER
     summary = capsys.readouterr().out
-    assert summary.startswith("Set KubeRay operator concurrency to 32\n\n`workers-saturated`")
-    assert "`values.yaml: reconcileConcurrency`: `1` to `32`" in summary
+    assert summary.startswith("Set KubeRay operator concurrency to 10\n\n`workers-saturated`")
+    assert "`values.yaml: reconcileConcurrency`: `1` to `10`" in summary
     assert "| mean queue wait | 9.1 s |" in summary
     after = f"--recording '{shared}/recordings/after-ten-workers'"
     for line in summary.split("```")[1].splitlines()[1:]:
@@ -44,7 +45,7 @@ def test_without_advice_or_with_the_setting_in_place_nothing_is_written(values: 
     values.write_bytes(AFTER)
     inode = values.stat().st_ino
     assert analyze("--fail-on", "critical") == 1
-    assert "is `32` already" in capsys.readouterr().out
+    assert "is `10` already" in capsys.readouterr().out
     assert analyze(recording=shared / "recordings" / "healthy-steady") == 0
     assert capsys.readouterr().out.startswith("No file was changed\n")
     assert (values.stat().st_ino, values.read_bytes()) == (inode, AFTER)
@@ -106,3 +107,12 @@ def test_job_pushes_one_commit_and_opens_one_pull_request(name: str, tmp_path: P
     assert Path("requests").read_text() == requests
     assert shell("git -C host log --format=%s advice").splitlines() == [subject, "Start"]
     assert shell("git -C host show --format= --numstat advice") == "1\t1\tvalues.yaml\n"
+
+
+@pytest.mark.parametrize(("limit", "is_raised"), [("200m", True), ("4", False)])
+def test_advice_starts_from_the_cpu_limit_in_the_file(values: Path, limit: str, *, is_raised: bool) -> None:
+    values.write_text(f"reconcileConcurrency: 1\nresources:\n  limits:\n    cpu: {limit}\n")
+    assert analyze("--output", "json", "--out", "report.json") == 0
+    cpu = json.loads(Path("report.json").read_text())["advice"]["cpu_cores"]
+    assert (cpu["current"], cpu["direction"]) == ((0.2, "raise") if is_raised else (4, "keep"))
+    assert (f"cpu: {limit}\n" not in values.read_text()) is is_raised

@@ -50,31 +50,41 @@ def simulations(monkeypatch: pytest.MonkeyPatch) -> list[str]:
 def test_recurring_sweep_is_sized_once_and_stands_until_it_is_applied(simulations: list[str]) -> None:
     with open_platform() as platform:
         first = platform.run(11, arrivals=make_sweep(400))
-        assert (first.status, first.revision, first.meets_objective) == (Status.CHANGE, 1, True)
+        assert (first.status, first.meets_objective, first.is_provisional) == (Status.CHANGE, None, False)
+        assert (revision := first.revision) in (1, 2)  # the first step, and its refinement
         assert first.needed["concurrency"] >= 4
         assert first.loads[0].kind is LoadKind.RAYJOBS
         during = next(report for report in platform.watcher.list_reports() if report.ongoing_incident)
-        assert during.recommendation.status is Status.PENDING
-        assert (during.advice.concurrency.should_change, during.advice.concurrency.value) == (True, None)
+        assert (during.recommendation.is_provisional, during.predictions) == (True, ())
+        assert during.advice.concurrency.value == first.needed["concurrency"]
 
         platform.watcher.restart()
         again = platform.run(12, arrivals=make_sweep(1000, 45))
-        assert (again.needed, again.revision, again.since, again.why) == (first.needed, 1, first.since, first.why)
+        assert (again.needed, again.revision, again.since, again.why) == (
+            first.needed,
+            revision,
+            first.since,
+            first.why,
+        )
         assert again.loads[0].count == 2
         assert simulations.count("search_within") <= len(again.loads)  # none for a repeat
 
         workers = round(first.needed["concurrency"])
         limits = {"qps": first.advice.qps.value, "burst": round(first.advice.burst.value)}
         applied = platform.run(13, restarts=roll_out(1400, concurrency=workers, **limits), arrivals=make_sweep(1700))
-        assert (applied.status, applied.revision, applied.needed) == (Status.SUFFICES, 1, first.needed)
+        assert (applied.status, applied.revision, applied.needed) == (Status.SUFFICES, revision, first.needed)
         assert not applied.advice.changes_settings
         assert [seen.is_late for seen in applied.loads[0].occurrences] == [True, False]
         assert applied.headroom > 1.0
 
         # The lowered setting does harm, but what has stood all along undoes that as well.
         lowered = platform.run(11, restarts=roll_out(2200, **limits), arrivals=make_sweep(2500))
-        assert (lowered.status, lowered.revision, lowered.advice.concurrency.value) == (Status.CHANGE, 1, workers)
-        assert len(list_recommended(platform.watcher.notices)) == 1
+        assert (lowered.status, lowered.revision, lowered.advice.concurrency.value) == (
+            Status.CHANGE,
+            revision,
+            workers,
+        )
+        assert len(list_recommended(platform.watcher.notices)) == revision
 
 
 def test_harder_load_moves_it_and_is_named() -> None:
@@ -87,9 +97,11 @@ def test_harder_load_moves_it_and_is_named() -> None:
             False,
             True,
         )
-        assert (second.revision, second.since > first.since, second.why != first.why) == (2, True, True)
+        assert second.revision - first.revision in (1, 2)
+        assert (second.since > first.since, second.why != first.why) == (True, True)
         assert [load.kind for load in second.loads].count(LoadKind.RAYCLUSTERS) == 1
-        assert [notice.summary for notice in list_recommended(platform.watcher.notices)] == [first.why, second.why]
+        assert len(notices := list_recommended(platform.watcher.notices)) == second.revision
+        assert notices[-1].summary == second.why
 
 
 def test_platform_that_meets_the_objective_is_told_to_change_nothing(simulations: list[str]) -> None:
@@ -130,12 +142,17 @@ def test_outage_is_no_load() -> None:
 def test_looser_objective_withdraws_the_need_without_a_notice() -> None:
     with open_platform() as platform:
         platform.watcher.options = UNSIMULATED
-        assert platform.run(8, arrivals=make_sweep(200)).status is Status.CHANGE
+        first = platform.run(8, arrivals=make_sweep(200))
+        assert first.status is Status.CHANGE
         platform.watcher.options = msgspec.structs.replace(UNSIMULATED, objective=Objective(delay_seconds=600.0))
         platform.watcher.hurry()
         standing = platform.run(0.25)
-        assert (standing.why, standing.needed, standing.revision) == ("The objective has changed.", {}, 2)
-        assert len(list_recommended(platform.watcher.notices)) == 1
+        assert (standing.why, standing.needed, standing.revision) == (
+            "The objective has changed.",
+            {},
+            first.revision + 1,
+        )
+        assert len(list_recommended(platform.watcher.notices)) == first.revision
 
 
 @dataclass
@@ -175,7 +192,7 @@ def test_every_channel_gives_the_same_values(published: Published) -> None:
     families = {family.name: family for family in text_string_to_metric_families(client.get("/metrics").text)}
     samples = families["kuberay_advisor_recommended"].samples
     assert {sample.labels["setting"]: sample.value for sample in samples} == values
-    (notice,) = list_recommended(published.notices)
+    *_, notice = list_recommended(published.notices)
     assert notice.recommended == values
 
     forms = ("", "?export=html", "?export=markdown")
@@ -193,7 +210,7 @@ def test_no_notice_has_other_values(published: Published) -> None:
     workers = f" to {published.report.advice.concurrency.value:g}"
     steps = [notice.next_step for notice in published.notices if "from 1 to" in notice.next_step]
     assert all(workers in step for step in steps)
-    assert [notice.kind for notice in published.notices] == ["new", "resolved", "recommendation"]
+    assert [notice.kind for notice in published.notices] == ["new", "recommendation", "resolved", "recommendation"]
 
 
 def test_advisory_report_has_days_loads_keys_and_patch(published: Published) -> None:
@@ -209,7 +226,7 @@ def test_advisory_report_has_days_loads_keys_and_patch(published: Published) -> 
         f"{sweep.object_count} RayClusters",
         sweep.keys[0].name,
         "team-c",
-        f"{standing.headroom:.2g} times",
+        standing.advice.arithmetic,
     ):
         assert part in text
     assert choose_patches(standing.advice.patches)[0].text.strip() in html.unescape(text)

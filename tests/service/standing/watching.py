@@ -26,6 +26,7 @@ from advisor.service.store.store import Store
 from advisor.signals.samples.series_names import SELECTION
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
 from advisor.simulator.workload import Arrival, Workload
+from advisor.simulator.world.api_client import Admit
 from advisor.sources.files.workload_file import WorkloadFile
 from advisor.sources.metrics.scraping import Clock
 
@@ -162,6 +163,7 @@ def open_platform(
     settings: OperatorSettings = ONE_WORKER,
     rates: Rates | None = LIGHT_LIFE,
     run: RunAnalysis = run_here,
+    admit: Admit | None = None,
     **world,
 ) -> Iterator[Platform]:
     """Start a platform; ``world`` changes the parameters of the simulation.
@@ -171,6 +173,8 @@ def open_platform(
     existing = tuple(known for known in EXISTING if rates is not None or known.kind == "RayCluster")
     workload = WorkloadFile(Workload(existing=existing, limit_seconds=1e9), replace(WORLD, **world), settings, 1)
     simulated = make_operator(workload, DEFAULT_START, keeps_lines=has_sidecar, has_details=True)
+    if admit is not None:
+        simulated.simulation.client.limit_admission(admit)
     OrdinaryLife(simulated, rates or Rates(jobs=0.0, jobs_on_new_nodes=0.0, scalings=30.0), 1)
     operator = DemoOperator(NAME, simulated)
     if has_sidecar:

@@ -5,6 +5,8 @@ from typing import Final
 
 from flask import url_for
 
+from advisor.advice.loads.kept import get_last_with
+from advisor.advice.values import get_present_values
 from advisor.model.advice import Advice, Knob, Recommendation, Status
 from advisor.model.formatting import UNKNOWN, format_setting
 from advisor.report.document_model import Block, Bullets, Fold, Headline, Paragraph, Row, Section, Span, Table
@@ -31,8 +33,8 @@ _BADGES: Final = {
 }
 _SUMMARIES: Final = {
     Status.SUFFICES: "Keep the settings",
-    Status.NEAREST: "Keep the settings: no others do better",
-    Status.PENDING: "A setting is too low; its value follows",
+    Status.NEAREST: "Keep the settings: nothing shows that others do better",
+    Status.PENDING: "A setting is too low; the data gives no value",
     Status.UNKNOWN: "Keep the settings: no load calls for others",
 }
 
@@ -96,7 +98,7 @@ def _list_tiles(recommendation: Recommendation) -> Iterator[Section]:
     yield make_tile("effect", "Delay of the hardest load", *_describe_effect(recommendation))
     if recommendation.status is not Status.CHANGE:
         is_pending = recommendation.status is Status.PENDING
-        cost = (UNKNOWN, "it follows with the values") if is_pending else ("None", "nothing is to be changed")
+        cost = (UNKNOWN, "there are no values") if is_pending else ("None", "nothing is to be changed")
         yield make_tile("cost", "Cost", *cost)
         yield make_tile("risk", "Risk", "Larger loads", "the recommendation covers only the loads that were seen")
         return
@@ -112,6 +114,9 @@ def _describe_effect(recommendation: Recommendation) -> tuple[str, str]:
     if not recommendation.loads:
         return UNKNOWN, "no load has been sized"
     load = recommendation.loads[0 if curve is None else curve.load]
+    seen = get_last_with(load, get_present_values(recommendation.advice))
+    if seen is not None and seen.delay_seconds is not None and recommendation.status is not Status.CHANGE:
+        return format_seconds(seen.delay_seconds), "as last measured"
     if load.then_seconds is None:
         measured = load.occurrences[-1].delay_seconds
         return format_seconds(measured), "not measured" if measured is None else "as last measured"
@@ -121,7 +126,9 @@ def _describe_effect(recommendation: Recommendation) -> tuple[str, str]:
         for point in curve.points:
             if point.value == curve.recommended:
                 figure = format_seconds(point.seconds)
-                note += f"; {interval} {format_seconds(point.low_seconds)} to {format_seconds(point.high_seconds)}"
+                note += ", unproven" if point.is_unproven else ""
+                low, high = format_seconds(point.low_seconds), format_seconds(point.high_seconds)
+                note += f"; {interval} {low} to {high}" if low != high else ""
     if recommendation.status is Status.CHANGE and load.now_seconds is not None:
         figure = use_arrows(f"{format_seconds(load.now_seconds)} -> {figure}")
     return figure, note
@@ -141,6 +148,7 @@ def _describe_cost(advice: Advice) -> tuple[str, str]:
 def _explain(recommendation: Recommendation) -> Iterator[Block]:
     sentences = load_wording.describe_status(recommendation), load_wording.describe_headroom(recommendation)
     yield Paragraph(use_arrows(" ".join(filter(None, sentences))))
+    yield Paragraph(f"{recommendation.advice.arithmetic} {recommendation.advice.timing}".strip())
     yield from document.list_curve_blocks(recommendation)
     if recommendation.curve is None:
         yield Paragraph("There is no chart, since no delay was predicted for other values.", style="empty")

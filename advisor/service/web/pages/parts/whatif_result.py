@@ -145,8 +145,8 @@ def _list_limitations(
         )
     if then.assumes_capacity:
         yield (
-            "The measurements do not show how much more the API server can handle. If it has little room, expect the "
-            "high end of each interval."
+            "The measurements do not show how much more the API server can handle. The prediction holds only if "
+            "writes stay as quick as they were."
         )
     if not then.is_complete:
         yield "Some clusters were not ready when the simulation ended: the means leave out the slowest."

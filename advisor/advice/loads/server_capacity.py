@@ -1,0 +1,114 @@
+"""Learns the capacity of the API server and its webhooks from the result of a step.
+
+Below the capacity a write takes the same time however many are under way. Above it, further writes only queue, so that
+time grows with their number. If 32 parallel writes take eight times as long as a single one did, then 32 / 8 = 4 get as
+much through. TCP's BBR and Netflix's concurrency-limits find their limits in the same way.
+"""
+
+import math
+from collections.abc import Iterable, Sequence
+from typing import Final
+
+from msgspec.structs import replace
+
+from advisor.advice.values import is_at_least
+from advisor.model.advice import Capacity, Occurrence, Writes
+from advisor.model.formatting import format_value
+from advisor.model.signal import Unit
+
+CLEAR_FACTOR: Final = 1.5
+"""Equal runs differ by less than this (docs/validation/fidelity.md#noise-of-equal-runs)."""
+_FULL_SLOWDOWN: Final = 2.0
+"""From this slowdown on, a write spends more time in a queue than being served. Real servers fill gradually, so it also
+takes this slowdown to use all of one."""
+SAME_FACTOR: Final = 1.25
+"""Times and rates within this factor count as unchanged; most equal runs differ by a fifth of it."""
+_MAX_SLOWDOWN_OF_STEP: Final = 2.0
+"""A queue grows no faster than the parallel writes. Beyond this factor, the server had a problem of its own."""
+_NOTICED_SECONDS: Final = 0.5
+"""Kubernetes promises writes within a second (kubernetes/community, sig-scalability/slos/api_call_latency.md). About
+half of the creations are Pods, so a full webhook with this mean breaks that promise for all who create Pods."""
+_FAILURES_FACTOR: Final = 3.0
+_MIX_FACTOR: Final = 4.0
+"""The usual work has fewer Pods among its creations than a burst, which can make it this much quicker."""
+_OUTAGE_RATIO: Final = 0.5
+"""Failures for each success if no Pod gets through: a new cluster's Service and two Events still do, for two tries."""
+
+
+def measure_capacity(seen: Occurrence, earlier: Iterable[Occurrence], around: Sequence[Writes]) -> Capacity | None:
+    """Return the capacity that a burst met; None if its writes stayed quick, or nothing can be compared with them.
+
+    Args:
+        seen: the burst.
+        earlier: bursts of its kind. Those that ran with lower settings show the time of a write without a queue.
+        around: the writes before and after it. If these were slow or failed too, the burst was not the cause.
+    """
+    after, workers = seen.writes, seen.settings.get("concurrency")
+    if after is None or workers is None or after.is_distorted:
+        return None
+    quiet = [writes for writes in around if CLEAR_FACTOR * writes.parallel <= after.parallel]
+    quiet_seconds = min((writes.seconds for writes in quiet), default=0.0)
+    references = [
+        replace(other.writes, seconds=max(other.writes.seconds, quiet_seconds))
+        for other in earlier
+        if other.writes is not None and not is_at_least(other.settings, seen.settings)
+    ]
+    if not references and after.seconds >= _MIX_FACTOR * quiet_seconds:
+        references = [writes for writes in quiet if has_new_failures(writes, after)]
+    if any(map(is_outage, (after, *quiet))):
+        return None
+    found = filter(None, (_compare(before, after, workers, seen.since) for before in references))
+    return min(found, key=lambda capacity: capacity.workers, default=None)
+
+
+def _compare(before: Writes, after: Writes, tried_workers: float, time: float) -> Capacity | None:
+    slowdown, gain = after.seconds / before.seconds, after.per_second / before.per_second
+    step = after.parallel / before.parallel
+    if not SAME_FACTOR <= slowdown <= _MAX_SLOWDOWN_OF_STEP * step or step < SAME_FACTOR:
+        return None
+    has_failed, has_gained = has_new_failures(before, after), gain >= SAME_FACTOR
+    if has_gained and slowdown < _FULL_SLOWDOWN and not has_failed:
+        return None
+    is_harmful = has_failed or after.seconds >= _NOTICED_SECONDS
+    served = after.per_second * before.seconds
+    if not has_gained:
+        workers = before.parallel
+    elif has_failed:
+        workers = max(before.parallel, min(served, after.parallel / 2.0))
+    else:
+        unnoticed = after.per_second * _NOTICED_SECONDS / CLEAR_FACTOR
+        workers = max(served, min(_FULL_SLOWDOWN * served, unnoticed))
+    return Capacity(
+        time=time,
+        tried_workers=tried_workers,
+        before=before,
+        after=after,
+        workers=min(tried_workers, float(math.ceil(workers))),
+        is_harmful=is_harmful,
+    )
+
+
+def is_outage(writes: Writes) -> bool:
+    """Whether so many writes failed that no Pod may have got through."""
+    return writes.failed_count >= _OUTAGE_RATIO * writes.count
+
+
+def has_new_failures(before: Writes, after: Writes) -> bool:
+    """Whether clearly more writes failed than the earlier share of failures explains."""
+    # Half a failure stands for none, so that a few earlier writes prove nothing against many later ones.
+    possible_share = (0.5 + _FAILURES_FACTOR * before.failed_count) / before.count
+    return after.failed_count > possible_share * after.count
+
+
+def is_exceeded(capacity: Capacity, seen: Occurrence) -> bool:
+    """Whether a later burst got clearly more through, as after a webhook was given more replicas."""
+    writes = seen.writes
+    return writes is not None and writes.per_second >= CLEAR_FACTOR * capacity.after.per_second
+
+
+def describe_capacity(capacity: Capacity) -> str:
+    """Say what the higher settings did to the writes, as part of a sentence."""
+    before, after = capacity.before, capacity.after
+    old, new = (format_value(writes.seconds, Unit.SECONDS) for writes in (before, after))
+    text = f"with {capacity.tried_workers:g} reconcile workers a write took {new} instead of {old}"
+    return f"{text}, and {after.failed_count:,} timed out or were refused" if has_new_failures(before, after) else text

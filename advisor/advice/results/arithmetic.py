@@ -1,0 +1,96 @@
+"""Two calculations that a user can check: why a value was chosen, and whether to restart during a backlog."""
+
+import math
+from typing import Final
+
+from advisor.advice.inputs import AdviceInputs
+from advisor.advice.load_model import LoadModel
+from advisor.advice.loads.capacity import Queue
+from advisor.advice.loads.naming import name_load
+from advisor.advice.loads.server_capacity import describe_capacity
+from advisor.advice.results.explanation import count_workers
+from advisor.advice.search import Sizing
+from advisor.model.advice import Capacity
+from advisor.model.formatting import format_kind, format_setting, format_value
+from advisor.model.signal import Unit
+
+_RESTART_SECONDS: Final = 30.0
+"""A new Pod starts, waits up to 17 s for the old one's lease, and fills its cache."""
+
+
+def explain_value(model: LoadModel, current: Sizing, chosen: Sizing) -> str:
+    """Return the calculation for the raised setting that limited a load most; "" if its figures give none."""
+    queue = model.main_queue or next(iter(model.queues), None)
+    if queue is None:
+        return ""
+    raised = [name for name, used in queue.usage.items() if used and current.get(name) < chosen.get(name) < math.inf]
+    if not raised:
+        return ""
+    name = min(raised, key=queue.list_speedups(current).__getitem__)
+    if model.kept is None or not model.kept.load.is_burst or queue.waits_for_calls:
+        return _explain_rate(queue, name, chosen)
+    load = f"{name_load(model.kept.load)} {'has so far needed' if model.load.has_just_begun else 'needs'}"
+    busy_share = (queue.utilisation or 1.0) if name == "concurrency" else 1.0
+    work = (queue.usage[name] or 0.0) * busy_share * model.load.window.seconds
+    unit = {"concurrency": "worker-seconds", "qps": "tokens of the client limiter", "cpu_cores": "CPU-seconds"}[name]
+    now, then = (_format_seconds(work / sizing.get(name)) for sizing in (current, chosen))
+    times = f"{now} with {_name(name, current)}, {then} with {chosen.get(name):g}"
+    return f"{load[0].upper()}{load[1:]} {_format_number(work)} {unit}: {times}."
+
+
+def _explain_rate(queue: Queue, name: str, chosen: Sizing) -> str:
+    """Explain a value for a load that lasts."""
+    if not queue.work_seconds:
+        return ""
+    work = _format_seconds(queue.work_seconds)
+    if name != "concurrency":
+        each = (queue.usage[name] or 0.0) / queue.working_workers
+        need = f"QPS {_format_number(each)}" if name == "qps" else format_setting(name, round(each, 2))
+        return (
+            f"A busy reconcile worker needs {need}, so {_name(name, chosen)} can serve {chosen.get(name) / each:.2g}."
+        )
+    if queue.polled_count and queue.poll_seconds:
+        workers = queue.polled_count * queue.work_seconds / (queue.poll_seconds + queue.work_seconds)
+        polled = f"About {queue.polled_count:,.0f} running {format_kind(queue.controller)}s"
+        poll = f"each takes {work}, after a pause of {queue.poll_seconds:g} s"
+        return f"{polled} need {_format_number(workers)} reconcile workers for their polls: {poll}."
+    now, then = (_format_number(60.0 * workers / queue.work_seconds) for workers in (queue.workers, chosen.concurrency))
+    workers_now = _name(name, chosen.with_value(name, queue.workers))
+    return f"A reconcile takes {work}: {now} a minute with {workers_now}, {then} with {chosen.concurrency:g}."
+
+
+def explain_step_back(capacity: Capacity) -> str:
+    """Return the calculation for the workers that reach a capacity."""
+    text, parallel = describe_capacity(capacity), capacity.after.parallel
+    quotient = f"{parallel:.3g} / {parallel / capacity.served_writes:.2g} = {capacity.served_writes:.2g}"
+    return f"{text[0].upper()}{text[1:]}. So {quotient} writes are served at a time, and the others only wait."
+
+
+def advise_timing(chosen: Sizing, inputs: AdviceInputs) -> str:
+    """Say whether new settings end the present backlog sooner, although they take a restart; "" without a backlog."""
+    model = LoadModel(inputs.findings.episode, inputs)
+    queue = model.main_queue
+    if queue is None or queue.left_seconds is None or (speedup := model.calculated.get_speedup(queue, chosen)) <= 1.0:
+        return ""
+    if queue.polled_count and queue.steady_speedup:
+        return "Restart now: polls come back, so this backlog does not end by itself."
+    restarted_seconds = _RESTART_SECONDS + queue.left_seconds / speedup
+    left, restarted = (_format_seconds(round(seconds)) for seconds in (queue.left_seconds, restarted_seconds))
+    if restarted_seconds < queue.left_seconds:
+        return f"A restart now is quicker than waiting: about {restarted} instead of {left}, if writes get no slower."
+    return f"Waiting is quicker than a restart, which would take about {restarted}, unless more work arrives."
+
+
+def _name(name: str, sizing: Sizing) -> str:
+    value = sizing.get(name)
+    if name == "concurrency":
+        return count_workers(sizing)
+    return f"QPS {value:g}" if name == "qps" else format_setting(name, value)
+
+
+def _format_seconds(seconds: float) -> str:
+    return format_value(seconds, Unit.SECONDS)
+
+
+def _format_number(number: float) -> str:
+    return f"{number:,.0f}" if number >= 10.0 else f"{number:.2g}"

@@ -1,0 +1,180 @@
+"""Steps: how far they go, and what their results teach."""
+
+import dataclasses
+
+import msgspec
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+from msgspec.structs import replace
+
+from advisor import Options, RecordingSource, analyse
+from advisor.advice.decision import Previous, advise
+from advisor.advice.loads.server_capacity import measure_capacity
+from advisor.analysis import load_source
+from advisor.analysis.standing import hardest
+from advisor.analysis.standing.bursts import Bursts
+from advisor.analysis.standing.sightings import Sighting
+from advisor.model.advice import DAY_SECONDS, Direction, HardLoad, Knob, LoadKind, Occurrence, Status, Writes
+from advisor.model.incident import Objective, Request, RequestKind
+from advisor.model.inputs.policy import Policy
+from advisor.model.signal import Window
+from advisor.report.summary.delay_curve import draw_delay_curve
+from advisor.report.summary.load_wording import describe_status
+from tests.advice.test_chooser import burst, choose_for, load_of
+from tests.diagnosis.advising import make_inputs
+from tests.diagnosis.builders import WINDOW, loaded_client, saturated, settings, signals
+from tests.support import ROOT, SHARED
+
+STEPS = SHARED / "field" / "steps"
+EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"
+
+
+def occur(workers, seconds, day=0.0, **writes):
+    return Occurrence(
+        since=day * DAY_SECONDS,
+        until=day * DAY_SECONDS + 100.0,
+        settings={"concurrency": workers},
+        is_late=True,
+        delay_seconds=40.0,
+        writes=Writes(parallel=workers, seconds=seconds, count=800, **writes),
+    )
+
+
+def keep(*occurrences, has_failed=()):
+    loads = (HardLoad(kind=LoadKind.RAYCLUSTERS, size=800, occurrences=(seen,)) for seen in occurrences)
+    (pick,) = hardest.pick_hardest((), (Sighting(load, None, has_failed=load.worst in has_failed) for load in loads))
+    return hardest.KeptLoad(load=pick.load, modelled=pick.modelled, model=None)
+
+
+@given(st.integers(1, 40), st.integers(2, 64), st.floats(0.005, 0.5))
+def test_learnt_workers_fill_the_seats_of_a_server_at_most_twice(seats, workers, seconds):
+    capacity = measure_capacity(occur(workers, seconds * max(1.0, workers / seats)), [occur(1, seconds)], ())
+    if workers <= seats:
+        assert capacity is None
+    elif workers > 2 * seats:
+        assert capacity.served_writes == pytest.approx(seats)
+        assert seats <= capacity.workers <= 2 * seats + 1
+
+
+@pytest.mark.parametrize(
+    ("seen", "around"),
+    [
+        pytest.param(occur(10, 0.4, failed_count=900), (), id="most writes fail"),
+        pytest.param(occur(10, 0.4), (occur(1, 0.4).writes,), id="writes are as slow outside the burst"),
+        pytest.param(occur(10, 0.4, is_distorted=True), (), id="the CPU quota stops the operator"),
+        pytest.param(occur(2, 1.0), (), id="slower than a queue can make them"),
+        pytest.param(occur(10, 0.1, failed_count=50), (), id="a short outage, and then quick writes"),
+    ],
+)
+def test_other_causes_show_no_capacity(seen, around):
+    assert measure_capacity(occur(10, 0.4), [occur(1, 0.1)], ()) is not None
+    assert measure_capacity(seen, [occur(1, 0.1)], around) is None
+
+
+@pytest.mark.parametrize(("failed_before", "is_harmful"), [(0, True), (15, False)])
+def test_only_failures_that_came_with_the_step_are_its_harm(failed_before, is_harmful):
+    capacity = measure_capacity(occur(10, 0.1, failed_count=20), [occur(1, 0.03, failed_count=failed_before)], ())
+    assert capacity.is_harmful is is_harmful
+
+
+def test_two_timeouts_beside_slower_writes_end_the_steps():
+    assert measure_capacity(occur(4, 0.3, failed_count=2), [occur(1, 0.2)], ()).workers == 2
+
+
+def test_burst_that_metrics_leave_in_doubt_is_not_said_to_suffice():
+    inputs = make_inputs([burst()], policy=Policy(max_workers=1.0, first_step_workers=1.0, largest_step=1.0))
+    (kept,) = inputs.loads
+    doubtful = replace(kept, load=replace(kept.load, occurrences=(replace(kept.modelled, is_doubtful=True),)))
+    assert advise(inputs).recommendation.status is Status.SUFFICES
+    standing = advise(dataclasses.replace(inputs, loads=[doubtful])).recommendation
+    assert (standing.status, standing.meets_objective) == (Status.UNKNOWN, None)
+    assert "sidecar" in describe_status(standing)
+
+
+def test_usual_writes_prove_a_capacity_only_together_with_failures():
+    quiet = (occur(1, 0.1).writes,)
+    assert measure_capacity(occur(32, 2.0), (), quiet) is None
+    assert measure_capacity(occur(32, 2.0, failed_count=40), (), quiet).workers == 2
+
+
+def test_failing_burst_counts_if_it_is_an_overload_but_not_if_it_is_an_outage():
+    overload, outage = occur(32, 2.0, 1, failed_count=12), occur(32, 0.01, 1, failed_count=3000)
+    assert keep(occur(1, 0.25), overload, has_failed=[overload]).load.count == 2
+    assert keep(occur(1, 0.25), outage, has_failed=[outage]).load.count == 1
+
+
+def test_capacity_stays_with_its_load_until_more_gets_through():
+    history = (occur(1, 0.25), occur(32, 2.0, 1), occur(4, 0.25, 10))
+    (kept,) = hardest.forget_old([keep(*history)], 20 * DAY_SECONDS)
+    assert kept.load.capacity.served_writes == 4
+    assert hardest.forget_old([kept], 25 * DAY_SECONDS) == []
+    assert keep(*history, occur(16, 0.25, 11)).load.capacity is None
+
+
+@pytest.mark.parametrize(("seconds", "workers"), [(0.02, 10), (0.3, 6), (0.45, 4), (3.0, 2)])
+def test_slower_writes_get_a_smaller_first_step(seconds, workers):
+    few = {"requests_per_second": 1.0, "write_requests_per_second": 1.0, "post_requests_per_second": 0.5}
+    busy = saturated(queue_wait_seconds_mean=600.0, oldest_wait_seconds_peak=900.0)
+    load = load_of(busy, loaded_client(**few, write_api_seconds_mean=seconds))
+    assert choose_for([load]).advice.concurrency.value == workers
+
+
+@pytest.mark.parametrize(("depth", "is_restart_quicker"), [(50.0, False), (2000.0, True)])
+def test_restart_is_advised_only_if_the_backlog_outlasts_it(depth, is_restart_quicker):
+    whole = signals(saturated(), window=replace(WINDOW, start=WINDOW.start - 600.0))
+    timing = choose_for([load_of(saturated(depth_end=depth), loaded_client(), whole=whole)]).advice.timing
+    assert timing.startswith("A restart" if is_restart_quicker else "Waiting")
+
+
+def test_applied_step_is_followed_by_no_other_until_the_load_has_come_again():
+    load, now = load_of(saturated(oldest_wait_seconds_peak=600.0), loaded_client()), settings(concurrency=4.0)
+    applied = Previous(needed={"concurrency": Knob(direction=Direction.RAISE, current=1.0, value=4.0)})
+    assert choose_for([load], now).advice.changes_settings
+    assert not choose_for([load], now, applied).advice.changes_settings
+
+
+def test_forecast_beyond_the_measured_range_names_its_condition_and_promises_nothing():
+    report = analyse(RecordingSource(EXAMPLE), Options())
+    standing = report.recommendation
+    assert (standing.needed, standing.meets_objective, standing.headroom) == ({"concurrency": 10}, None, None)
+    assert {prediction.condition for prediction in report.predictions} == {standing.condition}
+    assert "27.1 ms" in describe_status(standing)
+    assert "27 worker-seconds" in report.advice.arithmetic
+    assert [point.is_unproven for point in standing.curve.points] == [False, True, True, True]
+    assert "line first unproven" in draw_delay_curve(standing.curve, "", is_from_metrics=False)
+
+
+def test_load_in_time_is_offered_only_a_small_step():
+    standing = analyse(RecordingSource(EXAMPLE), Options(objective=Objective(delay_seconds=60.0))).recommendation
+    assert (standing.needed, standing.advice.concurrency.value) == ({}, 4)
+
+
+def test_real_overload_of_a_webhook_leads_back_without_a_forecast():
+    report = analyse(RecordingSource(STEPS / "late-again-after-the-advice"), Options())
+    standing = msgspec.json.decode(msgspec.json.encode(report.recommendation), type=type(report.recommendation))
+    assert (standing.status, standing.needed, standing.meets_objective) == (Status.CHANGE, {"concurrency": 4}, False)
+    assert standing.loads[0].capacity.after.failed_count == 12
+    assert standing.loads[0].then_seconds == pytest.approx(27.0, rel=0.2)
+    assert [seen.value for seen in standing.curve.measured] == [1, 32]
+    assert report.predictions == ()
+
+
+def test_hundreds_of_running_jobs_get_the_workers_for_their_polls():
+    """Eight workers mended this load on the real operator, and its delay was then 0.9 s."""
+    report = analyse(RecordingSource(ROOT / "tests" / "data" / "polling-14-minutes"), Options())
+    assert report.advice.concurrency.value == 8
+    assert "running RayJobs" in report.advice.arithmetic
+    assert report.recommendation.loads[0].then_seconds == pytest.approx(0.9, abs=1.0)
+
+
+def test_backlog_that_fills_the_data_is_a_burst_if_its_requests_came_together():
+    bursts = Bursts(load_source(RecordingSource(ROOT / "tests" / "data" / "polling-14-minutes")).observed)
+    window = Window(1798513700.0, 1798514200.0)
+
+    def arrive(pause_seconds):
+        turns = ((window.start + number * pause_seconds, window.end) for number in range(100))
+        return [Request(kind=RequestKind.RAYJOB, subject="RayJob a/b", turns=(turn,)) for turn in turns]
+
+    assert bursts.count_creations(window, arrive(5.0)) == 0.0
+    assert bursts.count_creations(window, arrive(0.5)) == bursts.creations.count(window) > 0.0

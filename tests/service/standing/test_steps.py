@@ -1,0 +1,60 @@
+"""A service that watches a simulated platform behind a webhook of limited capacity."""
+
+from dataclasses import replace
+
+import pytest
+
+from advisor.model.advice import Status
+from advisor.model.results.comparison import Outcome
+from advisor.service.state.notices import NoticeKind
+from advisor.simulator.parameters import Faults
+from benchmarks.regret.admission import AdmissionQueue, Webhook
+from tests.service.standing.test_recommendation import list_recommended, roll_out
+from tests.service.standing.watching import ONE_WORKER, make_sweep, open_platform
+
+QUICK = dict.fromkeys(("POST", "PUT", "PATCH", "DELETE"), 0.02)
+
+
+@pytest.mark.parametrize("has_sidecar", [False, True])
+def test_overload_is_the_harm_of_its_change_and_the_step_back_stands(has_sidecar):
+    webhook = AdmissionQueue(Webhook(seats=3, seconds=0.3, timeout_seconds=3.0))
+    with open_platform(has_sidecar=has_sidecar, rates=None, request_seconds=QUICK, admit=webhook.admit) as platform:
+        first = platform.run(11, arrivals=make_sweep(200, 150, "RayCluster"))
+        assert 3 <= first.needed["concurrency"] <= 8
+
+        back = platform.run(10, restarts=roll_out(700, concurrency=36), arrivals=make_sweep(1000, 150, "RayCluster"))
+        workers, failures = round(back.advice.concurrency.value), webhook.failures
+        assert failures > 0
+        assert 3 <= workers <= 8
+        assert back.revision == first.revision + 1
+        begun = [notice for notice in platform.watcher.notices if notice.kind is NoticeKind.NEW and notice.incident]
+        assert "--reconcile-concurrency from 36 to" in begun[-1].next_step
+        assert [notice.outcome for notice in platform.watcher.notices if notice.outcome] == [Outcome.WORSE]
+
+        assert platform.run(5, restarts=roll_out(1270, concurrency=1)).advice.concurrency.value == workers
+        assert platform.run(5, restarts=roll_out(1570, concurrency=workers)).status is Status.NEAREST
+        last = platform.run(10, arrivals=make_sweep(2000, 150, "RayCluster"))
+        assert (last.status, last.revision, webhook.failures) == (Status.NEAREST, back.revision, failures)
+        assert "capacity" in last.advice.next_limit
+
+
+def test_first_notice_of_a_long_backlog_has_values_that_change_at_most_once():
+    settings = replace(ONE_WORKER, qps=10.0, burst=20)
+    with open_platform(settings=settings, rates=None) as platform:
+        platform.run(22, arrivals=make_sweep(200, 800, "RayCluster"))
+        begun, *_ = notices = platform.watcher.notices
+        first = list_recommended(notices)[0]
+        assert (begun.kind, first.time) == (NoticeKind.NEW, begun.time)
+        assert f"from 1 to {first.recommended['concurrency']:g}" in begun.next_step
+        assert first.recommended["qps"] > 10.0
+        assert "restart now" in begun.next_step
+        assert len(list_recommended(notices)) <= 2
+        assert not platform.recommendation.is_provisional
+
+
+def test_backlog_of_failing_writes_gets_no_values():
+    faults = Faults(pod_refused_ratio=1.0, pod_refused_status=500, from_seconds=150.0)
+    with open_platform(rates=None, faults=faults) as platform:
+        platform.run(9, arrivals=make_sweep(200, 100, "RayCluster"))
+        assert platform.report.ongoing_incident is not None
+        assert not any(report.advice.changes_settings for report in platform.watcher.list_reports())
