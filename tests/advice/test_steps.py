@@ -78,6 +78,12 @@ def test_only_failures_that_came_with_the_step_are_its_harm(failed_before, is_ha
     assert capacity.is_harmful is is_harmful
 
 
+def test_slower_writes_end_the_steps_before_pods_take_a_second():
+    assert measure_capacity(occur(6, 0.03), [occur(1, 0.016)], ()) is None
+    assert not measure_capacity(occur(6, 0.3), [occur(1, 0.16)], ()).is_harmful
+    assert measure_capacity(occur(6, 0.4), [occur(1, 0.16)], ()).is_harmful
+
+
 def test_two_timeouts_beside_slower_writes_end_the_steps():
     assert measure_capacity(occur(4, 0.3, failed_count=2), [occur(1, 0.2)], ()).workers == 2
 

@@ -25,9 +25,9 @@ SAME_FACTOR: Final = 1.25
 """Times and rates within this factor count as unchanged; most equal runs differ by a fifth of it."""
 _MAX_SLOWDOWN_OF_STEP: Final = 2.0
 """A queue grows no faster than the parallel writes. Beyond this factor, the server had a problem of its own."""
-_NOTICED_SECONDS: Final = 0.5
-"""Kubernetes promises writes within a second (kubernetes/community, sig-scalability/slos/api_call_latency.md). About
-half of the creations are Pods, so a full webhook with this mean breaks that promise for all who create Pods."""
+_NOTICED_SECONDS: Final = 1.0 / 3.0
+"""Kubernetes promises writes within a second (kubernetes/community, sig-scalability/slos/api_call_latency.md). Only a
+third of a small cluster's creations are Pods, so a full webhook with this mean can break that promise for everybody."""
 _FAILURES_FACTOR: Final = 3.0
 _MIX_FACTOR: Final = 4.0
 """The usual work has fewer Pods among its creations than a burst, which can make it this much quicker."""
@@ -67,7 +67,8 @@ def _compare(before: Writes, after: Writes, tried_workers: float, time: float) -
     if not SAME_FACTOR <= slowdown <= _MAX_SLOWDOWN_OF_STEP * step or step < SAME_FACTOR:
         return None
     has_failed, has_gained = has_new_failures(before, after), gain >= SAME_FACTOR
-    if has_gained and slowdown < _FULL_SLOWDOWN and not has_failed:
+    has_no_room = slowdown >= CLEAR_FACTOR and CLEAR_FACTOR * after.seconds >= _NOTICED_SECONDS  # for another step
+    if has_gained and not (slowdown >= _FULL_SLOWDOWN or has_no_room or has_failed):
         return None
     is_harmful = has_failed or after.seconds >= _NOTICED_SECONDS
     served = after.per_second * before.seconds

@@ -382,10 +382,14 @@ def _find_usual_delay(requests: Sequence[Request], now: float) -> float:
 
 def _estimate_longest_delay(case: Case) -> float:
     """Return the seconds that a request may have waited if it met each queue and reconcile at its longest."""
-    return sum(
-        _MIN_PASSES * queue.oldest_wait_seconds_peak.or_else(0.0) + queue.longest_running_seconds.or_else(0.0)
-        for queue in case.served
-    )
+    seconds = 0.0
+    for queue in case.served:
+        # Scrapes can miss the whole backlog. The last key of a burst waits twice as long as the mean.
+        wait_seconds = max(
+            queue.oldest_wait_seconds_peak.or_else(0.0), 2.0 * queue.queue_wait_seconds_mean.or_else(0.0)
+        )
+        seconds += _MIN_PASSES * wait_seconds + queue.longest_running_seconds.or_else(0.0)
+    return seconds
 
 
 def _is_seen(run: Incident, seen: Seen) -> bool:
