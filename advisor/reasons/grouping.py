@@ -78,8 +78,11 @@ class Blocked:
         return _VARYING.sub("", text), statement.exit_code, self.hold.match.pattern.meaning
 
 
-def group_reasons(found: Iterable[Blocked]) -> tuple[Reason, ...]:
-    """Return the reasons: ongoing ones first; of those the operator's, the specific ones, those of most objects."""
+def group_reasons(found: Iterable[Blocked], grouped: Iterable[Reason] = ()) -> tuple[Reason, ...]:
+    """Return the reasons: ongoing ones first; of those the operator's, the specific ones, those of most objects.
+
+    ``grouped`` are further reasons to rank among them.
+    """
     joined: dict[tuple[ObjectId, ReasonKind], Blocked] = {}
     for blocked in found:
         key = (blocked.top, blocked.hold.match.kind)
@@ -87,7 +90,7 @@ def group_reasons(found: Iterable[Blocked]) -> tuple[Reason, ...]:
     groups: dict[object, list[Blocked]] = {}
     for (top, kind), blocked in sorted(joined.items(), key=lambda item: (item[1].first, item[0])):
         groups.setdefault((blocked.is_ongoing, top.kind == OPERATOR_KIND, kind, blocked.pattern), []).append(blocked)
-    return tuple(sorted(map(_make_reason, groups.values()), key=rank_reason)[:_MAX_REASONS])
+    return tuple(sorted((*grouped, *map(_make_reason, groups.values())), key=rank_reason)[:_MAX_REASONS])
 
 
 def add_loop_costs(reason: Reason, measure: Callable[[Loop], Loop]) -> Reason:

@@ -94,7 +94,7 @@ class Judge:
     """
 
     def __init__(self, operator_container: str | None = None) -> None:
-        self._container = operator_container
+        self.operator_container = operator_container
         self._objects: dict[ObjectId, _RayObject] = {}
         self._holds: dict[ObjectId, tuple[ObjectId, tuple[Hold, ...]]] = {}  # with the object that they hold up
         self._failures: dict[tuple[str, str, str], _Failure] = {}
@@ -113,7 +113,7 @@ class Judge:
         if held is None:
             return
         _, before = self._holds.pop(subject, (held, ()))
-        holds = () if change.event == "DELETED" else tuple(list_holds(change, self._container))
+        holds = () if change.event == "DELETED" else tuple(list_holds(change, self.operator_container))
         if before:
             began = {hold.match.kind: hold.first for hold in before if hold.expires > change.t}
             holds = tuple(
@@ -338,20 +338,12 @@ class Judge:
         return Counter((top.kind, kind) for top, kind in kinds)
 
     def list_reasons(
-        self,
-        start: float,
-        end: float,
-        get_usual: _UsualSeconds = _get_usual_seconds,
-        *,
-        derived: Iterable[Blocked] = (),
+        self, start: float, end: float, get_usual: _UsualSeconds = _get_usual_seconds
     ) -> tuple[Reason, ...]:
-        """Return the reasons of an observation, the lasting ones first; they count after ``get_usual`` seconds.
-
-        ``derived`` is what follows from several statements together, as chains find it.
-        """
+        """Return the reasons of an observation, the lasting ones first; they count after ``get_usual`` seconds."""
         # The log may have been read before the changes that name a RayCluster's owner.
         past = (replace(blocked, top=self.get_top(blocked.top)) for blocked in self._past.values())
-        candidates = (*derived, *self._list_blocked(end, get_usual), *past)
+        candidates = (*self._list_blocked(end, get_usual), *past)
         return group_reasons(
             blocked for blocked in candidates if blocked.is_ongoing or blocked.last >= start - _PAST_SECONDS
         )

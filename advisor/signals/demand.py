@@ -35,6 +35,9 @@ _FROM_TIMELINE = (
     "stuck_clusters",
 )
 """Signals that need object changes."""
+_TOTALS = ("clusters_created", "pods_created", "drain_seconds")
+"""Those of them that need every change of their window."""
+_DROPPED = "the watcher has dropped object changes of this time"
 _RATE_SECONDS = 1.0
 _MIN_SUSTAINED_PODS = 20
 _SUSTAINED_SECONDS = 5.0
@@ -71,6 +74,8 @@ class DemandSeries:
         if self._timeline.changes:
             make = SignalFactory(window, _TIMELINE)
             signals = {**self._read_creations(make), **self._read_unready(make)}
+            if window.start < self._timeline.complete_since:
+                signals |= {name: make.make(None, unit_of(name), "", reason=_DROPPED) for name in _TOTALS}
         else:
             make, mean = counts, self._unprovisioned.mean(window)
             text = f'{PROVISIONED}{{condition="false"}}'

@@ -90,6 +90,7 @@ class Observations:
         self._store = store
         self._digest = digest
         self._objects = timeline
+        self.objects_since = timeline.complete_since
         self._setup = setup
         self._stated_cpu_limit: Setting | None = None
         self.traces = traces or TraceBuilder()

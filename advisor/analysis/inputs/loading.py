@@ -5,11 +5,10 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from functools import partial
 from itertools import pairwise
-from typing import TYPE_CHECKING, Protocol, TypeAlias
+from typing import TYPE_CHECKING, Protocol, TypeAlias, runtime_checkable
 
 import msgspec
 
-from advisor.delay.evidence import ReconcileLog
 from advisor.errors import NothingToAnalyseError
 from advisor.knowledge.profile import Profile
 from advisor.knowledge.profiles import GENERIC, get_profile
@@ -17,9 +16,10 @@ from advisor.knowledge.recognition import ProfileChoice, SeenOperator, describe_
 from advisor.model.chain import Chain
 from advisor.model.formatting import format_clock, format_instant
 from advisor.model.inputs.facts import Facts
+from advisor.model.inputs.measurements import Measurements
 from advisor.model.inputs.placement import UNKNOWN_PLACEMENT, Placement
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, ReadNote, Selection, SeriesStore, Setup
-from advisor.model.reason import OPERATOR_KIND, WORKLOAD_KIND, Reason
+from advisor.model.reason import Reason
 from advisor.model.report import SourceInfo, Timeline
 from advisor.model.signal import Window
 from advisor.model.start import ClusterStart
@@ -31,7 +31,7 @@ from advisor.signals.settings import list_conflicts, select_gap_fillers
 from advisor.sources.files.profiles import select_profile
 
 if TYPE_CHECKING:
-    from advisor.reasons.judge import Judge
+    from advisor.analysis.inputs.replay import Replay
     from advisor.signals.objects.log_signals import LogDigest
     from advisor.signals.observations import Observations
 
@@ -77,6 +77,15 @@ class Source(Protocol):
         ...
 
 
+@runtime_checkable
+class MeasuringSource(Protocol):
+    """A source that may have what a watcher has measured."""
+
+    def measurements(self) -> Measurements | None:
+        """Return that, or None; the samples are read first."""
+        ...
+
+
 Observation: TypeAlias = "FactsObservation | Observations"
 """An observed operator: stated figures, or samples with log and object changes."""
 
@@ -119,38 +128,28 @@ def load_source(
         NothingToAnalyseError: it has fewer than two scrapes of any operator series.
     """
     # Imported here: facts need none of it, and load faster without.
-    from advisor.delay.blame import Evidence
-    from advisor.delay.recorded import RecordedRequests
-    from advisor.reasons.chains.marking import ChainCollector, list_held_requests, list_unmet_demand
-    from advisor.reasons.explanation import reword_for_other_operator
-    from advisor.reasons.grouping import add_loop_costs
-    from advisor.reasons.matching import find_fault
-    from advisor.signals.demand import TraceBuilder
+    from advisor.analysis.inputs.replay import Replay
     from advisor.signals.objects.bug_signs import list_log_signs, list_object_signs
-    from advisor.signals.objects.object_timeline import ObjectTimeline
     from advisor.signals.observations import Observations
 
     chosen = None if overrides is None else select_profile(overrides.profile)
     progress("reading metrics")
     store = source.series(selection)
-    progress("reading the log")
-    setup = source.setup()
-    digest, judge, reconciles, other_time = _read_log(source, setup, store)
-    stated = overrides or Setup()
+    setup, stated = source.setup(), overrides or Setup()
     setup = _apply_overrides(setup, select_gap_fillers(setup, stated) if store.get(OPERATOR_INFO) else stated)
+    measured = source.measurements() if isinstance(source, MeasuringSource) else None
+    if measured is not None:
+        setup = msgspec.structs.replace(setup, unwatched=measured.unwatched)
+    progress("reading the log")
+    replay = Replay(store, setup, measured)
+    replay.add_records(source.log())
+    if other_time := () if setup.has_live_log else tuple(_list_other_time(store, replay.digest)):
+        replay = Replay(store, setup, measured)
     progress("reading object changes")
-    timeline, traces, collector = ObjectTimeline(), TraceBuilder(), ChainCollector(setup)
-    requests = RecordedRequests(Evidence(find_fault, reconciles), store, setup)
-    for change in source.changes():
-        requests.add(change)
-        judge.add_change(change)
-        collector.add(change)
-        if change.kind not in (OPERATOR_KIND, WORKLOAD_KIND):  # no load of the operator
-            timeline.add(change)
-            traces.add(change)
+    replay.add_changes(source.changes())
     progress("computing signals")
     chosen = chosen or stated_profile("the recording says so", setup.profile)
-    observed = Observations(store, digest, timeline, setup, traces if timeline.changes else None, chosen=chosen)
+    observed = Observations(store, replay.digest, replay.timeline, setup, replay.traces, chosen=chosen)
     reject_other_program(observed.seen, store.origin)
     whole = observed.whole()
     if whole is None:
@@ -159,32 +158,51 @@ def load_source(
             where=store.origin,
             hint="record the operator's own /metrics over some minutes",
         )
+    # The scrapes end early where the operator has crashed.
+    end = max(whole.end, setup.end or 0.0)
+    measured = replay.finish(Window(whole.start, end))
+    observed.requests = (*measured.finished, *measured.unfinished)
+    observed.unfinished_requests = frozenset(measured.unfinished)
     conflicts = list_conflicts(stated, observed.pod_settings.get(whole))
+    omissions = (*_list_omissions(observed, store.origin), *_list_losses(measured, whole))
     info = SourceInfo(
         kind=source.kind,
         samples=store.sample_count(),
         log_lines=source.log_lines,
-        object_changes=timeline.changes,
+        object_changes=replay.timeline.changes,
         window=whole,
-        notes=(*source.notes, *other_time, *conflicts, *_list_omissions(observed, store.origin)),
+        notes=(*source.notes, *other_time, *conflicts, *omissions),
     )
-    name, starts = observed.choice.program or name_of(observed.choice.profile), observed.slowest_starts()
-    # The scrapes end early where the operator has crashed.
-    end = max(whole.end, setup.end or 0.0)
-    finished, unfinished = requests.finish(end)
-    observed.requests, observed.unfinished_requests = (*finished, *unfinished), frozenset(unfinished)
-    chains = collector.list_chains(judge, end)
-    derived = (*list_unmet_demand(chains, end), *list_held_requests(unfinished, judge, end))
-    reasons = judge.list_reasons(whole.start, end, derived=derived)
-    reasons = tuple(add_loop_costs(reason, observed.measure_loop) for reason in reasons)
-    if not observed.choice.profile.is_kuberay:
-        reasons = tuple(map(reword_for_other_operator, reasons))
-    placement = _make_placement(setup)
-    loaded = LoadedInput(name, observed, setup.args, info, observed.timeline(), starts, reasons, placement, chains)
-    signs = list_object_signs(collector.list_objects(), end)
+    chains = replay.chains.list_chains(replay.judge, end)
+    signs = list_object_signs(replay.chains.list_objects(), end)
     tail = () if other_time else getattr(source, "log_tail", ())  # only a recording has the lines themselves
     signs[""] = "\n".join((*list_log_signs(tail), signs.get("", "")))
-    return replace(loaded, signs=signs, list_all_chains=partial(collector.list_all_chains, judge, end))
+    return LoadedInput(
+        operator=observed.choice.program or name_of(observed.choice.profile),
+        observed=observed,
+        args=setup.args,
+        info=info,
+        timeline=observed.timeline(),
+        starts=observed.slowest_starts(),
+        reasons=_list_reasons(measured, chains, replay, observed, end),
+        placement=_make_placement(setup),
+        chains=chains,
+        signs=signs,
+        list_all_chains=partial(replay.chains.list_all_chains, replay.judge, end),
+    )
+
+
+def _list_reasons(
+    measured: Measurements, chains: Sequence[Chain], replay: "Replay", observed: "Observations", end: float
+) -> tuple[Reason, ...]:
+    """Return the measured reasons, and those that follow from the state at the end."""
+    from advisor.reasons.chains.marking import list_held_requests, list_unmet_demand
+    from advisor.reasons.explanation import reword_for_other_operator
+    from advisor.reasons.grouping import add_loop_costs, group_reasons
+
+    derived = (*list_unmet_demand(chains, end), *list_held_requests(measured.unfinished, replay.judge, end))
+    reasons = (add_loop_costs(reason, observed.measure_loop) for reason in group_reasons(derived, measured.reasons))
+    return tuple(reasons if observed.choice.profile.is_kuberay else map(reword_for_other_operator, reasons))
 
 
 def _apply_overrides(setup: Setup, overrides: Setup) -> Setup:
@@ -204,22 +222,6 @@ def _make_placement(setup: Setup) -> Placement:
         command_length=setup.command_length,
         has_sidecar=bool(setup.has_sidecar),
     )
-
-
-def _read_log(
-    source: Source, setup: Setup, store: SeriesStore
-) -> "tuple[LogDigest, Judge, ReconcileLog, tuple[ReadNote, ...]]":
-    """Read the log; drop it with a note if it does not overlap the samples in time."""
-    from advisor.reasons.judge import Judge
-    from advisor.signals.objects.log_signals import LogDigest
-
-    digest, judge, reconciles = LogDigest(), Judge(setup.container), ReconcileLog()
-    for record in source.log():
-        digest.add(record)
-        judge.add_record(record)
-        reconciles.add(record)
-    notes = () if setup.has_live_log else tuple(_list_other_time(store, digest))
-    return (LogDigest(), Judge(setup.container), ReconcileLog(), notes) if notes else (digest, judge, reconciles, ())
 
 
 def reject_other_program(seen: SeenOperator, where: str) -> None:
@@ -302,3 +304,15 @@ def _list_omissions(observed: "Observations", origin: str) -> Iterator[ReadNote]
         if 0.0 < longest < (pause := end - start):
             when = format_clock(format_instant(start), observed.scrapes[-1])
             yield ReadNote(where=origin, message=f"no samples for {pause:.0f} s after {when}; nothing is assumed there")
+
+
+def _list_losses(measured: Measurements, whole: Window) -> Iterator[ReadNote]:
+    """Note what a watcher has dropped of the observed time, and what that means for the report."""
+    losses = (
+        (measured.requests_since, "requests", "the counts lack them, and the delay until then is estimated"),
+        (measured.objects_since, "object changes", "loads until then are modelled from requests and metrics"),
+    )
+    for since, what, effect in losses:
+        if since > whole.start:
+            clock = format_clock(format_instant(since), whole.end)
+            yield ReadNote(where="watcher", message=f"had no room for the {what} before {clock}: {effect}")

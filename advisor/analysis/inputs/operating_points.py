@@ -53,7 +53,7 @@ def require_kuberay(name: str, loaded: LoadedInput) -> None:
 
 
 def list_points(name: str, loaded: LoadedInput, within: Window) -> Iterator[MeasuredPoint]:
-    """Yield the operating points of a window's worst part: from object changes if there are any, then from metrics."""
+    """Yield the operating points of a window's worst part: from object changes if it has them all, then from metrics."""
     observed = loaded.observed
     if not isinstance(observed, Observations) or not observed.choice.profile.is_kuberay:
         return
@@ -67,7 +67,7 @@ def list_points(name: str, loaded: LoadedInput, within: Window) -> Iterator[Meas
     if len(scrapes) < 2:  # an interval has two ends
         return
     part = observed.activity.find_worst_part(scrapes, _MAX_POSTS)
-    if (recorded := _point(name, loaded, part)) is not None:
+    if part.start >= observed.objects_since and (recorded := _point(name, loaded, part)) is not None:
         yield recorded
     activity = observed.activity.read(select_scrapes(scrapes, part))
     if activity is not None:

@@ -1,17 +1,15 @@
 """Reads only what the estimate of the operator delay needs, which costs far less than an analysis."""
 
-from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import Final, NamedTuple
 
 from advisor.analysis.inputs.loading import Source, load_source
 from advisor.delay.measure import Measure
 from advisor.model.incident import Objective
-from advisor.model.inputs.source_data import LogRecord, ObjectChange, Setup
+from advisor.model.inputs.source_data import Setup
 from advisor.model.signal import Window
 from advisor.signals.observations import Observations
 from advisor.signals.samples.series_names import OBJECT_SERIES, SELECTION
-from advisor.sources.recordings.sidecar import SidecarSource
 
 _PREFIXES: Final = (
     *("workqueue_", "controller_runtime_active_workers", "controller_runtime_max_concurrent_reconciles"),
@@ -37,18 +35,6 @@ class Estimate(NamedTuple):
 
     measure: Measure
     ranges: list[DelayRange]
-
-
-class SidecarMetrics(SidecarSource):
-    """A sidecar's samples alone, for a time in which it knows no requests."""
-
-    def log(self) -> Iterator[LogRecord]:
-        """Return no log records."""
-        return iter(())
-
-    def changes(self) -> Iterable[ObjectChange]:
-        """Return no object changes."""
-        return ()
 
 
 def estimate_source(source: Source, overrides: Setup, objective: Objective) -> Estimate | None:

@@ -8,6 +8,7 @@ from typing import Final
 import msgspec
 from prometheus_client.exposition import generate_latest
 
+from advisor.model.inputs.measurements import Measurements
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, ReadNote, Selection, SeriesStore, Setup
 from advisor.model.reason import Statement, StatementSource
 from advisor.model.signal import Window
@@ -182,3 +183,7 @@ class HeldSource:
     def setup(self) -> Setup:
         """Return the time range."""
         return self.held.setup()
+
+    def measurements(self) -> Measurements | None:
+        """Return what the sidecar has measured."""
+        return None if self.held.measurements is None else self.held.measurements()

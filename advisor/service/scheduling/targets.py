@@ -20,7 +20,7 @@ from advisor.analysis.comparing.change_history import ChangeHistory
 from advisor.analysis.inputs.fleet_sources import find_entries
 from advisor.analysis.inputs.loading import Source
 from advisor.analysis.inputs.prometheus_source import get_time_range, open_prometheus
-from advisor.analysis.inputs.recent_delay import Estimate, SidecarMetrics, estimate_source
+from advisor.analysis.inputs.recent_delay import Estimate, estimate_source
 from advisor.analysis.inputs.rollouts import NO_HISTORY, SettingsHistory, get_last_rollout, start_at_last_rollout
 from advisor.analysis.inputs.source_opening import open_source
 from advisor.analysis.pipeline import Past, follow_operator
@@ -47,6 +47,7 @@ from advisor.sources.fleet_file import make_scrape_access, scrape_plan
 from advisor.sources.metrics.scraping import Clock
 from advisor.sources.recordings.sidecar import (
     RecentRequests,
+    SidecarSource,
     find_leader,
     get_metrics_url,
     parse_sidecar_url,
@@ -224,7 +225,7 @@ class OperatorTarget:
 
     def _open_metrics(self, window: Window) -> AbstractContextManager[Source]:
         if (sidecar := self.spec.sidecar) is not None:
-            return SidecarMetrics(parse_sidecar_url(sidecar.url), make_scrape_access(sidecar))
+            return SidecarSource(parse_sidecar_url(sidecar.url), make_scrape_access(sidecar), only_samples=True)
         if self.history is not None:
             return nullcontext(self.history.source(self.name, window))
         profile = self.spec.to_source().overrides.profile

@@ -6,6 +6,7 @@ from collections.abc import Callable, Collection, Iterable
 import msgspec
 
 from advisor.model.incident import Objective
+from advisor.model.inputs.measurements import Measurements
 from advisor.model.inputs.source_data import LogRecord, Series, Setup
 from advisor.model.reason import OPERATOR_KIND, Statement
 from advisor.sidecar.embedded.operator_pods import OperatorPods
@@ -26,6 +27,8 @@ from advisor.sources.kubernetes.ray_log_watch import RayLogWatch
 from advisor.sources.metrics.exposition_parser import Exposition
 
 _MARK_SECONDS = 5.0
+_LEAD_SECONDS = 3600.0
+"""Requests from this long before the samples show when an incident began."""
 _MAX_MARKED_LOOPS = 50
 
 
@@ -56,7 +59,7 @@ class CollectedData:
         self._bounds = bounds = RingBounds()
         self._operator_pod: ObservedObject | None = None
         self.pods = OperatorPods()
-        self._blocked = BlockedObjects()
+        self._blocked = BlockedObjects(bounds.seconds)
         self.blind_times = blind = BlindTimes()
         self.requests = RequestMeter(objective or Objective(), lambda: () if blind.is_blind else synced_kinds())
         self._marked_at = 0.0
@@ -108,6 +111,7 @@ class CollectedData:
     def _pass_setup(self, time: float) -> None:
         if (setup := self.pods.get_setup()) != Setup():
             self.requests.set_setup(time, setup)
+            self._blocked.set_container(setup.container)
 
     def mark_loops(self, now: float) -> None:
         """Keep the loops of a Unix time from filling the histories; it acts only every few seconds."""
@@ -167,6 +171,7 @@ class CollectedData:
             log=self._records.records,
             changes=lambda: self._objects.changes(get_start=get_pod_start, get_events=self._get_statements),
             setup=lambda: self._make_setup(get_outage_time()),
+            measurements=lambda: self._measure(get_outage_time()),
             interval_seconds=interval_seconds,
         )
 
@@ -191,15 +196,33 @@ class CollectedData:
         end = outage_time or (self._ring.span() or (0.0, 0.0))[1]
         return [*self._ring.series(), *self.blind_times.list_series(end - self._bounds.seconds, end)]
 
+    def _get_span(self, outage_time: float | None) -> tuple[float, float] | None:
+        """Return start and end of the recording; None before the first scrape."""
+        if outage_time is None:
+            return self._ring.span()
+        return max(self._since, outage_time - self._bounds.seconds), outage_time
+
+    def _list_unwatched(self, start: float, end: float, dropped_until: float) -> tuple[tuple[float, float], ...]:
+        blind = self.blind_times.list_unwatched(end)
+        return ((start, dropped_until), *blind) if start < dropped_until else blind
+
+    def _measure(self, outage_time: float | None) -> Measurements:
+        start, end = self._get_span(outage_time) or (self._since, self._since)
+        finished, unfinished = self.requests.list_measured(start - _LEAD_SECONDS, end)
+        return Measurements(
+            finished=finished,
+            unfinished=unfinished,
+            reasons=self._blocked.list_reasons(start, end),
+            unwatched=self._list_unwatched(start, end, self.requests.dropped_until),
+            requests_since=self.requests.dropped_until,
+            objects_since=self._objects.dropped_until,
+        )
+
     def _make_setup(self, outage_time: float | None) -> Setup:
-        start, end = self._ring.span() or (None, None)
-        unwatched = self.blind_times.list_unwatched(outage_time or end or 0.0)
-        if (
-            start is not None and start < self._objects.dropped_until
-        ):  # on a busy platform, the samples reach further back
-            unwatched = ((start, self._objects.dropped_until), *unwatched)
-        if outage_time is not None:
-            start, end = max(self._since, outage_time - self._bounds.seconds), outage_time
+        span = self._get_span(outage_time)
+        start, end = span or (None, None)
+        # Earlier releases measure the requests from the object changes.
+        unwatched = () if span is None else self._list_unwatched(*span, self._objects.dropped_until)
         setup = msgspec.structs.replace(
             self.pods.get_setup(), start=start, end=end, has_live_log=True, unwatched=unwatched
         )

@@ -1,18 +1,19 @@
 """Serves the sidecar's metrics, health and recording.
 
-================================  ======================================================================
-``/metrics``                      metrics as Prometheus text or OpenMetrics
-``/healthz``                      200 unless the process hangs or its log file has long been missing
-``/readyz``                       200 unless its log file is missing
-``/v1/check``                     200 if it can read the operator's metrics, log and objects
-``/v1/checks``                    the same checks with their fixes, as JSON
-``/v1/leader``                    when it last saw its operator lead, as JSON
-``/requests?since=UNIX``          requests to the operator that are open or have finished since, as JSON
-``/v1/recording/metrics.om``      history of scrapes as OpenMetrics with timestamps
-``/v1/recording/log.jsonl``       records of the operator's log as JSON lines
-``/v1/recording/objects.jsonl``   changes of objects as JSON lines
-``/v1/recording/setup.json``      version, arguments and time range
-================================  ======================================================================
+===================================  ======================================================================
+``/metrics``                         metrics as Prometheus text or OpenMetrics
+``/healthz``                         200 unless the process hangs or its log file has long been missing
+``/readyz``                          200 unless its log file is missing
+``/v1/check``                        200 if it can read the operator's metrics, log and objects
+``/v1/checks``                       the same checks with their fixes, as JSON
+``/v1/leader``                       when it last saw its operator lead, as JSON
+``/requests?since=UNIX``             requests to the operator that are open or have finished since, as JSON
+``/v1/recording/metrics.om``         history of scrapes as OpenMetrics with timestamps
+``/v1/recording/log.jsonl``          records of the operator's log as JSON lines
+``/v1/recording/objects.jsonl``      changes of objects as JSON lines
+``/v1/recording/measurements.json``  requests and reasons, as they were measured
+``/v1/recording/setup.json``         version, arguments and time range
+===================================  ======================================================================
 """
 
 import math
@@ -28,6 +29,7 @@ from prometheus_client.exposition import choose_encoder
 from prometheus_client.registry import Collector
 
 from advisor.errors import OutputError
+from advisor.model.inputs.measurements import Measurements
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, Series, Setup
 from advisor.model.results.checks import Check, Outcome
 from advisor.sidecar.keys.request_meter import is_known_to_earlier_releases
@@ -40,6 +42,7 @@ from advisor.sources.recordings.sidecar import (
     JSON_OBJECT,
     LEADER,
     LOG,
+    MEASUREMENTS,
     METRICS,
     OBJECTS,
     RECORDING,
@@ -62,6 +65,7 @@ class HeldData:
     log: Callable[[], Iterable[LogRecord]] = tuple
     changes: Callable[[], Iterable[ObjectChange]] = tuple
     setup: Callable[[], Setup] = Setup
+    measurements: Callable[[], Measurements] | None = None
     interval_seconds: Callable[[], float | None] = lambda: None
 
 
@@ -113,6 +117,10 @@ class Server:
             RECORDING + OBJECTS: self._make_recording_answer(lambda: _json_lines(held.changes()), JSON_LINES),
             RECORDING + SETUP: lambda request: request.send(_setup(held), JSON_OBJECT),
         }
+        if (measure := held.measurements) is not None:
+            answers[RECORDING + MEASUREMENTS] = self._make_recording_answer(
+                lambda: _json_lines([measure()]), JSON_OBJECT
+            )
         try:
             self._server = BoundedServer(host, port, answers)
         except OSError as error:
@@ -198,7 +206,7 @@ def _text(lines: Iterable[str]) -> Iterator[bytes]:
     return (f"{line}\n".encode() for line in lines)
 
 
-def _json_lines(records: Iterable[LogRecord | ObjectChange]) -> Iterator[bytes]:
+def _json_lines(records: Iterable[msgspec.Struct]) -> Iterator[bytes]:
     encoder = msgspec.json.Encoder()
     for record in records:
         yield encoder.encode(record) + b"\n"

@@ -1,28 +1,33 @@
-"""Counts the objects that are held up, by the same rules as a report's reasons."""
+"""Follows what holds objects up, for the sidecar's metrics and for the reasons of reports."""
 
 import threading
 from collections.abc import Iterable
 from typing import Final
 
 from advisor.model.inputs.source_data import LogRecord, ObjectChange
-from advisor.model.reason import Loop, ReasonKind
+from advisor.model.reason import Loop, Reason, ReasonKind
 from advisor.reasons.judge import Judge
 
 _FORGET_SECONDS: Final = 60.0
-"""Interval at which ended reasons are dropped; only current ones are counted."""
+"""Interval at which ended reasons are dropped."""
 _REUSE_SECONDS_PER_OBJECT: Final = 0.02
 _LONGEST_REUSE_SECONDS: Final = 30.0
 """Counting 10,000 stuck Pods takes a quarter of a CPU second, so a large count is reused for some scrapes."""
 
 
 class BlockedObjects:
-    """A thread-safe `Judge` with bounded memory."""
+    """A thread-safe `Judge` that keeps what has ended for ``kept_seconds``."""
 
-    def __init__(self) -> None:
+    def __init__(self, kept_seconds: float = _FORGET_SECONDS) -> None:
+        self._kept_seconds = kept_seconds
         self._tracker = Judge()
         self._lock = threading.Lock()
         self._forgotten_at = self._counted_at = 0.0
         self._counts: dict[tuple[str, ReasonKind], int] = {}
+
+    def set_container(self, name: str | None) -> None:
+        """Name the operator's container, so that the exit of another one in its Pod is not taken for its own."""
+        self._tracker.operator_container = name
 
     def add_change(self, change: ObjectChange) -> None:
         """Add one change of an object."""
@@ -45,6 +50,11 @@ class BlockedObjects:
                 self._counts, self._counted_at = self._tracker.count_blocked(now), now
             return self._counts
 
+    def list_reasons(self, start: float, end: float) -> tuple[Reason, ...]:
+        """Return the reasons of the time between two Unix times."""
+        with self._lock:
+            return self._tracker.list_reasons(start, end)
+
     def list_loops(self, now: float) -> list[Loop]:
         """Return the loops that last, those with most API requests first."""
         with self._lock:
@@ -54,4 +64,4 @@ class BlockedObjects:
     def _forget(self, now: float) -> None:
         if abs(now - self._forgotten_at) >= _FORGET_SECONDS:
             self._forgotten_at = now
-            self._tracker.forget_before(now - _FORGET_SECONDS)
+            self._tracker.forget_before(now - self._kept_seconds)

@@ -76,7 +76,9 @@ class RequestMeter:
         self._counted: set[str] = set()  # identities of the open requests that are in `_late`
         self._finished: deque[tuple[float, Request]] = deque()
         self._observed_since: float | None = None
-        self._answered_at = self._trimmed_at = -math.inf
+        self._answered_at = self._trimmed_at = self._collected_at = -math.inf
+        self.dropped_until = 0.0
+        """When the last request that the history has dropped had finished."""
 
     def add_change(self, change: ObjectChange) -> None:
         """Add one change of an object."""
@@ -148,6 +150,12 @@ class RequestMeter:
             requests = (*(request for time, request in self._finished if time >= since), *unfinished)
             return RecentRequests(time=now, observed_since=self._observed_since, requests=requests)
 
+    def list_measured(self, since: float, end: float) -> tuple[tuple[Request, ...], tuple[Request, ...]]:
+        """Return the requests that have finished since a time, and the open ones, judged at least up to ``end``."""
+        with self._lock:
+            unfinished = self._list_open(max(end, self._collected_at))
+            return tuple(request for time, request in self._finished if time >= since), tuple(unfinished)
+
     def list_waiting(self) -> list[tuple[float, str]]:
         """Return begin and subject of each wait for a step of the operator, without judging them again."""
         with self._lock:
@@ -169,6 +177,7 @@ class RequestMeter:
         return self._ledger.list_open()
 
     def _collect(self, time: float) -> None:
+        self._collected_at = time
         for request in self._ledger.take_finished():
             for group in _list_groups(request):
                 self._delays[group].observe(to_ns(request.get_delay_seconds(time)))
@@ -198,9 +207,9 @@ class RequestMeter:
     def _shrink(self, now: float) -> None:
         finished = self._finished
         while finished and (len(finished) > self._limit or finished[0][0] < now - _HISTORY_SECONDS):
-            time, _ = finished.popleft()
+            self.dropped_until, _ = finished.popleft()
             if self._observed_since is not None:
-                self._observed_since = max(self._observed_since, time)
+                self._observed_since = max(self._observed_since, self.dropped_until)
 
 
 def is_known_to_earlier_releases(request: Request) -> bool:

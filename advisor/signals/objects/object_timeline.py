@@ -39,7 +39,9 @@ class _Index(NamedTuple):
 class ObjectTimeline:
     """Timeline of objects: add changes in order of time, then read windows."""
 
-    def __init__(self) -> None:
+    def __init__(self, complete_since: float = 0.0) -> None:
+        self.complete_since = complete_since
+        """Of the changes before this Unix time, a watcher has kept only the last of each object."""
         self._clusters: dict[tuple[str, str], ClusterHistory] = {}
         self._every_cluster: list[ClusterHistory] = []
         self._pods: dict[tuple[str, str], PodHistory] = {}

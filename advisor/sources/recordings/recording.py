@@ -10,6 +10,7 @@ import zlib
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import closing
+from datetime import datetime
 from itertools import filterfalse, islice
 from pathlib import Path, PurePosixPath
 from shutil import rmtree
@@ -20,6 +21,7 @@ from weakref import finalize
 import msgspec
 
 from advisor.errors import InputFormatError, InputNotFoundError
+from advisor.model.inputs.measurements import Measurements
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, ReadNote, Selection, SeriesStore, Setup
 from advisor.sources.logs.log_envelope import LOG_LIMIT, oldest_first
 from advisor.sources.logs.operator_log import LogParser
@@ -38,7 +40,10 @@ _LOG = ("operator.log.gz", "operator.log")
 _SIDECAR_LOG = ("log.jsonl.gz", "log.jsonl")
 _OBJECTS = ("objects.jsonl.gz", "objects.jsonl")
 _SETUP = ("setup.json",)
-_KNOWN = frozenset((*_METRICS, *_VERBOSE_LOG, *_LOG, *_SIDECAR_LOG, *_OBJECTS, *_SETUP, "expected.json"))
+_MEASUREMENTS = ("measurements.json",)
+_KNOWN = frozenset(
+    (*_METRICS, *_VERBOSE_LOG, *_LOG, *_SIDECAR_LOG, *_OBJECTS, *_SETUP, *_MEASUREMENTS, "expected.json")
+)
 _CHANGES_LIMIT = LineLimit(
     3_000_000, "keep the time that users complain about: zcat FILE | jq -c 'select(.t > START and .t < END)'"
 )
@@ -72,6 +77,20 @@ class _RecordParser(JsonLineParser[LogRecord]):
             return None
         # Sidecars of earlier releases serve errors unmasked.
         return msgspec.structs.replace(record, detail=mask_secrets(record.detail)) if record.detail else record
+
+
+def _check_measurements(measured: Measurements) -> Measurements:
+    """Return measurements, or raise a ValueError if no watcher can have written them."""
+    turns = (turn for request in (*measured.finished, *measured.unfinished) for turn in request.list_turns(0.0))
+    times = [time for span in (*turns, *measured.unwatched) for time in span]
+    for reason in measured.reasons:
+        if not (reason.objects and reason.summary):
+            raise ValueError("a reason has no object or no summary")
+        instants = (reason.first_seen, reason.last_seen, reason.retry_by or reason.last_seen)
+        times += (datetime.fromisoformat(instant).timestamp() for instant in instants)
+    if not all(0.0 <= time < SECONDS_BELOW for time in (*times, measured.requests_since, measured.objects_since)):
+        raise ValueError("a time is not in Unix seconds")
+    return measured
 
 
 def _can_parse(path: Path, parser: _Parser[LogRecord]) -> bool:
@@ -224,6 +243,17 @@ class RecordingSource:
         # Earlier releases did not write the key, and named the Deployment only in recordings of a cluster.
         known["has_live_log"] = self._log is None and known.get("has_live_log", bool(known.get("deployment")))
         return Setup(**known)
+
+    def measurements(self) -> Measurements | None:
+        """Read what a watcher has measured; None without that file, or beside a log that the watcher has not seen."""
+        path = self._find(_MEASUREMENTS)
+        if path is None or self._log is not None:
+            return None
+        try:
+            return _check_measurements(msgspec.json.decode(plain_text(path.read_bytes()), type=Measurements))
+        except (OSError, ValueError, *JSON_ERRORS) as error:
+            self._note(path, f"skipped, so log and objects were measured again: {error}")
+            return None
 
     def _note(self, path: Path, message: str) -> None:
         self.notes.append(ReadNote(where=path.name, message=message))

@@ -18,6 +18,7 @@ import msgspec
 
 from advisor.errors import InputFormatError, InputNotFoundError
 from advisor.model.incident import Request
+from advisor.model.inputs.measurements import Measurements
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, ReadNote, Selection, SeriesStore, Setup
 from advisor.model.results.checks import Check
 from advisor.sources.net.endpoint import OPENMETRICS, Endpoint, ScrapeAccess, ScrapeFailedError, fetch
@@ -26,11 +27,12 @@ from advisor.sources.recordings.recording import RecordingSource
 from advisor.sources.text.json_text import decode_json
 
 RECORDING: Final = "/v1/recording/"
-"""Path of the folder with the next four files."""
+"""Path of the folder with the next five files."""
 METRICS: Final = "metrics.om"
 LOG: Final = "log.jsonl"
 OBJECTS: Final = "objects.jsonl"
 SETUP: Final = "setup.json"
+MEASUREMENTS: Final = "measurements.json"
 REQUESTS: Final = "/requests"
 """Path of `RecentRequests`."""
 ALL_CATEGORIES: Final = "all"
@@ -41,7 +43,8 @@ CHECKS: Final = "/v1/checks"
 """Path of a list of `Check`."""
 JSON_LINES: Final = "application/x-ndjson"
 JSON_OBJECT: Final = "application/json"
-_OPTIONAL_FILES: Final = {LOG: JSON_LINES, OBJECTS: JSON_LINES, SETUP: JSON_OBJECT}
+_OPTIONAL_FILES: Final = {SETUP: JSON_OBJECT, MEASUREMENTS: JSON_OBJECT, LOG: JSON_LINES, OBJECTS: JSON_LINES}
+"""The long downloads come last, so that the others end at the same time as the samples."""
 _TIMEOUT_SECONDS: Final = 35.0
 """For each file: slightly more than a sidecar needs at most."""
 _REQUESTS_TIMEOUT_SECONDS: Final = 5.0
@@ -168,7 +171,8 @@ class SidecarSource:
 
     kind = "sidecar"
 
-    def __init__(self, sidecar: Endpoint, access: ScrapeAccess) -> None:
+    def __init__(self, sidecar: Endpoint, access: ScrapeAccess, *, only_samples: bool = False) -> None:
+        self._optional_files = {SETUP: JSON_OBJECT} if only_samples else _OPTIONAL_FILES
         self._sidecar = self._leader = sidecar
         self._access = access
         self._cleaning = ExitStack()
@@ -200,12 +204,14 @@ class SidecarSource:
             self._fetch(METRICS, OPENMETRICS)
         except ScrapeFailedError as error:
             raise _make_read_error(self._get_endpoint(METRICS), error) from error
-        for name, kind in _OPTIONAL_FILES.items():
+        for name, kind in self._optional_files.items():
             try:
                 self._fetch(name, kind)
             except ScrapeFailedError as error:
                 (self._folder / name).unlink(missing_ok=True)
-                self._notes.append(ReadNote(where=name, message=str(error)))
+                is_earlier_release = name == MEASUREMENTS and error.status == HTTPStatus.NOT_FOUND
+                if not is_earlier_release:
+                    self._notes.append(ReadNote(where=name, message=str(error)))
         self._recording = RecordingSource(self._folder)
         store = self._recording.series(selection)
         return SeriesStore(store, origin=f"sidecar {self._sidecar.instance}")
@@ -223,6 +229,10 @@ class SidecarSource:
     def setup(self) -> Setup:
         """Return version, arguments and time range, where the sidecar knows them."""
         return Setup() if self._recording is None else self._recording.setup()
+
+    def measurements(self) -> Measurements | None:
+        """Return what the sidecar has measured; None if it is of an earlier release."""
+        return None if self._recording is None else self._recording.measurements()
 
     def _get_endpoint(self, name: str) -> Endpoint:
         return replace(self._leader, path=f"{self._leader.path}{RECORDING}{name}")

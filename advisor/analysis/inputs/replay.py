@@ -1,0 +1,67 @@
+"""Reads a source's log and object changes, and measures them unless a watcher has done so.
+
+Files and watchers of earlier releases have only raw lines. These go through the `Ledger` and the `Judge` that a watcher
+runs, so the analysis gets `Measurements` from every source.
+"""
+
+from collections.abc import Iterable
+
+from advisor.delay.blame import Evidence
+from advisor.delay.evidence import ReconcileLog
+from advisor.delay.recorded import RecordedRequests
+from advisor.model.inputs.measurements import Measurements
+from advisor.model.inputs.source_data import LogRecord, ObjectChange, SeriesStore, Setup
+from advisor.model.reason import OPERATOR_KIND, WORKLOAD_KIND
+from advisor.model.signal import Window
+from advisor.reasons.chains.marking import ChainCollector
+from advisor.reasons.judge import Judge
+from advisor.reasons.matching import find_fault
+from advisor.signals.demand import TraceBuilder
+from advisor.signals.objects.log_signals import LogDigest
+from advisor.signals.objects.object_timeline import ObjectTimeline
+
+
+class Replay:
+    """Takes the log, and then the changes. ``measured`` is what the source's watcher has measured, if anything."""
+
+    def __init__(self, store: SeriesStore, setup: Setup, measured: Measurements | None) -> None:
+        self._measured = measured
+        self._unwatched = setup.unwatched
+        self._reconciles = ReconcileLog()
+        self._requests = RecordedRequests(Evidence(find_fault, self._reconciles), store, setup)
+        self.digest = LogDigest()
+        self.judge = Judge(setup.container)
+        self.chains = ChainCollector(setup)
+        self.timeline = ObjectTimeline(0.0 if measured is None else measured.objects_since)
+        self.traces = TraceBuilder()
+
+    def add_records(self, records: Iterable[LogRecord]) -> None:
+        """Add the records of the operator's log, in order."""
+        for record in records:
+            self.digest.add(record)
+            self.judge.add_record(record)
+            if self._measured is None:
+                self._reconciles.add(record)
+
+    def add_changes(self, changes: Iterable[ObjectChange]) -> None:
+        """Add the changes of objects, in order."""
+        for change in changes:
+            if self._measured is None:
+                self._requests.add(change)
+            self.judge.add_change(change)
+            self.chains.add(change)
+            if change.kind not in (OPERATOR_KIND, WORKLOAD_KIND):  # no load of the operator
+                self.timeline.add(change)
+                self.traces.add(change)
+
+    def finish(self, window: Window) -> Measurements:
+        """Return the measurements of the observed time."""
+        if self._measured is not None:
+            return self._measured
+        finished, unfinished = self._requests.finish(window.end)
+        return Measurements(
+            finished=tuple(finished),
+            unfinished=tuple(unfinished),
+            reasons=self.judge.list_reasons(window.start, window.end),
+            unwatched=self._unwatched,
+        )
