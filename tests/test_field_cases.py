@@ -11,6 +11,7 @@ from advisor.analysis.inputs.loading import load_source
 from advisor.analysis.owners import list_problems
 from advisor.analysis.pipeline import make_report
 from advisor.cli import main
+from advisor.diagnosis.rating import Grounds, rate
 from advisor.model.incident import Incident
 from advisor.sources.recordings.recording import RecordingSource
 from tests.support import ROOT, SHARED, UNSIMULATED, import_file
@@ -69,4 +70,6 @@ def test_skipped_worker_group_is_a_problem_of_the_platform_only_in_an_incident()
 
     report = make_report(load_source(RecordingSource(FIELD / "owed" / "one-worker-stays-terminating")), UNSIMULATED)
     outage = Incident(since=0.0, until=None, last_late=report.data_until, delay_seconds=60.0, longest_seconds=60.0)
-    assert (get_owner(report), get_owner(replace(report, incidents=(outage,)))) == ("workload", "platform")
+    grounds = Grounds.from_report(replace(report, incidents=(outage,)))
+    during = replace(report, findings=tuple(rate(finding, grounds) for finding in report.findings))
+    assert (get_owner(report), get_owner(during)) == ("workload", "platform")

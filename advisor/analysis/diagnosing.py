@@ -12,6 +12,7 @@ from advisor.analysis.options import Options
 from advisor.delay.measure import CALM_SECONDS, Measure
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import Diagnosis
+from advisor.diagnosis.known_incidents import KnownIncident, add_unrecorded
 from advisor.diagnosis.present import Present, diagnose_observation
 from advisor.model.incident import Incident
 from advisor.model.signal import Window
@@ -43,33 +44,36 @@ class Diagnosed:
     incidents: tuple[Incident, ...]  # with those that ended just before the observation
 
 
-def diagnose_input(loaded: LoadedInput, options: Options) -> Diagnosed:
-    """Measure the operator delay, and diagnose each episode."""
+def diagnose_input(loaded: LoadedInput, options: Options, recorded: Sequence[KnownIncident] = ()) -> Diagnosed:
+    """Measure the operator delay, and diagnose each episode; ``recorded`` are a service's incidents."""
     observed = loaded.observed
     measure = None if isinstance(observed, FactsObservation) else observed.measure_delay(options.objective)
-    earlier, incidents = _divide_incidents(measure, loaded.info.window)
+    earlier, incidents = _divide_incidents(measure, recorded, loaded.info.window)
     cases, tail = _make_cases(observed, loaded.info.window, incidents, options)
     diagnoses, verdict, present = diagnose_observation(
-        cases, tail, loaded.reasons, loaded.all_clear, measure=measure, incidents=incidents
+        cases, tail, loaded.reasons, loaded.all_clear, measure=measure, incidents=incidents, recorded=recorded
     )
     decisive = find_decisive(diagnoses, verdict, present)
     return Diagnosed(measure, diagnoses, verdict, decisive, present, (*earlier, *present.incidents))
 
 
-def _divide_incidents(measure: Measure | None, whole: Window) -> tuple[list[Incident], list[Incident]]:
+def _divide_incidents(
+    measure: Measure | None, recorded: Sequence[KnownIncident], whole: Window
+) -> tuple[list[Incident], list[Incident]]:
     """Return the incidents that have just ended before the observation, and those whose cause its samples can show.
 
     The first are from before a rollout. A service that has announced one needs its end.
     """
     earlier, sampled = list[Incident](), list[Incident]()
-    for incident in () if measure is None else measure.find_incidents():
+    known = {entry.incident for entry in recorded}
+    for incident in add_unrecorded(recorded, () if measure is None else measure.find_incidents()):
         sampled_seconds = incident.last_late - whole.start
         needed_seconds = min(_MIN_SAMPLED_SECONDS, (incident.last_late - incident.since) / 2.0)
         is_waiting = incident.waiting_count > 0 or incident.last_late >= whole.end
-        goes_on = incident.until is None and (is_waiting or sampled_seconds >= CALM_SECONDS)
+        goes_on = incident.until is None and (incident in known or is_waiting or sampled_seconds >= CALM_SECONDS)
         if goes_on or sampled_seconds >= needed_seconds:
             sampled.append(incident)
-        elif whole.end - incident.last_late < _MIN_SAMPLED_SECONDS:
+        elif whole.end - incident.last_late < _MIN_SAMPLED_SECONDS or (incident in known and sampled_seconds > 0.0):
             earlier.append(msgspec.structs.replace(incident, until=incident.last_late))
     return earlier, sampled
 

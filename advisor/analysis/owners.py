@@ -1,24 +1,21 @@
 """Whose problem a report's findings are: the platform's, or that of the teams that own the Ray objects."""
 
+import dataclasses
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from advisor.delay.measure import CALM_SECONDS
-from advisor.diagnosis.engine import rule_for
 from advisor.diagnosis.incidents import get_finding_code
-from advisor.model.finding import Finding, FindingCode, Severity, get_highest_severity
-from advisor.model.formatting import format_instant
+from advisor.diagnosis.rating import Grounds, rate
+from advisor.model.finding import Finding, Severity
 from advisor.model.reason import Owner, Reason
 from advisor.model.report import Report
 from advisor.model.results.fleet import BlockedObjects
 from advisor.reasons.kinds import get_owner
-from advisor.reasons.ranking import rate_reason
 
 _MAX_BLOCKED_ROWS: Final = 200
-_OPEN: Final = FindingCode.INSUFFICIENT_DATA
 
 
 class Problem(NamedTuple):
@@ -30,59 +27,29 @@ class Problem(NamedTuple):
 
 
 def list_problems(report: Report) -> Iterator[Problem]:
-    """Yield the findings with their owners; without a reason that names a team, the owner is the platform."""
+    """Yield the findings with their owners and the reasons that they report."""
     ongoing = [reason for reason in report.reasons if reason.is_ongoing]
     for finding in report.findings:
-        reasons = [reason for reason in ongoing if finding.is_stated and get_finding_code(reason) is finding.code]
-        if is_part_of_incident(report, finding):
-            yield Problem(finding, Owner.PLATFORM, tuple(reasons))
-        elif reasons:
+        own = tuple(reason for reason in ongoing if get_finding_code(reason) is finding.code)
+        reasons = (own or report.reasons[:1]) if finding.is_stated else ()
+        if report.get_incident(finding) is not None:
+            yield Problem(finding, Owner.PLATFORM, reasons)
+        elif len(set(map(get_owner, reasons))) > 1:
             yield from _divide(finding, reasons)
-        elif finding.is_stated and report.reasons:
-            yield Problem(finding, get_owner(report.reasons[0]), report.reasons[:1])
-        elif finding.code is FindingCode.ERROR_RETRIES and (fixed := _find_fixed_failure(report)) is not None:
-            yield Problem(finding, get_owner(fixed))
-        elif finding.code is FindingCode.CACHE_LAG and report.delay is not None and report.delay.request_count:
-            # A cache that lags makes an incident of measured requests. Without one, the groups wait for their own Pods.
-            yield Problem(finding, Owner.PLATFORM if is_during_incident(report, finding) else Owner.WORKLOAD)
-        elif ongoing and finding.until is None and rule_for(finding.code).lists_unready_clusters:
-            yield Problem(finding, get_owner(ongoing[0]))  # the finding counts the objects that this reason blocks
         else:
-            yield Problem(finding, Owner.PLATFORM)
+            yield Problem(finding, finding.owner or _find_earlier_owner(finding, reasons, report), reasons)
 
 
-def is_part_of_incident(report: Report, finding: Finding) -> bool:
-    """Whether a finding is the cause of an incident, or follows from one: requests of every team were late."""
-    return any(
-        finding.until == incident.until and finding.code in (incident.cause, _OPEN, *incident.findings)
-        for incident in report.incidents
-    )
+def _find_earlier_owner(finding: Finding, reasons: tuple[Reason, ...], report: Report) -> Owner:
+    """Return the owner of a finding that an earlier release has stored without one."""
+    return rate(finding, dataclasses.replace(Grounds.from_report(report), stated=reasons)).owner or Owner.PLATFORM
 
 
-def is_during_incident(report: Report, finding: Finding) -> bool:
-    """Whether an incident lasts, or a finding has ended in one."""
-    end = finding.until or 0.0
-    ended_in_one = any(known.since < end <= known.last_late + CALM_SECONDS for known in report.incidents)
-    return ended_in_one or report.ongoing_incident is not None
-
-
-def _find_fixed_failure(report: Report) -> Reason | None:
-    """Return the reason for the last episode's failed reconciles, which the figures show for minutes after its fix."""
-    start = format_instant((report.episodes[-1].episode if report.episodes else report.source).window.start)
-    failures = (reason for reason in report.reasons if get_finding_code(reason) is FindingCode.ERROR_RETRIES)
-    recent = [reason for reason in failures if reason.last_seen >= start]
-    return min(recent, key=lambda reason: get_owner(reason) is not Owner.PLATFORM, default=None)
-
-
-def _divide(finding: Finding, reasons: list[Reason]) -> Iterator[Problem]:
+def _divide(finding: Finding, reasons: tuple[Reason, ...]) -> Iterator[Problem]:
     for owner in dict.fromkeys(map(get_owner, reasons)):
         own = tuple(reason for reason in reasons if get_owner(reason) is owner)
-        if len(own) == len(reasons):
-            yield Problem(finding, owner, own)
-            continue
-        severity, first = get_highest_severity(map(rate_reason, own)), own[0]
-        part = replace(finding, severity=severity, summary=f"{first.summary}.", next_steps=(first.fix, first.next_step))
-        yield Problem(part, owner, own)
+        part = replace(finding, summary=f"{own[0].summary}.", next_steps=(own[0].fix, own[0].next_step))
+        yield Problem(rate(part, Grounds(stated=own)), owner, own)
 
 
 def get_platform_problem(report: Report) -> Problem | None:

@@ -15,6 +15,7 @@ from advisor.advice.values import keep_settings
 from advisor.analysis.diagnosing import Diagnosed, diagnose_input, list_operating_points
 from advisor.analysis.inputs.loading import LoadedInput, Observation, Progress, Source, ignore_progress, load_source
 from advisor.analysis.options import Options, with_setting
+from advisor.diagnosis.known_incidents import KnownIncident
 from advisor.model.advice import Day
 from advisor.model.incident import LoadDelay
 from advisor.model.report import EpisodeReport, ProfileUsed, Report
@@ -40,6 +41,7 @@ class Past:
     is_quick: bool = False  # keep no new load and simulate nothing, so that nothing slow holds up the report
     days: tuple[Day, ...] = ()  # from its record
     is_last: bool = False  # whether no later analysis will see the end of this observation again
+    incidents: tuple[KnownIncident, ...] = ()  # from its record
 
 
 def analyse(source: Source, options: Options, progress: Progress = ignore_progress) -> Report:
@@ -59,7 +61,7 @@ def make_report(loaded: LoadedInput, options: Options) -> Report:
 
 def follow_operator(loaded: LoadedInput, options: Options, past: Past | None) -> tuple[Report, "Standing | None"]:
     """Make the report of an observation, and return with it what the next analysis needs; facts leave nothing."""
-    diagnosed = diagnose_input(loaded, _accept_recommended(options, past))
+    diagnosed = diagnose_input(loaded, _accept_recommended(options, past), () if past is None else past.incidents)
     inputs = _read_inputs(loaded, diagnosed, options, is_followed=past is not None)
     report = _describe(loaded, diagnosed, inputs.target, options)
     if isinstance(loaded.observed, FactsObservation):

@@ -30,7 +30,7 @@ def get_recent_wait_seconds(report: Report) -> float | None:
     if last.is_verdict and is_cause(last.findings[0]) and window.seconds <= _RECENT_SECONDS:
         return report.find_largest(_WAIT)
     ends = [part.episode.window.end for part in report.episodes[:-1] if is_cause(part.findings[0])]
-    since = window.start if is_cause(last.findings[0]) else max(ends, default=0.0)
+    since = window.start if is_cause(last.findings[0]) else max(ends, default=report.source.window.start)
     start, means = max(since, window.end - _RECENT_SECONDS), []
     for series in report.timeline.series:
         if series.quantity == _WAIT:

@@ -1,30 +1,27 @@
-"""The cause of each incident, and the severity that the objective gives to findings."""
+"""The cause of each incident."""
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Final
+from dataclasses import dataclass
+from typing import Final
 
 import msgspec
 
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.causes import write_seconds
 from advisor.diagnosis.causes.loops import LOOP_TITLE, find_delaying_loop
-from advisor.diagnosis.engine import Diagnosis, get_role, is_cause, rule_for
+from advisor.diagnosis.engine import Diagnosis, is_cause, rule_for
 from advisor.diagnosis.findings import insufficient_data, operator_fails
-from advisor.diagnosis.rule import Role
 from advisor.knowledge.logs import is_server_error
-from advisor.model.finding import Confidence, Finding, FindingCode, Severity
+from advisor.model.finding import Confidence, Finding, FindingCode
 from advisor.model.formatting import format_instant, format_kind
-from advisor.model.incident import DelayOrigin, Incident
+from advisor.model.incident import Incident
 from advisor.model.reason import Owner, Reason, ReasonKind, Statement, StatementSource
 from advisor.model.signal import Window, divide
 from advisor.model.signals import EpisodeKind
 from advisor.reasons.component import Stage
 from advisor.reasons.kinds import PAGES, get_owner
 from advisor.reasons.matching import find_fault
-
-if TYPE_CHECKING:
-    from advisor.delay.measure import LateWait, Measure
+from advisor.reasons.ranking import rate_reason
 
 _MAX_HOLDERS: Final = 8
 _HOLDER_FACTOR: Final = 4.0
@@ -35,7 +32,6 @@ any long backlog, and holds up a request only if it was made while the operator 
 _EXITS: Final = (ReasonKind.OPERATOR_OOM_KILLED, ReasonKind.OPERATOR_CRASHES)
 _RECOVERY_SECONDS: Final = 60.0
 """After an exit, a new process takes the lease and lists all objects within this time, and its Pod becomes ready."""
-_MET_TITLE: Final = "Requests are served within the objective"
 
 
 @dataclass(frozen=True, slots=True)
@@ -142,7 +138,6 @@ def _explain(
         findings=tuple(dict.fromkeys(other.code for other in causes if other.code is not finding.code)),
         holders=() if reason is not None else _list_holders(diagnosis, finding),
     )
-    finding = msgspec.structs.replace(finding, severity=Severity.CRITICAL, until=incident.until)
     return Explained(explained, finding, diagnosis, reason)
 
 
@@ -213,98 +208,6 @@ def _list_holders(diagnosis: Diagnosis, cause: Finding) -> tuple[str, ...]:
     return ()
 
 
-def rate_by_objective(diagnosis: Diagnosis, measure: "Measure", incidents: Sequence[Explained]) -> Diagnosis:
-    """Return a diagnosis with the severities that the objective gives.
-
-    The cause of an incident is critical, and nothing else is. Without an incident, a wait is a warning if the
-    objective is missed, and else only information.
-    """
-    own = next((explained for explained in incidents if explained.diagnosis is diagnosis), None)
-    findings = [_limit_severity(finding, measure) for finding in diagnosis.findings]
-    if own is not None:
-        cause = msgspec.structs.replace(own.finding, is_stated=False)
-        others = [finding for finding in findings if finding.code is not cause.code and _agrees_with_delay(finding)]
-        others = [_end_with(own.incident, finding) for finding in others]
-        return replace(diagnosis, findings=(cause, *others))
-    late = [wait for wait in measure.late if diagnosis.case.episode.window.overlap(wait.since, wait.until)]
-    if late and not (measure.delay.is_met or incidents):
-        return replace(diagnosis, findings=_warn_of_miss(findings, diagnosis, late))
-    shared = [known.incident for known in incidents if _overlaps(known.incident, diagnosis.case.episode.window)]
-    if shared:  # such as the catch-up after an outage, whose waits end with that incident
-        return replace(diagnosis, findings=tuple(_end_with(shared[-1], finding) for finding in findings))
-    if not measure.has_enough_data:
-        return replace(diagnosis, findings=tuple(findings))
-    if diagnosis.is_undecided and diagnosis.case.shows_delay:
-        return Diagnosis(diagnosis.case, (_make_all_clear(), *findings[1:]))
-    return replace(diagnosis, findings=_settle_waits(findings))
-
-
-def _warn_of_miss(findings: Sequence[Finding], diagnosis: Diagnosis, late: Sequence["LateWait"]) -> tuple[Finding, ...]:
-    """Return the findings of an episode with late requests: a warning first, which is over once none of them waits."""
-    if findings[0].severity is Severity.INFO:
-        others = list(filter(_agrees_with_delay, findings))
-        first = next((finding for finding in others if rule_for(finding.code).is_about_waits), None)
-        first = first or insufficient_data.leave_open(diagnosis.case, diagnosis.supported, diagnosis.open_causes)
-        warning = msgspec.structs.replace(first, severity=Severity.WARNING)
-        findings = (warning, *(finding for finding in others if finding.code is not first.code))
-    if any(wait.is_waiting for wait in late):
-        return tuple(findings)
-    until = round(max(wait.until for wait in late), 3)
-    return tuple(
-        msgspec.structs.replace(finding, until=until) if _warns_of_waits(finding) else finding for finding in findings
-    )
-
-
-def _warns_of_waits(finding: Finding) -> bool:
-    is_about_waits = finding.code is FindingCode.INSUFFICIENT_DATA or rule_for(finding.code).is_about_waits
-    return is_about_waits and finding.severity is not Severity.INFO
-
-
-def _end_with(incident: Incident, finding: Finding) -> Finding:
-    is_its_effect = is_cause(finding) and rule_for(finding.code).is_about_waits
-    return msgspec.structs.replace(finding, until=incident.until) if is_its_effect else finding
-
-
-def _overlaps(incident: Incident, window: Window) -> bool:
-    return window.overlap(incident.since, incident.last_late) > 0.0
-
-
-def _agrees_with_delay(finding: Finding) -> bool:
-    return get_role(finding) is not Role.ALL_CLEAR and not finding.refuses
-
-
-def _limit_severity(finding: Finding, measure: "Measure") -> Finding:
-    """Lower a critical finding to a warning, unless it delays requests in a way that metrics cannot show."""
-    is_unmeasured = measure.delay.origin is DelayOrigin.METRICS and rule_for(finding.code).is_about_stuck_objects
-    if finding.severity is not Severity.CRITICAL or is_unmeasured:
-        return finding
-    return msgspec.structs.replace(finding, severity=Severity.WARNING)
-
-
-def _settle_waits(findings: Sequence[Finding]) -> tuple[Finding, ...]:
-    """Lower the findings about waits to information, after those that remain problems."""
-    waits = [finding for finding in findings if is_cause(finding) and rule_for(finding.code).is_about_waits]
-    if not waits:
-        return tuple(findings)
-    settled = [msgspec.structs.replace(finding, severity=Severity.INFO, next_steps=()) for finding in waits]
-    problems = [finding for finding in findings if finding not in waits and finding.severity is not Severity.INFO]
-    notes = [finding for finding in findings if finding.severity is Severity.INFO]
-    if not problems:
-        settled[0] = msgspec.structs.replace(settled[0], title=_MET_TITLE)
-    return (*problems, *settled, *notes)
-
-
-def _make_all_clear() -> Finding:
-    return Finding(
-        code=FindingCode.HEALTHY,
-        severity=Severity.INFO,
-        confidence=Confidence.MEDIUM,
-        title=_MET_TITLE,
-        summary="Objects wait in the queue at times, but not for long enough to make requests late.",
-        evidence=(),
-    )
-
-
 def get_finding_code(reason: Reason) -> FindingCode:
     """Return the finding under which a reason is reported."""
     if reason.loops:
@@ -314,12 +217,12 @@ def get_finding_code(reason: Reason) -> FindingCode:
     return FindingCode.MEMORY_LIMITED if reason.kind is ReasonKind.OPERATOR_OOM_KILLED else FindingCode.OPERATOR_FAILS
 
 
-def make_stated_finding(reason: Reason, computed: Finding | None, severity: Severity = Severity.CRITICAL) -> Finding:
+def make_stated_finding(reason: Reason, computed: Finding | None) -> Finding:
     """Return the finding of a reason; it replaces the one that the figures gave."""
     code = get_finding_code(reason)
     return Finding(
         code=code,
-        severity=severity,
+        severity=rate_reason(reason),
         confidence=Confidence.MEDIUM if reason.is_vague else Confidence.HIGH,
         title=LOOP_TITLE if reason.loops else rule_for(code).title,
         summary=f"{reason.summary}.",

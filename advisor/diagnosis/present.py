@@ -1,7 +1,9 @@
 """What holds at the end of the data: an ongoing incident leads, then stated reasons and lasting findings."""
 
+import math
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -17,21 +19,22 @@ from advisor.diagnosis.engine import (
     rule_for,
     verdict_index,
 )
+from advisor.diagnosis.episode_findings import rate_episode
 from advisor.diagnosis.incidents import (
     Explained,
     end_exits,
     explain_incidents,
     get_finding_code,
     make_stated_finding,
-    rate_by_objective,
 )
+from advisor.diagnosis.known_incidents import KnownIncident, choose_cause
+from advisor.diagnosis.rating import Grounds, rate
 from advisor.diagnosis.rule import Role
-from advisor.model.finding import Confidence, Finding, FindingCode, Severity, get_highest_severity
+from advisor.model.finding import Confidence, Finding, FindingCode, Severity
 from advisor.model.formatting import format_instant
 from advisor.model.incident import Incident
 from advisor.model.reason import Reason, ReasonKind, State
 from advisor.model.start import MIN_USUAL_START_SECONDS
-from advisor.reasons.ranking import rate_reason
 
 if TYPE_CHECKING:
     from advisor.delay.measure import Measure
@@ -64,34 +67,39 @@ def diagnose_observation(
     *,
     measure: "Measure | None" = None,
     incidents: Sequence[Incident] = (),
+    recorded: Sequence[KnownIncident] = (),
 ) -> tuple[list[Diagnosis], Diagnosis, Present]:
     """Return the diagnosis of each episode, the verdict's, and what holds at the end, which ``tail`` shows.
 
     The objective decides the severities of what holds. The diagnoses keep their own, since other settings can also
-    shorten waits that meet it.
+    shorten waits that meet it. ``recorded`` are those of the incidents that a service knows.
     """
     diagnoses = [_name_drivers(diagnose(case), reasons) for case in cases]
     explained, reasons = explain_incidents(incidents, diagnoses, reasons, () if measure is None else measure.downtimes)
+    by_since, sampled_since = {known.incident.since: known for known in recorded}, _find_settings_begin(cases)
+    explained = [choose_cause(found, by_since.get(found.incident.since), sampled_since) for found in explained]
     # The measure also has the incidents before a rollout, with which the cases may begin.
     measured = () if measure is None else measure.find_incidents()
     reasons = end_exits(reasons, (*(known.incident for known in explained), *measured), cases[-1])
-
-    def rate(diagnosis: Diagnosis) -> Diagnosis:
-        return diagnosis if measure is None else rate_by_objective(diagnosis, measure, explained)
-
-    rated = [rate(diagnosis) for diagnosis in diagnoses]
+    grounds = Grounds(
+        delay=None if measure is None else measure.delay,
+        incidents=[known.incident for known in explained],
+        reasons=reasons,
+        last_episode_start=cases[-1].episode.window.start,
+    )
+    rate_diagnosis = partial(rate_episode, measure=measure, incidents=explained, grounds=grounds)
+    rated = list(map(rate_diagnosis, diagnoses))
     index = _choose_verdict(diagnoses, explained)
     if measure is not None and not measure.delay.is_met and rated[index].primary.severity is Severity.INFO:
         warned = (place for place, other in enumerate(rated) if other.primary.severity is not Severity.INFO)
         index = next(warned, index)
     verdict, last = rated[index], rated[-1]
     if all_clear and not reasons and verdict.primary.code is FindingCode.INSUFFICIENT_DATA and not verdict.candidates:
-        present = Present((_make_all_clear(all_clear),), None, verdict, is_all_clear=True)
+        present = Present((rate(_make_all_clear(all_clear), grounds),), None, verdict, is_all_clear=True)
     elif explained and explained[-1].incident.until is None:
-        present = _lead_with_incident(explained[-1], rate(explained[-1].diagnosis), reasons)
+        present = _lead_with_incident(explained[-1], rate_diagnosis(explained[-1].diagnosis), grounds)
     else:
-        present = judge_present(verdict, last, last if tail is None else rate(diagnose(tail)), reasons)
-        present = _date_by_incident(present, explained)
+        present = judge_present(verdict, last, last if tail is None else rate_diagnosis(diagnose(tail)), grounds)
         if any(known.diagnosis is diagnoses[index] and known.reason and known.reason.loops for known in explained):
             present = replace(present, overrules=True)  # more workers would only make the next loop faster
     return (
@@ -101,11 +109,16 @@ def diagnose_observation(
             present,
             findings=drop_settled_checks(present.findings),
             basis=next(diagnosis for diagnosis in diagnoses if diagnosis.case is present.basis.case),
-            incidents=tuple(known.incident for known in explained),
+            incidents=tuple(grounds.incidents),
             reasons=tuple(sorted(reasons, key=lambda reason: reason is not present.reason)),
             by_episode=tuple(diagnosis.findings for diagnosis in rated),
         ),
     )
+
+
+def _find_settings_begin(cases: Sequence[Case]) -> float:
+    """Return the Unix time from which the samples are of the present settings; never, if they mix two sets."""
+    return math.inf if any(case.episode.is_rollout for case in cases[1:]) else cases[0].episode.window.start
 
 
 def _name_drivers(diagnosis: Diagnosis, reasons: Sequence[Reason]) -> Diagnosis:
@@ -125,52 +138,44 @@ def _choose_verdict(diagnoses: Sequence[Diagnosis], incidents: Sequence[Explaine
     return next(index for index, diagnosis in enumerate(diagnoses) if diagnosis is costliest)
 
 
-def _lead_with_incident(ongoing: Explained, rated: Diagnosis, reasons: Sequence[Reason]) -> Present:
+def _lead_with_incident(ongoing: Explained, rated: Diagnosis, grounds: Grounds) -> Present:
     """Put the cause of the ongoing incident first, then the other reasons that last, then its other findings."""
-    lasting = [reason for reason in reasons if reason.is_ongoing and not (reason.is_vague or reason.is_usual)]
-    stated = [
-        finding for finding in _state_reasons(lasting, rated.findings) if finding.code is not ongoing.finding.code
-    ]
-    codes = {finding.code for finding in (ongoing.finding, *stated)}
+    grounds = replace(grounds, incident=ongoing.incident)
+    cause = rate(ongoing.finding, replace(grounds, explains_delay=True))
+    lasting = [reason for reason in grounds.reasons if reason.is_ongoing and not (reason.is_vague or reason.is_usual)]
+    stated = [finding for finding in _state_reasons(lasting, rated.findings, grounds) if finding.code is not cause.code]
+    codes = {finding.code for finding in (cause, *stated)}
     others = [finding for finding in rated.findings if finding.code not in codes]
     state = State(is_ongoing=True, since=format_instant(ongoing.incident.since), until=None)
-    findings = (ongoing.finding, *stated, *others)
+    findings = (cause, *stated, *others)
     return Present(findings, state, rated, ongoing.reason, overrules=ongoing.reason is not None)
 
 
-def _date_by_incident(present: Present, incidents: Sequence[Explained]) -> Present:
-    """Give the state the times of the incident that the first finding caused, if it caused one."""
-    first = present.findings[0]
-    for known in incidents:
-        if first.until is not None and (first.code, first.until) == (known.finding.code, known.incident.until):
-            since, until = format_instant(known.incident.since), format_instant(first.until)
-            return replace(present, state=State(is_ongoing=False, since=since, until=until))
-    return present
-
-
-def judge_present(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis, reasons: Sequence[Reason]) -> Present:
+def judge_present(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis, grounds: Grounds) -> Present:
     """Put what lasts to the end before what is over.
 
     Args:
         verdict: the episode that lost most time.
         last: the last episode.
         tail: the last minutes of that, which show whether its findings still hold.
-        reasons: in the order of a report.
+        grounds: those of the whole observation, with the reasons in the order of a report.
     """
+    reasons = grounds.reasons
     if verdict.case.scrapes is None:
-        return _judge_without_times(verdict, reasons)
+        return _judge_without_times(verdict, grounds)
     lasting = _find_lasting(verdict, last, tail)
     ongoing = [reason for reason in reasons if reason.is_ongoing and not reason.is_usual]
     if any(is_cause(finding) for finding in lasting):
         ongoing = [reason for reason in ongoing if not (reason.is_vague or reason.kind.may_follow_from_load)]
-    findings = _join(verdict, lasting)
+    findings = _join(verdict, lasting, grounds)
     if ongoing:
-        return _add_reasons(verdict, last, findings, ongoing)
+        return _add_reasons(verdict, last, findings, ongoing, grounds)
     first = findings[0]
     basis = last if any(first is finding for finding in lasting) else verdict
     window = (last if first.until is None and is_cause(first) else basis).case.episode.window
-    began = first.since or window.start
-    starts = [format_instant(began if is_cause(first) else verdict.case.whole.window.start)]
+    began = first.incident_since or first.since or window.start
+    is_problem = is_cause(first) or first.incident_since is not None
+    starts = [format_instant(began if is_problem else verdict.case.whole.window.start)]
     rule = rule_for(first.code)
     if first.until is None:
         starts += [reason.first_seen for reason in reasons if reason.is_ongoing and reason.kind is rule.dated_by]
@@ -202,8 +207,9 @@ def _make_all_clear(title: str) -> Finding:
     )
 
 
-def _judge_without_times(verdict: Diagnosis, reasons: Sequence[Reason]) -> Present:
+def _judge_without_times(verdict: Diagnosis, grounds: Grounds) -> Present:
     """Let pasted reasons lead; vague ones and those that are over only if the figures show no cause."""
+    reasons = grounds.reasons
     has_cause = any(is_cause(finding) for finding in verdict.findings) or verdict.case.shows_delay
     ongoing = [reason for reason in reasons if reason.is_ongoing and not (has_cause and reason.is_vague)]
     ongoing = [reason for reason in ongoing if not (has_cause and reason.kind.may_follow_from_load)]
@@ -211,11 +217,11 @@ def _judge_without_times(verdict: Diagnosis, reasons: Sequence[Reason]) -> Prese
         # Both follow from the same lines, and one loss does not show that the operator keeps losing the lease.
         is_lost = any(reason.kind is ReasonKind.LEASE_LOST for reason in ongoing)
         findings = [found for found in verdict.findings if not (is_lost and found.code is FindingCode.NOT_LEADER)]
-        return _add_reasons(verdict, verdict, findings, ongoing)
+        return _add_reasons(verdict, verdict, findings, ongoing, grounds)
     if has_cause or not reasons:
         return Present(verdict.findings, None, verdict)
     state = State(is_ongoing=False, since=reasons[0].first_seen, until=reasons[0].last_seen)
-    return replace(_add_reasons(verdict, verdict, verdict.findings, reasons[:1]), state=state)
+    return replace(_add_reasons(verdict, verdict, verdict.findings, reasons[:1], grounds), state=state)
 
 
 def _find_lasting(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis) -> list[Finding]:
@@ -235,7 +241,7 @@ def _may_last(finding: Finding) -> bool:
     return is_cause(finding) and finding.until is None
 
 
-def _join(verdict: Diagnosis, lasting: Sequence[Finding]) -> tuple[Finding, ...]:
+def _join(verdict: Diagnosis, lasting: Sequence[Finding], grounds: Grounds) -> tuple[Finding, ...]:
     """Return the lasting causes, then the verdict's other findings; its causes among those are over."""
     own = {finding.code: finding for finding in verdict.findings if _may_last(finding)}
     by_code = {finding.code: finding for finding in lasting}
@@ -243,9 +249,9 @@ def _join(verdict: Diagnosis, lasting: Sequence[Finding]) -> tuple[Finding, ...]
     now = [finding for code, finding in own.items() if code in by_code]
     now = [by_code[finding.code] if rule_for(finding.code).lists_unready_clusters else finding for finding in now]
     now += [finding for finding in lasting if finding.code not in own]
-    end = verdict.case.episode.window.end
+    gone = replace(grounds, gone_by=verdict.case.episode.window.end)
     others = [
-        msgspec.structs.replace(finding, until=end) if _may_last(finding) else finding
+        rate(finding, gone) if _may_last(finding) else finding
         for finding in verdict.findings
         if finding.code not in by_code
     ]
@@ -258,21 +264,23 @@ def _demote(findings: Iterable[Finding]) -> list[Finding]:
     return [finding if finding.until is None else msgspec.structs.replace(finding, checks=()) for finding in kept]
 
 
-def _state_reasons(reasons: Sequence[Reason], found: Sequence[Finding]) -> list[Finding]:
+def _state_reasons(reasons: Sequence[Reason], found: Sequence[Finding], grounds: Grounds) -> list[Finding]:
     """Return a finding for each code that the reasons have, with the evidence of the one that the figures gave."""
     computed = {finding.code: finding for finding in found}
     by_code: dict[FindingCode, list[Reason]] = {}
     for reason in reasons:
         by_code.setdefault(get_finding_code(reason), []).append(reason)
     return [
-        make_stated_finding(own[0], computed.get(code), get_highest_severity(map(rate_reason, own)))
+        rate(make_stated_finding(own[0], computed.get(code)), replace(grounds, stated=own))
         for code, own in by_code.items()
     ]
 
 
-def _add_reasons(verdict: Diagnosis, last: Diagnosis, found: Sequence[Finding], ongoing: Sequence[Reason]) -> Present:
+def _add_reasons(
+    verdict: Diagnosis, last: Diagnosis, found: Sequence[Finding], ongoing: Sequence[Reason], grounds: Grounds
+) -> Present:
     """Let ongoing reasons lead, unless more objects wait for the operator now than the first one holds up."""
-    reason, stated = ongoing[0], _state_reasons(ongoing, found)
+    reason, stated = ongoing[0], _state_reasons(ongoing, found, grounds)
     rest = [finding for finding in found if all(finding.code is not other.code for other in stated)]
     is_lasting = bool(rest) and rest[0].until is None and (is_cause(rest[0]) or verdict.is_undecided)
     if is_lasting and not reason.is_operator and _count_waiting(last.case) > reason.object_count:

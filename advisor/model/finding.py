@@ -5,6 +5,7 @@ from collections.abc import Iterable
 
 import msgspec
 
+from advisor.model.reason import Owner
 from advisor.model.signal import Quality
 
 
@@ -111,6 +112,8 @@ class Finding(msgspec.Struct, frozen=True, kw_only=True):
     is_stated: bool = False
     until: float | None = None
     since: float | None = None
+    owner: Owner | None = None  # null in reports of earlier releases
+    incident_since: float | None = None  # identifies the incident that it causes, or follows from
 
 
 class PossibleCause(msgspec.Struct, frozen=True, kw_only=True):

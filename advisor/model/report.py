@@ -6,7 +6,7 @@ import msgspec
 
 from advisor.model.advice import Advice, Prediction, Recommendation
 from advisor.model.chain import Chain
-from advisor.model.finding import Finding, PossibleCause, Question
+from advisor.model.finding import Finding, FindingCode, PossibleCause, Question
 from advisor.model.incident import Delay, Incident, LoadDelay
 from advisor.model.inputs.change import CausingChange
 from advisor.model.inputs.settings import Settings
@@ -131,6 +131,17 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
         """Return the largest value of a figure over all controllers; None if none has it."""
         values = (figure.value for name, figure in self.figures.items() if name.endswith(f".{quantity}"))
         return max(values, default=None)
+
+    def get_incident(self, finding: Finding) -> Incident | None:
+        """Return the incident that a finding causes, or follows from."""
+        if finding.owner is not None:
+            return next((incident for incident in self.incidents if incident.since == finding.incident_since), None)
+        # In reports of earlier releases, only the same end shows it.
+        for incident in self.incidents:
+            codes = (incident.cause, *incident.findings, FindingCode.INSUFFICIENT_DATA)
+            if finding.until == incident.until and (incident.until is not None or finding.code in codes):
+                return incident
+        return None
 
     @property
     def ongoing_incident(self) -> Incident | None:

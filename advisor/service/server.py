@@ -163,6 +163,7 @@ class Advisor:
             get_changes=self.sink.changes.recall,
             check_seconds=config.schedule.check_seconds,
             standings=self.standings,
+            get_incidents=self.store.record.recall,
         )
         plan = make_watch_plan(config.operators, context, self._history)
         self._access = _make_access(config, self._host)

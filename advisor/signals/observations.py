@@ -4,7 +4,7 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Sequence
 from copy import copy
 from dataclasses import replace
-from itertools import pairwise
+from itertools import pairwise, starmap
 
 import msgspec
 
@@ -12,7 +12,7 @@ from advisor.delay.measure import CALM_SECONDS, Measure, measure_requests
 from advisor.knowledge.recognition import ProfileChoice, SeenOperator, recognise_profile
 from advisor.knowledge.versions import KubeRayVersion, infer_releases
 from advisor.model.incident import LoadDelay, Objective, Request
-from advisor.model.inputs.change import list_changed_values
+from advisor.model.inputs.change import Rollout, list_changed_values
 from advisor.model.inputs.settings import Setting, Settings
 from advisor.model.inputs.source_data import PROGRAM_SERIES, SeriesStore, Setup
 from advisor.model.reason import Loop
@@ -124,7 +124,8 @@ class Observations:
         self._exposed = self._compatible_releases()
         self.starts = self._instances.starts()
         """Unix times of process starts, in order."""
-        self.rollouts = self._find_rollouts()
+        self.sampled_rollouts = self._find_rollouts()
+        self.rollouts = [rollout.time for rollout in self.sampled_rollouts]
         """The process starts that came with changed settings."""
         self.all_rollouts = self.rollouts
         """The same, with those that `since_rollout` has cut off."""
@@ -267,7 +268,7 @@ class Observations:
             recent.starts = [time for time in self.starts if time >= start]
         return recent
 
-    def _find_rollouts(self) -> list[float]:
+    def _find_rollouts(self) -> list[Rollout]:
         """Return the process starts before and after which the metrics show different settings."""
         whole = self.whole()
         starts = [] if whole is None else [start for start in self.starts if whole.start < start < whole.end]
@@ -275,7 +276,8 @@ class Observations:
             return []
         lifetimes = (Window(*bounds) for bounds in pairwise((whole.start, *starts, whole.end)))
         values = (get_known_values(self.settings(lifetime)) for lifetime in lifetimes)
-        return [start for start, pair in zip(starts, pairwise(values), strict=True) if list_changed_values(*pair)]
+        changes = starmap(list_changed_values, pairwise(values))
+        return [Rollout(start, changed) for start, changed in zip(starts, changes, strict=True) if changed]
 
     def timeline(self) -> Timeline | None:
         """Return the figures over time; None with fewer than two scrapes."""

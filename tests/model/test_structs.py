@@ -49,7 +49,7 @@ from advisor.model.incident import (
     RequestCount,
     RequestKind,
 )
-from advisor.model.inputs.change import CausingChange, ChangedSetting
+from advisor.model.inputs.change import CausingChange, ChangedSetting, Rollout
 from advisor.model.inputs.facts import (
     ClientFacts,
     ConcurrencyChange,
@@ -61,6 +61,7 @@ from advisor.model.inputs.facts import (
     ProcessFacts,
     ScalingPoint,
 )
+from advisor.model.inputs.measurements import Measurements
 from advisor.model.inputs.policy import Policy
 from advisor.model.inputs.ray_state import NodeGroup, Scaling
 from advisor.model.inputs.settings import Setting, Settings, SettingSource
@@ -299,6 +300,8 @@ COMPARISON: Final = Comparison(
 )
 
 EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
+    Rollout(1.0, (ChangedSetting("qps", 9.0, 5.0),)),
+    Measurements(finished=(), unfinished=(), reasons=()),
     AllowedRanges(schema="kuberay-advisor/allowed/v1", figures={"client.requests_per_second": AllowedRange(most=9.0)}),
     CheckedFigure(name="makespan_seconds", least=None, most=9.0, value=8.0, unit="seconds", is_allowed=True),
     measured(1.5, Unit.SECONDS, origin="o", window=WINDOW, quality=Quality.LOWER_BOUND, low=1.0, high=2.0),

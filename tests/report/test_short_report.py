@@ -35,6 +35,7 @@ def make_outage(*reasons, is_stated=True, code=FindingCode.ERROR_RETRIES):
     """The example's burst, followed by a failure that lasts."""
     report = example()
     failure = replace(report.findings[0], code=code, until=None, is_stated=is_stated, evidence=(), next_steps=())
+    failure = replace(failure, incident_since=None)
     state = replace(report.state, is_ongoing=True, since=REASON.first_seen, until=None)
     return replace(report, findings=(failure, *report.findings), reasons=reasons, state=state)
 

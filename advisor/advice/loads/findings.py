@@ -21,6 +21,7 @@ from advisor.advice.loads.rulings import (
 from advisor.diagnosis import causes
 from advisor.diagnosis.engine import Diagnosis, rule_for
 from advisor.diagnosis.present import Present
+from advisor.diagnosis.rating import Grounds, rate
 from advisor.model.advice import (
     Advice,
 )
@@ -119,7 +120,7 @@ def settle_findings(findings: Sequence[Finding], advice: Advice) -> tuple[Findin
     if not (advice.is_settled and problems and is_left):
         return tuple(findings)
     first, *others = (
-        replace(finding, severity=Severity.INFO, next_steps=(), until=None) if finding in problems else finding
+        replace(rate(finding, Grounds(is_harmless=True)), next_steps=()) if finding in problems else finding
         for finding in findings
     )
     return (replace(first, title="Other settings would gain little"), *others)

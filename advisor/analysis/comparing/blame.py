@@ -15,7 +15,7 @@ from advisor.model.advice import Patch
 from advisor.model.finding import Finding, Severity, get_highest_severity
 from advisor.model.finding import FindingCode as Code
 from advisor.model.formatting import format_instant
-from advisor.model.inputs.change import RELEASE, CausingChange, ChangedSetting
+from advisor.model.inputs.change import RELEASE, CausingChange, ChangedSetting, Rollout
 from advisor.model.inputs.placement import UNKNOWN_PLACEMENT, Placement
 from advisor.model.reason import State
 from advisor.model.report import Report
@@ -45,6 +45,7 @@ class Installation(NamedTuple):
     placement: Placement = UNKNOWN_PLACEMENT
     profile: Profile | None = None
     rolled_out_at: float | None = None  # Unix time of the last process start that came with other settings
+    rollouts: Sequence[Rollout] = ()  # all that the samples show, in order
 
 
 def list_own_problems(report: Report) -> list[Finding]:

@@ -53,7 +53,7 @@ def require_kuberay(name: str, loaded: LoadedInput) -> None:
 
 
 def list_points(name: str, loaded: LoadedInput, within: Window) -> Iterator[MeasuredPoint]:
-    """Yield the operating points of a window's worst part: from object changes if it has them all, then from metrics."""
+    """Yield the operating points of a window's worst part: from object changes if none is lost, then from metrics."""
     observed = loaded.observed
     if not isinstance(observed, Observations) or not observed.choice.profile.is_kuberay:
         return

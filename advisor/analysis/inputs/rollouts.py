@@ -73,7 +73,10 @@ def name_last_rollout(report: Report, loaded: LoadedInput, rules: ComparisonRule
 
 
 def start_at_last_rollout(loaded: LoadedInput, history: SettingsHistory, min_scrapes: int) -> LoadedInput:
-    """Return the input without the time before the last rollout that `min_scrapes` scrapes have followed."""
+    """Return the input without the time before the last rollout that `min_scrapes` scrapes have followed.
+
+    Its timeline stays whole, so that charts have the time between the last analysis and the rollout.
+    """
     observed, whole = loaded.observed, loaded.info.window
     assert isinstance(observed, Observations)
     settings = observed.settings(whole)
@@ -90,4 +93,4 @@ def start_at_last_rollout(loaded: LoadedInput, history: SettingsHistory, min_scr
     for start in sorted(rollouts):
         recent = recent.since_rollout(start, min_scrapes)
     info = msgspec.structs.replace(loaded.info, window=recent.whole() or whole)
-    return replace(loaded, observed=recent, info=info, timeline=recent.timeline(), starts=recent.slowest_starts())
+    return replace(loaded, observed=recent, info=info, starts=recent.slowest_starts())

@@ -136,6 +136,7 @@ class PastService:
             installations=self._sink.changes.installations,
             get_changes=self._sink.changes.recall,
             standings=self._standings,
+            get_incidents=self._store.record.recall,
         )
         if operator.sidecar is not None:
             self._history.keep(operator.name, time, operator.sidecar.scrape())
@@ -143,6 +144,7 @@ class PastService:
             return
         history = operator.sidecar or self._history
         target = OperatorTarget(make_operator_spec(operator, self._intervals), context, history)
+        self._recorder.read(target, threading.Event())
         try:
             report = target.analyse(threading.Event())
         except AdvisorError as error:

@@ -43,6 +43,13 @@ def format_changed(settings: Iterable[ChangedSetting]) -> str:
     return ", ".join(map(str, settings))
 
 
+class Rollout(msgspec.Struct, frozen=True):
+    """A start of the operator with other settings, at a Unix time."""
+
+    time: float
+    settings: tuple[ChangedSetting, ...]
+
+
 class CausingChange(msgspec.Struct, frozen=True, kw_only=True):
     """The change that a report's first finding began with; ``time`` is the Unix time of its rollout."""
 

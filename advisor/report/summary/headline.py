@@ -85,12 +85,7 @@ def get_leading_reason(report: Report) -> Reason | None:
 def get_leading_incident(report: Report) -> Incident | None:
     """Return the incident that the first finding is the cause of, if it is."""
     first = report.findings[0]
-    if first.severity is not Severity.CRITICAL:
-        return None
-    # The service may know the cause from an earlier report, so the end of a past incident identifies it alone.
-    fits_any_cause = first.code is FindingCode.INSUFFICIENT_DATA or first.until is not None
-    own = (incident for incident in report.incidents if fits_any_cause or incident.cause is first.code)
-    return next((incident for incident in own if incident.until == first.until), None)
+    return report.get_incident(first) if first.severity is Severity.CRITICAL else None
 
 
 def has_only_bug(report: Report) -> bool:

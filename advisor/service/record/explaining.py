@@ -1,21 +1,17 @@
-"""Joins an analysis and the record: incidents get their cause from a report, and the report their figures."""
+"""What a recorded incident keeps of the reports of its time: cause, advice and charts."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from itertools import pairwise
 from typing import Final
 
 from msgspec.structs import replace
 
-from advisor.delay.measure import CALM_SECONDS
-from advisor.model.finding import FindingCode
-from advisor.model.formatting import format_instant
+from advisor.diagnosis.known_incidents import copy_cause
 from advisor.model.incident import Incident
-from advisor.model.reason import State
 from advisor.model.report import Report, Timeline, TimelineSeries
 from advisor.model.signal import Window
 from advisor.report.summary import make_summary
-from advisor.report.summary.headline import get_leading_incident, make_headline
-from advisor.report.summary.incident_wording import describe_incident
+from advisor.report.summary.headline import get_leading_incident
 from advisor.report.summary.next_step import is_command, list_steps, make_sentence
 from advisor.service.record.intervals import MAX_INTERVALS
 from advisor.service.record.values import Explanation, RecordedIncident
@@ -27,84 +23,43 @@ _Column = tuple[Window, Mapping[tuple[str, str, str], float]]
 """One interval of a timeline, with its values by controller, quantity and unit."""
 
 
-def copy_cause(explained: Incident, measured: Incident) -> Incident:
-    """Return the figures of one incident with the cause of another."""
-    return replace(
-        measured, cause=explained.cause, reason=explained.reason, findings=explained.findings, holders=explained.holders
-    )
-
-
 def get_chart_window(incident: Incident) -> Window:
     """Return the time that an incident's charts show."""
     return Window(incident.since - _CHART_MARGIN_SECONDS, incident.last_late + _CHART_MARGIN_SECONDS)
 
 
-def _find_overlapping(incident: Incident, others: Iterable[Incident]) -> Incident | None:
-    window = Window(incident.since, incident.last_late)
-    shared = {other: window.overlap(other.since, other.last_late) for other in others}
-    return max((other for other, seconds in shared.items() if seconds > 0.0), key=shared.__getitem__, default=None)
+def explain_incident(recorded: RecordedIncident, report: Report, rolled_out_at: float | None) -> RecordedIncident:
+    """Take the cause that a report gives for an incident, and the advice if it was given in time.
 
-
-def explain_incident(recorded: RecordedIncident, report: Report, *, mixes_settings: bool) -> RecordedIncident:
-    """Take the report's cause, unless the known one rests on better evidence: a statement, or the whole time.
-
-    A report that ``mixes_settings`` judges the time before a rollout by the new ones.
+    Advice after the incident's end, or after a rollout in it, is about other circumstances.
     """
-    known, found = recorded.incident, _find_overlapping(recorded.incident, report.incidents)
-    if found is not None:
-        sees_all = report.source.window.start <= known.since + CALM_SECONDS and not mixes_settings
-        is_better = not known.reason and (bool(found.reason) or (found.cause is not None and sees_all))
-        is_same = (found.cause, found.reason) == (known.cause, known.reason)
-        # A reason that only awaits its retry says that the cause is gone, and no longer what it was.
-        is_named = any(reason.meaning == found.reason and not reason.retry_by for reason in report.reasons)
-        is_renewed = known.until is None and (is_same or (sees_all and is_named))
-        if known.cause is None or is_better or is_renewed:
-            recorded = replace(recorded, incident=copy_cause(found, known), explanation=_describe(found, report))
-    return recorded.fix_if_explained()
+    known, explanation = recorded.incident, recorded.explanation
+    found = next((incident for incident in report.incidents if incident.since == known.since), None)
+    if found is None or (found.cause is None and known.cause is not None):
+        return recorded.fix_if_explained()
+    has_same_settings = rolled_out_at is None or rolled_out_at <= known.since
+    new = _describe(found, report, has_same_settings=has_same_settings)
+    shows_cause = new.finding is not None and new.finding.code is found.cause and bool(new.quote or not found.reason)
+    if known.cause is None or (known.until is None and has_same_settings and shows_cause):
+        explanation = new
+    elif (found.cause, found.reason) != (known.cause, known.reason):
+        explanation = new if known.until is None else replace(explanation, finding=new.finding, quote=new.quote)
+    return replace(recorded, incident=copy_cause(found, known), explanation=explanation).fix_if_explained()
 
 
-def _describe(incident: Incident, report: Report) -> Explanation:
+def _describe(incident: Incident, report: Report, *, has_same_settings: bool) -> Explanation:
     reason = next((reason for reason in report.reasons if reason.meaning == incident.reason), None)
     quote = "" if reason is None else reason.message
-    if get_leading_incident(report) is incident:
+    if get_leading_incident(report) is incident and (has_same_settings or incident.reason or report.change):
         summary = make_summary(report)
         return Explanation(
             finding=report.findings[0], quote=quote, next_step=summary.next_step, command=summary.command
         )
-    episodes = (part for part in report.episodes if part.episode.window.overlap(incident.since, incident.last_late))
-    finding = next((found for part in episodes for found in part.findings if found.code is incident.cause), None)
+    own = (found for part in report.episodes for found in part.findings if found.incident_since == incident.since)
+    finding = next((found for found in own if found.code is incident.cause), None)
     steps = list(filter(None, list_steps(() if finding is None else finding.next_steps)))
     next_step = next((make_sentence(step) for step in steps if not is_command(step)), "")
     return Explanation(finding=finding, quote=quote, next_step=next_step, command=next(filter(is_command, steps), ""))
-
-
-def show_recorded(report: Report, recorded: Sequence[Incident]) -> Report:
-    """Return a report in which an incident has the times, figures and cause that it has everywhere else."""
-    if not recorded:
-        return report
-    same = {own: _find_overlapping(own, recorded) for own in report.incidents}
-    # A finding belongs to the incident with whose end it ends.
-    ends = {
-        (code, own.until): known.until
-        for own, known in same.items()
-        if known is not None
-        for code in (own.cause or FindingCode.INSUFFICIENT_DATA, *own.findings)
-    }
-    findings = tuple(
-        replace(found, until=ends.get((found.code, found.until), found.until)) for found in report.findings
-    )
-    unrecorded = (own for own, known in same.items() if known is None)
-    incidents = tuple(sorted((*recorded, *unrecorded), key=lambda incident: incident.since))
-    report = replace(report, findings=findings, incidents=incidents)
-    leading, ongoing = get_leading_incident(report), report.ongoing_incident
-    if leading is not None:
-        until = None if leading.until is None else format_instant(leading.until)
-        report = replace(
-            report, state=State(is_ongoing=until is None, since=format_instant(leading.since), until=until)
-        )
-    if ongoing is not None and ongoing is not leading:
-        return replace(report, verdict=describe_incident(ongoing, report.data_until))
-    return replace(report, verdict=make_headline(report))
 
 
 def join_timelines(earlier: Timeline | None, later: Timeline | None, incident: Incident) -> Timeline | None:

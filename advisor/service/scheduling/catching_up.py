@@ -87,8 +87,9 @@ def _save(
     report, now = None, target.data_until
     if incidents:
         since, until = incidents[0].incident.since, incidents[-1].incident.last_late
+        window = Window(since - CONTEXT_SECONDS, min(now, until + MIN_OBSERVED_SECONDS))
         try:
-            report = target.analyse_past(Window(since - CONTEXT_SECONDS, min(now, until + MIN_OBSERVED_SECONDS)), stop)
+            report = target.analyse_past(window, store.record.recall(target.name, window, incidents), stop)
         except AdvisorError as error:
             _LOG.debug("%s: its missed incidents were not analysed: %s", target.name, error)
     rows = (row for entry in entries for row in entry.intervals)

@@ -5,7 +5,7 @@ import math
 import threading
 from collections import deque
 from collections.abc import Callable, Collection, Iterable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Final
 
@@ -137,9 +137,9 @@ class Recorder:
         has_turned = entry is not None and _has_turned(known, entry)
         if entry is None and follower.has_lost_trace(now):
             entry = follower.give_up()
-        needs_report = has_turned and (analysed is None or bool(analysed[1].ongoing_incident) != bool(follower.ongoing))
-        if needs_report or (entry is not None and analysed is None and self._is_cause_due(known, name, watch, now)):
-            analysed = self._analyse(target, watch, stop) or analysed
+        needs_report = has_turned and (analysed is None or not _is_current(analysed[1], follower))
+        if entry is not None and (needs_report or (analysed is None and self._is_cause_due(known, name, watch, now))):
+            analysed = self._analyse(target, entry, watch, stop)
         if self._store_reading(name, now, entry, analysed):
             watch.follower, watch.heard_at = follower, watch.heard_at if watch.is_silent else now
         # Otherwise the summary waits for the incidents in the gaps.
@@ -221,16 +221,25 @@ class Recorder:
         watch.patience_seconds = estimate.measure.calm_seconds
         return follower.add_estimate(*estimate)
 
-    def _analyse(self, target: OperatorTarget, watch: _Watch, stop: threading.Event) -> tuple[float, Report] | None:
+    def _analyse(
+        self, target: OperatorTarget, entry: Entry, watch: _Watch, stop: threading.Event
+    ) -> tuple[float, Report] | None:
         """Look for the cause. A notice without one is better than none, so nothing that fails here stops it."""
         started_at = target.context.clock.wall()
+        context = replace(target.context, get_incidents=partial(self._store.record.recall, unsaved=entry.incidents))
         try:
-            return started_at, target.without_forecast().analyse(stop)
+            return started_at, replace(target, context=context).without_forecast().analyse(stop)
         except Exception as error:  # noqa: BLE001 - the regular analysis reports it
             _LOG.debug("%s: its incident was not analysed: %s", target.name, error)
             return None
         finally:  # an analysis that has started meanwhile does not know of this one's advice
             watch.analysed_at = target.context.clock.wall()
+
+
+def _is_current(report: Report, follower: Follower) -> bool:
+    """Whether a report has the record's ongoing incident, or like the record none."""
+    reported, recorded = report.ongoing_incident, follower.ongoing
+    return (reported and reported.since) == (recorded and recorded.since)
 
 
 def _has_turned(ongoing: Incident | None, entry: Entry) -> bool:

@@ -26,6 +26,7 @@ from advisor.analysis.inputs.source_opening import open_source
 from advisor.analysis.pipeline import Past, follow_operator
 from advisor.analysis.standing.collecting import Standing
 from advisor.analysis.whatif.scenario import encode_snapshot, take_snapshot
+from advisor.diagnosis.known_incidents import KnownIncident
 from advisor.errors import AdvisorError, InputNotFoundError, NothingToAnalyseError
 from advisor.model.advice import Day
 from advisor.model.report import Report
@@ -80,6 +81,7 @@ class AnalysisTask:
     is_quick: bool = False
     changes: ChangeHistory = field(default_factory=ChangeHistory)
     days: tuple[Day, ...] = ()
+    incidents: tuple[KnownIncident, ...] = ()
 
 
 class AnalysisResult(NamedTuple):
@@ -106,13 +108,17 @@ def _analyse(whole: LoadedInput, task: AnalysisTask) -> AnalysisResult:
     # The configured name is unique; the name in the source often is not.
     spec, whole = task.spec, replace(whole, operator=task.spec.name)
     loaded = start_at_last_rollout(whole, task.settings, task.options.thresholds.fewest_scrapes)
-    past = Past(whole, task.standing, task.changes, task.is_quick, task.days)
+    past = Past(whole, task.standing, task.changes, task.is_quick, task.days, incidents=task.incidents)
     report, standing = follow_operator(loaded, task.options, past)
     if task.standing is None:  # nothing stands, so there is only the advice of this report
         report = msgspec.structs.replace(report, recommendation=None)
-    starts = loaded.observed.list_starts() if isinstance(loaded.observed, Observations) else ()
+    observed = loaded.observed
+    assert isinstance(observed, Observations)
+    starts = observed.list_starts()
     objects = ObjectList.from_report(report)._replace(chains=loaded.list_all_chains(), starts=starts, is_complete=True)
-    installation = Installation(loaded.args, loaded.placement, loaded.observed.choice.profile, get_last_rollout(loaded))
+    installation = Installation(
+        loaded.args, loaded.placement, observed.choice.profile, get_last_rollout(loaded), observed.sampled_rollouts
+    )
     result = AnalysisResult(report, objects, installation, standing=standing)
     if not task.with_snapshot:
         return result
@@ -160,6 +166,7 @@ class AnalysisContext:
     standings: StandingStore | None = None
     is_quick: bool = False
     """Whether analyses simulate nothing, and leave the recommendation as it stands."""
+    get_incidents: Callable[[str, Window], tuple[KnownIncident, ...]] = lambda _operator, _window: ()
 
 
 class SourceHistory(Protocol):
@@ -231,9 +238,9 @@ class OperatorTarget:
         profile = self.spec.to_source().overrides.profile
         return open_prometheus(_select_time(self.spec.prometheus, window), window.end, profile)
 
-    def analyse_past(self, window: Window, stop: threading.Event) -> Report:
+    def analyse_past(self, window: Window, incidents: tuple[KnownIncident, ...], stop: threading.Event) -> Report:
         """Return the report of an earlier time in a Prometheus, without a forecast."""
-        task = replace(self._make_past_task(window), is_quick=True)
+        task = replace(self._make_past_task(window), is_quick=True, incidents=incidents)
         return self.context.run(task, self.context.timeout_seconds, stop).report
 
     def add_past_loads(self, window: Window, stop: threading.Event) -> bool:
@@ -247,6 +254,11 @@ class OperatorTarget:
             return False
         context.standings.add_past(self.name, past)
         return True
+
+    def _get_span(self, now: float) -> Window:
+        """Return the time that an analysis asks its source for."""
+        spec = self.spec.prometheus
+        return Window(now - self.context.last_seconds, now) if spec is None else get_time_range(spec, now)
 
     def _make_past_task(self, window: Window) -> AnalysisTask:
         spec = msgspec.structs.replace(self.spec, prometheus=_select_time(self.spec.prometheus, window))
@@ -267,12 +279,13 @@ class OperatorTarget:
         standing = None if context.standings is None else context.standings.get(self.name)
         settings, changes = context.get_settings(self.name), context.get_changes(self.name, now)
         task = AnalysisTask(self.spec, now, context.options, settings, has_store, standing, context.is_quick, changes)
+        task = replace(task, incidents=context.get_incidents(self.name, self._get_span(now)))
         if context.standings is not None:
             task = replace(task, days=context.standings.list_days(self.name, now))
         if self.history is None:
             result = context.run(task, context.timeout_seconds, stop)
         else:
-            source = self.history.source(self.name, Window(now - context.last_seconds, now))
+            source = self.history.source(self.name, self._get_span(now))
             loaded = load_source(source, overrides=self.spec.to_source().overrides)
             result = _analyse(loaded, task)
         context.installations[self.name] = result.installation

@@ -28,7 +28,7 @@ from advisor.analysis.comparing.setting_changes import (
 )
 from advisor.analysis.fleet import summarise_report
 from advisor.model.incident import LoadDelay
-from advisor.model.inputs.change import RELEASE, ChangedSetting, format_changed
+from advisor.model.inputs.change import RELEASE, ChangedSetting, Rollout, format_changed
 from advisor.model.inputs.settings import Settings
 from advisor.model.report import Report
 from advisor.model.results.comparison import ChangeBasis, ChangeMeasurement, ChangePrediction, ChangeState, Outcome
@@ -144,6 +144,7 @@ class ChangeLog:
 
     def record(self, operator: str, time: float, report: Report, last: ReportRow) -> list[Change]:
         """Record the change since the last report, if any; return the changes whose outcome that settles."""
+        self._record_undone(operator, time, last)
         changed = list_changed(last.verdict, summarise_report(report))
         if not changed:
             return []
@@ -168,12 +169,22 @@ class ChangeLog:
         was_waiting = previous is not None and previous.outcome is None
         return [*(earlier if was_waiting else ()), *(() if newest.outcome is None else (newest,))]
 
+    def _record_undone(self, operator: str, time: float, last: ReportRow) -> None:
+        """Record the rollouts that were undone before any report showed them; they get no verdict."""
+        sampled = self.installations.get(operator, Installation()).rollouts
+        undone = _select_undone([rollout for rollout in sampled if rollout.time > last.time])
+        newest = self._find_newest(operator, time) if undone else None
+        for rollout in undone:
+            if newest is None or rollout.time > newest.time:
+                _LOG.info("%s: changed: %s", operator, format_changed(rollout.settings))
+                self._store.add_changes(operator, rollout.time, _to_rows(rollout.settings))
+
     def _find_newest(self, operator: str, time: float) -> Change | None:
         return next(iter(list_changes(self._store, operator, time, self.rules, limit=1)), None)
 
     def _find_rollout(self, operator: str, time: float) -> float | None:
         """Return the Unix time of the operator's last rollout, if it is recent."""
-        start = self.installations.get(operator, Installation()).rolled_out_at
+        start = self.get_last_rollout(operator)
         return start if start is not None and abs(time - start) <= self.rules.onset_seconds else None
 
     def _add_to(self, operator: str, change: Change, changed: Sequence[ChangedSetting], rollout: float) -> None:
@@ -233,9 +244,13 @@ class ChangeLog:
         change = self._find_newest(operator, time)
         return add_earlier_loads(report, stored.load_delays, -math.inf if change is None else change.since, self.rules)
 
+    def get_last_rollout(self, operator: str) -> float | None:
+        """Return the Unix time of the last rollout that an operator's last analysis has seen."""
+        return self.installations.get(operator, Installation()).rolled_out_at
+
     def mixes_settings(self, operator: str, report: Report) -> bool:
         """Whether a report mixes figures from before and after a rollout; it does until enough scrapes follow."""
-        rollout = self.installations.get(operator, Installation()).rolled_out_at
+        rollout = self.get_last_rollout(operator)
         is_by_figures = report.change is None and not report.findings[0].is_stated
         return is_by_figures and rollout is not None and rollout > report.source.window.start
 
@@ -262,6 +277,17 @@ class ChangeLog:
             measured = replace(measured, patches_back=back)
         self._store.set_outcome(change.id, None, msgspec.json.encode(measured))
         return comparison.outcome is not change.outcome
+
+
+def _select_undone(rollouts: Sequence[Rollout]) -> Sequence[Rollout]:
+    """Return the first rollouts, up to the last one after which all settings are as they were."""
+    before, after, count = dict[str, float | str](), dict[str, float | str](), 0
+    for number, rollout in enumerate(rollouts, start=1):
+        for changed in rollout.settings:
+            before.setdefault(changed.setting, changed.before)
+            after[changed.setting] = changed.after
+        count = number if after == before else count
+    return rollouts[:count]
 
 
 def _get_present_settings(report: Report) -> Settings:

@@ -175,9 +175,9 @@ class StoreSink:
         return notices
 
     def _add_report(self, operator: str, time: float, report: Report, entry: Entry | None) -> list[Notice]:
-        record, mixes_settings = self._store.record, self.changes.mixes_settings(operator, report)
+        record = self._store.record
         saved = [] if entry is None else record.save(entry)
-        report = record.explain(operator, report, mixes_settings=mixes_settings)
+        record.explain(operator, report, self.changes.get_last_rollout(operator))
         previous = self._get_published(operator)
         report, decided = self._keep(operator, time, report)
         notifier = self._notifier

@@ -46,7 +46,8 @@ def describe_turn(recorded: RecordedIncident, time: float, report: Report | None
         incident=incident,
         incident_id=recorded.id,
     )
-    summary = make_summary(report) if report is not None and get_leading_incident(report) == incident else None
+    leading = None if report is None else get_leading_incident(report)
+    summary = make_summary(report) if report and leading and leading.since == incident.since else None
     if incident.until is not None:
         text = f"{headline} {describe_cost(incident)}"
         if report is not None and report.ongoing_incident is None and get_platform_problem(report) is not None:

@@ -15,8 +15,9 @@ from urllib.parse import quote
 import msgspec
 from msgspec.structs import replace
 
-from advisor.analysis.owners import Problem, count_by_namespace, is_during_incident, is_part_of_incident, list_problems
+from advisor.analysis.owners import Problem, count_by_namespace, list_problems
 from advisor.diagnosis.engine import rule_for
+from advisor.diagnosis.rating import is_during_incident
 from advisor.model.advice import Status
 from advisor.model.finding import Finding, FindingCode, Severity
 from advisor.model.formatting import format_instant
@@ -251,8 +252,8 @@ def _by_key(report: Report) -> dict[str, Problem]:
     by_key: dict[str, Problem] = {}
     for problem in list_problems(report):
         finding = problem.finding
-        is_beside_incident = problem.owner is Owner.PLATFORM and is_during_incident(report, finding)
-        if is_beside_incident or is_part_of_incident(report, finding):
+        is_beside_incident = problem.owner is Owner.PLATFORM and is_during_incident(finding, report.incidents)
+        if is_beside_incident or report.get_incident(finding) is not None:
             continue
         known = by_key.get(key := _make_key(finding.code, problem.owner))
         is_worst = known is None or finding.severity.rank < known.finding.severity.rank

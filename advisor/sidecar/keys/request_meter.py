@@ -26,8 +26,8 @@ DELAY_BOUNDS_NS: Final = tuple(map(to_ns, (0.25, 1.0, 2.5, 5.0, 10.0, 30.0, 60.0
 _NEEDED_KINDS: Final = frozenset({"RayCluster", "Pod"})
 """Until both are listed, any object would seem to wait for the one that the operator has long made for it."""
 _HISTORY_SECONDS: Final = 6 * 3600.0
-_MAX_FINISHED: Final = 10_000
-"""Limits of the history, which bridges a restart of the service; it takes about 5 MiB."""
+_MAX_FINISHED: Final = 50_000
+"""Limits of the history, which bridges a restart of the service; when full, it takes about 25 MiB."""
 _TRIM_SECONDS: Final = 60.0
 
 Group = RequestKind | Category

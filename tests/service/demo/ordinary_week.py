@@ -137,6 +137,7 @@ class _Watch:
             get_settings=self._history.get_settings,
             installations=self._sink.changes.installations,
             get_changes=self._sink.changes.recall,
+            get_incidents=store.record.recall,
             standings=StandingStore(store),
         )
         spec = make_operator_spec(operator, intervals)

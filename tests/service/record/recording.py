@@ -126,6 +126,7 @@ class Process:
             installations=self.sink.changes.installations,
             standings=self._standings,
             get_changes=self.sink.changes.recall,
+            get_incidents=self.store.record.recall,
         )
 
     def act(self, target: OperatorTarget, now: float, analysis_seconds: float = 300.0) -> None:

@@ -5,6 +5,7 @@ from dataclasses import replace as replace_field
 import pytest
 from msgspec.structs import replace
 
+from advisor.advice.values import keep_settings
 from advisor.analysis.comparing.blame import Installation
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.formatting import format_instant
@@ -22,7 +23,6 @@ from advisor.service.state.service_state import Service
 from advisor.service.web.mcp_endpoint import StoredOperators
 from tests.analysis.report_examples import example
 from tests.service.web.running_service import World
-from tests.service.web.test_owners import blocked
 
 BEGIN = example().source.window.start
 
@@ -44,12 +44,12 @@ def incident(since=0, last=20, *, is_over=False, count=10, cause=FindingCode.WOR
 def make_report(*incidents, code=FindingCode.HEALTHY, severity=Severity.INFO):
     """A report that leads with the last of some incidents, or else with a finding that lasts."""
     first, state = (
-        replace(example().findings[0], code=code, severity=severity, until=None),
+        replace(example().findings[0], code=code, severity=severity, until=None, incident_since=None),
         State(is_ongoing=True, since=format_instant(BEGIN), until=None),
     )
     for last in incidents[-1:]:
         code = last.cause or FindingCode.INSUFFICIENT_DATA
-        first = replace(first, code=code, severity=Severity.CRITICAL, until=last.until)
+        first = replace(first, code=code, severity=Severity.CRITICAL, until=last.until, incident_since=last.since)
         until = last.until and format_instant(last.until)
         state = State(is_ongoing=last.until is None, since=format_instant(last.since), until=until)
     report = replace(example(), findings=(first,), state=state, incidents=incidents)
@@ -116,21 +116,17 @@ def test_state_is_ok_after_an_incident_whose_cause_stays_open():
     assert get_platform_health(watched.world.store.status("eu"), is_outdated=False) is Health.UNKNOWN
 
 
-def test_cause_stays_when_a_report_judges_its_time_by_the_settings_after_a_rollout():
+@pytest.mark.parametrize(("later", "is_kept"), [("ongoing", False), ("rolled out", True), ("over", True)])
+def test_incident_keeps_the_advice_that_was_given_during_it(later, is_kept):
     watched = Watched()
-    watched.analyse(make_report(incident(cause=FindingCode.CLIENT_THROTTLED)))
-    watched.sink.changes.installations["eu"] = Installation(rolled_out_at=example().source.window.end)
-    watched.analyse(make_report(incident(last=80, is_over=True, cause=FindingCode.API_SERVER_SLOW)))
-    assert [known["cause"] for known in watched.list_incidents()] == ["client-throttled"]
-
-
-def test_report_shows_the_begin_and_cost_of_the_record():
-    watched = Watched()
-    watched.analyse(make_report(incident(last=600, count=50)))
-    watched.analyse(make_report(incident(since=300, last=400, is_over=True, count=30)), is_measured=False)
-    verdict = watched.world.store.latest("eu").verdict
-    assert verdict.state == State(is_ongoing=True, since=format_instant(BEGIN), until=None)
-    assert verdict.verdict == make_report(incident(last=600, count=50)).verdict
+    watched.analyse(make_report(incident()))
+    first = watched.world.store.record.get_incident(1).explanation.next_step
+    if later == "rolled out":
+        watched.sink.changes.installations["eu"] = Installation(rolled_out_at=BEGIN + 30)
+    report = make_report(incident(last=80, is_over=later == "over"))
+    watched.analyse(replace(report, advice=keep_settings({"concurrency": 10.0}, ""), recommendation=None))
+    assert "--reconcile-concurrency" in first
+    assert (watched.world.store.record.get_incident(1).explanation.next_step == first) is is_kept
 
 
 def test_incident_that_is_over_and_explained_is_fixed():
@@ -140,19 +136,6 @@ def test_incident_that_is_over_and_explained_is_fixed():
     before = record.get_incident(1), record.get_details(1)
     watched.analyse(replace(make_report(incident(last=25, is_over=True, count=3)), timeline=make_timeline(0, 9.0)))
     assert (record.get_incident(1), record.get_details(1)) == before
-    assert watched.world.store.latest("eu").verdict.incidents == (before[0].incident,)
-
-
-@pytest.mark.parametrize(("retry_by", "kept"), [(None, "second"), (format_instant(BEGIN + 900), "first")])
-def test_stated_cause_gives_way_to_another_but_not_to_the_back_off_after_it(retry_by, kept):
-    watched, stated = Watched(), blocked("dead-webhook")
-    for reason in (
-        replace(stated, summary="1 RayCluster waits: first"),
-        replace(stated, summary="1 RayCluster waits: second", retry_by=retry_by),
-    ):
-        watched.analyse(replace(make_report(replace(incident(), reason=reason.meaning)), reasons=(reason,)))
-    recorded = watched.world.store.record.get_incident(1)
-    assert (recorded.incident.reason, recorded.explanation.quote) == (kept, stated.message)
 
 
 def make_timeline(start, depth):
@@ -202,7 +185,6 @@ def test_report_without_the_incident_does_not_end_it():
     assert watched.analyse(make_report(incident()), make_report()) == [("new", SATURATED)]
     status = watched.world.client().get("/api/v1/operators/eu").json
     assert (status["platform_state"], status["incident"]["id"]) == ("critical", 1)
-    assert "ongoing" in status["report"]["verdict"]["verdict"]
     agent = StoredOperators(Service(watched.world.store, tuple, lambda: watched.time))
     assert "critical, an incident since" in call_tool(agent, "list_operators", {})
 

@@ -91,6 +91,7 @@ class Watcher:
             get_settings=self.history.get_settings,
             installations=self.sink.changes.installations,
             get_changes=self.sink.changes.recall,
+            get_incidents=self.store.record.recall,
             standings=self._standings,
         )
         target = OperatorTarget(spec, context, None if spec.scrape is None else self.history)

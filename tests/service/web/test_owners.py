@@ -156,6 +156,7 @@ def test_fault_in_many_namespaces_is_the_platforms() -> None:
 def test_retries_that_outlast_their_reason_keep_its_owner(case: str, platform_state: str) -> None:
     report = analyse(case)
     retries = replace(report.findings[0], code=FindingCode.ERROR_RETRIES, severity=Severity.WARNING, is_stated=False)
+    retries = replace(retries, owner=None)  # so that it is rated with the reasons below
     fixed = replace(report, findings=(retries,), reasons=(replace(report.reasons[0], is_ongoing=False),))
     status = Service(fixed).status
     assert (status["state"], status["platform_state"]) == ("warning", platform_state)

@@ -9,18 +9,13 @@ from typing import Any, Final, NamedTuple, TypeVar
 import msgspec
 from msgspec.structs import replace
 
+from advisor.diagnosis.known_incidents import KnownIncident, copy_cause
 from advisor.model.advice import DAY_SECONDS, KEPT_SECONDS, Day
 from advisor.model.formatting import format_instant
 from advisor.model.incident import Delay, Objective
 from advisor.model.report import Report, Timeline
 from advisor.model.signal import Window
-from advisor.service.record.explaining import (
-    copy_cause,
-    explain_incident,
-    get_chart_window,
-    join_timelines,
-    show_recorded,
-)
+from advisor.service.record.explaining import explain_incident, get_chart_window, join_timelines
 from advisor.service.record.follower import Entry, Follower, MeasuredIncident, Progress
 from advisor.service.record.intervals import (
     MAX_INTERVALS,
@@ -38,7 +33,7 @@ from advisor.service.record.values import DelayChart, DelayHistory, IncidentDeta
 from advisor.service.record.windows import clip_windows, list_gaps
 from advisor.service.store import compression
 from advisor.service.store.connections import Connections
-from advisor.service.store.errors import UnreadableRows
+from advisor.service.store.errors import StoreReadError, UnreadableRows
 
 _PENDING_SECONDS: Final = 120.0
 """A reading and the sample that it finds may each be a minute old, which is no gap."""
@@ -164,17 +159,30 @@ class Record:
                 self._add_interval(connection, operator, row)
             return [self._save_incident(operator, measured) for measured in entry.incidents]
 
-    def explain(self, operator: str, report: Report, *, mixes_settings: bool = False) -> Report:
-        """Give a report's causes and charts to the incidents that are not fixed; return it with those of its time."""
+    def recall(
+        self, operator: str, window: Window, unsaved: Sequence[MeasuredIncident] = ()
+    ) -> tuple[KnownIncident, ...]:
+        """Return the incidents of a time for its analysis, as they will be once an entry's are saved."""
+        try:
+            stored = self.list_incidents(operator, window, limit=-1)
+        except StoreReadError:  # the store has counted it, and an analysis can find them by itself
+            stored = []
+        by_since = {
+            known.incident.since: KnownIncident(known.incident, known.explanation.finding, known.is_fixed)
+            for known in stored
+        }
+        for incident in (measured.incident for measured in unsaved):
+            known = by_since.get(incident.since, KnownIncident(incident))
+            by_since[incident.since] = known._replace(incident=copy_cause(known.incident, incident))
+        return tuple(by_since.values())
+
+    def explain(self, operator: str, report: Report, rolled_out_at: float | None = None) -> None:
+        """Give a report's causes, advice and charts to the incidents that are not fixed."""
         start = min((report.source.window.start, *(incident.since for incident in report.incidents)))
-        incidents = []
-        for known in reversed(self.list_incidents(operator, Window(start, report.data_until), limit=-1)):
-            recorded = known
+        for known in self.list_incidents(operator, Window(start, report.data_until), limit=-1):
             if not known.is_fixed:
                 timeline = join_timelines(self._read_details(known).timeline, report.timeline, known.incident)
-                recorded = self.put_incident(explain_incident(known, report, mixes_settings=mixes_settings), timeline)
-            incidents.append(recorded.incident)
-        return show_recorded(report, incidents)
+                self.put_incident(explain_incident(known, report, rolled_out_at), timeline)
 
     def put_incident(self, recorded: RecordedIncident, timeline: Timeline | None = None) -> RecordedIncident:
         """Add an incident or replace the one with its id, and return it with that id."""
