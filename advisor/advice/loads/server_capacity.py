@@ -68,9 +68,9 @@ def _compare(before: Writes, after: Writes, tried_workers: float, time: float) -
         return None
     has_failed, has_gained = has_new_failures(before, after), gain >= SAME_FACTOR
     has_no_room = slowdown >= CLEAR_FACTOR and CLEAR_FACTOR * after.seconds >= _NOTICED_SECONDS  # for another step
-    if has_gained and not (slowdown >= _FULL_SLOWDOWN or has_no_room or has_failed):
-        return None
     is_harmful = has_failed or after.seconds >= _NOTICED_SECONDS
+    if has_gained and not (slowdown >= _FULL_SLOWDOWN or has_no_room or is_harmful):
+        return None
     served = after.per_second * before.seconds
     if not has_gained:
         workers = before.parallel

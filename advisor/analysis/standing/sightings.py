@@ -316,6 +316,7 @@ class LoadFinder:
         if (writes := self._measure_writes(window)) is not None:
             writes = refine_writes(writes, self._diagnose(window).case, is_burst=self._has_new_objects(window))
         may_be_late = _estimate_longest_delay(self._diagnose(window).case) >= objective.delay_seconds
+        may_be_late |= writes is not None and writes.failed_count > 0  # no queue shows the back-off after a failure
         occurrence = Occurrence(
             since=window.start,
             until=window.end,

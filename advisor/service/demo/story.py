@@ -75,7 +75,7 @@ CHAPTERS: Final = (
         name="burst",
         title="A class begins: users create clusters faster than the single worker can handle.",
         seconds=165.0,
-        calm_seconds=120.0,  # the backlog drains and the incident ends: only then is the burst sized
+        calm_seconds=120.0,  # the backlog drains and the incident ends: then the first step is refined
         expected=FindingCode.WORKERS_SATURATED,
         clusters_per_second=4.0,
     ),
