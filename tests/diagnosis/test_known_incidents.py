@@ -77,8 +77,8 @@ def test_cause_stays_when_its_time_is_judged_by_the_settings_after_a_rollout():
     assert judge([busy(), after], KnownIncident(replace(OVER, cause=THROTTLED))).incidents[0].cause is THROTTLED
 
 
-@pytest.mark.parametrize(("retry_by", "kept"), [(None, "it fails"), (format_instant(900.0), "first")])
+@pytest.mark.parametrize(("retry_by", "kept"), [(None, "second"), (format_instant(900.0), "first")])
 def test_stated_cause_gives_way_to_another_but_not_to_the_back_off_after_it(retry_by, kept):
     known = KnownIncident(replace(ONGOING, cause=FindingCode.ERROR_RETRIES, reason="first"))
-    reason = stated(ReasonKind.API_UNREACHABLE, is_operator=True, retry_by=retry_by)
+    reason = stated(ReasonKind.API_UNREACHABLE, is_operator=True, summary="second", retry_by=retry_by)
     assert judge([calm(BEFORE), busy()], known, [reason]).incidents[0].reason == kept

@@ -26,6 +26,7 @@ from advisor.service.state.notice_wording import describe_end, join_lines
 from advisor.service.state.notices import Notice, NoticeKind
 
 _OPEN_TITLE: Final = "Requests wait for the operator"
+_REFINING: Final = "The whole load is now analysed. If that changes the recommended settings, a notice follows."
 
 
 def describe_turn(recorded: RecordedIncident, time: float, report: Report | None = None) -> Notice:
@@ -48,12 +49,14 @@ def describe_turn(recorded: RecordedIncident, time: float, report: Report | None
     )
     leading = None if report is None else get_leading_incident(report)
     summary = make_summary(report) if report and leading and leading.since == incident.since else None
+    standing = None if report is None else report.recommendation
     if incident.until is not None:
         text = f"{headline} {describe_cost(incident)}"
         if report is not None and report.ongoing_incident is None and get_platform_problem(report) is not None:
             return replace(notice, summary=join_lines(text, describe_end(report).summary), next_step="")
+        if standing is not None and standing.is_provisional:
+            return replace(notice, summary=text, next_step=_REFINING)
         return replace(notice, summary=text, next_step="" if summary is None else summary.next_step)
-    standing = None if report is None else report.recommendation
     if not notice.next_step and standing is not None and standing.needed and standing.status is Status.CHANGE:
         notice = replace(notice, next_step=f"The recommendation stands: {describe_status(standing)}")
     if report is None or summary is None:

@@ -118,10 +118,10 @@ class ReplayedSidecar:
         self._embedded = ReplayOperator(data.key_state)
         self._log = LogReader(_open_no_log, data.add_log_batch, CpuBudget())
         self._registry = SidecarCollector(lambda: data.view(self._now))
-        held = data.held(lambda: SCRAPE_SECONDS, ImagePulls().get_start, self._get_outage_time)
+        self.held = data.held(lambda: SCRAPE_SECONDS, ImagePulls().get_start, self._get_outage_time)
         served = ServedData(
             registry=self._registry,
-            held=held,
+            held=self.held,
             is_alive=lambda: True,
             is_ready=lambda: True,
             list_requests=lambda since: data.requests.list_recent(self._now, since),

@@ -17,7 +17,8 @@ import msgspec
 from advisor.analysis import load_source
 from advisor.analysis.inputs.prometheus_source import get_time_range
 from advisor.errors import InputNotFoundError
-from advisor.model.inputs.source_data import Series, SeriesStore, Setup
+from advisor.model.inputs.measurements import Measurements
+from advisor.model.inputs.source_data import LogRecord, ObjectChange, Series, SeriesStore, Setup
 from advisor.model.signal import Window
 from advisor.service.configuration.operators import OperatorSpec
 from advisor.service.record.windows import list_gaps
@@ -39,18 +40,28 @@ END: Final = START + round(SHIFT.end - SHIFT.start)
 _UNUSED_URL: Final = "http://127.0.0.1:1"
 
 
+@dataclass(frozen=True, eq=False)
+class _Watcher:
+    """What a watcher has answered at each step, and the raw lines of all its time."""
+
+    answers: dict[int, tuple[RecentRequests, int]]  # for all its time, with the number of finished requests
+    measured: dict[int, Measurements]
+    log: list[LogRecord]
+    changes: list[ObjectChange]
+
+
 @cache
-def _record_watcher(start: int) -> dict[int, tuple[RecentRequests, int]]:
-    """Return a watcher's answer at each step for all its time, with the number of finished requests in it."""
-    answers = {}
+def _record_watcher(start: int) -> _Watcher:
+    answers, measured = {}, {}
     with closing(ReplayedSidecar(_FOLDER / "inputs", start=None if start == START else start)) as sidecar:
-        endpoint = parse_sidecar_url(sidecar.url)
+        endpoint, held = parse_sidecar_url(sidecar.url), sidecar.held
         for now in range(start, END + 1):
             sidecar.advance(now)
             if (now - START) % STEP_SECONDS == 0 and (answer := read_requests(endpoint, ScrapeAccess())):
                 unfinished = read_requests(endpoint, ScrapeAccess(), now + 1).requests
                 answers[now] = answer, len(answer.requests) - len(unfinished)
-    return answers
+                measured[now] = held.measurements()
+        return _Watcher(answers, measured, list(held.log()), list(held.changes()))
 
 
 @cache
@@ -95,6 +106,34 @@ class _Samples:
 
 
 @dataclass(frozen=True)
+class _Recording(_Samples):
+    """The samples with a watcher's log, objects and measurements up to a time."""
+
+    watcher: _Watcher
+    now: int
+    stalls: tuple[Window, ...]  # that have begun
+    kind = "sidecar"
+
+    @property
+    def _watched_until(self):
+        return next((stall.start for stall in self.stalls if self.now in stall), self.now)
+
+    def log(self):
+        return [record for record in self.watcher.log if record.time <= self.now]
+
+    def changes(self):
+        until = self._watched_until
+        return [change for change in self.watcher.changes if change.t <= until]
+
+    def measurements(self):
+        known = self.watcher.measured
+        last = max((time for time in known if time <= self._watched_until), default=min(known))
+        unwatched = tuple((stall.start, min(stall.end, self.now)) for stall in self.stalls)
+        unfinished = known[last].unfinished if last == self.now else ()
+        return msgspec.structs.replace(known[last], unfinished=unfinished, unwatched=unwatched)
+
+
+@dataclass(frozen=True)
 class Source:
     """A watcher, which is down in ``gaps`` and then starts anew, or a Prometheus, which has no samples then."""
 
@@ -117,7 +156,7 @@ class Source:
         if not self.is_watcher or any(now in stall for stall in self.stalls):
             return None
         with limit_files(is_full=False):
-            answers = _record_watcher(self._get_start(now))
+            answers = _record_watcher(self._get_start(now)).answers
         if now not in answers:
             return None
         answer, known = answers[now][0], answers.get(since, (None, 0))[1]
@@ -127,6 +166,12 @@ class Source:
         self._refuse_if_down(now)
         start = self._get_start(now) if self.is_watcher else max(START, window.start)
         return _Samples(tuple(list_gaps(self.gaps, Window(start, min(now, window.end)))))
+
+    def read_recording(self, now: int) -> _Recording:
+        windows, start = self.read_samples(now, Window(START, now)).windows, self._get_start(now)
+        stalls = tuple(stall for stall in self.stalls if stall.start <= now and stall.end > start)
+        with limit_files(is_full=False):
+            return _Recording(windows, _record_watcher(start), now, stalls)
 
     def _get_start(self, now: int) -> int:
         return max((gap.end for gap in self.gaps if gap.end < now), default=START)
@@ -140,9 +185,11 @@ _RESULTS: dict[object, targets.AnalysisResult] = {}
 
 
 def analyse(source: Source, now: int, task: targets.AnalysisTask, _seconds: float, _stop: threading.Event):
-    """Analyse the samples that a source has; runs share the analyses that have the same inputs."""
-    window = Window(START, now) if source.is_watcher else get_time_range(task.spec.prometheus, task.now)
-    samples = source.read_samples(now, window)
+    """Analyse what a source has; runs share the analyses that have the same inputs."""
+    if source.is_watcher:
+        samples = source.read_recording(now)
+    else:
+        samples = source.read_samples(now, get_time_range(task.spec.prometheus, task.now))
     if (key := (samples, hash(repr(replace(task, days=()))))) not in _RESULTS:
         with limit_files(is_full=False):
             _RESULTS[key] = targets._analyse(load_source(samples, overrides=task.spec.to_source().overrides), task)

@@ -59,6 +59,14 @@ def test_history_of_a_shift_keeps_its_incidents_recommendation_and_verdict(tmp_p
             assert [day.request_count for day in kept] == [day["request_count"] for day in days] != []
 
 
+def test_history_with_a_record_keeps_what_its_release_answered(all_shared: Path, tmp_path: Path) -> None:
+    folder = all_shared / "released" / "41a8d26"
+    with Store.open(shutil.copyfile(folder / "shift-history.db", tmp_path / "history.db"), now=NOW) as store:
+        client = World(store=store, now=store.latest("sidecar").time).client()
+        for route, answer in json.loads((folder / "shift-history.json").read_bytes()).items():
+            assert select_known(client.get(route).json, answer) == answer, route
+
+
 def copy_histories(shared: Path, folder: Path) -> list[Path]:
     histories = sorted(shared.glob("released/*/*.db"))
     assert histories

@@ -1,0 +1,157 @@
+"""A real watcher and the service beside a simulated platform: what is measured once is the same everywhere."""
+
+import json
+from functools import cache
+from random import Random
+from typing import NamedTuple
+
+import httpx
+import pytest
+
+from advisor import Options, RecordingSource, Report, analyse
+from advisor.analysis.inputs.simulated_operator import DEFAULT_START
+from advisor.model.incident import Delay, Incident, Objective, Request
+from advisor.model.inputs.policy import Policy
+from advisor.model.signal import Window
+from advisor.service.state.change_log import list_changes
+from advisor.simulator.parameters import Faults
+from advisor.sources.net.endpoint import ScrapeAccess
+from advisor.sources.recordings import sidecar
+from tests.service.standing.test_recommendation import list_recommended, roll_out
+from tests.service.standing.watching import NAME, make_sweep, open_platform
+
+UNSIMULATED = Options(policy=Policy(most_simulated_pods=0))
+SEEDS = range(4)
+SMALL = 0.01
+
+
+class Outcome(NamedTuple):
+    report: Report
+    recorded: list[Incident]
+    share: Delay
+    requests: list[Request]  # the watcher's
+    first_step: dict[str, float]
+
+
+def resize_rings(platform, share):
+    data = platform.operator.sidecar._data
+    for ring in (data._records, data._objects):
+        ring.resize(share)
+
+
+@cache
+def run_burst(seed: int, ring_share: float) -> Outcome:
+    random = Random(seed)
+    burst = make_sweep(random.uniform(100, 250), random.randint(60, 140), ("RayCluster", "RayJob")[seed % 2])
+    with open_platform(has_sidecar=True) as platform:
+        watcher = platform.watcher
+        watcher.options = UNSIMULATED
+        resize_rings(platform, ring_share)
+        platform.run(14, arrivals=burst)
+        watcher.hurry()
+        platform.run(0.25)
+        now, endpoint = watcher.clock.now, sidecar.parse_sidecar_url(platform.operator.sidecar.url)
+        return Outcome(
+            platform.report,
+            watcher.store.list_incidents(NAME)[::-1],
+            watcher.store.record.read_share(NAME, Window(platform.report.source.window.start, now), Objective()),
+            [
+                request
+                for request in sidecar.read_requests(endpoint, ScrapeAccess()).requests
+                if request.list_turns(now)
+            ],
+            list_recommended(watcher.notices)[0].recommended,
+        )
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_rings_that_are_a_hundred_times_smaller_change_no_result(seed):
+    small, large = run_burst(seed, SMALL), run_burst(seed, 1.0)
+    assert small.recorded == large.recorded != []
+    assert small.report.delay == large.report.delay
+    assert small.first_step == large.first_step
+    assert [any(note.where == "watcher" for note in run.report.source.notes) for run in (small, large)] == [True, False]
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_report_record_and_watcher_agree(seed):
+    report, recorded, share, requests, _ = run_burst(seed, SMALL)
+    late_count = sum(Objective().is_late(request, report.data_until) for request in requests)
+    assert list(report.incidents) == recorded
+    assert report.delay.late_count == share.late_count == late_count > 0
+    assert report.delay.request_count == share.request_count
+
+
+def save_recording(platform, folder):
+    for name in (sidecar.METRICS, sidecar.SETUP, sidecar.MEASUREMENTS, sidecar.LOG, sidecar.OBJECTS):
+        answer = httpx.get(platform.operator.sidecar.url + sidecar.RECORDING + name, trust_env=False)
+        (folder / name).write_bytes(answer.raise_for_status().content)
+
+
+@pytest.fixture
+def outage(tmp_path):
+    """The saved recording of a watcher, with writes that failed for some minutes."""
+    faults = Faults(pod_refused_ratio=1.0, pod_refused_status=500, from_seconds=100.0)
+    with open_platform(has_sidecar=True, rates=None, faults=faults) as platform:
+        platform.run(6, arrivals=make_sweep(120, 10, "RayCluster"))
+        save_recording(platform, tmp_path)
+    return tmp_path
+
+
+def test_replay_of_the_raw_lines_finds_what_the_watcher_has_measured(outage):
+    measured = analyse(RecordingSource(outage), UNSIMULATED)
+    (outage / sidecar.MEASUREMENTS).unlink()
+    replayed = analyse(RecordingSource(outage), UNSIMULATED)
+    assert measured.reasons == replayed.reasons != ()
+    assert measured.incidents == replayed.incidents != ()
+
+
+def test_saved_recording_needs_no_raw_lines_for_its_requests_and_reasons(outage):
+    whole = analyse(RecordingSource(outage), UNSIMULATED)
+    for name in (sidecar.LOG, sidecar.OBJECTS):
+        (outage / name).unlink()
+    bare = analyse(RecordingSource(outage), UNSIMULATED)
+    assert (bare.verdict, bare.delay, bare.reasons) == (whole.verdict, whole.delay, whole.reasons)
+
+
+def test_damaged_measurements_are_noted_and_measured_again(outage):
+    path, whole = outage / sidecar.MEASUREMENTS, analyse(RecordingSource(outage), UNSIMULATED)
+    known = json.loads(path.read_text())
+    reasons = ({"reasons": [known["reasons"][0] | part]} for part in ({"objects": []}, {"first_seen": "today"}))
+    for text in ("", "{}", *(json.dumps(known | part) for part in (*reasons, {"objects_since": 1e300}))):
+        path.write_text(text)
+        report = analyse(RecordingSource(outage), UNSIMULATED)
+        assert report.incidents == whole.incidents
+        assert sidecar.MEASUREMENTS in [note.where for note in report.source.notes]
+
+
+def test_requests_that_the_watcher_has_dropped_are_reported(tmp_path):
+    with open_platform(has_sidecar=True, rates=None) as platform:
+        platform.operator.sidecar._data.requests.resize(0.0)
+        platform.run(6, arrivals=make_sweep(100, 60, "RayCluster"))
+        save_recording(platform, tmp_path)
+    report = analyse(RecordingSource(tmp_path), UNSIMULATED)
+    assert ["requests" in note.message for note in report.source.notes if note.where == "watcher"] == [True]
+    assert report.incidents, "the metrics stand in"
+
+
+@pytest.mark.parametrize("has_sidecar", [False, True])
+def test_change_that_is_undone_between_two_analyses_is_recorded_once(has_sidecar):
+    with open_platform(has_sidecar=has_sidecar, rates=None) as platform:
+        platform.run(16, restarts=roll_out(360, concurrency=8) + roll_out(480, concurrency=1))
+        watcher = platform.watcher
+        back, change = list_changes(watcher.store, NAME, watcher.clock.now, watcher.sink.changes.rules, limit=9)
+    assert (change.description, back.description) == ("concurrency 1 -> 8", "concurrency 8 -> 1")
+    assert [known.since - DEFAULT_START for known in (change, back)] == pytest.approx([365, 485], abs=6)
+
+
+@pytest.mark.parametrize("has_sidecar", [False, True])
+def test_incident_that_a_rollout_ends_keeps_its_advice_and_has_a_whole_chart(has_sidecar):
+    with open_platform(has_sidecar=has_sidecar, rates=None) as platform:
+        platform.watcher.options = UNSIMULATED
+        platform.run(13, arrivals=make_sweep(330, 250, "RayCluster"), restarts=roll_out(520, concurrency=10))
+        record = platform.watcher.store.record
+        recorded, timeline = record.get_incident(1), record.get_details(1).timeline
+    assert "--reconcile-concurrency from 1 to" in recorded.explanation.next_step
+    assert timeline.bounds[0] < recorded.incident.since < recorded.incident.until < timeline.bounds[-1]
+    assert None not in timeline.find("depth_peak", "raycluster").values
