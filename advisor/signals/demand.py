@@ -53,7 +53,7 @@ class DemandSeries:
         self._log = log
         self._origin = store.origin
         self._timeline = timeline
-        self._starts: dict[Window, list[ClusterStart]] = {}
+        self._signals: dict[Window, DemandSignals] = {}
         self._info = {kind: instances.count_objects(store.get(name)) for kind, name in OBJECT_SERIES.items()}
         self._unprovisioned = instances.count_objects(map(_select_unprovisioned, store.get(PROVISIONED)))
 
@@ -64,12 +64,15 @@ class DemandSeries:
 
     def starts(self, window: Window) -> list[ClusterStart]:
         """Return the starts of the RayClusters created in a window."""
-        if window not in self._starts:
-            self._starts[window] = self._timeline.starts(window, self._log)
-        return self._starts[window]
+        return self._timeline.starts(window, self._log)
 
     def signals(self, window: Window) -> DemandSignals:
         """Return all demand signals of one window."""
+        if window not in self._signals:
+            self._signals[window] = self._compute(window)
+        return self._signals[window]
+
+    def _compute(self, window: Window) -> DemandSignals:
         counts = SignalFactory(window, self._origin)
         if self._timeline.changes:
             make = SignalFactory(window, _TIMELINE)

@@ -84,6 +84,11 @@ def test_slower_writes_end_the_steps_before_pods_take_a_second():
     assert measure_capacity(occur(6, 0.4), [occur(1, 0.16)], ()).is_harmful
 
 
+def test_writes_that_others_notice_may_not_get_any_slower():
+    assert measure_capacity(occur(15, 0.4), [occur(6, 0.4)], ()) is None
+    assert measure_capacity(occur(15, 0.4), [occur(6, 0.3)], ()).workers < 15
+
+
 def test_two_timeouts_beside_slower_writes_end_the_steps():
     assert measure_capacity(occur(4, 0.3, failed_count=2), [occur(1, 0.2)], ()).workers == 2
 

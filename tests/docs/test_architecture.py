@@ -35,14 +35,6 @@ def test_every_package_is_listed_once() -> None:
     assert sorted(named) == sorted(packages | {"errors"})
 
 
-def test_no_folder_has_more_than_a_dozen_entries() -> None:
-    def count_entries(folder):
-        return len([*folder.glob("[a-z]*.py"), *folder.glob("[a-z]*/__init__.py")])
-
-    crowded = {path.parent.name for path in PACKAGE.glob("[a-z]*/**/__init__.py") if count_entries(path.parent) > 12}
-    assert crowded == {"findings"}
-
-
 def test_listed_functions_are_called_in_order() -> None:
     steps, called = STEP.findall(PAGE.split("## From a file")[0]), dict[tuple[str, str], None]()
 

@@ -101,7 +101,7 @@ denial = event("Pod/demo-head-x7k2p", "OverBudget", "budget gpus is spent")
 live, collector = Cluster(cluster(), pod(), denial), ChainCollector()
 for change in live.changes:
     collector.add(change)
-cause = collector.list_chains(live.track(), NOW)[0].cause
+cause = collector.finish(live.track(), NOW).list_unready()[0].cause
 pasted = read("  Warning  OverBudget  5s  budget-controller  budget gpus is spent\\n").reasons[0]
 for found in (live.reasons[0], cause, pasted):
     print(found.summary.rpartition(": ")[2], found.fix, found.next_step, found.owner, sep="|")

@@ -17,6 +17,8 @@ from advisor.analysis.engines.base import pack_outcome, run_task
 READY = b"\n"
 """Written when the worker has read and imported everything."""
 _POLL_SECONDS = 0.5
+_OBJECTS_PER_COLLECTION: Final = 50_000
+"""Most objects of a task live until its end, so Python's frequent collections free little."""
 
 
 def main() -> None:
@@ -27,6 +29,7 @@ def main() -> None:
 def connect_to_parent() -> tuple[IO[bytes], IO[bytes]]:
     """Return the pipes from and to the parent, and exit when it does; the first call in every worker."""
     threading.Thread(target=exit_with_parent, args=(os.getppid(),), daemon=True).start()
+    gc.set_threshold(_OBJECTS_PER_COLLECTION)
     answers = sys.stdout.buffer
     # Printed text must not mix with the answers.
     sys.stdout = sys.stderr

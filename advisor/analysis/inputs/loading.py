@@ -3,7 +3,6 @@
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
-from functools import partial
 from itertools import pairwise
 from typing import TYPE_CHECKING, Protocol, TypeAlias, runtime_checkable
 
@@ -173,7 +172,8 @@ def load_source(
         window=whole,
         notes=(*source.notes, *other_time, *conflicts, *omissions),
     )
-    chains = replay.chains.list_chains(replay.judge, end)
+    chains = replay.chains.finish(replay.judge, end)
+    unready = chains.list_unready()
     signs = list_object_signs(replay.chains.list_objects(), end)
     tail = () if other_time else getattr(source, "log_tail", ())  # only a recording has the lines themselves
     signs[""] = "\n".join((*list_log_signs(tail), signs.get("", "")))
@@ -184,11 +184,11 @@ def load_source(
         info=info,
         timeline=observed.timeline(),
         starts=observed.slowest_starts(),
-        reasons=_list_reasons(measured, chains, replay, observed, end),
+        reasons=_list_reasons(measured, unready, replay, observed, end),
         placement=_make_placement(setup),
-        chains=chains,
+        chains=unready,
         signs=signs,
-        list_all_chains=partial(replay.chains.list_all_chains, replay.judge, end),
+        list_all_chains=chains.list_all,
     )
 
 

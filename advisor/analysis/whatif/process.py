@@ -25,7 +25,6 @@ from advisor.model.results.whatif import WhatIf
 from advisor.simulator.forecast import GridAxes
 
 _NICE: Final = 10
-_OBJECTS_PER_COLLECTION: Final = 20_000
 _SEED: Final = 1
 
 
@@ -72,7 +71,6 @@ def main() -> None:
     os.nice(_NICE)
     # Most objects of a simulation live until it ends, so collecting more often only visits them again.
     gc.freeze()
-    gc.set_threshold(_OBJECTS_PER_COLLECTION)
 
     def report(message: WorkerMessage) -> None:
         answers.write(msgspec.json.encode(message) + b"\n")

@@ -96,10 +96,31 @@ def make_chain(snapshot: Snapshot, top: ObjectChange) -> Chain:
 
 def list_unready_chains(snapshot: Snapshot, limit: int | None = None) -> tuple[Chain, ...]:
     """Return the chains that are not ready, the most urgent first; with a limit, those of the oldest objects."""
-    tops = sorted(snapshot.list_top_objects(), key=lambda top: top.state in FINISHED_STATES)
-    chains = (make_chain(snapshot, top) for top in tops)
-    unready = islice((chain for chain in chains if chain.state not in (ChainState.READY, ChainState.FINISHED)), limit)
-    return tuple(sorted(unready, key=lambda chain: list(ChainState).index(chain.state)))
+    return Chains(snapshot).list_unready(limit)
+
+
+class Chains:
+    """The chains of one snapshot; each is made once, when it is first needed."""
+
+    def __init__(self, snapshot: Snapshot) -> None:
+        self._snapshot = snapshot
+        self._made: dict[ObjectId, Chain] = {}
+
+    def list_all(self) -> tuple[Chain, ...]:
+        """Return the chain of every Ray object, the oldest first."""
+        return tuple(map(self._get, self._snapshot.list_top_objects()))
+
+    def list_unready(self, limit: int | None = MAX_REPORT_CHAINS) -> tuple[Chain, ...]:
+        """Return the chains of the oldest objects that are not ready, the most urgent first."""
+        tops = sorted(self._snapshot.list_top_objects(), key=lambda top: top.state in FINISHED_STATES)
+        chains = map(self._get, tops)
+        unready = (chain for chain in chains if chain.state not in (ChainState.READY, ChainState.FINISHED))
+        return tuple(sorted(islice(unready, limit), key=lambda chain: list(ChainState).index(chain.state)))
+
+    def _get(self, top: ObjectChange) -> Chain:
+        if top.id not in self._made:
+            self._made[top.id] = make_chain(self._snapshot, top)
+        return self._made[top.id]
 
 
 def list_unmet_demand(chains: Iterable[Chain], now: float) -> Iterator[Blocked]:
@@ -156,14 +177,9 @@ class ChainCollector:
             self._partial_kinds |= {"Pod", change.kind}
         self._latest[subject] = change
 
-    def list_chains(self, tracker: Judge, now: float) -> tuple[Chain, ...]:
-        """Return the first chains that are not ready."""
-        return list_unready_chains(self._take_snapshot(tracker, now), MAX_REPORT_CHAINS)
-
-    def list_all_chains(self, tracker: Judge, now: float) -> tuple[Chain, ...]:
-        """Return the chain of every Ray object, the oldest first."""
-        snapshot = self._take_snapshot(tracker, now)
-        return tuple(make_chain(snapshot, top) for top in snapshot.list_top_objects())
+    def finish(self, tracker: Judge, now: float) -> Chains:
+        """Return the chains at a Unix time after the last change."""
+        return Chains(self._take_snapshot(tracker, now))
 
     def list_objects(self) -> Collection[ObjectChange]:
         """Return the last change of each object that still exists."""

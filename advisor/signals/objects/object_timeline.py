@@ -16,7 +16,7 @@ from advisor.model.start import MIN_USUAL_START_SECONDS, ClusterStart, UnreadyCl
 from advisor.signals.objects.cluster_history import ClusterHistory, WorkerCount
 from advisor.signals.objects.log_signals import LogDigest
 from advisor.signals.objects.pod_history import PodHistory
-from advisor.signals.objects.unready_clusters import group_unready, make_start
+from advisor.signals.objects.unready_clusters import ClusterWaits, make_start
 from advisor.signals.objects.writers import find_main_writer
 from advisor.signals.samples.interval_index import IntervalIndex
 
@@ -34,6 +34,9 @@ class _Index(NamedTuple):
     usual_start_seconds: float
     scale_ups: list[tuple[float, float]]
     scale_up_index: IntervalIndex
+    # Filled on demand, since the windows of an analysis share clusters and ends:
+    finished_starts: dict[tuple[int, LogDigest | None], ClusterStart]  # by the identity of the cluster
+    waits: dict[tuple[float, LogDigest | None], ClusterWaits]
 
 
 class ObjectTimeline:
@@ -118,6 +121,8 @@ class ObjectTimeline:
                 usual_start_seconds=max(MIN_USUAL_START_SECONDS, usual),
                 scale_ups=scale_ups,
                 scale_up_index=IntervalIndex(scale_ups),
+                finished_starts={},
+                waits={},
             )
         return self._index
 
@@ -167,12 +172,27 @@ class ObjectTimeline:
         It lasts until the cluster was ready, also after the window, or else until the window's end.
         """
         return [
-            make_start(cluster, cluster.began, window.end, log)
+            self._get_start(cluster, cluster.began, window.end, log)
             for cluster in self._clusters_near(window)
             if cluster.began is not None
             and max(cluster.began, cluster.seen) <= window.end
             and (cluster.ended is None if cluster.first_ready is None else cluster.first_ready >= window.start)
         ]
+
+    def _get_start(self, cluster: ClusterHistory, began: float, now: float, log: LogDigest | None) -> ClusterStart:
+        finished, key = self._indexed().finished_starts, (id(cluster), log)
+        start = finished.get(key) or make_start(cluster, began, now, log)
+        if start.is_ready:
+            finished[key] = start
+        return start
+
+    def _get_waits(self, time: float, log: LogDigest | None) -> ClusterWaits:
+        waits = self._indexed().waits
+        if (time, log) not in waits:
+            waits[time, log] = ClusterWaits(
+                self._clusters_near(Window(time, time)), time, log, self.usual_start_seconds
+            )
+        return waits[time, log]
 
     @property
     def usual_start_seconds(self) -> float:
@@ -181,16 +201,14 @@ class ObjectTimeline:
 
     def count_stuck(self, time: float, log: LogDigest | None = None) -> int:
         """Return the number of RayClusters that have been in one phase for longer than usual at ``time``."""
-        groups = group_unready(self._clusters_near(Window(time, time)), time, log, self.usual_start_seconds)
-        return sum(group.count for group in groups if group.is_stuck)
+        return self._get_waits(time, log).count_stuck()
 
     def find_unready(self, time: float, log: LogDigest | None = None) -> UnreadyClusters:
         """Return the RayClusters that are not ready at a time and are not seen to get ready later."""
         index = self._indexed()
-        clusters = (cluster for cluster in self._clusters_near(Window(time, time)) if not cluster.is_ready_after(time))
         return UnreadyClusters(
             total=bisect_right(index.appeared, time) - bisect_right(index.deleted, time),
-            groups=group_unready(clusters, time, log, self.usual_start_seconds),
+            groups=self._get_waits(time, log).group_lasting(),
         )
 
     def _find_whole_unready_spans(self, window: Window) -> Iterator[tuple[tuple[str, str], float, float]]:

@@ -49,15 +49,27 @@ def make_start(cluster: ClusterHistory, began: float, now: float, log: LogDigest
     )
 
 
-def group_unready(
-    clusters: Iterable[ClusterHistory], now: float, log: LogDigest | None, usual_start_seconds: float
-) -> tuple[UnreadyGroup, ...]:
-    """Group the RayClusters that are not ready by what they wait for, and by whether that takes unusually long."""
-    members: dict[_Wait, list[_Member]] = {}
-    for cluster in clusters:
-        if found := _find_wait(cluster, now, log, usual_start_seconds):
-            members.setdefault(found[0], []).append(found[1])
-    return tuple(sorted((_make_group(wait, group) for wait, group in members.items()), key=_rank_group))
+class ClusterWaits:
+    """What each RayCluster that is not ready waits for at one time."""
+
+    def __init__(
+        self, clusters: Iterable[ClusterHistory], now: float, log: LogDigest | None, usual_start_seconds: float
+    ) -> None:
+        self._now = now
+        found = ((cluster, _find_wait(cluster, now, log, usual_start_seconds)) for cluster in clusters)
+        self._waits = [(cluster, *wait) for cluster, wait in found if wait is not None]
+
+    def count_stuck(self) -> int:
+        """Return the number of those that have been in one phase for longer than usual."""
+        return sum(wait.is_stuck for _, wait, _ in self._waits)
+
+    def group_lasting(self) -> tuple[UnreadyGroup, ...]:
+        """Group those that are not seen to get ready later by their wait, and by whether it is unusually long."""
+        members: dict[_Wait, list[_Member]] = {}
+        for cluster, wait, member in self._waits:
+            if not cluster.is_ready_after(self._now):
+                members.setdefault(wait, []).append(member)
+        return tuple(sorted((_make_group(wait, group) for wait, group in members.items()), key=_rank_group))
 
 
 def _rank_group(group: UnreadyGroup) -> tuple[object, ...]:

@@ -177,9 +177,9 @@ def test_partial_recording_does_not_blame_the_operator_for_what_it_lacks():
     collector = ChainCollector()
     for change in recorded.changes:
         collector.add(msgspec.structs.replace(change, event="MODIFIED", details=msgspec.UNSET))
-    assert [summarise(chain) for chain in collector.list_chains(recorded.track(), recorded.changes[-1].t)] == [
-        "unknown"
-    ] * 2
+    assert [
+        summarise(chain) for chain in collector.finish(recorded.track(), recorded.changes[-1].t).list_unready()
+    ] == ["unknown"] * 2
 
 
 def test_tool_answers_from_a_report_and_says_if_it_is_outdated(report):

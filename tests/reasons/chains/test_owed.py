@@ -30,7 +30,7 @@ def explain_recorded(setup, *objects):
     recorded, collector = Cluster(*objects), ChainCollector(setup)
     for change in recorded.changes:
         collector.add(change)
-    return collector.list_all_chains(recorded.track(), NOW)[0]
+    return collector.finish(recorded.track(), NOW).list_all()[0]
 
 
 DUE = {

@@ -58,3 +58,13 @@ def test_backlog_of_failing_writes_gets_no_values():
         platform.run(9, arrivals=make_sweep(200, 100, "RayCluster"))
         assert platform.report.ongoing_incident is not None
         assert not any(report.advice.changes_settings for report in platform.watcher.list_reports())
+
+
+@pytest.mark.parametrize(("refused_ratio", "status"), [(0.0, Status.SUFFICES), (0.1, Status.UNKNOWN)])
+def test_metrics_do_not_vouch_for_a_burst_with_failed_writes(refused_ratio, status):
+    settings, faults = (
+        replace(ONE_WORKER, concurrency=16),
+        Faults(pod_refused_ratio=refused_ratio, pod_refused_status=500),
+    )
+    with open_platform(settings=settings, rates=None, request_seconds=QUICK, faults=faults) as platform:
+        assert platform.run(11, arrivals=make_sweep(200, 60, "RayCluster")).status is status
