@@ -228,6 +228,9 @@ class SimulatedLoad:
         if self._reduced.factor == 1 and self.point.measured.polling is None:
             return forecast(replace(task, draws=draws), self._random)
         workload, settings, world = self._reduced.reduce(self._burst, task.settings, self.calibration.world)
+        if self._polling is not None and (seconds := task.workload.duration_seconds) is not None:
+            # The interval is about the same time as the values.
+            workload = replace(workload, limit_seconds=seconds / self._reduced.factor)
         calibration = replace(self.calibration, world=world)
         reduced = replace(task, workload=workload, settings=settings, calibration=calibration, draws=draws)
         whole, spread = forecast(task, self._random), forecast(reduced, self._random)
