@@ -200,15 +200,18 @@ class ApiServerSignals(msgspec.Struct, frozen=True, kw_only=True):
 
     write_seconds_mean: Signal
     rejected_per_second: Signal
-    # Wait in the queues of priority and fairness, at the level of service accounts.
+    # Wait in the queues of priority and fairness, at `priority_level`.
     fairness_wait_seconds_mean: Signal = _unstated(Unit.SECONDS)
-    slowest_webhook: str = ""  # the admission webhook that took most time in all
+    slowest_webhook: str = ""  # the admission webhook that took most of the operator's time, or else of all
     webhook_seconds_mean: Signal = _unstated(Unit.SECONDS)  # mean time of one call to that webhook
     webhook_calls_in_flight: Signal = _unstated(Unit.COUNT)
     writes_in_flight: Signal = _unstated(Unit.COUNT)  # mean, with those in the queues of priority and fairness
     executing_writes_peak: Signal = _unstated(Unit.COUNT)  # of all kinds of objects, without those in the queues
     update_seconds_mean: Signal = _unstated(Unit.SECONDS)  # of PUT, which is mostly a status update
     queueing_seconds_mean: Signal = _unstated(Unit.SECONDS)  # as in `ClientSignals`
+    priority_level: str = ""  # the one that fits the operator's requests, or else that of service accounts
+    fairness_share: Signal = _unstated(Unit.RATIO)  # of the time of the operator's requests
+    webhook_share: Signal = _unstated(Unit.RATIO)  # likewise
 
 
 class LogSignals(msgspec.Struct, frozen=True, kw_only=True):

@@ -24,7 +24,8 @@ from advisor.signals.demand import DemandSeries, TraceBuilder
 from advisor.signals.episodes import CutRules, cut_episodes, set_apart
 from advisor.signals.facts.stated_figures import fill_gaps
 from advisor.signals.metrics.activity import ActivitySeries
-from advisor.signals.metrics.client import ApiServerSeries, ClientSeries
+from advisor.signals.metrics.api_server import ApiServerSeries
+from advisor.signals.metrics.client import ClientSeries
 from advisor.signals.metrics.controllers import ControllerSeries, LogShare, controller_series
 from advisor.signals.metrics.pod_settings import PodSettings
 from advisor.signals.metrics.process import ProcessSeries
@@ -104,7 +105,7 @@ class Observations:
         self._process = ProcessSeries(store, self._instances)
         self.pod_settings = PodSettings(store if self._profile.is_kuberay else SeriesStore())
         self._demand = DemandSeries(store, timeline, self._instances, digest)
-        self._api_server = ApiServerSeries(store)
+        self._api_server = ApiServerSeries(store, self._client)
         self.activity = ActivitySeries(store, self._instances, self.controllers, self._client)
         self._unwatched = [Window(start, end) for start, end in sorted(setup.unwatched) if start < end]
         self._up = self._instances.gauge(store.get("up"))

@@ -201,14 +201,14 @@ def test_slow_server_gets_no_more_workers_unless_it_is_latency(episode):
 
 def test_slow_webhook_is_named():
     webhook = {"slowest_webhook": "policy.example.com", "webhook_seconds_mean": signal("call_seconds", 0.27)}
-    first = plan(with_server(slow_server(0.0), **webhook))[2][0]
+    first = plan(with_server(slow_server(0.0), webhook_share=signal("share", 0.9), **webhook))[2][0]
     assert "policy.example.com" in first.summary
     assert "policy.example.com" in first.next_steps[0]
 
 
 def test_rarely_called_webhook_is_not_blamed():
     webhook = {"slowest_webhook": "other.example.com", "webhook_seconds_mean": signal("call_seconds", 0.27)}
-    first = plan(with_server(slow_server(0.0), webhook_calls_in_flight=signal("in_flight", 0.01), **webhook))[2][0]
+    first = plan(with_server(slow_server(0.0), webhook_share=signal("share", 0.01), **webhook))[2][0]
     assert "other.example.com" not in first.summary + first.next_steps[0]
 
 

@@ -6,7 +6,7 @@ import pytest
 
 from advisor.model.inputs.source_data import Series, SeriesStore
 from advisor.model.signal import Window
-from advisor.signals.metrics.client import ApiServerSeries
+from advisor.signals.metrics.api_server import ApiServerSeries
 
 WINDOW = Window(0.0, 100.0)
 

@@ -15,7 +15,7 @@ from advisor.model.inputs.source_data import ReadNote, Series, SeriesStore, Setu
 from advisor.model.signal import Signal, Unit, Window
 from advisor.model.signals import ApiServerSignals, ClientSignals, ControllerSignals, ProcessSignals
 from advisor.signals.demand import TraceBuilder
-from advisor.signals.metrics.client import ApiServerSeries
+from advisor.signals.metrics.api_server import ApiServerSeries
 from advisor.signals.objects.log_signals import LogDigest
 from advisor.signals.objects.object_timeline import ObjectTimeline
 from advisor.signals.observations import Observations

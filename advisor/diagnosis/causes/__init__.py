@@ -8,9 +8,11 @@ A finding that recommends more workers is refuted by any cause that more workers
 """
 
 from advisor.diagnosis.causes.api_server import (
+    SlowPart,
     api_slow,
     cause_hidden,
     excess_share,
+    find_slow_part,
     is_congested,
     is_latency,
     one_at_a_time,
@@ -48,6 +50,7 @@ from advisor.diagnosis.causes.workers import (
 __all__ = [
     "MAX_CONFLICT_RATIO",
     "MIN_LOOP_SECONDS",
+    "SlowPart",
     "api_slow",
     "batch_seconds_at_qps",
     "best_workers",
@@ -59,6 +62,7 @@ __all__ = [
     "excess_share",
     "external_bound",
     "external_controllers_busy_share",
+    "find_slow_part",
     "flag_reaches",
     "foreign_writer",
     "get_key_rate",

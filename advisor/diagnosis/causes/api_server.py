@@ -4,12 +4,61 @@ Slow answers are either latency, which stays the same under any load, or congest
 flight. More workers overlap latency, and add to congestion.
 """
 
+from collections.abc import Iterator
+from typing import NamedTuple
+
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.causes.cpu import cpu_bound
 from advisor.diagnosis.causes.external_calls import external_bound
 from advisor.diagnosis.causes.limiter import limiter_bound
+from advisor.model.formatting import format_signal
+from advisor.model.signals import ApiServerSignals
 
 _FEW_WORKERS = 2.0
+_MIN_PART_SHARE = 0.4
+"""Below a half, since the share is an estimate; of requests that take half of the workers' time, this is a fifth."""
+
+
+class SlowPart(NamedTuple):
+    """An admission webhook or a priority level; ``share`` is of the time of the operator's API requests."""
+
+    share: float
+    subject: str
+    sentence: str
+    next_step: str
+    is_webhook: bool
+
+
+def find_slow_part(case: Case) -> SlowPart | None:
+    """Return the part of the API server in which the operator's requests spend much of their time, if that is shown."""
+    # Without the client's own times, the shares are those of all writes, which have to be what the workers wait for.
+    server = case.signals.api_server if case.signals.client.write_api_seconds_mean.known else case.holding_server
+    parts = () if server is None else _list_slow_parts(server, case.thresholds.usual_write_seconds)
+    return max((part for part in parts if part.share >= _MIN_PART_SHARE), default=None)
+
+
+def _list_slow_parts(server: ApiServerSignals, usual_seconds: float) -> Iterator[SlowPart]:
+    if server.webhook_seconds_mean.at_least(usual_seconds):
+        name, share = server.slowest_webhook, server.webhook_share.or_else(0.0)
+        yield SlowPart(
+            share,
+            f"the admission webhook {name}",
+            f"The admission webhook {name} takes {format_signal(server.webhook_seconds_mean)} for a call, "
+            f"about {share:.0%} of the time of the operator's API requests.",
+            f"ask the owner of the admission webhook {name} to make it faster, or to exclude Ray's objects",
+            is_webhook=True,
+        )
+    if server.fairness_wait_seconds_mean.at_least(usual_seconds):
+        name, share = server.priority_level, server.fairness_share.or_else(0.0)
+        yield SlowPart(
+            share,
+            f"the priority level {name}",
+            f"The operator's API requests wait {format_signal(server.fairness_wait_seconds_mean)} for a seat in the "
+            f"priority level {name}, about {share:.0%} of their time.",
+            f"give the API server's priority level {name} more seats (nominalConcurrencyShares), "
+            "or give the operator its own level with a FlowSchema",
+            is_webhook=False,
+        )
 
 
 def api_slow(case: Case) -> bool | None:

@@ -7,7 +7,6 @@ from advisor.diagnosis.rule import Decision, Page, Rule, check, describe_throttl
 from advisor.model.finding import Confidence, Evidence, Finding, FindingCode, Severity
 from advisor.model.formatting import format_signal
 from advisor.model.signal import Signal
-from advisor.signals.samples.series_names import SERVICE_ACCOUNT_LEVEL
 
 _PAGE = Page(
     code=FindingCode.API_SERVER_SLOW,
@@ -26,9 +25,11 @@ _PAGE = Page(
         "worker time; or a significant share of the responses is 429. Without request durations the time per write is "
         "inferred from the busy time of controllers that call nothing but the API server. It is congestion if PUT "
         "requests take much longer in scrape intervals with many requests in flight than in those with few, or if the "
-        "server's priority and fairness queues hold requests of service accounts. It is latency if they do not take "
+        "server's priority and fairness queues hold the operator's requests. It is latency if they do not take "
         "longer, or if status updates stay quick under the load. The times are the client's, the API server's own, or "
-        "those of Pods and RayClusters."
+        "those of Pods and RayClusters. An admission webhook or a priority level is named if the server's series "
+        "give it 40% of the time of the operator's requests. Those series cover all clients, so it gets at most its "
+        "mean time for each request of the operator, and nothing if these were too quick to have passed through it."
     ),
     refuted_by=(
         "The limiter's own wait, which the exported request duration contains; a CPU quota that stops this process, "
@@ -58,8 +59,8 @@ _DEEP_KEYS = 10.0
 """Mean depth from which a queue is more than a few keys that arrive together. Assumed."""
 _MANY_CONTROLLERS = 3
 """Controllers with deep queues from which a common cause is likelier than one of each. Assumed."""
-_MIN_WEBHOOK_SHARE = 0.1
-"""Calls in flight for each busy worker, below which a webhook is not what the workers wait for. Assumed."""
+_SHOW_PARTS = "kubectl get --raw /metrics | grep -E '(webhook_admission|flowcontrol_request_wait)_duration_seconds_sum'"
+_CHECK_CONTROL_PLANE = "check the control plane: apiserver_request_duration_seconds and etcd_request_duration_seconds"
 
 
 def _severity(case: Case) -> Severity:
@@ -133,30 +134,25 @@ def _examine(case: Case) -> Finding | None:
 
 
 def _list_next_steps(case: Case) -> tuple[str, ...]:
-    steps = []
-    if webhook := _find_slow_webhook(case):
-        steps.append(f"ask the owner of the admission webhook {webhook} to make it faster, or to exclude Ray's objects")
-    if case.has_fairness_queue:
-        steps.append(
-            f"give the API server's priority level {SERVICE_ACCOUNT_LEVEL} more seats (nominalConcurrencyShares), "
-            "or give the operator its own level with a FlowSchema"
-        )
-    return tuple(steps) or (
-        "check the control plane: apiserver_request_duration_seconds and etcd_request_duration_seconds",
-        "look for admission webhooks on the kinds that the operator writes",
+    if (part := causes.find_slow_part(case)) is not None:
+        return (part.next_step,)
+    server = case.signals.api_server
+    if server is not None and server.fairness_share.known and not causes.server_sheds_load(case):
+        return (f"{_CHECK_CONTROL_PLANE}; no single admission webhook or priority level accounts for the time",)
+    return (
+        "look for an admission webhook or a priority level (flow control) whose seconds grow quickly",
+        _SHOW_PARTS,
+        "set the chart's watcher.apiServerMetrics.enabled=true, so that reports name it",
+        f"if there is none, {_CHECK_CONTROL_PLANE}",
     )
 
 
-def _find_slow_webhook(case: Case) -> str | None:
-    """Return the name of the admission webhook that alone makes a write slow, where the server's series show one."""
-    server = case.signals.api_server
-    if server is None or server.webhook_calls_in_flight.below(_MIN_WEBHOOK_SHARE * case.busy_workers):
-        return None
-    is_slow = server.webhook_seconds_mean.at_least(case.thresholds.slow_write_seconds)
-    return server.slowest_webhook if is_slow else None
-
-
 def _summarise(case: Case) -> str:
+    part = causes.find_slow_part(case)
+    return _describe_answers(case) if part is None else f"{part.sentence} {_describe_answers(case)}"
+
+
+def _describe_answers(case: Case) -> str:
     if causes.server_sheds_load(case):
         return "The API server refuses part of the requests (429) and reconciles sleep until it lets them through."
     summary = "Reconciles wait for the API server's answers, and the average write takes unusually long."
@@ -168,9 +164,6 @@ def _summarise(case: Case) -> str:
     elif is_congested is False and case.update_seconds.known:
         seconds = format_signal(case.update_seconds)
         summary += f" Updates take only {seconds}, so most of that time is not a queue at the server."
-    if (server := case.signals.api_server) is not None and _find_slow_webhook(case):
-        seconds = format_signal(server.webhook_seconds_mean)
-        summary += f" The admission webhook {server.slowest_webhook} takes {seconds} for a call."
     return summary
 
 
@@ -183,6 +176,7 @@ def _server_evidence(case: Case) -> tuple[tuple[Evidence, ...], tuple[Evidence, 
     server = case.signals.api_server
     if server is None:
         return (), ()
+    part = causes.find_slow_part(case)
     figures = (
         (
             case.has_fairness_queue,
@@ -190,7 +184,7 @@ def _server_evidence(case: Case) -> tuple[tuple[Evidence, ...], tuple[Evidence, 
             server.fairness_wait_seconds_mean,
         ),
         (
-            bool(_find_slow_webhook(case)),
+            part is not None and part.is_webhook,
             f"time of the admission webhook {server.slowest_webhook}, mean",
             server.webhook_seconds_mean,
         ),

@@ -8,6 +8,10 @@ from advisor.model.reason import Owner
 from advisor.model.reason import ReasonKind as Kind
 from advisor.reasons.component import Component, KindPage, Pattern, Stage
 
+_FAILED_CALL: Final = (
+    r'failed calling (?:admission )?webhook "(?P<webhook>[^"]+)"'
+    r"(?:.*?https://(?P<service>[^\s./]+)\.(?P<service_namespace>[^\s./]+)\.svc)?"
+)
 _FAILS: Final = FindingCode.ERROR_RETRIES
 CREATE_ACCOUNT: Final = "Create the service account that the message names, or correct the Pod template."
 _KINDS: Final = {
@@ -79,10 +83,14 @@ _PATTERNS: Final = {
     "kubernetes/apiserver pkg/admission/plugin/{webhook,policy}": (
         Pattern(
             Kind.WEBHOOK_UNREACHABLE,
-            r'failed calling (?:admission )?webhook "(?P<webhook>[^"]+)"'
-            r"(?:.*?https://(?P<service>[^\s./]+)\.(?P<service_namespace>[^\s./]+)\.svc)?",
+            # A call that got no connection says "dial tcp", or "while waiting for connection".
+            _FAILED_CALL + r".*: (?:context deadline exceeded|net/http: request canceled \(Client)",
             detail=5,
+            meaning="an admission webhook does not answer within its timeout",
+            fix="If it answers at other times, it is overloaded: give it more replicas or CPU, or send it fewer "
+            "requests at a time. If it never does, check the network from the API server to its Pods.",
         ),
+        Pattern(Kind.WEBHOOK_UNREACHABLE, _FAILED_CALL, detail=5),
         Pattern(Kind.WEBHOOK_UNREACHABLE, r"conversion webhook for .* failed", detail=4),
         Pattern(Kind.ADMISSION_DENIED, r'admission webhook "(?P<webhook>[^"]+)" denied the request', detail=4),
         Pattern(Kind.ADMISSION_DENIED, r"ValidatingAdmissionPolicy '(?P<policy>[^']+)'", detail=4),

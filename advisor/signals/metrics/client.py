@@ -1,4 +1,4 @@
-"""Signals of the operator's Kubernetes client, and of the API server that it calls.
+"""Signals of the operator's Kubernetes client.
 
 The exported request duration contains the client's own wait, so the API server's time is duration less limiter wait
 (kubernetes/client-go, rest/request.go). The limiter histogram counts every request that passes the limiter, also
@@ -6,18 +6,18 @@ without a wait; with the limiter off it has no samples. 409 on POST is "already 
 """
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from functools import cached_property
 from itertools import pairwise
 
 from advisor.knowledge.reconcile_programs import WRITE_VERBS
 from advisor.model.inputs.source_data import SeriesStore
 from advisor.model.signal import Quality, Signal, Unit, Window, divide
-from advisor.model.signals import UNSTATED, ApiServerSignals, ClientSignals, VerbSignals
+from advisor.model.signals import UNSTATED, ClientSignals, VerbSignals
 from advisor.signals.metrics.congestion import measure_queueing_seconds
-from advisor.signals.samples.curves import Curve, Gauge, combine_gauges, increase, increases, merge_times
-from advisor.signals.samples.instances import Histogram, Instances, get_instance
-from advisor.signals.samples.series_names import LEASES, SERVICE_ACCOUNT_LEVEL
+from advisor.signals.metrics.server_parts import OPERATIONS, ByOperation, Calls, sum_by_operation
+from advisor.signals.samples.curves import Curve, increase, increases
+from advisor.signals.samples.instances import Histogram, Instances
 from advisor.signals.samples.signal_factory import SignalFactory
 
 REQUEST_DURATION = "rest_client_request_duration_seconds"
@@ -128,6 +128,14 @@ class ClientSeries:
             "limiter_wait_seconds_mean": divide(waited, limited),
             "api_seconds_mean": divide(net, count),
         }
+
+    def sum_calls(self, window: Window) -> ByOperation:
+        """Return the requests with their time at the API server."""
+        totals = {verb: self._totals(verb, window, limiter_off=not self.exposes_limiter) for verb in self._duration_sum}
+        return sum_by_operation(
+            (OPERATIONS.get(verb, ""), Calls(seconds or 0.0, count or 0.0))
+            for verb, (_, count, _, seconds) in totals.items()
+        )
 
     def _peak_post(self, window: Window) -> float | None:
         """Return the highest rate of POST requests between two scrapes; None without any request."""
@@ -250,102 +258,3 @@ class ClientSeries:
     def _sum(curves: dict[str, list[Curve]], window: Window, verb: str | None) -> float | None:
         chosen = [curve for key, group in curves.items() if verb in (None, key) for curve in group]
         return increase(chosen, window)
-
-
-_SERVER_DURATION = "apiserver_request_duration_seconds"
-_SERVER_REQUESTS = "apiserver_request_total"
-_EXECUTING = "apiserver_current_inflight_requests"
-_FAIRNESS_WAIT = "apiserver_flowcontrol_request_wait_duration_seconds"
-_WEBHOOK = "apiserver_admission_webhook_admission_duration_seconds"
-_SERVER_WRITES = ("POST", "PUT", "PATCH", "APPLY")
-_Groups = dict[str, list[Curve]]
-
-
-def _classify_request(labels: Mapping[str, str]) -> str:
-    """Return the verb of a write, `LEASES` for that of a lease, and "" for other requests."""
-    if labels.get("verb") not in _SERVER_WRITES:
-        return ""
-    return LEASES if labels.get("resource") == LEASES else labels["verb"]
-
-
-class ApiServerSeries:
-    """Curves of the API server's own series, which contain neither the client's limiter nor the network.
-
-    A request's duration starts at its receipt (kubernetes/apiserver, pkg/endpoints/metrics/metrics.go), so the rate of
-    its sum is the mean of requests in flight, queued ones included. The gauge of requests in flight is only shown: it
-    is the peak of one second, and stops growing once requests queue (pkg/server/filters/priority-and-fairness.go).
-    """
-
-    def __init__(self, store: SeriesStore) -> None:
-        self._origin = store.origin
-        sampled: dict[str, list[Sequence[float]]] = {}
-        for series in store.get(f"{_SERVER_DURATION}_count"):
-            sampled.setdefault(get_instance(series.labels), []).append(series.times)
-        scrapes = {instance: merge_times(times) for instance, times in sampled.items()}
-
-        def group(name: str, get_key: Callable[[Mapping[str, str]], str | None]) -> _Groups:
-            groups: _Groups = {}
-            for series in store.get(name):
-                if key := get_key(series.labels):
-                    curve = Curve(series, scrapes=scrapes.get(get_instance(series.labels), ()))
-                    groups.setdefault(key, []).append(curve)
-            return groups
-
-        def group_means(name: str, get_key: Callable[[Mapping[str, str]], str | None]) -> tuple[_Groups, _Groups]:
-            return group(f"{name}_sum", get_key), group(f"{name}_count", get_key)
-
-        self._writes = group_means(_SERVER_DURATION, _classify_request)
-        self._waits = group_means(_FAIRNESS_WAIT, lambda labels: labels.get("priority_level"))
-        self._webhooks = group_means(_WEBHOOK, lambda labels: labels.get("name"))
-        self._rejected = group(_SERVER_REQUESTS, lambda labels: labels.get("code")).get("429", [])
-        self._executing = combine_gauges([Gauge(series.times, series.values) for series in store.get(_EXECUTING)])
-
-    def signals(self, window: Window) -> ApiServerSignals | None:
-        """Return the signals of one window; None without two samples for it."""
-
-        def total(groups: _Groups, *keys: str) -> float | None:
-            return increase((curve for key in keys for curve in groups.get(key, ())), window)
-
-        def mean(groups: tuple[_Groups, _Groups], text: str, *keys: str) -> Signal:
-            return make.mean(total(groups[0], *keys), total(groups[1], *keys), f"mean {text}", reason=UNSTATED)
-
-        def estimate(value: float | None, unit: Unit, text: str) -> Signal:
-            return make.make(value, unit, text, quality=Quality.ESTIMATED, reason=UNSTATED)
-
-        def in_flight(seconds: float | None, name: str) -> Signal:
-            return estimate(divide(seconds, window.seconds), Unit.COUNT, f"rate of {name}_sum (Little's law)")
-
-        sums, counts = self._writes
-        if total(counts, *counts) is None:
-            return None
-        make = SignalFactory(window, self._origin)
-        by_webhook = {name: seconds for name in self._webhooks[0] if (seconds := total(self._webhooks[0], name))}
-        slowest = max(by_webhook, key=by_webhook.__getitem__, default="")
-        write_seconds = total(sums, *_SERVER_WRITES)
-        return ApiServerSignals(
-            fairness_wait_seconds_mean=mean(self._waits, _FAIRNESS_WAIT, SERVICE_ACCOUNT_LEVEL),
-            slowest_webhook=slowest,
-            webhook_seconds_mean=mean(self._webhooks, _WEBHOOK, slowest),
-            webhook_calls_in_flight=in_flight(by_webhook.get(slowest), _WEBHOOK),
-            write_seconds_mean=make.mean(
-                write_seconds, total(counts, *_SERVER_WRITES), f"mean {_SERVER_DURATION} of writes"
-            ),
-            writes_in_flight=in_flight(write_seconds, _SERVER_DURATION),
-            executing_writes_peak=make.make(
-                self._executing.peak(window),
-                Unit.COUNT,
-                f'max of {_EXECUTING}{{request_kind="mutating"}}',
-                quality=Quality.LOWER_BOUND,
-                reason=UNSTATED,
-            ),
-            update_seconds_mean=mean(self._writes, f"{_SERVER_DURATION} of PUT", "PUT"),
-            queueing_seconds_mean=estimate(
-                measure_queueing_seconds(sums, {}, counts, window, LEASES),
-                Unit.SECONDS,
-                f"mean {_SERVER_DURATION} of PUT with many writes in flight, less that of leases with few",
-            ),
-            # A code without any answer has no series.
-            rejected_per_second=make.rate(
-                increase(self._rejected, window) or 0.0, f'rate of {_SERVER_REQUESTS}{{code="429"}}'
-            ),
-        )

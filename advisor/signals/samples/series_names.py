@@ -44,6 +44,11 @@ _WRITES: Final = (
 SERVICE_ACCOUNT_LEVEL: Final = "workload-low"
 """Default priority level of service accounts outside kube-system (kubernetes/apiserver,
 pkg/apis/flowcontrol/bootstrap/default.go)."""
+FOREIGN_SCHEMAS: Final = (
+    *("endpoint-controller", "kube-controller-manager", "kube-scheduler", "system-node-high", "system-nodes"),
+    *("system-leader-election", "workload-leader-election"),
+)
+"""The FlowSchemas of that file which no request of a reconcile matches."""
 
 OPERATOR_INFO: Final = "kuberay_advisor_operator_info"
 OPERATOR_SETTING: Final = "kuberay_advisor_operator_setting"
@@ -109,14 +114,13 @@ FAMILIES: Final = (
         "apiserver_flowcontrol_request_wait_duration_seconds",
         Scope.API_SERVER,
         _MEAN,
-        ("priority_level", "instance"),
-        (("priority_level", (SERVICE_ACCOUNT_LEVEL,)),),
+        ("priority_level", "flow_schema", "instance"),
     ),
     SeriesFamily(
         "apiserver_admission_webhook_admission_duration_seconds",
         Scope.API_SERVER,
         _MEAN,
-        ("name", "instance"),
+        ("name", "operation", "instance"),
         (("operation", ("CREATE", "UPDATE")),),
     ),
 )

@@ -1,0 +1,211 @@
+"""Signals from the API server's own series."""
+
+from bisect import bisect_left, bisect_right
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from advisor.model.inputs.source_data import SeriesStore
+from advisor.model.signal import Quality, Signal, Unit, Window, divide
+from advisor.model.signals import UNSTATED, ApiServerSignals
+from advisor.signals.metrics.client import ClientSeries
+from advisor.signals.metrics.congestion import measure_queueing_seconds
+from advisor.signals.metrics.server_parts import (
+    OPERATIONS,
+    ByOperation,
+    Calls,
+    attribute_to_level,
+    attribute_to_webhook,
+    sum_by_operation,
+    sum_calls,
+)
+from advisor.signals.samples.curves import Curve, Gauge, combine_gauges, increase, merge_times
+from advisor.signals.samples.instances import get_instance
+from advisor.signals.samples.series_names import FOREIGN_SCHEMAS, LEASES, SERVICE_ACCOUNT_LEVEL
+from advisor.signals.samples.signal_factory import SignalFactory
+
+_SERVER_DURATION = "apiserver_request_duration_seconds"
+_SERVER_REQUESTS = "apiserver_request_total"
+_EXECUTING = "apiserver_current_inflight_requests"
+_FAIRNESS_WAIT = "apiserver_flowcontrol_request_wait_duration_seconds"
+_WEBHOOK = "apiserver_admission_webhook_admission_duration_seconds"
+_SERVER_WRITES = ("POST", "PUT", "PATCH", "APPLY")
+_MIN_OVERLAP = 0.25
+"""Share of the operator's request time that a window and the reads around it need in common to be compared."""
+_Groups = dict[str, list[Curve]]
+
+
+class _PartCurves(NamedTuple):
+    """One series of a webhook or priority level at one API server."""
+
+    name: str
+    instance: str
+    operation: str
+    seconds: Curve
+    number: Curve
+
+    def measure(self, window: Window) -> Calls:
+        return Calls(self.seconds.increase(window) or 0.0, self.number.increase(window) or 0.0)
+
+
+class _Part(NamedTuple):
+    """A webhook or priority level in one window: its seconds in the operator's requests, and the calls of all."""
+
+    own_seconds: float = 0.0
+    calls: Calls = Calls()
+    name: str = ""
+
+
+class _Reads(NamedTuple):
+    """The reads of one API server around a window, and the factor from their totals to the window's."""
+
+    span: Window
+    factor: float
+
+
+def _classify_request(labels: Mapping[str, str]) -> str:
+    """Return the verb of a write, `LEASES` for that of a lease, and "" for other requests."""
+    if labels.get("verb") not in _SERVER_WRITES:
+        return ""
+    return LEASES if labels.get("resource") == LEASES else labels["verb"]
+
+
+class ApiServerSeries:
+    """Curves of the API server's own series, which contain neither the client's limiter nor the network.
+
+    A request's duration starts at its receipt (kubernetes/apiserver, pkg/endpoints/metrics/metrics.go), so the rate of
+    its sum is the mean of requests in flight, queued ones included. The gauge of requests in flight is only shown: it
+    is the peak of one second, and stops growing once requests queue (pkg/server/filters/priority-and-fairness.go).
+
+    Webhooks and priority levels are compared with the client's request times. Without those, the server's writes of
+    Pods, Services and Ray objects stand in for them.
+    """
+
+    def __init__(self, store: SeriesStore, client: ClientSeries | None = None) -> None:
+        self._client = client if client is not None and client.exposes_durations else None
+        self._origin = store.origin
+        sampled: dict[str, list[Sequence[float]]] = {}
+        for series in store.get(f"{_SERVER_DURATION}_count"):
+            sampled.setdefault(get_instance(series.labels), []).append(series.times)
+        self._scrapes = scrapes = {instance: merge_times(times) for instance, times in sampled.items()}
+
+        def group(name: str, get_key: Callable[[Mapping[str, str]], str | None]) -> _Groups:
+            groups: _Groups = {}
+            for series in store.get(name):
+                if key := get_key(series.labels):
+                    curve = Curve(series, scrapes=scrapes.get(get_instance(series.labels), ()))
+                    groups.setdefault(key, []).append(curve)
+            return groups
+
+        self._writes = tuple(group(f"{_SERVER_DURATION}_{part}", _classify_request) for part in ("sum", "count"))
+        self._levels = list(self._list_part_curves(store, _FAIRNESS_WAIT, "priority_level"))
+        self._webhooks = list(self._list_part_curves(store, _WEBHOOK, "name"))
+        self._rejected = group(_SERVER_REQUESTS, lambda labels: labels.get("code")).get("429", [])
+        self._executing = combine_gauges([Gauge(series.times, series.values) for series in store.get(_EXECUTING)])
+
+    def signals(self, window: Window) -> ApiServerSignals | None:
+        """Return the signals of one window; None without two samples for it."""
+
+        def total(groups: _Groups, *keys: str) -> float | None:
+            return increase((curve for key in keys for curve in groups.get(key, ())), window)
+
+        def mean(calls: Calls, text: str) -> Signal:
+            return make.mean(*calls, f"mean {text}", reason=UNSTATED)
+
+        def share(part: _Part, name: str) -> Signal:
+            value = divide(part.own_seconds, sum_calls(own.values()).seconds) if part.name else None
+            return estimate(value, Unit.RATIO, f"{name} that fits the operator's requests, over their time")
+
+        def estimate(value: float | None, unit: Unit, text: str) -> Signal:
+            return make.make(value, unit, text, quality=Quality.ESTIMATED, reason=UNSTATED)
+
+        def in_flight(seconds: float | None, name: str) -> Signal:
+            return estimate(divide(seconds, window.seconds), Unit.COUNT, f"rate of {name}_sum (Little's law)")
+
+        sums, counts = self._writes
+        own, reads = self._sum_own_calls(window), dict(self._list_reads(window))
+        if total(counts, *counts) is None and not reads:
+            return None
+        make = SignalFactory(window, self._origin)
+        webhook = max(_list_parts(self._webhooks, reads, own, attribute_to_webhook), default=_Part())
+        levels = _list_parts(self._levels, reads, own, attribute_to_level)
+        level = max(
+            (part for part in levels if part.own_seconds or part.name == SERVICE_ACCOUNT_LEVEL), default=_Part()
+        )
+        write_seconds = total(sums, *_SERVER_WRITES)
+        return ApiServerSignals(
+            priority_level=level.name,
+            fairness_wait_seconds_mean=mean(level.calls, _FAIRNESS_WAIT),
+            fairness_share=share(level, _FAIRNESS_WAIT),
+            slowest_webhook=webhook.name,
+            webhook_seconds_mean=mean(webhook.calls, _WEBHOOK),
+            webhook_calls_in_flight=in_flight(webhook.calls.seconds or None, _WEBHOOK),
+            webhook_share=share(webhook, _WEBHOOK),
+            write_seconds_mean=make.mean(
+                write_seconds, total(counts, *_SERVER_WRITES), f"mean {_SERVER_DURATION} of writes"
+            ),
+            writes_in_flight=in_flight(write_seconds, _SERVER_DURATION),
+            executing_writes_peak=make.make(
+                self._executing.peak(window),
+                Unit.COUNT,
+                f'max of {_EXECUTING}{{request_kind="mutating"}}',
+                quality=Quality.LOWER_BOUND,
+                reason=UNSTATED,
+            ),
+            update_seconds_mean=mean(self._sum_writes("PUT", window), f"{_SERVER_DURATION} of PUT"),
+            queueing_seconds_mean=estimate(
+                measure_queueing_seconds(sums, {}, counts, window, LEASES),
+                Unit.SECONDS,
+                f"mean {_SERVER_DURATION} of PUT with many writes in flight, less that of leases with few",
+            ),
+            # A code without any answer has no series.
+            rejected_per_second=make.rate(
+                increase(self._rejected, window) or 0.0, f'rate of {_SERVER_REQUESTS}{{code="429"}}'
+            ),
+        )
+
+    def _list_part_curves(self, store: SeriesStore, family: str, label: str) -> Iterator[_PartCurves]:
+        counts = {frozenset(series.labels.items()): series for series in store.get(f"{family}_count")}
+        for sums in store.get(f"{family}_sum"):
+            labels, instance = sums.labels, get_instance(sums.labels)
+            count = counts.get(frozenset(labels.items()))
+            if count is not None and labels.get(label) and labels.get("flow_schema") not in FOREIGN_SCHEMAS:
+                seconds, number = (Curve(series, scrapes=self._scrapes.get(instance, ())) for series in (sums, count))
+                self._scrapes.setdefault(instance, sums.times)
+                yield _PartCurves(labels[label], instance, labels.get("operation", ""), seconds, number)
+
+    def _sum_writes(self, verb: str, window: Window) -> Calls:
+        return Calls(*(increase(groups.get(verb, ()), window) or 0.0 for groups in self._writes))
+
+    def _sum_own_calls(self, window: Window) -> ByOperation:
+        if self._client is not None:
+            return self._client.sum_calls(window)
+        return sum_by_operation((operation, self._sum_writes(verb, window)) for verb, operation in OPERATIONS.items())
+
+    def _list_reads(self, window: Window) -> Iterator[tuple[str, _Reads]]:
+        """Yield each server whose reads show a window; behind one address, each answers only now and then."""
+        for instance, times in self._scrapes.items():
+            first = times[max(0, bisect_right(times, window.start) - 1)]
+            last = times[min(len(times) - 1, bisect_left(times, window.end))]
+            if (start := max(first, window.start)) >= (end := min(last, window.end)):
+                continue
+            periods = (window, Window(first, last), Window(start, end))
+            wanted, read, common = (sum_calls(self._sum_own_calls(period).values()).seconds for period in periods)
+            if common > _MIN_OVERLAP * max(wanted, read):
+                yield instance, _Reads(Window(first, last), wanted / read)
+
+
+def _list_parts(
+    curves: Sequence[_PartCurves],
+    reads: Mapping[str, _Reads],
+    own: ByOperation,
+    attribute: Callable[[ByOperation, ByOperation], float],
+) -> Iterator[_Part]:
+    """Yield each part at each server, and at all together: a load balancer spreads either connections or requests."""
+    groups: dict[tuple[str, str | None], list[tuple[str, Calls]]] = {}
+    for curve in curves:
+        if (read := reads.get(curve.instance)) is not None and (calls := curve.measure(read.span)).number:
+            for instance in (curve.instance, None):
+                groups.setdefault((curve.name, instance), []).append((curve.operation, calls.scale(read.factor)))
+    for (name, _), group in groups.items():
+        by_operation = sum_by_operation(group)
+        yield _Part(attribute(by_operation, own), sum_calls(by_operation.values()), name)
