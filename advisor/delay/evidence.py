@@ -7,12 +7,11 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
+from advisor.delay.reconciles import ReconcileAssembler
 from advisor.knowledge.versions import find_controller
 from advisor.model.inputs.source_data import LogRecord, Subject
 from advisor.model.reason import ObjectId
 
-_ENDS: Final = (Subject.END, Subject.ERROR, Subject.CONFLICT)
-_OUTCOMES: Final = (Subject.ERROR, Subject.CONFLICT, Subject.EXPECTATION)
 _KEPT_RECONCILES: Final = 3
 """Two that have finished, which a verdict may need, and one that runs."""
 _MISSED_SCRAPES: Final = 3.0
@@ -38,7 +37,6 @@ class Reconcile(NamedTuple):
 class _KeyLog:
     """The reconciles of one key, as columns; the last one has no end while it runs."""
 
-    reconcile_id: str | None = None
     begins: "array[float]" = field(default_factory=lambda: array("d"))
     ends: "array[float]" = field(default_factory=lambda: array("d"))
     outcomes: list[LogRecord | None] = field(default_factory=list)
@@ -54,6 +52,7 @@ class ReconcileLog:
     """
 
     def __init__(self) -> None:
+        self._assembler = ReconcileAssembler()
         self._keys: dict[tuple[str, str, str], _KeyLog] = {}
         self.since, self.until = math.inf, -math.inf
         self.namespaces: set[str] = set()
@@ -62,24 +61,21 @@ class ReconcileLog:
         """Add a record, in the order of the log."""
         if not record.name:
             return
-        key = (record.controller, record.namespace, record.name)
-        log = self._keys.get(key)
+        reconcile = self._assembler.add(record)
+        if record.subject is Subject.LINE and not reconcile.is_new:
+            return
+        log = self._keys.get(reconcile.key)
         if log is None:
-            log = self._keys[key] = _KeyLog()
+            log = self._keys[reconcile.key] = _KeyLog()
             self.namespaces.add(record.namespace)
-        if log.reconcile_id != record.reconcile_id:
-            # Many reconciles end without a line, but a key has only one at a time.
+        if reconcile.is_new or not log.begins:
             if len(log.ends) < len(log.begins):
                 log.ends.append(record.time)
-            log.reconcile_id = record.reconcile_id
-            log.begins.append(record.time)
+            log.begins.append(reconcile.began)
             log.outcomes.append(None)
             self.since, self.until = min(self.since, record.time), record.time
-        if record.subject is Subject.LINE:
-            return
-        if record.subject in _OUTCOMES:
-            log.outcomes[-1] = record
-        if record.subject in _ENDS and len(log.ends) < len(log.begins):
+        log.outcomes[-1] = reconcile.error or reconcile.expectation
+        if reconcile.has_ended and len(log.ends) < len(log.begins):
             log.ends.append(record.time)
 
     def list_last(self, subject: ObjectId, now: float) -> list[Reconcile]:
@@ -98,6 +94,7 @@ class ReconcileLog:
 
     def forget_before(self, time: float) -> None:
         """Keep only the last reconciles of the keys that have had one since a time."""
+        self._assembler.forget_before(time)
         self._keys = {key: log for key, log in self._keys.items() if log.begins[-1] >= time}
         for log in self._keys.values():
             count = max(0, len(log.begins) - _KEPT_RECONCILES)

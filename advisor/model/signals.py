@@ -256,9 +256,11 @@ class KeyLoad(msgspec.Struct, frozen=True, kw_only=True):
     conflicts: int
     pods_created: int
     writer: str = ""  # the field manager that made most of its changes; "" if unknown
-    # Unix times of the first and the last reconcile of its load; only for a key that comes more often than any poll.
+    # Only for a hot key: the Unix times of that load, and its share of its own controller and its reconciles in them.
     since: float | None = None
     last: float | None = None
+    hot_share: float | None = None
+    hot_reconciles: int | None = None
 
 
 class NamespaceLoad(msgspec.Struct, frozen=True, kw_only=True):

@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass, field
 
+from advisor.model.inputs.work import HotPeriod
 from advisor.model.signal import Quality
 from advisor.sidecar.runtime.metrics import HistogramSnapshot
 from advisor.simulator.queueing.types import to_ns
@@ -104,6 +105,13 @@ class HotKey:
     writer: str
     busy_share: float
     since: float
+
+    @classmethod
+    def from_period(cls, period: HotPeriod, busy_share: float) -> "HotKey":
+        """Return the view of a period that lasts."""
+        controller, namespace, name = period.key
+        key = f"{namespace}/{name}"
+        return cls(controller=controller, key=key, writer=period.writer, busy_share=busy_share, since=period.found_at)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

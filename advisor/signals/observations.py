@@ -15,6 +15,7 @@ from advisor.model.incident import LoadDelay, Objective, Request
 from advisor.model.inputs.change import Rollout, list_changed_values
 from advisor.model.inputs.settings import Setting, Settings
 from advisor.model.inputs.source_data import PROGRAM_SERIES, SeriesStore, Setup
+from advisor.model.inputs.work import Key
 from advisor.model.reason import Loop
 from advisor.model.report import Timeline
 from advisor.model.signal import Quality, Signal, Unit, Window
@@ -31,15 +32,7 @@ from advisor.signals.metrics.pod_settings import PodSettings
 from advisor.signals.metrics.process import ProcessSeries
 from advisor.signals.metrics.time_budget import inferred_write_seconds, time_budget
 from advisor.signals.metrics.timeline import make_timeline
-from advisor.signals.objects.log_signals import (
-    Key,
-    KeyTotals,
-    LogDigest,
-    key_loads,
-    log_signals,
-    missing_external_signals,
-    namespace_loads,
-)
+from advisor.signals.objects.log_signals import LogDigest, log_signals, missing_external_signals
 from advisor.signals.objects.object_timeline import ObjectTimeline
 from advisor.signals.operator_signals import OperatorSignals
 from advisor.signals.outages import find_outages, is_lifeless
@@ -62,13 +55,12 @@ from advisor.signals.settings import (
     get_measured_values,
     resolve_settings,
 )
+from advisor.signals.work.history import KeyTotals, namespace_loads, sum_totals
 
 _OPERATOR_LABELS = frozenset({"container", "job", "namespace", "pod", "service"})
 _MAX_STARTS = 20
 _MAX_KEYS = 20
 _LOOP_SHARE_SECONDS = 300.0
-_FASTEST_POLL_PER_SECOND = 0.5
-"""KubeRay polls a RayService every 2 s."""
 
 
 class Observations:
@@ -356,7 +348,7 @@ class Observations:
             log=log_signals(self._digest, window),
             external=missing_external_signals(window),
             budget=time_budget(controllers, client, process, window, callers),
-            keys=tuple(self._describe_key(key, window) for key in key_loads(totals, _MAX_KEYS)),
+            keys=tuple(map(self._add_writer, self._digest.work.list_keys(totals, window, _MAX_KEYS))),
             namespaces=namespace_loads(totals),
             queue=self._queue(),
             absent_series=tuple(name for name in CORE_SERIES if name not in self._store.names()),
@@ -372,18 +364,13 @@ class Observations:
         all_per_second = self._client.signals(window, limiter_off=False).requests_per_second.value
         return msgspec.structs.replace(
             loop,
-            busy_share=self._digest.measure_share(Key(loop.kind.lower(), loop.namespace, loop.name), window),
+            busy_share=self._digest.work.measure_share(Key(loop.kind.lower(), loop.namespace, loop.name), window),
             request_share=min(1.0, loop.requests_per_second / all_per_second) if all_per_second else None,
         )
 
-    def _describe_key(self, key: KeyLoad, window: Window) -> KeyLoad:
-        """Add who writes to a key's object, and for a busy key when its load began and ended."""
-        name = Key(key.controller, key.namespace, key.name)
-        key = msgspec.structs.replace(key, writer=self._objects.find_writer(*name))
-        if key.reconciles <= _FASTEST_POLL_PER_SECOND * window.seconds:
-            return key
-        busy = self._digest.find_busy_time(name, window)
-        return msgspec.structs.replace(key, since=busy.start, last=busy.end)
+    def _add_writer(self, key: KeyLoad) -> KeyLoad:
+        writer = key.writer or self._objects.find_writer(key.controller, key.namespace, key.name)
+        return msgspec.structs.replace(key, writer=writer)
 
     def _infer_update_seconds(self, window: Window) -> Signal:
         """Return the time of a status update, with which the reconcile that creates a RayCluster's Pods ends."""
@@ -399,13 +386,12 @@ class Observations:
 
     def _log_share(self, controller: ControllerSeries, totals: dict[Key, KeyTotals], window: Window) -> LogShare:
         """Return figures of one controller from the log and the arguments."""
-        spans = [total.busy_seconds for key, total in totals.items() if key.controller == controller.name]
-        busy = sum(spans)
-        known = self._digest.reaches(window)
+        spans = [total.busy_seconds for key, total in totals.items() if key.controller == controller.name and key.name]
+        whole = sum_totals(totals, controller.name)
         return LogShare(
-            hottest_share=max(spans) / busy if busy > 0.0 else None,
-            keys=float(len(spans)) or None,
-            control_flow_errors=self._digest.control_flow_errors(window, controller.name) if known else None,
+            hottest_share=max(spans) / whole.busy_seconds if any(spans) else None,
+            keys=float(self._digest.work.count_keys(controller.name, totals, window)) or None,
+            control_flow_errors=round(whole.control_flow_errors) if self._digest.reaches(window) else None,
             configured_concurrency=self._configured_concurrency(controller, window),
             concurrency_flag=self._profile.concurrency.flag_for(controller.name) or "arguments",
         )

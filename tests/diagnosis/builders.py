@@ -241,6 +241,8 @@ def key(
         errors=0,
         conflicts=conflicts,
         pods_created=pods_created,
+        hot_share=share if name else None,
+        hot_reconciles=reconciles if name else None,
     )
 
 

@@ -75,6 +75,7 @@ from advisor.model.inputs.source_data import (
     Setup,
     Subject,
 )
+from advisor.model.inputs.work import HotPeriod, Key, Purpose, Work, WorkInterval, WorkRow
 from advisor.model.reason import KnownBug, Loop, Owner, Reason, ReasonKind, State, Statement, StatementSource
 from advisor.model.report import (
     EpisodeReport,
@@ -301,6 +302,17 @@ COMPARISON: Final = Comparison(
 
 EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
     Rollout(1.0, (ChangedSetting("qps", 9.0, 5.0),)),
+    Work(
+        since=1.0,
+        hot_periods=(HotPeriod(key=Key("rayjob", "a", "b"), since=1.0, last=9.0, found_at=5.0, confirmed_at=9.0),),
+    ),
+    WorkInterval(
+        start=1.0,
+        end=2.0,
+        rows=(WorkRow(Key("rayjob", "a", "b"), Purpose.POLLS, 1.0, 1.0, 2.0),),
+        key_counts={},
+        polled_counts={},
+    ),
     Measurements(finished=(), unfinished=(), reasons=()),
     AllowedRanges(schema="kuberay-advisor/allowed/v1", figures={"client.requests_per_second": AllowedRange(most=9.0)}),
     CheckedFigure(name="makespan_seconds", least=None, most=9.0, value=8.0, unit="seconds", is_allowed=True),

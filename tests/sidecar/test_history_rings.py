@@ -2,9 +2,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor.model.inputs.source_data import LogRecord, Subject
+from advisor.model.inputs.work import Key
 from advisor.model.signal import Window
 from advisor.sidecar.history_rings import RecordRing, condense_records
-from advisor.signals.objects.log_signals import Key, KeyTotals, LogDigest
+from advisor.signals.objects.log_signals import LogDigest
+from advisor.signals.work.history import KeyTotals
 from advisor.sources.recordings.recording import RecordingSource
 from tests.support import ROOT
 

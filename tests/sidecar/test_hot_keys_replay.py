@@ -3,7 +3,6 @@
 import heapq
 import json
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, field
 from functools import cache, partial
 from itertools import count
 from pathlib import Path
@@ -11,14 +10,13 @@ from typing import Any
 
 import pytest
 
-from advisor.model.inputs.source_data import Selection
+from advisor.analysis.inputs.loading import load_source
+from advisor.model.inputs.source_data import LogRecord, Selection
 from advisor.sidecar.embedded.embedded_operator import RULES
-from advisor.sidecar.keys.hot_keys import HotKeys, RunningReconcile
 from advisor.sidecar.shadow.event_correlator import EventCorrelator
-from advisor.sidecar.shadow.reconcile_tracker import GAUGE_NAMES, ReconcileEnded
-from advisor.sidecar.views import HotKey, Reconcile
-from advisor.simulator.queueing.informer import Change, ChangeType
-from advisor.sources.kubernetes.kinds import ObservedObject
+from advisor.sidecar.shadow.reconcile_tracker import GAUGE_NAMES
+from advisor.sidecar.views import HotKey
+from advisor.signals.work.meter import WATCHER_BOUNDS, WorkMeter
 from advisor.sources.recordings.recording import RecordingSource
 from tests.sidecar.replay import changes, drop_repeats, scrapes
 from tests.support import shared_recordings
@@ -28,44 +26,25 @@ AFTER_SECONDS = 60.0
 KINDS = {kind for rules in RULES.values() for kind, _ in rules.watches}
 
 
-@dataclass
 class Player:
     """The components of hot key detection, wired as in the sidecar."""
 
-    keys: HotKeys = field(default_factory=HotKeys)
+    def __init__(self) -> None:
+        self.correlator = EventCorrelator(awaited=KINDS)
+        self.meter = WorkMeter(self.has_backlog, bounds=WATCHER_BOUNDS)
 
-    def __post_init__(self) -> None:
-        self.correlator = EventCorrelator(self.end_reconcile, KINDS)
+    def has_backlog(self, name: str, now: float) -> bool:
+        return not self.correlator.knows_queue(name) or self.correlator.controller(name).count_waiting(now) > 0
 
-    def end_reconcile(self, event: ReconcileEnded, _priority: str) -> None:
-        if event.late:
-            return
-        began = event.began
-        self.keys.add(
-            Reconcile(
-                controller=began.controller,
-                key=began.key,
-                began=began.time,
-                ended=event.time,
-            )
-        )
-
-    def change(self, time: float, change: Change[ObservedObject]) -> None:
-        self.correlator.change(time, change)
-        if change.type is ChangeType.UPDATE and change.new is not None:
-            self.keys.observe_update(time, change.new)
+    def record(self, record: LogRecord) -> None:
+        if record.name:
+            self.meter.add(record)
+        self.correlator.record(record)
 
     def look(self, now: float) -> tuple[HotKey, ...]:
         """Return the current hot keys."""
-        running = [
-            RunningReconcile(reconcile.controller, reconcile.key, reconcile.time, now if reconcile.exact else last)
-            for reconcile, last in self.correlator.tracker.in_progress()
-        ]
-        controllers = self.correlator.controllers.items()
-        waiting = {
-            name: controller.count_waiting(now) for name, controller in controllers if self.correlator.knows_queue(name)
-        }
-        return self.keys.view(now, running, waiting)
+        self.meter.advance(now)
+        return tuple(HotKey.from_period(*found) for found in self.meter.hot_keys.list_current(now))
 
 
 @cache
@@ -85,8 +64,8 @@ def _play(folder: Path) -> Iterator[tuple[float, tuple[HotKey, ...]]]:
     begin, end = min(times), max(times) + AFTER_SECONDS
 
     streams: list[list[tuple[float, Callable[[], object]]]] = [
-        [(record.time, partial(player.correlator.record, record)) for record in records],
-        [(time, partial(player.change, time, change)) for time, change in received],
+        [(record.time, partial(player.record, record)) for record in records],
+        [(time, partial(player.correlator.change, time, change)) for time, change in received],
         [(listed, partial(player.correlator.mark_listed, kind)) for kind in sorted(KINDS)],
         [(time, partial(player.correlator.add_scrape, time, gauges)) for time, gauges in scrapes(store)],
         [(second, partial(player.look, second)) for second in _seconds(begin, end)],
@@ -157,3 +136,12 @@ def test_recorded_hot_key_has_high_share_and_no_writer(shared: Path, name: str) 
     hot = [hot_key for _, found in verdicts(shared / "recordings" / name) for hot_key in found]
     assert all(hot_key.busy_share > 0.4 and hot_key.writer == "" for hot_key in hot)
     assert max(hot_key.busy_share for hot_key in hot) > 0.9
+
+
+def test_analysis_of_the_files_finds_the_same_hot_keys(shared: Path, sample: slice) -> None:
+    everything = list(recordings(shared))
+    for folder, _ in (*everything[sample], *(found for found in everything if is_hot(found[1]))):
+        loaded = load_source(RecordingSource(folder))
+        keys = loaded.observed.signals(loaded.info.window).keys
+        watched = {hot_key.key for _, hot in verdicts(folder) for hot_key in hot}
+        assert {f"{key.namespace}/{key.name}" for key in keys if key.hot_share} == watched, folder.name

@@ -280,9 +280,9 @@ class TestLateLines:
         for number in range(100):
             world.take(last_line(float(number), f"k{number}", f"{number}"))
             world.tick(number + 50.0)
-        assert world.tracker._controllers[CLUSTERS].closed
+        assert world.tracker._controllers[CLUSTERS].assembler._latest
         world.tick(1000.0)
-        assert not world.tracker._controllers[CLUSTERS].closed
+        assert not world.tracker._controllers[CLUSTERS].assembler._latest
 
 
 class TestRestart:

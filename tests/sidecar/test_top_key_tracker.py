@@ -198,18 +198,6 @@ class TestAgingTop:
         assert top.sums(0.0)[1] <= 12
         assert top.sums(top.since(19.0, 4.0)) == ({"a": 6}, 6)
 
-    def test_span_is_split_across_panes(self) -> None:
-        top = AgingTop(seconds=60.0, pane_seconds=5.0)
-        top.add_span(7.5, 12.5, "a")
-        assert top.sums(10.0) == ({"a": 2_500_000_000}, 2_500_000_000)
-        assert top.sums(5.0) == ({"a": 5_000_000_000}, 5_000_000_000)
-        assert top.get_weight("a", 0.0) == (5_000_000_000, {1, 2})
-
-    def test_span_longer_than_the_window_keeps_only_its_end(self) -> None:
-        top = AgingTop(seconds=10.0, pane_seconds=5.0)
-        top.add_span(0.0, 1e9, "a")
-        assert top.sums(0.0)[1] <= 15_000_000_000
-
     def test_keys_beyond_capacity_count_in_the_total(self) -> None:
         top = AgingTop(seconds=10.0, pane_seconds=5.0, capacity=4)
         for number in range(100):

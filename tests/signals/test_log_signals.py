@@ -1,8 +1,9 @@
 import pytest
 
 from advisor.model.inputs.source_data import LogRecord, Subject
+from advisor.model.inputs.work import Key
 from advisor.model.signal import Quality, Window
-from advisor.signals.objects.log_signals import Key, KeyTotals
+from advisor.signals.work.history import KeyTotals
 from tests.signals.builders import digest, record
 
 A, B = Key("raycluster", "team", "a"), Key("raycluster", "team", "b")
@@ -11,10 +12,11 @@ CONTROL_FLOW = "delete 2 unhealthy worker Pods"
 
 
 @pytest.mark.parametrize("window", [Window(0, 900), Window(200, 1100), Window(500, 1400)])
-def test_busy_time_of_a_key_does_not_move_with_the_window(window: Window) -> None:
+def test_hot_period_of_a_key_does_not_move_with_the_window(window: Window) -> None:
     times = sorted([*range(0, 1400, 37), *(400 + tenth / 10 for tenth in range(4000))])
-    busy = digest(*(record(time, reconcile_id=str(row)) for row, time in enumerate(times))).find_busy_time(A, window)
-    assert (busy.start, busy.end) == pytest.approx((400.0, 799.9))
+    log = digest(*(record(time + end, reconcile_id=str(row)) for row, time in enumerate(times) for end in (0.0, 0.01)))
+    (hot,) = log.work.list_keys(log.totals(window), window, 20)
+    assert (hot.since, hot.last) == pytest.approx((400.0, 799.91))
 
 
 class TestSpans:
@@ -49,12 +51,10 @@ class TestSpans:
         found = digest(record(10, name=""))
         assert (found.records, found.totals(WINDOW)) == (1, {})
 
-    def test_span_is_counted_in_its_last_window_and_its_time_is_split(self) -> None:
+    def test_time_of_a_span_is_split_and_its_events_count_at_their_lines(self) -> None:
         found = digest(record(40), record(45, Subject.POD_CREATED), record(60, Subject.ERROR, detail="x"))
-        assert found.totals(Window(0, 50)) == {A: KeyTotals(busy_seconds=10.0)}
-        assert found.totals(Window(50, 100)) == {
-            A: KeyTotals(reconciles=1, busy_seconds=10.0, errors=1, pods_created=1)
-        }
+        assert found.totals(Window(0, 50)) == {A: KeyTotals(reconciles=1, busy_seconds=10.0, pods_created=1)}
+        assert found.totals(Window(50, 100)) == {A: KeyTotals(busy_seconds=10.0, errors=1)}
 
     @pytest.mark.parametrize("window", [Window(0, 39), Window(61, 100)])
     def test_span_outside_the_window_does_not_count(self, window: Window) -> None:
@@ -91,14 +91,10 @@ class TestCounts:
     def test_control_flow_errors_are_flagged(self) -> None:
         found = digest(
             record(1, Subject.ERROR, detail=CONTROL_FLOW),
-            record(2, Subject.ERROR, detail="quota exceeded"),
-            record(3, Subject.CONFLICT, detail=CONTROL_FLOW),
+            record(2, Subject.ERROR, reconcile_id="2", detail="quota exceeded"),
+            record(3, Subject.CONFLICT, reconcile_id="3", detail=CONTROL_FLOW),
         )
-        assert [(failure.time, failure.control_flow) for failure in found.failures] == [
-            (1, True),
-            (2, False),
-            (3, False),
-        ]
+        assert found.totals(WINDOW) == {A: KeyTotals(reconciles=3, errors=3, conflicts=1, control_flow_errors=1)}
 
     def test_throttling_and_leadership_need_no_key(self) -> None:
         found = digest(
@@ -161,3 +157,7 @@ class TestCommonestError:
 
     def test_error_text_is_cut_at_200_characters(self) -> None:
         assert digest(record(1, Subject.ERROR, detail="x" * 500)).commonest_error(WINDOW) == "x" * 200
+
+
+def test_reconcile_that_was_silent_for_years_costs_no_time() -> None:
+    assert digest(record(0.0), record(1e9)).totals(WINDOW)[A].busy_seconds == pytest.approx(100.0)

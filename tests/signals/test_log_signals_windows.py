@@ -3,9 +3,11 @@ from typing import Final
 import pytest
 
 from advisor.model.inputs.source_data import Subject
+from advisor.model.inputs.work import Key
 from advisor.model.signal import Quality, Signal, Unit, Window
 from advisor.model.signals import KeyLoad, NamespaceLoad
-from advisor.signals.objects.log_signals import Key, KeyTotals, key_loads, log_signals, namespace_loads
+from advisor.signals.objects.log_signals import log_signals
+from advisor.signals.work.history import KeyTotals, key_loads, namespace_loads
 from tests.messages import Mentions
 from tests.signals.builders import digest, reasons, record, values
 

@@ -12,8 +12,9 @@ import pytest
 
 from advisor.knowledge.metrics.catalogue import find_metric
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, Subject
+from advisor.model.inputs.work import Key
 from advisor.model.signal import Window
-from advisor.signals.objects.log_signals import Key, LogDigest
+from advisor.signals.objects.log_signals import LogDigest
 from advisor.simulator.metrics import CONTROLLERS, Family, SimulatedOperator, container_families, operator_families
 from advisor.simulator.parameters import Faults, OperatorSettings, QueueKind, WorldParameters
 from advisor.simulator.queueing.controller_loop import Work

@@ -5,6 +5,7 @@ runs, so the analysis gets `Measurements` from every source.
 """
 
 from collections.abc import Iterable
+from functools import partial
 
 from advisor.delay.blame import Evidence
 from advisor.delay.evidence import ReconcileLog
@@ -19,6 +20,8 @@ from advisor.reasons.matching import find_fault
 from advisor.signals.demand import TraceBuilder
 from advisor.signals.objects.log_signals import LogDigest
 from advisor.signals.objects.object_timeline import ObjectTimeline
+from advisor.signals.work.backlog import may_have_backlog
+from advisor.signals.work.meter import WorkMeter
 
 
 class Replay:
@@ -29,7 +32,9 @@ class Replay:
         self._unwatched = setup.unwatched
         self._reconciles = ReconcileLog()
         self._requests = RecordedRequests(Evidence(find_fault, self._reconciles), store, setup)
-        self.digest = LogDigest()
+        self._meter = WorkMeter(partial(may_have_backlog, store))
+        self._work = None if measured is None else measured.work
+        self.digest = LogDigest(self._work or self._meter)
         self.judge = Judge(setup.container)
         self.chains = ChainCollector(setup)
         self.timeline = ObjectTimeline(0.0 if measured is None else measured.objects_since)
@@ -48,6 +53,8 @@ class Replay:
         for change in changes:
             if self._measured is None:
                 self._requests.add(change)
+            if self._work is None:
+                self._meter.purposes.add_change(change)
             self.judge.add_change(change)
             self.chains.add(change)
             if change.kind not in (OPERATOR_KIND, WORKLOAD_KIND):  # no load of the operator

@@ -29,7 +29,7 @@ from advisor.diagnosis.causes.failures import (
     retries_dominate,
     writes_mostly_fail,
 )
-from advisor.diagnosis.causes.hot_keys import MIN_LOOP_SECONDS, get_key_rate, one_key_decides, others_wait
+from advisor.diagnosis.causes.hot_keys import MIN_LOOP_SECONDS, find_hot_key, get_key_rate, one_key_decides, others_wait
 from advisor.diagnosis.causes.limiter import batch_seconds_at_qps, limiter_bound, throttled_in_log
 from advisor.diagnosis.causes.resyncs import (
     get_period_seconds,
@@ -62,6 +62,7 @@ __all__ = [
     "excess_share",
     "external_bound",
     "external_controllers_busy_share",
+    "find_hot_key",
     "find_slow_part",
     "flag_reaches",
     "foreign_writer",

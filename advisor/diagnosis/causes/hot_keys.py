@@ -12,16 +12,21 @@ _EVENTS_PER_POD = 20
 
 
 def one_key_decides(case: Case) -> bool:
-    """Whether one key takes most of the busy time, or keys wait for themselves while workers are idle."""
-    thresholds = case.thresholds
-    hottest = case.hottest
-    if hottest is None:
-        return any(_waits_for_one_key(controller, thresholds) for controller in case.signals.controllers)
-
-    takes_most_time = hottest.busy_share >= thresholds.hot_key_share
-    is_looping = get_key_rate(case, hottest) >= thresholds.hot_key_loop_per_second
+    """Whether a key is hot, or without a log, keys wait for themselves while workers are idle."""
+    if not case.signals.keys:
+        return any(_waits_for_one_key(controller, case.thresholds) for controller in case.signals.controllers)
     # A key holds only one worker. If others wait, workers are short, whatever that key does.
-    return (takes_most_time or is_looping) and not others_wait(case)
+    return find_hot_key(case) is not None and not others_wait(case)
+
+
+def find_hot_key(case: Case) -> KeyLoad | None:
+    """Return the hot key that was reconciled most. Stated figures have no times, so their means have to show it."""
+    stated, limits = case.hottest, case.thresholds
+    if stated is not None and not stated.name:
+        is_looping = get_key_rate(case, stated) >= limits.hot_key_loop_per_second
+        return stated if is_looping or stated.busy_share >= limits.hot_key_share else None
+    hot = (key for key in case.signals.keys if key.hot_share is not None and key.hot_share >= limits.hot_key_share)
+    return max(hot, key=lambda key: key.hot_reconciles or 0, default=None)
 
 
 def _waits_for_one_key(controller: ControllerSignals, thresholds: Thresholds) -> bool:
@@ -53,4 +58,4 @@ def get_key_rate(case: Case, key: KeyLoad) -> float:
     # A few reconciles in quick succession must not look like a loop.
     min_seconds = min(window.seconds, MIN_LOOP_SECONDS)
     active_seconds = window.overlap(key.since, key.last)
-    return key.reconciles / max(active_seconds, min_seconds)
+    return (key.hot_reconciles or 0) / max(active_seconds, min_seconds)

@@ -24,7 +24,9 @@ _PAGE = Page(
         "without progress, is reported here too, however little time it takes."
     ),
     condition=(
-        "One key has most of the busy time that the log shows while no other key waits for a worker; or, without a "
+        "In the log, one key has most of its controller's busy time in a minute and in the last 10 or 20 s, and either "
+        "keeps half a worker busy or comes more often than any timer. The watcher applies this rule with the default "
+        "thresholds; higher ones silence the finding. No other key may wait for a worker. Or, without a "
         "log, keys stay in the queue although workers are idle and one reconcile runs long. Or a controller's objects "
         "are each reconciled every second or faster, for minutes and without creating anything, even if no key waits. "
         "It begins and ends with the key's own load, and is critical only if the key's own Pods wait."
@@ -76,7 +78,8 @@ def _severity(case: Case, key: KeyLoad | None) -> Severity | None:
     is_too_frequent = causes.get_key_rate(case, key) >= _get_suspicious_rate(case, key)
     if is_too_frequent and key.reconciles >= case.thresholds.fewest_reconciles:
         return Severity.WARNING
-    return Severity.INFO if _keeps_worker_busy(case, key) else None
+    is_lasting = case.signals.window.overlap(key.since or 0.0, key.last or 0.0) >= causes.MIN_LOOP_SECONDS
+    return Severity.INFO if is_lasting or _keeps_worker_busy(case, key) else None
 
 
 def _keeps_worker_busy(case: Case, key: KeyLoad) -> bool:
@@ -167,7 +170,7 @@ def _examine_loop(case: Case) -> Finding | None:
 def _examine_one_key(case: Case) -> Finding | None:
     if not case.signals.controllers or not causes.one_key_decides(case):
         return None
-    key = case.hottest
+    key = causes.find_hot_key(case)
     severity = _severity(case, key)
     if severity is None:
         return None
@@ -209,11 +212,14 @@ def _examine_one_key(case: Case) -> Finding | None:
 
 def _describe_key(key: KeyLoad) -> Evidence:
     """Return a key's share of the time, with its counts where the log gives them."""
-    text = f"{_name(key)}: {key.busy_share:.0%} of the busy time"
-    if not key.name:
+    if key.hot_share is None:
+        text = f"{_name(key)}: {key.busy_share:.0%} of the busy time"
         return Evidence(text=text, value=key.busy_share, unit="ratio", origin="facts file")
-    text = f"{key.controller} {text}, {key.reconciles} reconciles, {key.pods_created} Pods created"
-    return Evidence(text=text, value=key.busy_share, unit="ratio", origin="operator log")
+    text = (
+        f"{key.controller} {_name(key)}: {key.hot_share:.0%} of its controller's busy time, "
+        f"{key.reconciles} reconciles, {key.pods_created} Pods created"
+    )
+    return Evidence(text=text, value=key.hot_share, unit="ratio", origin="operator log")
 
 
 def _name(key: KeyLoad) -> str:

@@ -3,6 +3,7 @@
 import msgspec
 
 from advisor.model.incident import Request
+from advisor.model.inputs.work import Work
 from advisor.model.reason import Reason
 
 
@@ -18,3 +19,4 @@ class Measurements(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True
     unwatched: tuple[tuple[float, float], ...] = ()  # start and end of the times in which no request could be seen
     requests_since: float = 0.0  # requests that finished earlier were dropped
     objects_since: float = 0.0  # likewise the raw changes of objects
+    work: Work | None = None  # without it, the log is measured again

@@ -4,7 +4,7 @@ from datetime import datetime
 from typing import Final
 
 from advisor.diagnosis.engine import is_cause, rule_for
-from advisor.model.finding import Finding, FindingCode, Severity
+from advisor.model.finding import Finding, Severity
 from advisor.model.formatting import format_age, format_clock, format_instant, format_kind, format_value
 from advisor.model.incident import Incident
 from advisor.model.reason import Reason
@@ -151,12 +151,14 @@ def describe_wait(report: Report, *, is_over: bool) -> str:
 def _describe_standout(report: Report, *, is_over: bool) -> str:
     """Name the object with its writer, or the namespace, that causes most of the load, as a further sentence."""
     verb = "caused" if is_over else "causes"
-    is_hot = report.findings[0].code is FindingCode.HOT_KEY
-    for key in report.keys[:1]:
-        if key.name and (is_hot or (key.busy_share >= _STANDOUT_SHARE and len(report.keys) > 1)):
-            name = capitalise(f"{format_kind(key.controller)} {key.namespace}/{key.name}")
+    first = report.findings[0]
+    hot = [key for key in report.keys if key.hot_share and first.subject == f"{key.namespace}/{key.name}"]
+    for key in hot or report.keys[:1]:
+        if key.name and (key in hot or (key.busy_share >= _STANDOUT_SHARE and len(report.keys) > 1)):
+            kind = format_kind(key.controller)
+            share = f"{key.hot_share:.0%} of the {kind} controller's" if key in hot else f"{key.busy_share:.0%} of the"
             writer = key.writer and f"; most of its changes {'came' if is_over else 'come'} from {key.writer}"
-            return f" {name} {verb} {key.busy_share:.0%} of the load{writer}."
+            return f" {capitalise(kind)} {key.namespace}/{key.name} {verb} {share} load{writer}."
     for load in report.namespaces[:1]:
         if load.busy_share >= _STANDOUT_SHARE and len(report.namespaces) > 1:
             return f" Namespace {load.namespace} {verb} {load.busy_share:.0%} of the load."

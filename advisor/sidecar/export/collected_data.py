@@ -215,6 +215,7 @@ class CollectedData:
             reasons=self._blocked.list_reasons(start, end),
             unwatched=self._list_unwatched(start, end, self.requests.dropped_until),
             requests_since=self.requests.dropped_until,
+            work=self.observer.export_work(start),
             objects_since=self._objects.dropped_until,
         )
 

@@ -288,18 +288,6 @@ class AgingTop:
             pane = self._panes[number] = TopKeys(self._capacity)
         pane.add(key, weight)
 
-    def add_span(self, begin: float, end: float, key: str) -> None:
-        """Add the nanoseconds between two times, each to its pane."""
-        if begin <= end and self._number(begin) == self._number(end):
-            self.add(end, key, to_ns(end - begin))
-            return
-        last = self._number(end)
-        for number in range(max(self._number(begin), last - self._panes_kept), last + 1):
-            start = number * self._pane_seconds
-            seconds = min(end, start + self._pane_seconds) - max(begin, start)
-            if seconds > 0.0:
-                self.add(max(begin, start), key, to_ns(seconds))
-
     def since(self, now: float, seconds: float) -> float:
         """Return the Unix time at which a window of some seconds starts."""
         return self._number(now - seconds) * self._pane_seconds
@@ -313,17 +301,6 @@ class AgingTop:
             for load in pane:
                 sums[load.key] = sums.get(load.key, 0) + load.weight
         return sums, whole
-
-    def get_weight(self, key: str, since: float) -> tuple[int, set[int]]:
-        """Return a key's weight since a time, and the panes in which it occurred."""
-        weight, panes = 0, set()
-        first = self._number(since)
-        for number, pane in self._panes.items():
-            pane_weight = next((load.weight for load in pane if load.key == key), None) if number >= first else None
-            if pane_weight is not None:
-                weight += pane_weight
-                panes.add(number)
-        return weight, panes
 
     def _from(self, since: float) -> Iterator[TopKeys]:
         first = self._number(since)

@@ -50,7 +50,7 @@ class EventCorrelator:
         """Process one log record."""
         if record.subject is Subject.SOURCE_STARTED:
             self._source_started(record)
-        elif record.name and not (record.subject is Subject.LINE and self.tracker.touch(record)):
+        elif record.name:
             self._apply(self.tracker.take(record))
 
     def change(self, time: float, change: Change[ObservedObject]) -> None:

@@ -13,9 +13,10 @@ from operator import add, itemgetter
 from typing import Generic, TypeVar
 
 from advisor.model.inputs.source_data import LogRecord
+from advisor.model.inputs.work import Work
 from advisor.model.signal import Quality
 from advisor.sidecar.embedded.embedded_operator import RULES
-from advisor.sidecar.keys.hot_keys import HotKeys, RunningReconcile
+from advisor.sidecar.keys.hot_keys import HotKeyWriters
 from advisor.sidecar.keys.key_state import NOTED_SUBJECTS, KeyState, KeyStateView
 from advisor.sidecar.keys.top_key_tracker import TopKeyTracker
 from advisor.sidecar.log.log_reader import LogBatch, QueueContent
@@ -24,9 +25,11 @@ from advisor.sidecar.shadow.event_correlator import EventCorrelator
 from advisor.sidecar.shadow.reconcile_tracker import Gauges, ReconcileEnded, UnattributedTime, is_standby, parse_gauges
 from advisor.sidecar.shadow.shadow_controller import NO_PRIORITIES
 from advisor.sidecar.views import HotKey, KeysView, PriorityView, Reconcile, ShadowView
+from advisor.signals.work.meter import WATCHER_BOUNDS, WorkMeter
+from advisor.signals.work.purposes import KINDS
 from advisor.simulator.queueing.handlers import is_unchanged
 from advisor.simulator.queueing.informer import Change, ChangeType
-from advisor.sources.kubernetes.kinds import ObservedObject, get_cluster_key
+from advisor.sources.kubernetes.kinds import ObservedObject, as_object_change, get_cluster_key
 from advisor.sources.metrics.exposition_parser import Exposition
 
 _T = TypeVar("_T")
@@ -153,7 +156,9 @@ class Observer:
         self._correlator = EventCorrelator(self._record_end, awaited=_WATCHED)
         self._accounting: dict[str, UnattributedTime] = {}
         self._top_keys = TopKeyTracker(self._settings.keys)
-        self._hot_keys = HotKeys()
+        self._writers = HotKeyWriters()
+        self._work = WorkMeter(self._may_have_backlog, self._writers.find, WATCHER_BOUNDS)
+        self._gauges: Mapping[str, Gauges] = {}
         self._key_state = key_state or KeyState()
         self._verbose: dict[str, float] = {}
         self._listed: set[str] = set()
@@ -198,7 +203,9 @@ class Observer:
             for time, item in self._reorder_buffer.empty():
                 self._take(time, item)
             self._correlator.reset_clock()
-            self._hot_keys = HotKeys()
+            purposes = self._work.purposes
+            self._work = WorkMeter(self._may_have_backlog, self._writers.find, WATCHER_BOUNDS)
+            self._work.purposes = purposes
             self._key_state.forget_creates()
             self._ticked = float("-inf")
             self._log_time, self._is_behind = None, False
@@ -222,6 +229,11 @@ class Observer:
                 key_state=self._key_state.view(now),
             )
 
+    def export_work(self, since: float) -> Work | None:
+        """Return the totals by key and the hot keys from a Unix time on; None without a logged reconcile."""
+        with self._lock:
+            return self._work.export(since)
+
     def _advance(self, now: float) -> None:
         for kind in set(self._synced_kinds()) - self._listed:
             # After its objects, which wait in the buffer too.
@@ -231,6 +243,8 @@ class Observer:
             self._tick(time)
             self._take(time, item)
         self._tick(self._get_settled_time(now))
+        if not self._is_behind:
+            self._work.advance(self._get_settled_time(now))
 
     def _tick(self, time: float) -> None:
         # Queues handle due keys at each operation anyway, so a few ticks a second are enough.
@@ -252,6 +266,7 @@ class Observer:
             case _Restarted():
                 self._correlator.add_restart(item.since)
             case _:
+                self._gauges = item
                 for name, gauges in item.items():
                     self._accounting.setdefault(name, UnattributedTime()).add_scrape(gauges)
                 self._correlator.add_scrape(time, item)
@@ -259,13 +274,18 @@ class Observer:
     def _record(self, record: LogRecord) -> None:
         if record.subject in NOTED_SUBJECTS:
             self._key_state.add_record(record)
+        if record.name:
+            self._work.add(record)
         self._correlator.record(record)
 
     def _change(self, time: float, change: Change[ObservedObject]) -> None:
         self._correlator.change(time, change)
+        observed = change.new or change.old
+        if observed is not None and observed.kind in KINDS and (recorded := as_object_change(time, change)):
+            self._work.purposes.add_change(recorded)
         if change.type is not ChangeType.UPDATE or change.new is None:
             return
-        self._hot_keys.observe_update(time, change.new)
+        self._writers.add(time, change.new)
         if is_unchanged(change):
             # A repeated list: changes in between may have been missed.
             self._key_state.forget_creates(get_cluster_key(change.new) or change.new.key)
@@ -286,7 +306,6 @@ class Observer:
             pods_created=event.pods_created,
         )
         self._top_keys.add(reconcile)
-        self._hot_keys.add(reconcile)
         self._key_state.add_reconcile(reconcile)
 
     def _shadow(self, name: str, now: float) -> ShadowView:
@@ -308,16 +327,14 @@ class Observer:
         )
 
     def _hot(self, now: float) -> tuple[HotKey, ...]:
-        settled = self._get_settled_time(now)
-        running = [
-            RunningReconcile(began.controller, began.key, began.time, settled if began.exact else last)
-            for began, last in self._correlator.tracker.in_progress()
-        ]
-        controllers = self._correlator.controllers.items()
-        waiting = {
-            name: controller.count_waiting(settled) for name, controller in controllers if self._knows_queue(name)
-        }
-        return self._hot_keys.view(settled, running, waiting)
+        current = self._work.hot_keys.list_current(self._get_settled_time(now))
+        return tuple(HotKey.from_period(period, share) for period, share in current)
+
+    def _may_have_backlog(self, name: str, time: float) -> bool:
+        if self._knows_queue(name):
+            return self._correlator.controller(name).count_waiting(time) > 0
+        gauges = self._gauges.get(name, Gauges())
+        return not gauges.depths or sum(gauges.depths.values()) > (gauges.active_workers or 0.0)
 
     def _get_settled_time(self, now: float) -> float:
         return self._reorder_buffer.get_settled_time(now, self._behind_since)

@@ -1,4 +1,4 @@
-"""Derives reconciles from the operator's log, and measures those missing in it.
+"""Decides when a logged reconcile has freed its worker, and measures the time that is missing in the log.
 
 With verbose logs starts and ends are exact. At info level KubeRay has no common last line of a reconcile. So it counts
 as ended when its key or its worker starts the next one, when a scrape shows fewer busy workers, or some time after a
@@ -11,8 +11,10 @@ from dataclasses import dataclass, field
 from math import isfinite
 from types import MappingProxyType
 
+from advisor.delay.reconciles import LoggedReconcile, ReconcileAssembler
 from advisor.knowledge.defaults import RAYJOB_POLL_SECONDS, RAYSERVICE_POLL_SECONDS
-from advisor.model.inputs.source_data import LogRecord, Subject
+from advisor.model.inputs.source_data import LogRecord
+from advisor.model.inputs.work import Key
 from advisor.signals.samples.instances import LEASE
 from advisor.sources.logs.operator_log import BACKOFF
 from advisor.sources.metrics.exposition_parser import Sample
@@ -132,14 +134,12 @@ class _Open:
     """A reconcile that counts as in progress."""
 
     began: ReconcileStarted
-    identity: str
-    last: float
-    requeue_seconds: float | None
-    pods_created: int = 0
-    backoff: bool = False
-    has_last_line: bool = False
-    error: str | None = None
-    is_conflict: bool = False
+    logged: LoggedReconcile
+
+    @property
+    def last(self) -> float:
+        """Unix time of its last line."""
+        return self.logged.last_line
 
 
 @dataclass(slots=True)
@@ -147,34 +147,23 @@ class _Controller:
     """Open reconciles of one controller by key, in the order of their last lines."""
 
     workers: int | None = None
-    open: dict[str, _Open] = field(default_factory=dict)
-    closed: dict[str, _Open] = field(default_factory=dict)
-    """Reconciles that count as ended without an exact end, by key."""
+    assembler: ReconcileAssembler = field(default_factory=ReconcileAssembler)
+    open: dict[Key, _Open] = field(default_factory=dict)
+    forgotten_at: float = 0.0
     active_workers: float | None = None
     active_time: float = 0.0
     is_exact: bool = False
 
-    def touch(self, reconcile: _Open, time: float) -> None:
-        """Record a further line of an open reconcile."""
-        # Moved to the end, as they are in the order of the last lines.
-        key = reconcile.began.key
-        del self.open[key]
-        self.open[key] = reconcile
-        reconcile.last = max(reconcile.last, time)
-
     def close(self, reconcile: _Open, time: float | None = None) -> ReconcileEnded:
         """End a reconcile, by default at its last line."""
-        del self.open[reconcile.began.key]
-        self.closed[reconcile.began.key] = reconcile
+        del self.open[reconcile.logged.key]
         return _make_end(reconcile, reconcile.last if time is None else max(reconcile.last, time))
 
-    def forget(self, before: float) -> None:
-        """Drop ended reconciles whose last line is older than a time."""
-        while self.closed:
-            key, first = next(iter(self.closed.items()))
-            if first.last >= before:
-                return
-            del self.closed[key]
+    def forget(self, now: float) -> None:
+        """Drop the ended reconciles that can get no late error any more; it acts only now and then."""
+        if abs(now - self.forgotten_at) >= _SILENT_SECONDS:
+            self.forgotten_at = now
+            self.assembler.forget_before(min([now - _LATE_SECONDS, *(running.last for running in self.open.values())]))
 
 
 class ReconcileTracker:
@@ -203,47 +192,27 @@ class ReconcileTracker:
         for name in [controller] if controller is not None else list(self._controllers):
             self._controllers.pop(name, None)
 
-    def touch(self, record: LogRecord) -> bool:
-        """Record a plain line of an open reconcile; return False for other records."""
-        controller = self._controllers.get(record.controller)
-        key = f"{record.namespace}/{record.name}"
-        reconcile = None if controller is None else controller.open.get(key)
-        if controller is None or reconcile is None or reconcile.identity != record.reconcile_id:
-            return False
-        controller.touch(reconcile, record.time)
-        return True
-
     def take(self, record: LogRecord) -> Iterator[ReconcileStarted | ReconcileEnded]:
         """Process a record and yield the starts and ends that follow from it."""
         if not record.name or not record.reconcile_id:
             return
         controller = self._controllers[record.controller]
-        key = f"{record.namespace}/{record.name}"
-        closed = controller.closed.get(key)
-        if closed is not None and closed.identity == record.reconcile_id:
-            yield from _late(closed, record)
-            return
-        reconcile = controller.open.get(key)
-        if reconcile is not None and reconcile.identity != record.reconcile_id:
-            yield controller.close(reconcile)
-            reconcile = None
-        if reconcile is None:
-            controller.closed.pop(key, None)
+        logged = controller.assembler.add(record)
+        # Put back below, as they are in the order of their last lines.
+        reconcile = controller.open.pop(logged.key, None)
+        if logged.is_new:
+            if reconcile is not None:
+                yield _make_end(reconcile, reconcile.last)
             yield from _free_worker(controller, record.time)
-            began = ReconcileStarted(
-                record.time, record.controller, key, record.subject is Subject.START and record.exact
-            )
-            reconcile = _Open(began, record.reconcile_id, record.time, _POLLING.get(record.controller))
-            controller.open[key] = reconcile
-            controller.is_exact = began.exact
-            yield began
-        else:
-            controller.touch(reconcile, record.time)
-            if record.subject is not Subject.LINE:
-                reconcile.has_last_line = False
-        if _note(reconcile, record):
-            del controller.open[key]
+            reconcile, controller.is_exact = _open(logged), logged.is_exact
+            yield reconcile.began
+        if reconcile is None:  # it counts as ended, and only its error still matters
+            if record is logged.error:
+                yield _make_end(_open(logged), record.time, late=True)
+        elif logged.has_ended:
             yield _make_end(reconcile, reconcile.last)
+        else:
+            controller.open[logged.key] = reconcile
 
     def add_scrape(self, time: float, controller: str, active_workers: float) -> Iterator[ReconcileEnded]:
         """End the oldest reconciles if more are open than a scrape shows busy workers."""
@@ -269,57 +238,38 @@ class ReconcileTracker:
                 silent = now - reconcile.last
                 if silent < _LAST_LINE_SECONDS or len(controller.open) <= busy:
                     break
-                if not reconcile.began.exact and (reconcile.has_last_line or silent > _SILENT_SECONDS):
+                if not reconcile.began.exact and (reconcile.logged.seems_ended or silent > _SILENT_SECONDS):
                     yield controller.close(reconcile)
-            controller.forget(now - _LATE_SECONDS)
+            controller.forget(now)
 
 
 def _free_worker(controller: _Controller, time: float) -> Iterator[ReconcileEnded]:
     """Free a worker for a new start: end the reconciles that are most likely to have finished."""
     while controller.workers is not None and len(controller.open) >= controller.workers:
         running = controller.open.values()
-        likeliest = next((reconcile for reconcile in running if reconcile.has_last_line), next(iter(running)))
+        likeliest = next((reconcile for reconcile in running if reconcile.logged.seems_ended), next(iter(running)))
         yield controller.close(likeliest, time)
 
 
-def _note(reconcile: _Open, record: LogRecord) -> bool:
-    """Update a reconcile by a record; return whether that is certainly its last."""
-    match record.subject:
-        case Subject.POD_CREATED:
-            reconcile.pods_created += 1
-        case Subject.LAST_LINE:
-            reconcile.has_last_line, reconcile.requeue_seconds = True, record.delay_seconds
-        case Subject.END:
-            reconcile.requeue_seconds, reconcile.backoff = record.delay_seconds, record.detail == BACKOFF
-            return record.exact or not reconcile.began.exact
-        case Subject.ERROR | Subject.CONFLICT:
-            reconcile.error, reconcile.is_conflict = record.detail, record.subject is Subject.CONFLICT
-            return True
-        case _:
-            pass
-    return False
-
-
-def _late(closed: _Open, record: LogRecord) -> Iterator[ReconcileEnded]:
-    """Process a late record of an ended reconcile; only errors matter."""
-    if record.subject in (Subject.ERROR, Subject.CONFLICT):
-        closed.last = record.time
-        _note(closed, record)
-        yield _make_end(closed, record.time, late=True)
+def _open(logged: LoggedReconcile) -> _Open:
+    controller, namespace, name = logged.key
+    return _Open(ReconcileStarted(logged.began, controller, f"{namespace}/{name}", logged.is_exact), logged)
 
 
 def _make_end(reconcile: _Open, likely_time: float, *, late: bool = False) -> ReconcileEnded:
-    failed = reconcile.error is not None
+    logged = reconcile.logged
+    failed, requeue = logged.error is not None, logged.requeue
+    requeue_seconds = _POLLING.get(logged.key.controller) if requeue is None else requeue.delay_seconds
     return ReconcileEnded(
         began=reconcile.began,
         time=reconcile.last,
         likely_time=likely_time,
         exact=reconcile.began.exact,
         failed=failed,
-        conflict=reconcile.is_conflict,
-        requeue_seconds=None if failed else reconcile.requeue_seconds,
-        backoff=failed or reconcile.backoff,
-        pods_created=reconcile.pods_created,
+        conflict=logged.has_conflict,
+        requeue_seconds=None if failed else requeue_seconds,
+        backoff=failed or (requeue is not None and requeue.detail == BACKOFF),
+        pods_created=logged.pods_created,
         late=late,
     )
 

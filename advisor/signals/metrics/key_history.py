@@ -12,9 +12,9 @@ from itertools import pairwise
 from typing import Any
 
 from advisor.model.inputs.source_data import Series, SeriesStore
+from advisor.model.inputs.work import Key
 from advisor.model.results.load_history import KeyHistory, KeyPast, NamespacePast, OtherPast
 from advisor.model.signal import Window, divide
-from advisor.signals.objects.log_signals import Key
 from advisor.signals.samples import series_names as names
 from advisor.signals.samples.binned_series import Intervals, get_nearby_pause, round_value
 from advisor.signals.samples.curves import LONGEST_PAUSE, Curve, get_usual_pause, increase

@@ -155,7 +155,7 @@ def _controllers(digest: LogDigest, times: _TimeRange, workers: dict[str, float]
     for key, totals in digest.totals(window).items():
         by_controller.setdefault(key.controller, []).append(totals)
     for name, keys in by_controller.items():
-        reconciles = sum(key.reconciles for key in keys)
+        reconciles = round(sum(key.reconciles for key in keys))
         busy = sum(key.busy_seconds for key in keys)
         if not name or reconciles < _MIN_RECONCILES:
             continue

@@ -97,8 +97,9 @@ def test_finding_has_the_times_of_the_keys_load(last: float, until: float | None
 @pytest.mark.parametrize(("pods_created", "holds"), [(0, True), (100, False)])
 def test_long_episode_does_not_dilute_a_writer_that_has_just_begun(pods_created: int, holds: bool) -> None:
     window = Window(0.0, 900.0)
-    recent = replace(key(share=0.2, reconciles=600, pods_created=pods_created), since=840.0, last=900.0)
-    assert (examine(CODE, case(controller(window=window), recent, window=window)) is not None) == holds
+    recent = replace(key(reconciles=600, pods_created=pods_created), busy_share=0.2, since=840.0, last=900.0)
+    finding = must_find(CODE, case(controller(window=window), recent, window=window))
+    assert finding.severity is (Severity.WARNING if holds else Severity.INFO)
 
 
 def test_other_waiting_keys_rule_out_hot_key() -> None:
@@ -177,12 +178,16 @@ def test_unnamed_key_suggests_adding_the_log() -> None:
 
 
 @pytest.mark.parametrize(("reconciles", "holds"), [(500, True), (499, False)])
-def test_reconcile_loop_is_hot_at_any_share(reconciles: int, holds: bool) -> None:
+def test_stated_reconcile_loop_is_hot_at_any_share(reconciles: int, holds: bool) -> None:
     busy = controller(busy_workers_mean=3.0)
-    assert (examine(CODE, case(busy, key(share=0.1, reconciles=reconciles))) is not None) == holds
+    assert (examine(CODE, case(busy, unnamed_key(share=0.1, reconciles=reconciles))) is not None) == holds
     lower = adjusted(hot_key_loop_per_second=4.0)
-    assert examine(CODE, case(busy, key(share=0.1, reconciles=reconciles), thresholds=lower)) is not None
+    assert examine(CODE, case(busy, unnamed_key(share=0.1, reconciles=reconciles), thresholds=lower)) is not None
 
 
 def test_backlog_refutes_a_reconcile_loop() -> None:
     assert examine(CODE, case(saturated(), key(share=0.1, reconciles=900))) is None
+
+
+def test_logged_key_is_hot_only_by_the_rule_of_the_log() -> None:
+    assert examine(CODE, case(controller(), replace(key(reconciles=900), hot_share=None))) is None

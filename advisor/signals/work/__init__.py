@@ -1,0 +1,1 @@
+"""What the workers of each controller spent their time on, by key and purpose."""
