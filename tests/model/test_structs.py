@@ -61,7 +61,6 @@ from advisor.model.inputs.facts import (
     ProcessFacts,
     ScalingPoint,
 )
-from advisor.model.inputs.measurements import Measurements
 from advisor.model.inputs.policy import Policy
 from advisor.model.inputs.ray_state import NodeGroup, Scaling
 from advisor.model.inputs.settings import Setting, Settings, SettingSource
@@ -76,6 +75,7 @@ from advisor.model.inputs.source_data import (
     Subject,
 )
 from advisor.model.inputs.work import HotPeriod, Key, Purpose, Work, WorkInterval, WorkRow
+from advisor.model.measurements import Measurements
 from advisor.model.reason import KnownBug, Loop, Owner, Reason, ReasonKind, State, Statement, StatementSource
 from advisor.model.report import (
     EpisodeReport,

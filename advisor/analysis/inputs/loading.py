@@ -15,9 +15,9 @@ from advisor.knowledge.recognition import ProfileChoice, SeenOperator, describe_
 from advisor.model.chain import Chain
 from advisor.model.formatting import format_clock, format_instant
 from advisor.model.inputs.facts import Facts
-from advisor.model.inputs.measurements import Measurements
 from advisor.model.inputs.placement import UNKNOWN_PLACEMENT, Placement
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, ReadNote, Selection, SeriesStore, Setup
+from advisor.model.measurements import Measurements
 from advisor.model.reason import Reason
 from advisor.model.report import SourceInfo, Timeline
 from advisor.model.signal import Window

@@ -10,8 +10,8 @@ from functools import partial
 from advisor.delay.blame import Evidence
 from advisor.delay.evidence import ReconcileLog
 from advisor.delay.recorded import RecordedRequests
-from advisor.model.inputs.measurements import Measurements
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, SeriesStore, Setup
+from advisor.model.measurements import Measurements
 from advisor.model.reason import OPERATOR_KIND, WORKLOAD_KIND
 from advisor.model.signal import Window
 from advisor.reasons.chains.marking import ChainCollector

@@ -8,8 +8,8 @@ from typing import Final
 import msgspec
 from prometheus_client.exposition import generate_latest
 
-from advisor.model.inputs.measurements import Measurements
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, ReadNote, Selection, SeriesStore, Setup
+from advisor.model.measurements import Measurements
 from advisor.model.reason import Statement, StatementSource
 from advisor.model.signal import Window
 from advisor.model.start import PodStart

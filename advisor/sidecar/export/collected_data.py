@@ -6,8 +6,8 @@ from collections.abc import Callable, Collection, Iterable
 import msgspec
 
 from advisor.model.incident import Objective
-from advisor.model.inputs.measurements import Measurements
 from advisor.model.inputs.source_data import LogRecord, Series, Setup
+from advisor.model.measurements import Measurements
 from advisor.model.reason import OPERATOR_KIND, Statement
 from advisor.sidecar.embedded.operator_pods import OperatorPods
 from advisor.sidecar.export.blind_times import BlindTimes

@@ -29,8 +29,8 @@ from prometheus_client.exposition import choose_encoder
 from prometheus_client.registry import Collector
 
 from advisor.errors import OutputError
-from advisor.model.inputs.measurements import Measurements
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, Series, Setup
+from advisor.model.measurements import Measurements
 from advisor.model.results.checks import Check, Outcome
 from advisor.sidecar.keys.request_meter import is_known_to_earlier_releases
 from advisor.sources.metrics.openmetrics_writer import OPENMETRICS_TYPE, series_lines

@@ -21,8 +21,8 @@ from weakref import finalize
 import msgspec
 
 from advisor.errors import InputFormatError, InputNotFoundError
-from advisor.model.inputs.measurements import Measurements
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, ReadNote, Selection, SeriesStore, Setup
+from advisor.model.measurements import Measurements
 from advisor.sources.logs.log_envelope import LOG_LIMIT, oldest_first
 from advisor.sources.logs.operator_log import LogParser
 from advisor.sources.metrics.metrics_export import sample_lines

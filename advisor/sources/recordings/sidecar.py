@@ -18,8 +18,8 @@ import msgspec
 
 from advisor.errors import InputFormatError, InputNotFoundError
 from advisor.model.incident import Request
-from advisor.model.inputs.measurements import Measurements
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, ReadNote, Selection, SeriesStore, Setup
+from advisor.model.measurements import Measurements
 from advisor.model.results.checks import Check
 from advisor.sources.net.endpoint import OPENMETRICS, Endpoint, ScrapeAccess, ScrapeFailedError, fetch
 from advisor.sources.net.http_url import HttpUrl

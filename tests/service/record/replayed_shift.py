@@ -17,8 +17,8 @@ import msgspec
 from advisor.analysis import load_source
 from advisor.analysis.inputs.prometheus_source import get_time_range
 from advisor.errors import InputNotFoundError
-from advisor.model.inputs.measurements import Measurements
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, Series, SeriesStore, Setup
+from advisor.model.measurements import Measurements
 from advisor.model.signal import Window
 from advisor.service.configuration.operators import OperatorSpec
 from advisor.service.record.windows import list_gaps
