@@ -161,7 +161,7 @@ inhibit_rules:
   - source_matchers:
       - alertname="KubeRayAdvisorDown"
     target_matchers:
-      - alertname=~"KubeRayAdvisorAnalysisFails|KubeRayAdvisorScrapeFails|KubeRayAdvisorBlind|KubeRayAdvisorReportOld|KubeRaySidecarBehind|KubeRaySidecarPartFails|KubeRayAdvisorNoticesWait|KubeRayAdvisorNoticesDropped|KubeRayAdvisorStorageFails"
+      - alertname=~"KubeRayAdvisorAnalysisFails|KubeRayAdvisorScrapeFails|KubeRayAdvisorBlind|KubeRayAdvisorReportOld|KubeRaySidecarBehind|KubeRaySidecarShortOfCpu|KubeRaySidecarShortOfMemory|KubeRaySidecarPartFails|KubeRayAdvisorNoticesWait|KubeRayAdvisorNoticesDropped|KubeRayAdvisorStorageFails"
     equal:
       - cluster
       - namespace

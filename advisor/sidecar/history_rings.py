@@ -218,7 +218,6 @@ class Ring:
 
     def __init__(self, bounds: RingBounds | None = None) -> None:
         self._bounds = bounds or RingBounds()
-        self._share = 1.0
         self._rows: deque[_Row] = deque()
         self._names = _Names()
         self.sample_count = 0
@@ -253,12 +252,6 @@ class Ring:
             while self._rows and (len(self._rows) == 1 or self._rows[0].time < now - self._bounds.seconds):
                 self._drop(self._rows.popleft())
 
-    def resize(self, share: float) -> None:
-        """Limit the history to a share of its usual size, above 0 and at most 1."""
-        with self._lock:
-            self._share = share
-            self._trim()
-
     def series(self) -> list[Series]:
         """Return copies of all series."""
         with self._lock:
@@ -286,11 +279,11 @@ class Ring:
 
     def _trim(self) -> None:
         """Drop the oldest rows beyond the limits, but never the last one."""
-        bounds, share = self._bounds, self._share
+        bounds = self._bounds
         while len(self._rows) > 1 and (
-            self._rows[0].time < self._rows[-1].time - bounds.seconds * share
-            or self.sample_count > bounds.most_samples * share
-            or self.size_bytes > bounds.most_bytes * share
+            self._rows[0].time < self._rows[-1].time - bounds.seconds
+            or self.sample_count > bounds.most_samples
+            or self.size_bytes > bounds.most_bytes
         ):
             self._drop(self._rows.popleft())
 

@@ -6,6 +6,7 @@ stop signal it ends within two seconds, even if threads still wait.
 
 import logging
 import resource
+import sys
 import threading
 import time
 from collections.abc import Callable, Sequence
@@ -92,13 +93,16 @@ class SelfView:
 
     Attributes:
         log_lag_seconds: time since the last line read; None without a log or a line.
+        is_log_behind: whether that is because of unread lines, and not of a log that is missing.
         throttled_seconds: pauses of the log reader that keep the CPU budget.
-        memory_share: share of their usual size that the histories may use; below 1 at the memory limit.
+        memory_share: share of the usual log lines and object changes that are kept; below 1 at the memory limit.
+        behind_seconds: time in which the watches were too far behind to measure requests; None without watches.
     """
 
     cpu_seconds: float
     resident_bytes: int
     log_lag_seconds: float | None = None
+    is_log_behind: bool = False
     log_lines: dict[str, int] = field(default_factory=dict)
     scrape_interval_seconds: float | None = None
     scrape_seconds: float = 0.0
@@ -107,6 +111,7 @@ class SelfView:
     throttled_seconds: float = 0.0
     clock_jumps: int = 0
     memory_share: float = 1.0
+    behind_seconds: float | None = None
 
 
 def resident_bytes() -> int:
@@ -152,8 +157,28 @@ class CpuBudget:
         return pause
 
 
+class MemoryUse:
+    """Estimates how much of the resident memory is in use.
+
+    Python reuses the memory of freed objects, but rarely returns it to the system. By resident memory alone, a process
+    that has reached its limit once would stay there. So the number of allocated blocks shows what is free again.
+    """
+
+    def __init__(self) -> None:
+        self._peak_blocks = 1
+        self._bytes_at_peak = 0
+
+    def estimate_bytes(self, resident_bytes: int, blocks: int) -> int:
+        """Return the memory in use; ``blocks`` is 0 if the allocator does not count them."""
+        if blocks >= self._peak_blocks:
+            self._peak_blocks, self._bytes_at_peak = blocks, resident_bytes
+        freed_bytes = round(self._bytes_at_peak * (1.0 - blocks / self._peak_blocks))
+        returned_bytes = max(0, self._bytes_at_peak - resident_bytes)
+        return resident_bytes - max(0, freed_bytes - returned_bytes)
+
+
 class MemoryGuard:
-    """Shrinks the in-memory histories when the process reaches its memory limit.
+    """Shrinks the histories of log lines and object changes when the process reaches its memory limit.
 
     At the limit their share is halved repeatedly; well below the limit it is doubled.
     """
@@ -168,13 +193,13 @@ class MemoryGuard:
         self._changed = float("-inf")
         self.share = 1.0
 
-    def look(self, now: float, resident_bytes: int) -> bool:
+    def look(self, now: float, used_bytes: int) -> bool:
         """Update the share; return whether it changed."""
         before, passed = self.share, now - self._changed
-        if resident_bytes >= self._limit:
+        if used_bytes >= self._limit:
             if passed >= self._SHRINK_SECONDS:
                 self.share = max(self.SMALLEST, self.share / 2.0)
-        elif resident_bytes < self._WELL_BELOW * self._limit and passed >= self._GROW_SECONDS:
+        elif used_bytes < self._WELL_BELOW * self._limit and passed >= self._GROW_SECONDS:
             self.share = min(1.0, self.share * 2.0)
         if self.share == before:
             return False
@@ -224,6 +249,7 @@ class Lifecycle:
         self.on_tick: list[Callable[[float], None]] = []
         self.clock = clock or Clock()
         self._memory = MemoryGuard(memory_limit_bytes)
+        self._memory_use = MemoryUse()
         self._clock_watch = ClockWatch()
         self._ticked = self.clock.monotonic()
         self.supervisors: Sequence[Supervisor] = ()
@@ -244,7 +270,7 @@ class Lifecycle:
             self._jumps += 1
             _LOG.warning("the clock was set by %+.1f s", jump)
             self._notify(self.on_jump, jump)
-        if self._memory.look(now, resident_bytes()):
+        if self._memory.look(now, self._memory_use.estimate_bytes(resident_bytes(), sys.getallocatedblocks())):
             _LOG.warning("memory: histories are limited to %g of their usual size", self._memory.share)
             self._notify(self.on_share, self._memory.share)
         self._notify(self.on_tick, wall)

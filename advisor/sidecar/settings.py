@@ -123,7 +123,7 @@ class Settings:
     cpu_budget_cores: float = 0.05
     """Average CPU budget; beyond it the log is read later."""
     memory_limit_bytes: int = 128 << 20
-    """Resident memory at which in-memory histories shrink."""
+    """Memory use at which fewer log lines and object changes are kept."""
     host: str = "0.0.0.0"  # noqa: S104 - a Pod is scraped from outside
     """Address to listen on."""
     port: int = 8090
@@ -132,6 +132,8 @@ class Settings:
     """Limit of the series in ``/metrics``."""
     ray_logs: bool = False
     """Whether to read the logs of Ray's failing containers and autoscalers."""
+    api_server_metrics: bool = False
+    """Whether to read the API server's metrics."""
     objective: Objective = field(default_factory=Objective)
     """Operator delay beyond which a request counts as late."""
 
@@ -154,6 +156,11 @@ class Settings:
             raise ValueError("--scrape-pods needs the operator's Pods: add --log-pod or --operator-pod")
         if self.ray_logs and not self.watch:
             raise ValueError("--ray-logs needs the objects: remove --no-watch")
+
+    @property
+    def is_injected(self) -> bool:
+        """Whether it runs in the operator's Pod, and not as the chart's watcher."""
+        return self.log_file is not None
 
     def pacing(self) -> PacingRules:
         """Return the limits of the scrape interval."""

@@ -1,5 +1,7 @@
 """Creates and connects the sidecar's components."""
 
+import math
+import threading
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterable
 from dataclasses import replace
@@ -8,8 +10,9 @@ from functools import partial
 from advisor.model.results.checks import Check
 from advisor.sidecar.embedded.embedded_operator import EmbeddedSettings, ObjectWatcher
 from advisor.sidecar.embedded.reason_watcher import ReasonWatcher
+from advisor.sidecar.export.capacity import Overload, check_capacity
 from advisor.sidecar.export.collected_data import CollectedData
-from advisor.sidecar.export.input_checks import check_log, check_metrics, check_objects
+from advisor.sidecar.export.input_checks import check_log, check_metrics, check_objects, check_server_metrics
 from advisor.sidecar.export.metrics_collector import SidecarCollector, SidecarView
 from advisor.sidecar.export.server import ServedData, Server
 from advisor.sidecar.log.file_follower import FileFollower, StreamFollower, stdin_chunks
@@ -17,15 +20,20 @@ from advisor.sidecar.log.log_reader import LogReader
 from advisor.sidecar.log.operator_log import OperatorLog, find_operator_pod, make_client, make_client_settings
 from advisor.sidecar.process import Component, CpuBudget, Lifecycle, SelfView
 from advisor.sidecar.scraper import Scraper
+from advisor.sidecar.server_scraper import ServerScraper
 from advisor.sidecar.settings import Settings
 from advisor.sidecar.shadow.observer import ObserverSettings
 from advisor.signals.samples.series_names import SELECTION
+from advisor.simulator.queueing.informer import Change
 from advisor.sources.kubernetes.api.client import RequestCounts, check_client
-from advisor.sources.kubernetes.kinds import KINDS
+from advisor.sources.kubernetes.informer import Listener
+from advisor.sources.kubernetes.kinds import KINDS, ObservedObject
 from advisor.sources.net.endpoint import Endpoint
+from advisor.sources.recordings.sidecar import RecentRequests
 
 _LOG_PATIENCE_SECONDS = 60.0
 """Time that the operator has to start before a missing log file counts as unhealthy."""
+_LAG_CHECK_SECONDS = 0.5
 
 
 def assemble_sidecar(settings: Settings, life: Lifecycle) -> list[Component]:
@@ -35,7 +43,7 @@ def assemble_sidecar(settings: Settings, life: Lifecycle) -> list[Component]:
         OutputError: it cannot listen on its address.
         InputError: it needs an API server, and the configuration is missing or invalid.
     """
-    if settings.watch or find_operator_pod(settings) is not None:
+    if settings.watch or settings.api_server_metrics or find_operator_pod(settings) is not None:
         check_client(make_client_settings(settings))
     return Sidecar(settings, life).components
 
@@ -57,7 +65,11 @@ class Sidecar:
         if settings.log_pod is not None:
             self._pod_log = OperatorLog(settings, settings.log_pod, self._data.pods, self._data.add_previous_log)
         self._reason_watcher = _make_reason_watcher(settings, self._data, self._pod_log)
-        self._object_watcher = _make_object_watcher(settings, self._data)
+        self._object_watcher = _make_object_watcher(settings, self._data, self._add_change)
+        self._overload, self._lag_checked_at, self._lag_lock = Overload(), -math.inf, threading.Lock()
+        self._server_scraper = ServerScraper(
+            partial(make_client, settings), self._data.server_samples.take, self._data.requests.list_waiting, life.clock
+        )
         self._budget = CpuBudget(settings.cpu_budget_cores)
         self._log = None
         if (open_log := _make_log_opener(settings, self._pod_log)) is not None:
@@ -74,11 +86,12 @@ class Sidecar:
         )
         life.on_share.append(self._data.resize)
         life.on_tick.append(self._data.observer.advance)
-        life.on_tick.append(self._note_blindness)
+        life.on_tick.append(lambda _now: self._note_blindness())
         life.on_tick.append(self._data.mark_loops)
         life.on_jump.append(lambda _jump: self._data.reset_clock(life.clock.wall()))
         server = Server(settings.host, settings.port, self._make_served_data())
-        parts = (self._log, self._object_watcher, self._reason_watcher, self._scraper, server)
+        server_scraper = self._server_scraper if settings.api_server_metrics else None
+        parts = (self._log, self._object_watcher, self._reason_watcher, self._scraper, server_scraper, server)
         self.components: list[Component] = [part for part in parts if part is not None]
 
     def _make_served_data(self) -> ServedData:
@@ -91,12 +104,26 @@ class Sidecar:
             problem=self._explain_missing_log,
             list_checks=self._list_checks,
             led_at=lambda: self._scraper.led_at,
-            list_requests=lambda since: self._data.requests.list_recent(self._life.clock.wall(), since),
+            list_requests=self._list_requests,
         )
 
-    def _note_blindness(self, now: float) -> None:
-        if self._object_watcher is not None:
-            times = (self._object_watcher.stale_since, self._scraper.standby_since)
+    def _add_change(self, time: float, change: Change[ObservedObject]) -> None:
+        self._note_blindness()
+        self._data.add_change(time, change)
+
+    def _list_requests(self, since: float) -> RecentRequests | None:
+        self._note_blindness()
+        return self._data.requests.list_recent(self._life.clock.wall(), since)
+
+    def _note_blindness(self) -> None:
+        """Check the watches. Whatever judges requests calls it first, since the main loop lacks CPU when they do."""
+        watcher, clock = self._object_watcher, self._life.clock
+        with self._lag_lock:
+            if watcher is None or clock.monotonic() - self._lag_checked_at < _LAG_CHECK_SECONDS:
+                return
+            now, self._lag_checked_at = clock.wall(), clock.monotonic()
+            self._overload.update(now, watcher.measure_lag_seconds())
+            times = (watcher.stale_since, self._overload.since, self._scraper.standby_since)
             self._data.blind_times.update(now, min(filter(None, times), default=None))
 
     def _get_outage_time(self) -> float | None:
@@ -106,10 +133,15 @@ class Sidecar:
         scrape_error = self._scraper.error or ("" if self._scraper.ok else "no response yet")
         log_problem = self._explain_missing_log() if self._pod_log is None else self._pod_log.problem
         unlisted = sorted(KINDS.keys() - self._synced_kinds())
+        now, settings = self._life.clock.wall(), self._settings
         return [
             check_metrics(self._scraper.url, scrape_error),
             check_log(None if self._log is None else log_problem, is_file=self._pod_log is None),
             check_objects(None if self._object_watcher is None else unlisted),
+            check_server_metrics(
+                self._server_scraper.error, is_wanted=settings.api_server_metrics, is_injected=settings.is_injected
+            ),
+            check_capacity(self._make_self_view(now), self._overload.get_peak_seconds(now), settings),
         ]
 
     def _log_missing_seconds(self) -> float:
@@ -126,6 +158,7 @@ class Sidecar:
 
     def view(self) -> SidecarView:
         """Return the current data for ``/metrics``."""
+        self._note_blindness()
         now, watching = self._life.clock.wall(), self._object_watcher
         return replace(
             self._data.view(now),
@@ -139,6 +172,7 @@ class Sidecar:
         own = replace(
             self._life.self_view(),
             scrape_interval_seconds=scrapes.interval_seconds,
+            behind_seconds=None if self._object_watcher is None else self._overload.total_seconds,
             scrape_seconds=scrapes.seconds,
             scrapes={"ok": scrapes.ok, "failed": scrapes.failed},
         )
@@ -150,6 +184,7 @@ class Sidecar:
         lag = max(0.0, now - last_time) if is_late and last_time is not None else 0.0
         return replace(
             own,
+            is_log_behind=self._log.is_behind,
             log_lines=self._log.lines,
             log_lag_seconds=None if last_time is None else lag,
             throttled_seconds=self._budget.throttled_seconds,
@@ -159,12 +194,12 @@ class Sidecar:
         return () if self._object_watcher is None else self._object_watcher.synced_kinds()
 
 
-def _make_object_watcher(settings: Settings, data: CollectedData) -> ObjectWatcher | None:
+def _make_object_watcher(settings: Settings, data: CollectedData, on_change: Listener) -> ObjectWatcher | None:
     if not settings.watch:
         return None
     embedded = EmbeddedSettings(workers=settings.reconcile_concurrency, namespaces=settings.namespaces)
     return ObjectWatcher(
-        partial(make_client, settings), embedded, data.add_change, data.key_state, data.requests.list_waiting
+        partial(make_client, settings), embedded, on_change, data.key_state, data.requests.list_waiting
     )
 
 

@@ -349,6 +349,11 @@ watcher:
     # Whether to read their ends, which needs get on pods/log wherever Ray objects are watched. Only the lines that state an error are kept,
     # with secrets masked, and all who read reports see them. Without it, a reason says that a container exits, but not why.
     enabled: false
+  # The API server's own metrics, which name the admission webhook or priority level that slows the operator.
+  apiServerMetrics:
+    # Whether to read them once a minute, and every 20 s while requests wait. It needs a ClusterRole with get on the URL /metrics, which
+    # the chart creates unless rbac.clusterWide is false. Without it, a report gives the command that shows them.
+    enabled: false
   # Time between scrapes of the operator.
   scrapeInterval: 5s
   # Requests per second to the API server, for each kind of object.

@@ -18,7 +18,7 @@ NOT_IN_VALUES: Final = ("enabled",)
 """Top-level keys that the chart does not use itself: parent charts disable it with ``enabled``."""
 _PARTIAL: Final = frozenset({"config", "resources", "strategy"})
 """Mappings in which keys are optional."""
-_OPTIONAL: Final = frozenset({"platform", "rayLogs", "useProxy"})
+_OPTIONAL: Final = frozenset({"apiServerMetrics", "platform", "rayLogs", "useProxy"})
 """Keys that the templates do without, since `helm upgrade --reuse-values` of an earlier release lacks them."""
 
 
@@ -353,6 +353,7 @@ def _watcher() -> Shape:
         log=section(enabled=BOOLEAN),
         watch=section(enabled=BOOLEAN),
         rayLogs=section(enabled=BOOLEAN),
+        apiServerMetrics=section(enabled=BOOLEAN),
         scrapeInterval=DURATION,
         qps=number(10_000),
         burst=count(1, 10_000),

@@ -293,11 +293,53 @@ _HEALTH: Final = (
             f"{WHO} is {{{{ $value | humanizeDuration }}}} behind. Its metrics about keys are delayed but complete."
         ),
         runbook=(
-            "Its CPU budget is too small for this log. Check the operator's log level, and the sidecar's --cpu-budget."
+            "Its CPU budget is too small for this log. Check the operator's log level, and raise the chart's "
+            "`watcher.cpuBudget`, or an injected sidecar's --cpu-budget."
         ),
         labels=("cluster", "namespace", "job"),
         need="sidecar",
         inhibited_by=("KubeRayAdvisorDown",),
+    ),
+    Alert(
+        name="KubeRaySidecarShortOfCpu",
+        expr=(
+            "max by (cluster, namespace, job) (increase(kuberay_advisor_sidecar_behind_seconds_total[30m])) "
+            ">= $seconds(1m)"
+        ),
+        hold="5m",
+        severity=Severity.WARNING,
+        summary="The watcher cannot keep up with the changes of objects.",
+        description=(
+            f"{WHO} was behind for {{{{ $value | humanizeDuration }}}} within half an hour. The operator delay of that "
+            "time is only estimated from metrics."
+        ),
+        runbook=(
+            "Set the chart's `watcher.resources.requests.cpu=1`, and no lower CPU limit. For an injected sidecar, "
+            "use `inject --cpu=1`."
+        ),
+        labels=("cluster", "namespace", "job"),
+        need="sidecar",
+        inhibited_by=("KubeRayAdvisorDown",),
+        essential=Severity.WARNING,
+    ),
+    Alert(
+        name="KubeRaySidecarShortOfMemory",
+        expr="min by (cluster, namespace, job) (kuberay_advisor_sidecar_memory_share) < 1",
+        hold="15m",
+        severity=Severity.WARNING,
+        summary="The watcher has reached its memory limit, and drops detail.",
+        description=(
+            f"{WHO} keeps only {{{{ $value | humanizePercentage }}}} of the usual log lines and object changes. It "
+            "still measures every request, but may be killed if the platform grows."
+        ),
+        runbook=(
+            "Raise the chart's `watcher.memoryLimit` and `watcher.resources.limits.memory`, or `inject --memory` for "
+            "an injected sidecar. `kuberay-advisor check` prints the values."
+        ),
+        labels=("cluster", "namespace", "job"),
+        need="sidecar",
+        inhibited_by=("KubeRayAdvisorDown",),
+        essential=Severity.WARNING,
     ),
     Alert(
         name="KubeRaySidecarPartFails",

@@ -273,6 +273,7 @@ _WATCH: Final = [
 ]
 _OPERATOR_RULES: Final = [{"apiGroups": [""], "resources": ["pods", "events"], "verbs": ["list", "watch"]}]
 _LOG: Final = [*_OPERATOR_RULES, {"apiGroups": [""], "resources": ["pods/log"], "verbs": ["get"]}]
+_SERVER: Final = {"watcher.apiServerMetrics.enabled": True}
 _SIDECAR: Final = {"watcher.enabled": False, "sidecar.enabled": True, "sidecar.rbac.create": True}
 
 
@@ -284,6 +285,12 @@ _SIDECAR: Final = {"watcher.enabled": False, "sidecar.enabled": True, "sidecar.r
         ({"rbac.clusterWide": False}, {("Role", "ray"): _LOG}),
         ({"watcher.rayLogs.enabled": True}, {("ClusterRole", ""): [*_WATCH, _LOG[-1]], ("Role", "ray"): _LOG}),
         ({"watcher.rayLogs.enabled": True, "watcher.watch.enabled": False}, {("Role", "ray"): _LOG}),
+        (
+            {**_SERVER, "watcher.watch.enabled": False},
+            {("ClusterRole", ""): [{"nonResourceURLs": ["/metrics"], "verbs": ["get"]}], ("Role", "ray"): _LOG},
+        ),
+        ({**_SERVER, "rbac.clusterWide": False}, {("Role", "ray"): _LOG}),
+        ({"watcher.apiServerMetrics": None}, {("ClusterRole", ""): _WATCH, ("Role", "ray"): _LOG}),
         ({"watcher.rayLogs": None}, {("ClusterRole", ""): _WATCH, ("Role", "ray"): _LOG}),
         ({"watcher.watch.enabled": False}, {("Role", "ray"): _LOG}),
         ({"watcher.log.enabled": False}, {("ClusterRole", ""): _WATCH}),

@@ -275,6 +275,8 @@ CASES: Final[Mapping[str, Case]] = {
     ),
     "KubeRayAdvisorStorageFails": Case({"kuberay_advisor_history_writable": (1, 0)}, fires=6),
     "KubeRaySidecarBehind": Case({"kuberay_advisor_sidecar_log_lag_seconds": (50, 70)}, fires=16),
+    "KubeRaySidecarShortOfCpu": Case({"kuberay_advisor_sidecar_behind_seconds_total": (1, 60)}, fires=7),
+    "KubeRaySidecarShortOfMemory": Case({"kuberay_advisor_sidecar_memory_share": (1, 0.5)}, fires=16),
     "KubeRaySidecarPartFails": Case(
         {'kuberay_advisor_sidecar_component_failures_total{component="watches"}': (0, 0.2)}, fires=25
     ),

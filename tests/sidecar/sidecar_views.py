@@ -92,6 +92,7 @@ def own_figures() -> SelfView:
     return SelfView(
         cpu_seconds=12.5,
         resident_bytes=41_943_040,
+        behind_seconds=0.0,
         log_lag_seconds=0.25,
         log_lines={"parsed": 1200, "unreadable": 1, "dropped": 0},
         scrape_interval_seconds=5.0,

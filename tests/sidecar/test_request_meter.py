@@ -136,11 +136,11 @@ def test_finished_request_is_listed_until_the_reader_has_had_it() -> None:
     assert list_names(list_recent(meter, 220.0, second.time)) == []
 
 
-def test_history_is_bounded_by_age_and_number_and_says_so() -> None:
+def test_history_is_bounded_by_age_and_number_and_says_so(monkeypatch) -> None:
+    monkeypatch.setattr("advisor.sidecar.keys.request_meter._MAX_FINISHED", 3)
     meter = make_meter()
     for number in range(4):
         start_cluster(meter, str(number), 100.0 * number, 1.0)
-    meter.resize(3 / 50_000)
     recent = list_recent(meter, 400.0)
     assert (list_names(recent), recent.observed_since) == (["1", "2", "3"], 31.0)
     recent = list_recent(meter, 6 * 3600.0 + 300.0)

@@ -2,7 +2,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.sidecar.process import CpuBudget, MemoryGuard
+from advisor.sidecar.process import CpuBudget, MemoryGuard, MemoryUse
 
 MIB = 1 << 20
 
@@ -65,3 +65,21 @@ class TestMemoryGuard:
         assert not any(guard.look(now, 90 * MIB) for now in range(31, 2000))
         assert [now for now in range(2000, 4000) if guard.look(now, 50 * MIB)] == [2000, 2300]
         assert guard.share == 1.0
+
+    def test_share_recovers_when_objects_are_freed_but_their_memory_stays_resident(self) -> None:
+        guard, use = MemoryGuard(100 * MIB), MemoryUse()
+        for now in range(2000):
+            guard.look(now, use.estimate_bytes(120 * MIB, 1_000_000 if now < 200 else 500_000))
+            assert now != 199 or guard.share == 1 / 16
+        assert guard.share == 1.0
+
+
+@pytest.mark.parametrize(
+    ("resident", "blocks", "used"),
+    [(100, 600, 60), (70, 600, 60), (50, 600, 50), (150, 600, 110), (150, 2000, 150)],
+    ids=["freed", "partly returned", "all returned", "large buffers", "new peak"],
+)
+def test_memory_in_use_is_resident_memory_less_what_was_freed(resident: int, blocks: int, used: int) -> None:
+    use = MemoryUse()
+    assert use.estimate_bytes(100, 1000) == 100
+    assert use.estimate_bytes(resident, blocks) == used

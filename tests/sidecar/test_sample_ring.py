@@ -82,17 +82,6 @@ class TestRing:
             ring.take(time, gauges(a=time))
         assert read_samples(ring) == {"a": [(100.0, 100.0), (102.0, 102.0), (107.0, 107.0)]}
 
-    def test_resize_shrinks_and_regrows_the_ring(self) -> None:
-        ring = Ring(RingBounds(seconds=100.0))
-        for time in range(101):
-            ring.take(float(time), gauges(a=1.0))
-        ring.resize(0.5)
-        assert ring.span() == (50.0, 100.0)
-        ring.resize(1.0)
-        for time in range(101, 201):
-            ring.take(float(time), gauges(a=1.0))
-        assert ring.span() == (100.0, 200.0)
-
     def test_empty_ring_has_no_series_or_span(self) -> None:
         assert (Ring().series(), Ring().span()) == ([], None)
 

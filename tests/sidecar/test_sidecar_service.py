@@ -241,7 +241,7 @@ def test_check_names_unreadable_inputs_until_operator_appears(tmp_path):
             until(lambda: all(text in get(port, "/v1/check")[1] for text in ("no running Pod", "listed: RayJob.")))
             assert (get(port, "/v1/check")[0], get(port, "/readyz")[0]) == (503, 200)
             outcomes = {check.link: check.outcome for check in read_checks(parse_sidecar_url(address), ScrapeAccess())}
-            assert outcomes == {"metrics": "ok", "log": "failed", "rbac": "failed"}
+            assert outcomes == {"metrics": "ok", "log": "failed", "rbac": "failed", "watcher": "ok"}
             api.refuse = lambda _: None
             api.put(raw("Pod", "operator-0", labels={"app": "operator"}) | {"status": {"phase": "Running"}})
             until(lambda: get(port, "/v1/check")[0] == 200)

@@ -111,6 +111,8 @@ def _suggest_installation(
         note = f" It has no alerts, because the cluster's monitoring is not known. {error.message}"
     storage, storage_note = _make_storage_values(reader)
     values = {"image.registry": registry or "REGISTRY", **make_operator_values(operator), **monitoring, **storage}
+    if not operator.watched_namespaces:  # otherwise the chart needs no ClusterRole, and its user may have no such right
+        values["watcher.apiServerMetrics.enabled"] = True
     placeholder = "" if registry else ", with the registry of your image for REGISTRY"
     fix = f"Run this command in a checkout{placeholder}.{note}{storage_note}"
     command = commands.install(operator.namespace, values)

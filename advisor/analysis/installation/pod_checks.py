@@ -1,6 +1,7 @@
 """Checks of the running parts: the operator and its leader, the watcher or sidecar, and the service."""
 
 from collections.abc import Iterator
+from itertools import product
 from typing import Final
 
 import msgspec
@@ -133,10 +134,13 @@ def check_inputs(installation: Installation) -> Iterator[Check]:
     if not running:
         raise NotReadError(f"It needs a running {part.name}.")
     answers = (installation.reader.ask(pod, part.port, CHECKS, list[Check]) for pod in part.ready_pods or running)
-    reported = [check for answer in answers for check in answer]
-    for link in INPUT_LINKS:
-        checks = [check for check in reported if check.link is link]
-        yield from sorted(checks, key=lambda check: check.outcome is not Outcome.FAILED)[:1]
+    # A link may have several checks, which all sidecars report in the same order.
+    alike: dict[tuple[Link, int], list[Check]] = {}
+    for answer, link in product(answers, (Link.WATCHER, *INPUT_LINKS)):
+        for place, check in enumerate(check for check in answer if check.link is link):
+            alike.setdefault((link, place), []).append(check)
+    for checks in alike.values():
+        yield min(checks, key=lambda check: check.outcome is not Outcome.FAILED)
 
 
 class _PageData(msgspec.Struct):

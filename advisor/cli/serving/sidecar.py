@@ -67,6 +67,11 @@ _option = functools.partial(click.option, show_default=True)
 @_option("--watch/--no-watch", default=True, help="Watch Ray objects, their Pods and Events, for queues and reasons.")
 @_option("--ray-logs", is_flag=True, help="Quote errors from the logs of Ray's failing containers and autoscalers.")
 @_option(
+    "--api-server-metrics",
+    is_flag=True,
+    help="Read the API server's metrics, to name a slow admission webhook or priority level; needs get on /metrics.",
+)
+@_option(
     "--objective-delay",
     type=Duration(),
     default="10s",
@@ -105,7 +110,7 @@ _option = functools.partial(click.option, show_default=True)
     type=click.IntRange(32, 65_536),
     default=128,
     metavar="MIB",
-    help="Memory use at which it keeps less history.",
+    help="Memory use at which it keeps fewer log lines and object changes.",
 )
 @_option(
     "--listen",

@@ -113,6 +113,11 @@ class EmbeddedOperator:
         listed = (member for group in self.informers.values() for member in group.members.values() if member.has_synced)
         return min(filter(None, (member.reflector.stale_since for member in listed)), default=None)
 
+    def measure_lag_seconds(self) -> float:
+        """Return how far the slowest watch is behind."""
+        members = (member for group in self.informers.values() for member in group.members.values())
+        return max(member.reflector.measure_lag_seconds() for member in members)
+
     def listen(self, listener: Listener) -> None:
         """Add a listener for all changes; call it before the start."""
         for informer in self.informers.values():
@@ -222,6 +227,10 @@ class ObjectWatcher:
     def stale_since(self) -> float | None:
         """The Unix time from which on changes may be missing; None while the watches are fresh."""
         return None if self._operator is None else self._operator.stale_since
+
+    def measure_lag_seconds(self) -> float:
+        """Return how far the slowest watch is behind."""
+        return 0.0 if self._operator is None else self._operator.measure_lag_seconds()
 
     def get_start(self, pod: ObservedObject) -> PodStart | None:
         """Return the times of a Pod's start, by its status and its Events."""

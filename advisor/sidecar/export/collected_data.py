@@ -30,6 +30,7 @@ _MARK_SECONDS = 5.0
 _LEAD_SECONDS = 3600.0
 """Requests from this long before the samples show when an incident began."""
 _MAX_MARKED_LOOPS = 50
+_SERVER_BOUNDS = RingBounds(most_bytes=4 << 20, most_series=2000)
 
 
 class CollectedData:
@@ -43,8 +44,9 @@ class CollectedData:
     Attributes:
         events: receives the Warning Events.
         ray_logs: reads the logs of Ray's containers, if it is run.
+        server_samples: takes the scrapes of the API server.
         requests: measures the operator delay.
-        blind_times: when it cannot, because a watch is stale or another replica leads.
+        blind_times: when it cannot, because a watch is stale or behind, or another replica leads.
         pods: the operator's Pods, if they are watched.
     """
 
@@ -69,6 +71,7 @@ class CollectedData:
         self.key_state = KeyState(since)
         self.observer = Observer(settings, synced_kinds, self.key_state)
         self._ring, self._peaks, self._records, self._objects = Ring(bounds), Peaks(), RecordRing(), ObjectRing()
+        self.server_samples = Ring(_SERVER_BOUNDS)
         self.ray_logs = RayLogWatch(self._objects.list_objects, self._add_event)
 
     def add_scrape(self, time: float, exposition: Exposition) -> None:
@@ -147,8 +150,8 @@ class CollectedData:
             self.requests.restart(now, filter(None, existing))
 
     def resize(self, share: float) -> None:
-        """Limit the histories to a share of their usual size."""
-        for history in (self._ring, self._records, self._objects, self.requests):
+        """Limit the raw detail to a share of its usual size; samples and measurements, which advice needs, stay."""
+        for history in (self._records, self._objects):
             history.resize(share)
 
     def limit_changes(self, share: float) -> None:
@@ -194,7 +197,8 @@ class CollectedData:
         if outage_time is not None:
             self._ring.expire(outage_time)
         end = outage_time or (self._ring.span() or (0.0, 0.0))[1]
-        return [*self._ring.series(), *self.blind_times.list_series(end - self._bounds.seconds, end)]
+        server = self.server_samples.series() if self._ring.span() else []
+        return [*self._ring.series(), *server, *self.blind_times.list_series(end - self._bounds.seconds, end)]
 
     def _get_span(self, outage_time: float | None) -> tuple[float, float] | None:
         """Return start and end of the recording; None before the first scrape."""

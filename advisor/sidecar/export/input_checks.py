@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 
 from advisor.model.results.checks import Check, Link, Outcome
+from advisor.sources.kubernetes.api.reader import KubeError
 
 
 def check_metrics(url: str, error: str) -> Check:
@@ -11,6 +12,22 @@ def check_metrics(url: str, error: str) -> Check:
         return Check(Link.METRICS, Outcome.OK, f"The operator's metrics are read from {url}.")
     fix = "Check that the operator runs and that no NetworkPolicy blocks this port; operator.metricsUrl sets another."
     return Check(Link.METRICS, Outcome.FAILED, f"The operator cannot be scraped at {url}: {error}.", fix)
+
+
+def check_server_metrics(error: KubeError | None, *, is_wanted: bool, is_injected: bool) -> Check:
+    """Check the last scrape of the API server; nothing else depends on it, so it never counts as failed."""
+    loss = "so a slow admission webhook or priority level is not named"
+    if not is_wanted:
+        how = (
+            "Inject it with --sidecar-arg=--api-server-metrics"
+            if is_injected
+            else "Set watcher.apiServerMetrics.enabled=true"
+        )
+        return Check(Link.WATCHER, Outcome.OFF, f"The API server's metrics are not read, {loss}.", f"{how}.")
+    if error is None:
+        return Check(Link.WATCHER, Outcome.OK, "The API server's metrics are read.")
+    text = f"The API server's metrics cannot be read, {loss}: {error.message.rstrip('.')}."
+    return Check(Link.WATCHER, Outcome.NOT_CHECKED, text, "It needs a ClusterRole with get on the URL /metrics.")
 
 
 def check_log(problem: str | None, *, is_file: bool) -> Check:

@@ -256,7 +256,13 @@ MEMORY = Family("kuberay_advisor_sidecar_resident_memory_bytes", "gauge", "Resid
 MEMORY_SHARE = Family(
     "kuberay_advisor_sidecar_memory_share",
     "gauge",
-    "Share of their usual size that in-memory histories may use; below 1 at the memory limit.",
+    "Share of the usual log lines and object changes that are kept; below 1 at the memory limit.",
+    (),
+)
+BEHIND = Family(
+    "kuberay_advisor_sidecar_behind_seconds_total",
+    "counter",
+    "Time in which its watches were too far behind to measure the operator delay.",
     (),
 )
 LOG_LAG = Family(
@@ -460,6 +466,7 @@ EXPOSED = (
     Exposed(_CLIENT, API_SECONDS, _EXACT, _WATCHES, "kinds x verbs"),
     Exposed(_CLIENT, LIMITER_WAIT, _EXACT, _WATCHES, "kinds x verbs", "Watches do not go through the limiter."),
     Exposed(_CLIENT, API_REQUESTS, _EXACT, _WATCHES, "kinds x verbs"),
+    Exposed(_SELF, BEHIND, _EXACT, _WATCHES, "1"),
     Exposed(_SELF, LOG_LAG, _EXACT, _LOG, "1"),
     Exposed(_SELF, LOG_LINES, _EXACT, _LOG, "3"),
     Exposed(_SELF, CPU, _EXACT, "", "1"),

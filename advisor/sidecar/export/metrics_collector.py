@@ -310,6 +310,8 @@ def _add_self(families: Families, own: SelfView) -> None:
     families.add(sidecar.CLOCK_JUMPS, (), own.clock_jumps)
     for component, count in own.component_failures.items():
         families.add(sidecar.FAILURES, (component,), count)
+    if own.behind_seconds is not None:
+        families.add(sidecar.BEHIND, (), own.behind_seconds)
     if own.log_lag_seconds is not None:
         families.add(sidecar.LOG_LAG, (), own.log_lag_seconds)
     if own.log_lines:

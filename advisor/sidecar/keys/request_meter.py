@@ -65,7 +65,6 @@ class RequestMeter:
         self._behaviour = Behaviour()
         self._delays = {group: DurationHistogram(DELAY_BOUNDS_NS) for group in _GROUPS}
         self._late: Counter[Group] = Counter()
-        self._limit = _MAX_FINISHED
         self._lock = threading.Lock()
         self._clear()
 
@@ -119,12 +118,6 @@ class RequestMeter:
             for change in existing:
                 self._ledger.add_change(change)
             self._follow_watches(now)
-
-    def resize(self, share: float) -> None:
-        """Limit the history to a share of its usual size."""
-        with self._lock:
-            self._limit = max(1, round(_MAX_FINISHED * share))
-            self._shrink(-math.inf)
 
     def view(self, now: float) -> Mapping[Group, DelayView]:
         """Return the figures of every kind and category; none without fresh watches."""
@@ -206,7 +199,7 @@ class RequestMeter:
 
     def _shrink(self, now: float) -> None:
         finished = self._finished
-        while finished and (len(finished) > self._limit or finished[0][0] < now - _HISTORY_SECONDS):
+        while finished and (len(finished) > _MAX_FINISHED or finished[0][0] < now - _HISTORY_SECONDS):
             self.dropped_until, _ = finished.popleft()
             if self._observed_since is not None:
                 self._observed_since = max(self._observed_since, self.dropped_until)

@@ -83,6 +83,11 @@ class FileFollower:
         """Number of lines that were too long."""
         return self._cutter.dropped
 
+    @property
+    def is_behind(self) -> bool:
+        """Whether the last call has left lines unread."""
+        return self.behind_bytes > 0
+
     def poll(self) -> list[bytes]:
         """Return the next whole lines without line ends."""
         lines: list[bytes] = []
@@ -313,6 +318,7 @@ class StreamFollower:
         self._waiting: deque[bytes | None] = deque()
         self._is_read = False
         self.ended = False  # whether the stream has ended and all lines were returned
+        self.is_behind = False  # whether the last call has left lines unread, here or at the writer
         self.behind_bytes = 0
         self.problem: str | None = None
         self._thread = threading.Thread(target=self._keep_reading, name="log stream", daemon=True)
@@ -348,11 +354,13 @@ class StreamFollower:
         pieces: list[bytes | None] = []
         left = self._most_bytes
         with self._changed:
+            was_full = self.behind_bytes >= self._bound_bytes
             while left > 0 and self._waiting:
                 data = self._waiting.popleft()
                 pieces.append(data)
                 left -= len(data or b"")
             self.behind_bytes -= self._most_bytes - left
+            self.is_behind = was_full or bool(self._waiting)
             self._changed.notify_all()
             return pieces, self._is_read and not self._waiting
 

@@ -151,7 +151,7 @@ class LogReader:
             while not stop.is_set():
                 lines = follower.poll()
                 self._dropped = dropped_before + follower.dropped_long_lines
-                self.is_behind = bool(lines) and follower.behind_bytes > 0
+                self.is_behind = bool(lines) and follower.is_behind
                 if lines:
                     self.read(lines)
                 self._report(follower.problem or self._parser.problem)

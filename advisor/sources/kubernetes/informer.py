@@ -5,6 +5,7 @@ no longer has (410) leads to a new list. Errors never end an informer: it retrie
 """
 
 import logging
+import math
 import threading
 import time
 from collections.abc import Callable, Collection
@@ -19,6 +20,7 @@ from advisor.sources.kubernetes.api.client import KubeClient
 from advisor.sources.kubernetes.api.reader import AnswerStream, KubeError, SilenceError, Wait, split_lines
 from advisor.sources.kubernetes.kinds import ObservedObject, Selection, get_cluster_key
 from advisor.sources.kubernetes.objects.decoding import Bookmark, ObjectDecoder
+from advisor.sources.kubernetes.watch_lag import WatchLag
 from advisor.sources.net.backoff import Backoff
 
 _LOGGER = logging.getLogger("advisor.sidecar")
@@ -89,6 +91,12 @@ class Reflector:
         self._has_missed = False
         self._needs_list = False
         self._stream: AnswerStream | None = None
+        self._lag = WatchLag()
+        self._is_following = False
+
+    def measure_lag_seconds(self) -> float:
+        """Return how far the receiver is behind the open watch, from any thread; 0 without one."""
+        return self._lag.measure_seconds() if self._is_following else 0.0
 
     def reopen(self, *, has_missed: bool) -> None:
         """End a suspect watch, from any thread; it is stale until the next one is open.
@@ -136,6 +144,7 @@ class Reflector:
             raise KubeError(f"the list of {self._selection.kind.plural} has no version")
         self._receiver.listed(self._clock(), objects)
         self.version = page.version
+        self._lag.excuse(math.inf)
 
     def _watch(self) -> float:
         """Watch once; return the seconds to wait before the next attempt."""
@@ -144,6 +153,9 @@ class Reflector:
         try:
             stream = self._client.watch(self._selection, self.version, seconds)
             self.error, self.heard_at, self._stream = None, self._clock(), stream
+            # The wait for the server's answer is not the receiver's lag, nor is a time without a watch.
+            self._lag.excuse(time.monotonic() - began if self.stale_since is None else math.inf)
+            self._is_following = True
             if not self._has_missed:
                 self.stale_since = None
             try:
@@ -153,6 +165,7 @@ class Reflector:
                 self._backoff.reset()
                 return 0.0
             finally:
+                self._is_following = False
                 stream.close()
         except KubeError as error:
             if error.status in _RELIST_STATUSES:
@@ -169,7 +182,9 @@ class Reflector:
     def _follow(self, stream: AnswerStream) -> bool:
         """Report the events of a watch until it ends; return whether there were any."""
         has_reported = False
-        for event in map(self._decoder.event, (line for lines in split_lines(stream) for line in lines)):
+        for event in map(
+            self._decoder.event, (line for lines in split_lines(self._lag.follow(stream)) for line in lines)
+        ):
             if event is None:
                 continue
             self.heard_at, self.stale_since, self._has_missed = self._clock(), None, False
@@ -177,6 +192,8 @@ class Reflector:
                 self.version = event.version
             else:
                 obj = event.old if event.new is None else event.new
+                if obj is not None:
+                    self._lag.add_object(obj, self._client.now)
                 self._receiver.event(self._clock(), event)
                 self.version = self.version if obj is None else str(obj.resource_version)
             if not has_reported:
@@ -220,12 +237,8 @@ class SharedInformer:
         self._subscribers: list[_Subscriber] = []
         self._failure = ""
         self._thread = threading.Thread(target=self.reflector.run, name=f"watch-{selection.kind.name}", daemon=True)
-
-    @property
-    def has_synced(self) -> bool:
-        """Whether the first list is in the cache."""
-        with self._lock:
-            return self._cache.has_synced
+        self.has_synced = False
+        """Whether the first list is in the cache, and has been reported to the listeners."""
 
     def get(self, key: str) -> ObservedObject | None:
         """Return the object of a ``namespace/name``, or None."""
@@ -266,11 +279,11 @@ class SharedInformer:
     def listed(self, time: float, objects: list[ObservedObject]) -> None:
         """Process a full list, at the start and after a version was lost."""
         with self._notify_lock:
-            was_synced = self.has_synced
             with self._lock:
                 changes = self._cache.receive_list(self._monotonic_ns(), objects)
             self._notify(time, changes)
-            if not was_synced:
+            if not self.has_synced:
+                self.has_synced = True
                 for subscriber in self._subscribers:
                     subscriber.synced()
         if self._failure:

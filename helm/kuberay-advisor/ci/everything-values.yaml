@@ -95,6 +95,7 @@ serve:
   extraContainers: [{name: beside, image: "registry.example.com/beside:1"}]
   initContainers: [{name: before, image: "registry.example.com/before:1"}]
 watcher:
+  apiServerMetrics: {enabled: true}
   rayLogs: {enabled: true}
   scrapeInterval: 10s
   qps: 2.5

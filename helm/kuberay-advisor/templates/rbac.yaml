@@ -29,6 +29,11 @@ objects, operatorRules in the operator's namespace, and logRules there too if th
   verbs: [get]
 {{- end }}
 
+{{- define "kuberay-advisor.serverMetricsRule" -}}
+- nonResourceURLs: [/metrics]
+  verbs: [get]
+{{- end }}
+
 {{- define "kuberay-advisor.logRules" -}}
 {{ include "kuberay-advisor.operatorRules" . }}
 {{ include "kuberay-advisor.podLogRule" . }}
@@ -79,6 +84,10 @@ subjects:
 {{- include "kuberay-advisor.granted" (mustMerge (dict "namespace" $operatorNamespace "name" (include "kuberay-advisor.foreignName" (list . "log")) "rules" (include "kuberay-advisor.logRules" .)) $base) }}
 {{- else if and $needsOperatorRole (include "kuberay-advisor.watches" .) }}
 {{- include "kuberay-advisor.granted" (mustMerge (dict "namespace" $operatorNamespace "name" (include "kuberay-advisor.foreignName" (list . "operator")) "rules" (include "kuberay-advisor.operatorRules" .)) $base) }}
+{{- end }}
+{{- /* An existing role is not bound here, since that would extend all its rules to the whole cluster. */}}
+{{- if and (.Values.watcher.apiServerMetrics).enabled .Values.rbac.clusterWide (not .Values.rbac.useExistingRole) }}
+{{- include "kuberay-advisor.granted" (mustMerge (dict "namespace" "" "name" (include "kuberay-advisor.foreignName" (list . "metrics")) "rules" (include "kuberay-advisor.serverMetricsRule" .)) $base) }}
 {{- end }}
 {{- if include "kuberay-advisor.watches" . }}
 {{- $rules := include "kuberay-advisor.watchRules" . }}

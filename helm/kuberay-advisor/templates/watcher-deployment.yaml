@@ -40,6 +40,9 @@ spec:
             {{- else }}
             - --no-watch
             {{- end }}
+            {{- if ($watcher.apiServerMetrics).enabled }}
+            - --api-server-metrics
+            {{- end }}
             - --qps={{ $watcher.qps }}
             - --burst={{ $watcher.burst }}
             - --keys={{ $watcher.keys }}

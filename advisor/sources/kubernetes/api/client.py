@@ -238,6 +238,10 @@ class KubeClient:
         """Return a plain text, such as metrics behind the server's proxy; the kind is for limiter and counts."""
         return self._get_body((kind, "get"), path, parameters, "*/*", timeout_seconds)
 
+    def stream_text(self, path: str, kind: str, *, timeout_seconds: float) -> AnswerStream:
+        """Stream what `get_text` would return, for a text that is too large to keep."""
+        return self._stream((kind, "get"), path, {}, "*/*", timeout_seconds)
+
     def get_forwarded(self, namespace: str, pod: str, port: int, path: str, *, timeout_seconds: float) -> bytes:
         """Return the body of a GET request to a Pod's port, through a port-forward; see `PORT_FORWARD_VERBS`."""
         try:
@@ -280,9 +284,17 @@ class KubeClient:
             except FAILURES as error:
                 raise make_failure("cut off", error, response.deadline, request.where) from error
 
-    def _stream(self, identity: tuple[str, str], path: str, parameters: dict[str, str], accept: str) -> AnswerStream:
+    def _stream(
+        self,
+        identity: tuple[str, str],
+        path: str,
+        parameters: dict[str, str],
+        accept: str,
+        timeout_seconds: float | None = None,
+    ) -> AnswerStream:
         # The next stream gets a new connection, perhaps to another replica of the server.
-        request = _Request(*identity, path, parameters, {"Accept": accept, "Connection": "close"}, _SILENCE_SECONDS)
+        headers = {"Accept": accept, "Connection": "close"}
+        request = _Request(*identity, path, parameters, headers, _SILENCE_SECONDS, timeout_seconds)
         with self._open(request) as response:
             return AnswerStream(response, request.where)
 

@@ -1,6 +1,7 @@
 """Responses of the API server: streams, lines and errors."""
 
 import contextlib
+import selectors
 import ssl
 from collections.abc import Callable, Iterable, Iterator
 from http import HTTPStatus
@@ -99,6 +100,13 @@ class AnswerStream:
                 raise make_failure("cut off", error, deadline, self._where) from error
         finally:
             self._response.close()
+
+    def has_unread_bytes(self) -> bool:
+        """Whether a read would not have to wait; any thread may ask."""
+        with contextlib.suppress(OSError, ValueError), selectors.DefaultSelector() as selector:
+            selector.register(self._response.connection, selectors.EVENT_READ)
+            return bool(selector.select(0.0))
+        return True  # it has been closed
 
     def close(self) -> None:
         """End the connection, which wakes a thread that waits for the next bytes; can be called again."""

@@ -3,12 +3,11 @@
 from collections.abc import Callable
 from typing import Final
 
-from advisor.signals.samples.series_names import SELECTION
 from advisor.sources.kubernetes.api.client import KubeClient
 from advisor.sources.kubernetes.api.permissions import is_forbidden
 from advisor.sources.kubernetes.api.reader import KubeError
-from advisor.sources.metrics.api_server_metrics import keep_server_series
-from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser, UnusableExpositionError
+from advisor.sources.kubernetes.server_metrics import read_server_metrics
+from advisor.sources.metrics.exposition_parser import Exposition
 from advisor.sources.metrics.scraping import ScrapePlan
 from advisor.sources.recordings.live.tasks import Tasks
 
@@ -16,7 +15,6 @@ _PAUSE_SECONDS: Final = 15.0
 """The response has several megabytes, so it is read less often than the operator's."""
 _MIN_READS: Final = 4
 """A short observation still gets this many, since a rate takes two."""
-_TIMEOUT_SECONDS: Final = 10.0
 
 
 def follow_server_metrics(
@@ -25,12 +23,11 @@ def follow_server_metrics(
     """Deliver the time and the selected samples of each read, until the tasks stop or the server forbids it."""
     pause_seconds = max(plan.interval, min(_PAUSE_SECONDS, plan.seconds / _MIN_READS))
     while True:
-        parser, began = ExpositionParser(SELECTION, "apiserver"), round(client.now(), 3)
+        began = round(client.now(), 3)
         try:
-            parser.feed(client.get_text("/metrics", "metrics", timeout_seconds=_TIMEOUT_SECONDS))
-            deliver((began, keep_server_series(parser.finish())))
-        except (KubeError, UnusableExpositionError) as error:
-            if isinstance(error, KubeError) and is_forbidden(error):
+            deliver((began, read_server_metrics(client)))
+        except KubeError as error:
+            if is_forbidden(error):
                 return
         if tasks.wait(pause_seconds):
             return
