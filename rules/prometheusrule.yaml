@@ -927,7 +927,7 @@ spec:
           annotations:
             summary: The sidecar is falling behind the operator's log.
             description: '{{ $labels.job }} in {{ $labels.namespace }} is {{ $value | humanizeDuration }} behind. Its metrics about keys are delayed but complete.'
-            runbook: Its CPU budget is too small for this log. Check the operator's log level, and raise the chart's `watcher.cpuBudget`, or an injected sidecar's --cpu-budget.
+            runbook: Its CPU budget is too small for this log. Check the operator's log level, and the chart's `watcher.cpuBudget`, or an injected sidecar's --cpu-budget.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRaySidecarShortOfCpu
           expr: max by (cluster, namespace, job) (increase(kuberay_advisor_sidecar_behind_seconds_total[30m])) >= 60
@@ -937,7 +937,7 @@ spec:
           annotations:
             summary: The watcher cannot keep up with the changes of objects.
             description: '{{ $labels.job }} in {{ $labels.namespace }} was behind for {{ $value | humanizeDuration }} within half an hour. The operator delay of that time is only estimated from metrics.'
-            runbook: Set the chart's `watcher.resources.requests.cpu=1`, and no lower CPU limit. For an injected sidecar, use `inject --cpu=1`.
+            runbook: Set the chart's `watcher.resources.requests.cpu=1`, and no CPU limit below that. For an injected sidecar, use `inject --cpu=1`.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRaySidecarShortOfMemory
           expr: min by (cluster, namespace, job) (kuberay_advisor_sidecar_memory_share) < 1
@@ -947,7 +947,7 @@ spec:
           annotations:
             summary: The watcher has reached its memory limit, and drops detail.
             description: '{{ $labels.job }} in {{ $labels.namespace }} keeps only {{ $value | humanizePercentage }} of the usual log lines and object changes. It still measures every request, but may be killed if the platform grows.'
-            runbook: Raise the chart's `watcher.memoryLimit` and `watcher.resources.limits.memory`, or `inject --memory` for an injected sidecar. `kuberay-advisor check` prints the values.
+            runbook: '`kuberay-advisor check` prints the values for the chart''s `watcher.memoryLimit` and `watcher.resources.limits.memory`, or for `inject --memory`.'
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRaySidecarPartFails
           expr: sum by (cluster, namespace, job, component) (increase(kuberay_advisor_sidecar_component_failures_total[1h])) >= 3

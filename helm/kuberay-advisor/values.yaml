@@ -365,9 +365,10 @@ watcher:
   # Maximum number of series on the watcher's /metrics.
   maxSeries: 850
   # Average CPU budget in cores. Above it the log is read later, but no line is lost.
-  cpuBudget: 0.05
-  # Memory use in MiB at which the watcher keeps less history; at most two thirds of resources.limits.memory.
-  memoryLimit: 128
+  cpuBudget: 1
+  # Memory use in MiB at which the watcher keeps fewer log lines and object changes; at most two thirds of resources.limits.memory. If it
+  # is not below that limit, half of the limit is used. docs/sidecar.md has the values for large platforms.
+  memoryLimit: 340
 
   # The watcher's Service, which the service reads from.
   service:
@@ -410,7 +411,7 @@ watcher:
       cpu: 50m
       memory: 96Mi
     limits:
-      memory: 256Mi
+      memory: 512Mi
   # Liveness probe, on /healthz.
   livenessProbe:
     initialDelaySeconds: 0

@@ -293,7 +293,7 @@ _HEALTH: Final = (
             f"{WHO} is {{{{ $value | humanizeDuration }}}} behind. Its metrics about keys are delayed but complete."
         ),
         runbook=(
-            "Its CPU budget is too small for this log. Check the operator's log level, and raise the chart's "
+            "Its CPU budget is too small for this log. Check the operator's log level, and the chart's "
             "`watcher.cpuBudget`, or an injected sidecar's --cpu-budget."
         ),
         labels=("cluster", "namespace", "job"),
@@ -314,7 +314,7 @@ _HEALTH: Final = (
             "time is only estimated from metrics."
         ),
         runbook=(
-            "Set the chart's `watcher.resources.requests.cpu=1`, and no lower CPU limit. For an injected sidecar, "
+            "Set the chart's `watcher.resources.requests.cpu=1`, and no CPU limit below that. For an injected sidecar, "
             "use `inject --cpu=1`."
         ),
         labels=("cluster", "namespace", "job"),
@@ -333,8 +333,8 @@ _HEALTH: Final = (
             "still measures every request, but may be killed if the platform grows."
         ),
         runbook=(
-            "Raise the chart's `watcher.memoryLimit` and `watcher.resources.limits.memory`, or `inject --memory` for "
-            "an injected sidecar. `kuberay-advisor check` prints the values."
+            "`kuberay-advisor check` prints the values for the chart's `watcher.memoryLimit` and "
+            "`watcher.resources.limits.memory`, or for `inject --memory`."
         ),
         labels=("cluster", "namespace", "job"),
         need="sidecar",

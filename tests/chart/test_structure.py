@@ -224,6 +224,8 @@ def test_roles_are_read_only_and_bound_to_known_accounts(helm: Helm, name: str) 
                 "rules"
             ]
             for rule in manifest["rules"]:
+                if rule == {"nonResourceURLs": ["/metrics"], "verbs": ["get"]}:
+                    continue
                 assert set(rule) <= {"apiGroups", "resources", "verbs"}
                 assert set(rule["verbs"]) <= _READ
                 assert not {"*", "secrets"} & set(rule["resources"])
@@ -390,3 +392,8 @@ def test_user_and_group_are_omitted_on_openshift(helm: Helm) -> None:
     assert "runAsNonRoot: true" in text
     assert "runAsUser" not in text
     assert "fsGroup" not in text
+
+
+@pytest.mark.parametrize(("container", "own"), [("256Mi", 128), ("512Mi", 340), ("1Gi", 340), (None, 340)])
+def test_watchers_own_memory_limit_stays_below_its_containers(helm: Helm, container: str | None, own: int) -> None:
+    assert f"'--memory-limit={own}'" in str(helm.rendered({"watcher.resources.limits.memory": container}))

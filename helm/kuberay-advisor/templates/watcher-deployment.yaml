@@ -53,7 +53,9 @@ spec:
             - {{ printf "--%s=%v" $flag (index $.Values.serve.config.objective $key) | quote }}
             {{- end }}
             {{- end }}
-            - --memory-limit={{ $watcher.memoryLimit }}
+            {{- /* Values that only lower the container's limit must not put the watcher's own limit out of reach. */}}
+            {{- $container := (($watcher.resources).limits).memory | toString | regexFind "^[0-9]+Mi$" | trimSuffix "Mi" | int }}
+            - --memory-limit={{ if and $container (le $container (int $watcher.memoryLimit)) }}{{ max 32 (div $container 2) }}{{ else }}{{ $watcher.memoryLimit }}{{ end }}
             {{- with $watcher.extraArgs }}
             {{- toYaml . | nindent 12 }}
             {{- end }}

@@ -371,6 +371,26 @@ data:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
+  name: ray-advisor-metrics
+  labels:
+    app.kubernetes.io/component: watcher
+    app.kubernetes.io/instance: advisor
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: advisor
+    app.kubernetes.io/part-of: kuberay-advisor
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: kuberay-advisor-0.1.0
+    team: ray
+  annotations:
+    example.com/owner: ray
+rules:
+  - nonResourceURLs: [/metrics]
+    verbs: [get]
+---
+# Source: kuberay-advisor/templates/rbac.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
   name: ray-advisor-watch
   labels:
     app.kubernetes.io/component: watcher
@@ -406,6 +426,31 @@ rules:
     verbs:
     - list
     - watch
+---
+# Source: kuberay-advisor/templates/rbac.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: ray-advisor-metrics
+  labels:
+    app.kubernetes.io/component: watcher
+    app.kubernetes.io/instance: advisor
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: advisor
+    app.kubernetes.io/part-of: kuberay-advisor
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: kuberay-advisor-0.1.0
+    team: ray
+  annotations:
+    example.com/owner: ray
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: ray-advisor-metrics
+subjects:
+  - kind: ServiceAccount
+    name: watcher
+    namespace: ray
 ---
 # Source: kuberay-advisor/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -850,6 +895,7 @@ spec:
             - --scrape-interval=10s
             - --log-pod=ray-system/app.kubernetes.io/instance=kuberay,app.kubernetes.io/name=kuberay-operator
             - --ray-logs
+            - --api-server-metrics
             - --qps=2.5
             - --burst=5
             - --keys=50
@@ -914,7 +960,7 @@ spec:
             timeoutSeconds: 5
           resources:
             limits:
-              memory: 256Mi
+              memory: 512Mi
             requests:
               cpu: 50m
               memory: 96Mi

@@ -437,8 +437,8 @@ spec:
             - --burst=20
             - --keys=20
             - --max-series=850
-            - --cpu-budget=0.05
-            - --memory-limit=128
+            - --cpu-budget=1
+            - --memory-limit=150
           image: kuberay-advisor:0.1.0
           imagePullPolicy: IfNotPresent
           securityContext:

@@ -251,8 +251,8 @@ spec:
             - --burst=20
             - --keys=20
             - --max-series=850
-            - --cpu-budget=0.05
-            - --memory-limit=128
+            - --cpu-budget=1
+            - --memory-limit=340
           image: kuberay-advisor:0.1.0
           imagePullPolicy: IfNotPresent
           securityContext:
@@ -303,7 +303,7 @@ spec:
             timeoutSeconds: 5
           resources:
             limits:
-              memory: 256Mi
+              memory: 512Mi
             requests:
               cpu: 50m
               memory: 96Mi

@@ -1,0 +1,1 @@
+"""The watcher and the service at the sizes of KubeRay's own benchmarks."""

@@ -1,0 +1,167 @@
+"""One run: the real watcher and service, with the chart's values, beside the scripted operator."""
+
+import os
+import sys
+import threading
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Final, NamedTuple
+
+import httpx
+import msgspec
+
+from advisor.delay.measure import CALM_SECONDS
+from benchmarks.regret.earlier_advisor import extract_earlier
+from benchmarks.scale.scripted_operator import NAMESPACE, Load, ScriptedOperator
+from benchmarks.scale.stand_in import StandIn
+from tests.lab.cgroup import make_container
+from tests.lab.processes import Process, run_command, wait_until
+from tests.lab.runner import PROGRAM
+from tests.lab.sidecar_run import read_footprint
+from tests.ports import free_ports
+from tests.sidecar.test_sidecar_service import samples, value
+from tests.sources.kubernetes.fake_api_server import served, write_kubeconfig
+from tests.sources.kubernetes.operator_cluster import POD
+from tests.sources.servers import Handler, answer, serving
+from tests.support import ROOT
+
+_LEAD_SECONDS: Final = 6.0
+_SETTLE_SECONDS: Final = 6.0
+_STEADY_SECONDS: Final = 12.0
+_TIMEOUT_SECONDS: Final = 120.0
+_COMPARED_ANALYSES: Final = 4
+
+
+class Setup(NamedTuple):
+    """What a run varies besides its loads."""
+
+    values: Mapping[str, str]
+    served_per_second: float
+    cpu_limit_cores: float | None
+    is_compared: bool
+
+
+class Analysis(msgspec.Struct):
+    """One analysis; it counts all requests, and the late ones."""
+
+    cpu_seconds: float
+    peak_mib: float
+    counts: tuple[int, int]
+    headline: str
+
+
+class Result(NamedTuple):
+    """What a run has measured; counts are those of all requests, and of the late ones."""
+
+    watcher_counts: tuple[int, int]
+    recorded_late: int
+    watcher_cpu_seconds: float  # until the last object is ready
+    steady_cores: float  # after that
+    watcher_mib: float
+    service_mib: float  # without its analyses
+    behind_seconds: float
+    log_lag_seconds: float
+    failed_checks: list[str]
+    analyses: list[Analysis]
+    earlier_analyses: list[Analysis]
+
+
+class _Program(NamedTuple):
+    url: str
+    pid: int
+
+    def read(self, path: str) -> httpx.Response:
+        return httpx.get(self.url + path, trust_env=False, timeout=_TIMEOUT_SECONDS).raise_for_status()
+
+    def read_cpu_seconds(self) -> float:
+        return read_footprint(self.pid)["cpu_seconds"]
+
+
+def measure(loads: Sequence[Load], setup: Setup) -> Result:
+    """Run the loads one after the other."""
+    api = StandIn()
+    operator = ScriptedOperator(api, setup.served_per_second)
+    with TemporaryDirectory() as folder, _install(api, operator, setup, Path(folder)) as (watcher, service):
+        began = watcher.read_cpu_seconds()
+        for load in loads:
+            time.sleep(operator.plan(load) + _SETTLE_SECONDS - time.time())
+        loaded = watcher.read_cpu_seconds()
+        time.sleep(_STEADY_SECONDS)
+        steady_cores = (watcher.read_cpu_seconds() - loaded) / _STEADY_SECONDS
+        metrics = samples(watcher.url)
+
+        def total(name: str) -> int:
+            return round(sum(number for _, number in metrics.get(f"kuberay_advisor_{name}", ())))
+
+        earlier = []
+        if setup.is_compared:  # a load is sized when its incident is over
+            time.sleep(CALM_SECONDS - _STEADY_SECONDS)
+            earlier = _analyse(extract_earlier(Path(folder)), watcher.url, _COMPARED_ANALYSES)
+        analyses = _analyse(ROOT, watcher.url, len(earlier) or 1)
+        incidents = service.read("/api/v1/operators/kuberay/incidents").json()["incidents"]
+        checks = watcher.read("/v1/checks").json()
+        return Result(
+            watcher_counts=(total("request_delay_seconds_count"), total("overdue_requests_total")),
+            recorded_late=sum(incident["request_count"] or 0 for incident in incidents),
+            watcher_cpu_seconds=loaded - began,
+            steady_cores=steady_cores,
+            watcher_mib=read_footprint(watcher.pid)["peak_mib"],
+            service_mib=read_footprint(service.pid)["peak_mib"],
+            behind_seconds=total("sidecar_behind_seconds_total"),
+            log_lag_seconds=total("sidecar_log_lag_seconds"),
+            failed_checks=[f"{check['text']} {check['fix']}" for check in checks if check["outcome"] == "failed"],
+            analyses=analyses,
+            earlier_analyses=earlier,
+        )
+
+
+def _analyse(source: Path, url: str, count: int) -> list[Analysis]:
+    command = (sys.executable, "-P", str(Path(__file__).with_name("analyses.py")), url, str(count))
+    return msgspec.json.Decoder(Analysis).decode_lines(run_command(command, environ={"PYTHONPATH": str(source)}))
+
+
+@contextmanager
+def _install(
+    api: StandIn, operator: ScriptedOperator, setup: Setup, folder: Path
+) -> Iterator[tuple[_Program, _Program]]:
+    """Yield the watcher and the service, once the operator has been scraped twice."""
+    watcher_port, service_port = free_ports(2)
+    with ExitStack() as stack:
+
+        def start(port: int, *words: str, enter: Sequence[Path] = ()) -> _Program:
+            process = Process(words[0], (*PROGRAM, *words), folder / f"{words[0]}.log", enter=enter)
+            process.start()
+            stack.callback(process.stop)
+            stack.callback(process.check)
+            return _Program(f"http://127.0.0.1:{port}", process.pid or 0)
+
+        def send_metrics(handler: Handler) -> None:
+            answer(operator.format_metrics())(handler)
+
+        metrics = stack.enter_context(serving(send_metrics))
+        kubeconfig = write_kubeconfig(folder / "kubeconfig", stack.enter_context(served(api)))
+        container = make_container(f"kuberay-scale-{os.getpid()}")
+        stack.callback(container.remove)
+        watcher = start(
+            watcher_port,
+            *("sidecar", f"--listen=127.0.0.1:{watcher_port}", f"--kubeconfig={kubeconfig}"),
+            *(f"--operator-metrics={metrics.url}", f"--log-pod={NAMESPACE}/{POD}"),
+            f"--cpu-budget={setup.values['watcher.cpuBudget']}",
+            f"--memory-limit={setup.values['watcher.memoryLimit']}",
+            enter=container.entrances(),
+        )
+        wait_until("the watcher", lambda: value(watcher.url, "kuberay_advisor_waiting_requests") == 0, _TIMEOUT_SECONDS)
+        container.limit_cpu(setup.cpu_limit_cores)
+        (config := folder / "advisor.toml").write_text(
+            f'[[operators]]\nname = "kuberay"\nsidecar.url = "{watcher.url}"\n'
+        )
+        options = (f"--config={config}", f"--listen-port={service_port}", f"--store-path={folder / 'history.db'}")
+        service = start(service_port, "serve", *options)
+        stop = threading.Event()
+        stack.callback(stop.set)
+        threading.Thread(target=operator.run, args=(stop,), daemon=True).start()
+        time.sleep(_LEAD_SECONDS)
+        yield watcher, service
