@@ -346,6 +346,15 @@ class TraceBuilder:
             else:
                 owner.ready_workers.discard(change.name)
 
+    def measure_status_seconds(self, window: Window) -> float | None:
+        """Return the median time from a RayCluster's last new Pod to its next change; None without any."""
+        statuses = [
+            cluster.status_seconds
+            for _, cluster in (*self._gone, *self._clusters.items())
+            if cluster.status_seconds is not None and cluster.last_pod is not None and cluster.last_pod in window
+        ]
+        return median(statuses) if statuses else None
+
     def _pod_start(self, window: Window) -> PodTimes:
         pods = [pod for pod in self._pods.values() if pod.created is not None and pod.created in window]
         pods.sort(key=lambda pod: pod.created or 0.0)
@@ -359,11 +368,6 @@ class TraceBuilder:
             for times in by_cluster.values()
             for earlier, later in pairwise(times)
             if later - earlier <= _LONGEST_INTERVAL_SECONDS
-        ]
-        statuses = [
-            cluster.status_seconds
-            for _, cluster in (*self._gone, *self._clusters.items())
-            if cluster.status_seconds is not None and cluster.last_pod is not None and cluster.last_pod in window
         ]
         return PodTimes(
             pods=len(pods),
@@ -379,7 +383,7 @@ class TraceBuilder:
                 for pod in pods
                 if pod.created and pod.bound and pod.ready
             ),
-            status_seconds=median(statuses) if statuses else None,
+            status_seconds=self.measure_status_seconds(window),
         )
 
 

@@ -374,10 +374,9 @@ class Observations:
 
     def _infer_update_seconds(self, window: Window) -> Signal:
         """Return the time of a status update, with which the reconcile that creates a RayCluster's Pods ends."""
-        is_needed = not self._client.exposes_durations and self._objects.list_created_pods(window)
         return SignalFactory(window, "object timeline").make(
             # Zero means that the times are too coarse.
-            (self.traces.trace(window).pods.status_seconds or None) if is_needed else None,
+            None if self._client.exposes_durations else self.traces.measure_status_seconds(window) or None,
             Unit.SECONDS,
             "median time from a RayCluster's last new Pod to its next change",
             quality=Quality.ESTIMATED,

@@ -14,35 +14,31 @@ from typing import Final, NamedTuple, Protocol
 
 import msgspec
 
-from advisor.analysis import LoadedInput, Options, load_source
+from advisor.analysis import Options, load_source
 from advisor.analysis.comparing.blame import Installation
 from advisor.analysis.comparing.change_history import ChangeHistory
 from advisor.analysis.inputs.fleet_sources import find_entries
 from advisor.analysis.inputs.loading import Source
 from advisor.analysis.inputs.prometheus_source import get_time_range, open_prometheus
 from advisor.analysis.inputs.recent_delay import Estimate, estimate_source
-from advisor.analysis.inputs.rollouts import NO_HISTORY, SettingsHistory, get_last_rollout, start_at_last_rollout
-from advisor.analysis.inputs.source_opening import open_source
-from advisor.analysis.pipeline import Past, follow_operator
+from advisor.analysis.inputs.rollouts import NO_HISTORY, SettingsHistory
 from advisor.analysis.standing.collecting import Standing
-from advisor.analysis.whatif.scenario import encode_snapshot, take_snapshot
 from advisor.diagnosis.known_incidents import KnownIncident
 from advisor.errors import AdvisorError, InputNotFoundError, NothingToAnalyseError
-from advisor.model.advice import Day
 from advisor.model.report import Report
 from advisor.model.signal import Window
 from advisor.report.report_wording import format_utc
 from advisor.service.background import run_in_background, run_in_worker
 from advisor.service.configuration.operators import OperatorSpec
+from advisor.service.scheduling.analysis_task import AnalysisResult, AnalysisTask, analyse_loaded, analyse_task
 from advisor.service.scheduling.background_scraper import BackgroundScraper, ScrapeSelection
 from advisor.service.scheduling.scheduler import Target
 from advisor.service.scheduling.standing_store import StandingStore
 from advisor.service.state.history import SampleHistory
-from advisor.service.state.object_index import ObjectIndex, ObjectList
+from advisor.service.state.object_index import ObjectIndex
 from advisor.service.state.service_state import find_outages
 from advisor.service.store.errors import StoreWriteError
 from advisor.service.store.store import Store
-from advisor.signals.observations import Observations
 from advisor.signals.samples.series_names import SIDECAR_SELECTION
 from advisor.sources.fleet_file import make_scrape_access, scrape_plan
 from advisor.sources.metrics.scraping import Clock
@@ -68,64 +64,8 @@ _MAX_SIDECAR_SAMPLES: Final = 850
 """Samples stored per scrape; the default series limit of a sidecar."""
 
 
-@dataclass(frozen=True, slots=True)
-class AnalysisTask:
-    """One analysis of the time up to `now`; can be pickled for another process."""
-
-    spec: OperatorSpec
-    now: float
-    options: Options
-    settings: SettingsHistory = NO_HISTORY
-    with_snapshot: bool = True
-    standing: Standing | None = None  # None if no loads are kept from one analysis to the next
-    is_quick: bool = False
-    changes: ChangeHistory = field(default_factory=ChangeHistory)
-    days: tuple[Day, ...] = ()
-    incidents: tuple[KnownIncident, ...] = ()
-
-
-class AnalysisResult(NamedTuple):
-    """A report, a what-if snapshot or the reason why there is none, and what stands after it."""
-
-    report: Report
-    objects: ObjectList
-    installation: Installation
-    snapshot: bytes | None = None
-    missing: str = ""
-    standing: Standing | None = None
-
-
 RunAnalysis = Callable[[AnalysisTask, float, threading.Event], AnalysisResult]
 """Runs a task with a time limit in seconds, until the event is set."""
-
-
-def analyse_task(task: AnalysisTask) -> AnalysisResult:
-    """Analyse one operator from its own source."""
-    return _analyse(open_source(task.spec.to_source(), now=task.now), task)
-
-
-def _analyse(whole: LoadedInput, task: AnalysisTask) -> AnalysisResult:
-    # The configured name is unique; the name in the source often is not.
-    spec, whole = task.spec, replace(whole, operator=task.spec.name)
-    loaded = start_at_last_rollout(whole, task.settings, task.options.thresholds.fewest_scrapes)
-    past = Past(whole, task.standing, task.changes, task.is_quick, task.days, incidents=task.incidents)
-    report, standing = follow_operator(loaded, task.options, past)
-    if task.standing is None:  # nothing stands, so there is only the advice of this report
-        report = msgspec.structs.replace(report, recommendation=None)
-    observed = loaded.observed
-    assert isinstance(observed, Observations)
-    starts = observed.list_starts()
-    objects = ObjectList.from_report(report)._replace(chains=loaded.list_all_chains(), starts=starts, is_complete=True)
-    installation = Installation(
-        loaded.args, loaded.placement, observed.choice.profile, get_last_rollout(loaded), observed.sampled_rollouts
-    )
-    result = AnalysisResult(report, objects, installation, standing=standing)
-    if not task.with_snapshot:
-        return result
-    try:
-        return result._replace(snapshot=encode_snapshot(take_snapshot(spec.name, loaded, report)))
-    except NothingToAnalyseError as error:
-        return result._replace(missing=error.message)
 
 
 def run_in_process(task: AnalysisTask, seconds: float, stop: threading.Event) -> AnalysisResult:
@@ -287,7 +227,7 @@ class OperatorTarget:
         else:
             source = self.history.source(self.name, self._get_span(now))
             loaded = load_source(source, overrides=self.spec.to_source().overrides)
-            result = _analyse(loaded, task)
+            result = analyse_loaded(loaded, task)
         context.installations[self.name] = result.installation
         if context.standings is not None and result.standing is not None and not context.is_quick:
             context.standings.keep(self.name, result.standing)

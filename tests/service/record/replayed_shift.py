@@ -192,7 +192,9 @@ def analyse(source: Source, now: int, task: targets.AnalysisTask, _seconds: floa
         samples = source.read_samples(now, get_time_range(task.spec.prometheus, task.now))
     if (key := (samples, hash(repr(replace(task, days=()))))) not in _RESULTS:
         with limit_files(is_full=False):
-            _RESULTS[key] = targets._analyse(load_source(samples, overrides=task.spec.to_source().overrides), task)
+            _RESULTS[key] = targets.analyse_loaded(
+                load_source(samples, overrides=task.spec.to_source().overrides), task
+            )
     return _RESULTS[key]
 
 
