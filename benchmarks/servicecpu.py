@@ -19,13 +19,8 @@ from statistics import median
 from advisor.service.background import run_in_worker
 from advisor.service.configuration.operators import OperatorSpec
 from advisor.service.demo.ordinary_life import Rates
-from advisor.service.scheduling.targets import (
-    AnalysisContext,
-    AnalysisResult,
-    AnalysisTask,
-    analyse_task,
-    make_watch_plan,
-)
+from advisor.service.scheduling.analysis_task import AnalysisResult, AnalysisTask, analyse_task
+from advisor.service.scheduling.targets import AnalysisContext, make_watch_plan
 from advisor.service.store.store import Store
 from advisor.simulator.workload import Workload
 from advisor.sources.specs import PrometheusSpec, SidecarSpec

@@ -22,7 +22,7 @@ import msgspec
 
 from advisor.service.configuration.settings import Config, load_config
 from advisor.service.scheduling import targets
-from advisor.service.scheduling.targets import AnalysisResult, AnalysisTask
+from advisor.service.scheduling.analysis_task import AnalysisResult, AnalysisTask
 from advisor.service.server import Advisor
 from advisor.service.state.notices import Notice
 from tests.lab.scenario import OperatorSettings

@@ -26,9 +26,10 @@ from advisor.model.reason import Owner
 from advisor.service.configuration.settings import load_config
 from advisor.service.demo.demo_operator import DemoOperator, WatchIntervals
 from advisor.service.demo.ordinary_life import EXISTING, OrdinaryLife, Rates
+from advisor.service.scheduling.analysis_task import analyse_task
 from advisor.service.scheduling.recorder import Recorder
 from advisor.service.scheduling.standing_store import StandingStore
-from advisor.service.scheduling.targets import AnalysisContext, OperatorTarget, analyse_task
+from advisor.service.scheduling.targets import AnalysisContext, OperatorTarget
 from advisor.service.state.freshness import Health, get_platform_health
 from advisor.service.state.history import SampleHistory, StoreSink
 from advisor.service.state.notices import Notice, Notifier

@@ -23,16 +23,14 @@ from advisor.model.report import Report
 from advisor.model.results.fleet import FleetFailure
 from advisor.model.signal import Window
 from advisor.service.configuration.settings import Config, load_config
+from advisor.service.scheduling.analysis_task import AnalysisResult, AnalysisTask, analyse_task
 from advisor.service.scheduling.background_scraper import BackgroundScraper
 from advisor.service.scheduling.scheduler import Scheduler
 from advisor.service.scheduling.targets import (
     AnalysisContext,
-    AnalysisResult,
-    AnalysisTask,
     OperatorTarget,
     StoreDiscovery,
     WatchPlan,
-    analyse_task,
     make_watch_plan,
     run_in_process,
 )

@@ -16,9 +16,10 @@ from advisor.service.configuration.operators import OperatorSpec
 from advisor.service.configuration.settings import load_config
 from advisor.service.demo.demo_operator import DemoOperator, WatchIntervals
 from advisor.service.demo.ordinary_life import EXISTING, OrdinaryLife, Rates
+from advisor.service.scheduling.analysis_task import analyse_task
 from advisor.service.scheduling.recorder import Recorder
 from advisor.service.scheduling.standing_store import StandingStore
-from advisor.service.scheduling.targets import AnalysisContext, OperatorTarget, RunAnalysis, analyse_task
+from advisor.service.scheduling.targets import AnalysisContext, OperatorTarget, RunAnalysis
 from advisor.service.state.history import SampleHistory, StoreSink, load_sent_notices
 from advisor.service.state.notices import Notice, Notifier
 from advisor.service.state.service_state import decode_report
