@@ -62,6 +62,14 @@ def add_logged_cause(reason: Reason, logged: Iterable[Statement]) -> Reason:
     return structs.replace(reason, message=message, fix=fix)
 
 
+def add_final_error(reason: Reason, error: str) -> Reason:
+    """Return an unexplained exit of the operator with the error that ends its log, instead of asking for that log."""
+    if not error or reason.kind is not ReasonKind.OPERATOR_CRASHES or reason.fix != PAGES[reason.kind].fix:
+        return reason
+    message = reason.message if error in reason.message else f"{reason.message}\n{error}"
+    return structs.replace(reason, message=message, fix="Its log ends with this error: correct what it names.")
+
+
 def lacks_cause(reasons: Iterable[Reason]) -> bool:
     """Whether all reasons are vague, or of a kind that often follows from another."""
     return all(reason.is_vague or PAGES[reason.kind].is_consequence for reason in reasons)

@@ -45,7 +45,7 @@ def test_one_throttling_line_is_evidence(line: str, tmp_path: Path) -> None:
 
 def test_throttling_lines_are_counted_per_hour(tmp_path: Path) -> None:
     lines = [KLOG.format(minute=minute, wait="1m2s") for minute in range(30)]
-    assert read(tmp_path, "\n".join(lines)).facts.client.throttle_lines_per_hour == 30.0
+    assert read(tmp_path, "\n".join(lines)).facts.client.throttle_lines_per_hour == pytest.approx(61.7, rel=0.01)
     later = [line.replace(" 12:", " 15:") for line in lines]
     client = read(tmp_path, "\n".join((*lines, *later))).facts.client
     assert client.throttle_lines_per_hour == pytest.approx(60 / 3.48, rel=0.01)

@@ -121,8 +121,10 @@ def _is_wait_measured(case: Case) -> bool:
 
 def _confidence(case: Case) -> Confidence:
     """High for a wait that is seen or follows from arithmetic; a rate at QPS is less, and slow writes least."""
-    if _is_wait_measured(case) or causes.throttled_in_log(case) or causes.batch_seconds_at_qps(case) is not None:
+    if _is_wait_measured(case) or causes.batch_seconds_at_qps(case) is not None:
         return Confidence.HIGH
+    if causes.throttled_in_log(case):  # an excerpt alone shows neither how long it went on, nor who waited
+        return Confidence.HIGH if case.signals.controllers else Confidence.LOW
     if case.signals.demand.sustained_pods_per_second.known:
         return Confidence.MEDIUM
     return Confidence.LOW
@@ -149,7 +151,7 @@ def _list_evidence(case: Case) -> tuple[Evidence, ...]:
             evidence("time of a write by the time of reconciles", signals.client.inferred_write_seconds_mean),
             evidence("limiter wait of a request, 0.99 quantile", signals.client.limiter_wait_seconds_p99),
             evidence("longest limiter wait in the log", signals.log.throttle_wait_seconds_peak),
-            evidence("throttling lines in the log", signals.log.throttle_lines),
+            evidence(f"throttling lines {'in the log' if case.scrapes else 'per hour'}", signals.log.throttle_lines),
         ]
 
     qps = signals.settings.qps

@@ -48,6 +48,18 @@ _make_exit: Final = partial(
     detail=0,
     usual_seconds=ONLY_IF_PASTED,
 )
+_make_taken_name: Final = partial(
+    Pattern,
+    Kind.OTHER,
+    detail=2,
+    is_symptom=True,
+    meaning="the Service {service} cannot be created, because the name is taken",
+    fix="If this repeats, another Service has that name: delete it, or choose another name (headService in the spec "
+    "sets the head's). A single failure only means that the operator's cache was behind.",
+    commands=("kubectl get service {service} --namespace {namespace} --show-labels",),
+    owner=Owner.WORKLOAD,
+)
+"""KubeRay looks for the head's Service by its labels, and creates it by its name."""
 _KINDS: Final = {
     Kind.RBAC_DENIED: _make_page(
         "the operator's service account lacks an RBAC rule",
@@ -81,7 +93,7 @@ _KINDS: Final = {
         "its container exits",
         "Read the end of the last container's log: it usually says why.",
         Stage.EXIT,
-        commands=LAST_LOGS,
+        commands=(*LAST_LOGS, "kubectl logs {pod} --namespace {namespace} --previous --all-containers --ignore-errors"),
         is_consequence=True,
     ),
     Kind.LEASE_LOST: _make_page(
@@ -159,6 +171,13 @@ _PATTERNS: Final = {
             usual_seconds=30.0,
             is_symptom=True,
         ),
+        # A name that KubeRay has generated is nearly always that of the Service which it has just created.
+        _make_taken_name(
+            rf'\bservices "(?P<service>[a-z0-9-]+-(?:head-svc|serve-svc|headless[a-z-]*))" {ALREADY_EXISTS_TEXT}',
+            usual_seconds=300.0,
+            is_routine=True,
+        ),
+        _make_taken_name(rf'\bservices "(?P<service>[a-z0-9-]+)" {ALREADY_EXISTS_TEXT}', usual_seconds=30.0),
         # Its cache lags behind its own writes, or the job's submitter is still starting.
         Pattern(
             Kind.OTHER,
@@ -311,6 +330,16 @@ _PATTERNS: Final = {
             meaning="its image does not fit the node's processor",
             fix="Use an image for the node's architecture (amd64 or arm64), or select other nodes.",
             commands=("kubectl get nodes --label-columns kubernetes.io/arch",),
+        ),
+        _make_exit(
+            r"^flag provided but not defined: -+(?P<flag>[\w.-]+)",
+            meaning="it exits, because its image does not know the flag --{flag}",
+            fix="Use a chart and an image of the same version, or remove the flag.",
+        ),
+        _make_exit(
+            r"unrecognized feature gate: (?P<gate>\w+)",
+            meaning="it exits, because its image does not know the feature gate {gate}",
+            fix="Use a chart and an image of the same version, or remove the gate.",
         ),
         _make_exit(
             r"^(?:problem running manager|Could not wait for Cache to sync).*waiting for cache to be synced",

@@ -2,9 +2,10 @@
 
 import math
 import re
-from collections import Counter
+from collections import Counter, deque
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
+from copy import copy
 from typing import Any, Final, NamedTuple
 
 import msgspec
@@ -15,6 +16,7 @@ from advisor.knowledge.logs import (
     LEASE_RENEW_FAILED_TEXT,
     LIMITER_REFUSAL_PATTERN,
     ORDERLY_STOP_PATTERN,
+    THROTTLE_LINE_INTERVAL_SECONDS,
 )
 from advisor.model.inputs.facts import ClientFacts, ControllerFacts, Facts, ProcessFacts
 from advisor.model.inputs.source_data import LogRecord, ReadNote, Subject
@@ -27,6 +29,9 @@ _HOUR_SECONDS: Final = 3600.0
 _SHORTEST_SECONDS: Final = 60.0
 """Shortest log that gives rates and shares of time, since a poll or burst takes seconds."""
 _MIN_RECONCILES: Final = 20
+_MIN_RATE_LINES: Final = 3
+"""One burst can cause two throttling lines, so fewer than this show no rate."""
+_EDGE_LINES: Final = 20
 _LONGEST_SECONDS: Final = 24 * _HOUR_SECONDS
 _THROTTLED: Final = re.compile(
     r"(?:Throttling request took|Waited for(?= \S+ due to client-side throttling)) (?P<text>[\d.hmsuµμn]+)"
@@ -82,11 +87,14 @@ class _ThrottleScanner:
         self.dated = _TimeRange()
         self._undated = _TimeRange()  # klog's times have no year, so they cannot be compared with the others
         self._clock = LogClock()
+        self._first_lines: list[bytes] = []
+        self._last_lines = deque[bytes](maxlen=_EDGE_LINES)
 
     def scan(self, lines: Iterable[bytes]) -> Iterator[bytes]:
         """Count throttling and lease errors, and yield the other lines."""
         for line in lines:
             self.lines += bool(line.strip())
+            (self._first_lines if len(self._first_lines) < _EDGE_LINES else self._last_lines).append(line)
             if b"hrottling" not in line and b"lease" not in line and b"leader" not in line and b"Wait(" not in line:
                 yield line
                 continue
@@ -105,18 +113,27 @@ class _ThrottleScanner:
             else:
                 yield line
                 continue
-            self._note_time(text)
+            self._note_time(text, self.dated, self._undated)
 
-    def _note_time(self, text: str) -> None:
+    def _note_time(self, text: str, dated: _TimeRange, undated: _TimeRange) -> None:
         stamp, klog = _STAMP.search(text), _KLOG_TIME.search(text)
         with suppress(ValueError):
             if stamp is not None:
-                self.dated.take(self._clock.seconds(stamp[0]))
+                dated.take(self._clock.seconds(stamp[0]))
             elif klog is not None:
-                self._undated.take(self._clock.seconds(f"{_LEAP_YEAR}{klog[1]}T{klog[2]}"))
+                undated.take(self._clock.seconds(f"{_LEAP_YEAR}{klog[1]}T{klog[2]}"))
+
+    def measure_throttling_per_hour(self) -> float | None:
+        """Return the rate of throttling lines over the log's own length, if they are enough to show one."""
+        count, dated, undated = len(self.waits) + self.refusals, copy(self.dated), copy(self._undated)
+        for line in (*self._first_lines, *self._last_lines):  # the parser skips most lines of other operators
+            self._note_time(line.decode("utf-8", "replace"), dated, undated)
+        seconds = max(dated.window.seconds, undated.window.seconds) + THROTTLE_LINE_INTERVAL_SECONDS
+        has_rate = min(count, seconds / THROTTLE_LINE_INTERVAL_SECONDS) >= _MIN_RATE_LINES
+        return count * _HOUR_SECONDS / seconds if has_rate else self.per_hour(count)
 
     def per_hour(self, count: int) -> float | None:
-        """Return the rate per hour, None for no lines; a shorter log counts as one hour."""
+        """Return the rate of single events, None without any; a log shorter than an hour is not extrapolated."""
         if not count:
             return None
         seconds = max(self.dated.window.seconds, self._undated.window.seconds)
@@ -138,7 +155,7 @@ def summarise_log(lines: Iterable[bytes], on_record: Callable[[LogRecord], None]
         controllers=_controllers(digest, scanner.dated, workers),
         client=ClientFacts(
             limiter_wait_seconds_max=max(scanner.waits, default=None),
-            throttle_lines_per_hour=scanner.per_hour(len(scanner.waits) + scanner.refusals),
+            throttle_lines_per_hour=scanner.measure_throttling_per_hour(),
         ),
         process=ProcessFacts(lease_errors_per_hour=scanner.per_hour(max(scanner.lease_lines.values(), default=0))),
     )

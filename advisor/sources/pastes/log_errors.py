@@ -82,6 +82,7 @@ class LogErrors:
         self.entries = 0
         self.has_dates = False
         self.last_error = ""
+        self.final_error = ""  # the last entry, if that is an error outside of a reconcile
         self.last_unknown = ""  # below error level, but with an error's field or words
         self.harmless: dict[str, tuple[str, int]] = {}
         self.lasting: dict[str, ErrorRun] = {}
@@ -112,6 +113,7 @@ class LogErrors:
                 self._add_entry(read_fields(line))
             else:
                 self.entries += 1
+                self.final_error = ""
             yield line
 
     def judge_states(self) -> Judge:
@@ -157,6 +159,9 @@ class LogErrors:
         level = _get_text(fields, "level").lower()
         match = match_statement(statement)
         record = self._make_record(Subject.ERROR, key, reconcile_id, statement.message)
+        is_of_reconcile = bool(reconcile_id or key.name) or message in _EMPTY_MESSAGES
+        is_fault = match is not None and not match.is_routine and (level in ERROR_LEVELS or match.stops_operator)
+        self.final_error = statement.message if is_fault and not is_of_reconcile else ""
         if match is None or match.is_known:
             self.explaining = dict.fromkeys(list_explained_kinds(statement), statement) | self.explaining
         if match is None:

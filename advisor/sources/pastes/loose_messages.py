@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import OPERATOR_KIND, ObjectId, ReasonKind, Statement, StatementSource
+from advisor.reasons.components.kubelet import COMPONENT as KUBELET
 from advisor.reasons.matching import Match, explain_quoted_harmless, find_quoted_message, match_statement
 from advisor.sources.kubernetes.objects.statuses import cut_message
 from advisor.sources.logs.ray.pasted_logs import MAX_LINES
@@ -20,6 +21,8 @@ from advisor.sources.pastes.text import NAME, join_wrapped, parse_kind
 _LABEL: Final = re.compile(r'^\W*(?:(?i:message|reason)|error)"?:\s*["\']?')
 _NEW_TEXT: Final = re.compile(r"\s*(?:[A-Z\[$]|\w+:(?: |$)|\d+ seconds|\d{4}-)")
 _NAMED: Final = re.compile(rf'\b((?i:ray(?:cluster|job|service)s?)|pods?)(?:\.ray\.io)? "({NAME})"')
+_IN_POD: Final = re.compile(rf"\bpod[ =]({NAME})_")
+"""The kubelet writes a Pod as NAME_NAMESPACE(UID)."""
 _OTHER_ACCOUNT: Final = re.compile(r'User "system:serviceaccount:[\w-]+:(?![\w-]*(?:operator|kuberay))[\w.-]+" cannot ')
 _STATUS: Final = re.compile(rf"\b(?:{'|'.join(FAILURES)})\b", re.IGNORECASE)
 _CLAUSE_END: Final = re.compile(r"(?<=[.,;!?])\s|\s(?:but|so|because)\s")
@@ -85,6 +88,19 @@ def add_loose_messages(changes: list[ObjectChange], lines: Sequence[tuple[str, O
             own = bare.pop(match.kind, []) if match else []
             if len(own) == 1 and loose.name in ("", (pod := changes[own[0]]).name):
                 changes[own[0]] = replace(pod, statements=(replace(pod.statements[0], message=quoted.message),))
+
+
+def give_to_pod(loose: ObjectChange, pod: ObjectChange) -> ObjectChange:
+    """Return the kubelet's messages as those of a paste's only Pod, unless that is ready or they name another."""
+
+    def fits(statement: Statement) -> bool:
+        match, named = match_statement(statement), _IN_POD.findall(statement.message)
+        is_other = _RAY_WORD.search(statement.message) and pod.kind == OPERATOR_KIND
+        return match is not None and match.component == KUBELET.name and set(named) <= {pod.name} and not is_other
+
+    if loose.name or pod.ready or not all(map(fits, loose.statements)):
+        return loose
+    return replace(pod, statements=loose.statements)
 
 
 def explain_harmless_paste(lines: Sequence[tuple[str, ObjectId]]) -> dict[str, str]:

@@ -33,8 +33,10 @@ from advisor.sources.pastes.loose_messages import (
     add_loose_messages,
     describe_unread,
     explain_harmless_paste,
+    give_to_pod,
     list_loose_messages,
 )
+from advisor.sources.pastes.names import is_operator
 from advisor.sources.pastes.objects import PastedState, make_snapshot
 from advisor.sources.pastes.ray_texts import RayText, add_ray_texts, count_unsearched_lines, list_ray_texts
 from advisor.sources.pastes.reason_times import add_logged_times, add_stated_times
@@ -107,6 +109,7 @@ class PasteReader:
         self._harmless: list[_Harmless] = []
         self._explaining: list[Statement] = []
         self._logged_pod: ObjectId | None = None
+        self._final_errors: dict[str, str] = {}  # by the name after ``kubectl logs``; "" without that command
         self._has_errors = False
         self._longest_wait_seconds = 0.0  # in the client's limiter
 
@@ -166,6 +169,8 @@ class PasteReader:
         self._harmless += [lines for lines in harmless if not (is_held and lines.meaning == ROUTINE)]
         self._explaining += errors.explaining.values()
         self._logged_pod = splitter.logged_pod or self._logged_pod
+        if errors.final_error and not is_other_program(self._last_lines[-1]):
+            self._final_errors[splitter.logged_pod.name if splitter.logged_pod else ""] = errors.final_error
         self._has_errors |= bool(errors.last_error or errors.last_unknown or errors.lasting)
         self._names += [path.name] if has_objects else []
         self._unread_names += [path.name] if describe_unread(others)[0] else []
@@ -186,10 +191,15 @@ class PasteReader:
         if pasted.lacks_cause([reason for reason in reasons if reason.kind is not ReasonKind.RAY_ERROR]):
             pods = {view.subject.name for view in self._output.objects if view.subject.kind == "Pod"}
             loose = list(list_loose_messages(self._output.other_lines, snapshot.now, pods))
+            if len(self._output.objects) == len(snapshot.changes) == len(pods) == 1:
+                loose = [give_to_pod(change, snapshot.changes[0]) for change in loose]
             reasons += _judge(PastedState(snapshot.now, changes=loose))
         if pasted.lacks_cause(reason for reason in reasons if reason.is_ongoing or reason.has_failed):
             reasons += self._state_reasons  # they only copy a part of what the objects and their logs state
         joined = tuple(pasted.add_logged_cause(reason, self._explaining) for reason in pasted.join_reasons(reasons))
+        for name, error in self._final_errors.items():
+            if not name or is_operator(name) or (other is not None and other.name == name):
+                joined = tuple(pasted.add_final_error(reason, error) for reason in joined)
         if not is_about_ray:
             joined = tuple(
                 reword_for_other_operator(reason, other) if self._log_lines or reason.is_operator else reason
@@ -230,6 +240,8 @@ class PasteReader:
             return f"Requests waited up to {wait} in the client's own limiter, which alone does not show a cause"
         if not self._harmless or self._has_errors or has_unread_error:
             return "No cause was recognised in the input"
+        if any(lines.meaning == ROUTINE for lines in self._harmless):
+            return "The errors in the input are usual for a moment, and a fault if they repeat for minutes"
         may_explain = any(lines.may_explain for lines in self._harmless)
         return f"The errors in the input are {'usually harmless' if may_explain else 'harmless'}"
 
@@ -284,6 +296,7 @@ def _describe_harmless(harmless: Sequence[_Harmless], reasons: Sequence[Reason])
     for where, meaning, text, count, may_explain in harmless:
         if not any(text in reason.message for reason in reasons):
             verdict = "usually harmless" if is_open or may_explain else "harmless"
+            verdict = "harmless unless it repeats" if meaning == ROUTINE else verdict
             more = f" and {count - 1:,} more" if count > 1 else ""
             yield ReadNote(where=where, message=f"{verdict}, {meaning}: {_quote(text)}{more}")
 

@@ -94,3 +94,19 @@ def test_unsafe_or_ineffective_change_is_refused(text: str, version: str, messag
     with pytest.raises(AdvisorError, match=message) as raised:
         patch(text, version, qps=300)
     assert raised.value.where.startswith("file.yaml")
+
+
+@pytest.mark.parametrize(
+    ("text", "hint"),
+    [
+        ("operator:\n  watchAllNamespaces: true\n", "operator.args"),
+        ("fullnameOverride: ml\nhead:\n  resources: {}\n", "Chart.yaml"),
+        ("nameOverride: ml\nray:\n  reconcileConcurrency: 2\n", "Chart.yaml"),
+        ("image:\n  repository: kuberay/apiserver\n", "its chart's values"),
+    ],
+    ids=["Bitnami", "ray-cluster", "alias in an umbrella chart", "KubeRay's API server"],
+)
+def test_values_of_another_chart_are_refused(text: str, hint: str) -> None:
+    with pytest.raises(AdvisorError) as raised:
+        patch(text, concurrency=4)
+    assert hint in raised.value.hint

@@ -274,3 +274,41 @@ def test_logged_status_yields_to_what_the_pod_states():
     row = "$ kubectl get pods -n team-a\ndemo-head-k2x9q  0/1  CrashLoopBackOff  5  9m"
     (reason,) = read(copied, row, "$ kubectl logs demo-head-k2x9q -n team-a\nKeyError: 'a'").reasons
     assert "KeyError" in reason.message
+
+
+OPERATOR_POD = "kuberay-operator-6c9d7f5b8-x2k4q"
+CRASHING = f"NAME  READY  STATUS  RESTARTS  AGE\n{OPERATOR_POD}  0/1  CrashLoopBackOff  5 (40s ago)  4m\n"
+BAD_PORT = "E0310 09:00:09.061752       1 main.go:1] the port 99999 is out of range"
+
+
+@pytest.mark.parametrize(
+    ("log", "is_joined"),
+    [
+        (logs(OPERATOR_POD, BAD_PORT), True),
+        (BAD_PORT, True),
+        (logs(OPERATOR_POD, BAD_PORT, entry()), False),
+        (logs(OPERATOR_POD, entry("error", "the port 99999 is out of range")), False),
+        (logs("kueue-controller-manager-5d8f7-abcde", BAD_PORT), False),
+    ],
+    ids=["its log", "no command", "went on", "in a reconcile", "another Pod"],
+)
+def test_crash_quotes_the_error_that_ends_its_log(log, is_joined):
+    for texts in ((CRASHING + log,), (log, CRASHING)):
+        crash = read(*texts).reasons[0]
+        assert crash.kind == "operator-crashes"
+        assert ("99999" in crash.message, "Read the end" not in crash.fix) == (is_joined, is_joined)
+
+
+@pytest.mark.parametrize(("rest", "is_operator"), [("", True), (" main in pod other-x7k2p_ops(1)", False)])
+def test_kubelets_message_is_about_the_only_pod_unless_it_names_another(rest, is_operator):
+    pod = describe(OPERATOR_POD, f"Name:         {OPERATOR_POD}", "Namespace:    ops", "Status:       Running")
+    assert read(f"Back-off restarting failed container{rest}\n\n{pod}").reasons[0].is_operator is is_operator
+
+
+def test_short_log_that_is_throttled_throughout_names_qps_at_low_confidence(analyse):
+    wait = WAIT.replace("17.8s", "1.1s")
+    lines = [f"I0310 09:00:{tens}0.100000       1 request.go:665] {wait}PUT:https://192.0.2.1/api" for tens in range(3)]
+    first = analyse("\n".join(lines))["findings"][0]
+    assert (first["code"], first["confidence"]) == ("client-throttled", "low")
+    later = "I0310 09:50:00.100000       1 main.go:1] all is well"
+    assert analyse("\n".join((*lines, later)))["findings"][0]["code"] == "insufficient-data"

@@ -1,8 +1,10 @@
 """The chart's values files."""
 
 import posixpath
-from typing import Final
+import re
+from typing import Any, Final
 
+from advisor.errors import NothingToAnalyseError
 from advisor.knowledge.charts import CHART
 from advisor.manifests.settings.files import Files
 from advisor.manifests.settings.helm.chart_folder import read_chart_folder
@@ -18,6 +20,18 @@ _KEYS: Final = frozenset(
     useKubernetesProxy watchNamespace""".split()
 )
 """Top-level values (ray-project/kuberay, helm-chart/kuberay-operator/values.yaml)."""
+_OWN_KEYS: Final = frozenset(
+    """batchScheduler crNamespacedRbacEnable featureGates kubeClient leaderElectionEnabled operatorCommand
+    reconcileConcurrency useKubernetesProxy watchNamespace""".split()
+)
+"""Those that other charts are unlikely to have."""
+_WORKLOAD_KEYS: Final = _OWN_KEYS | set(
+    """args image rayStartParams replicaCount replicas resources resourcesPreset watchAllNamespaces
+    watchNamespaces""".split()
+)
+"""Values of a workload. KubeRay's chart has one workload, whose values are at the top."""
+_OTHER_IMAGE: Final = re.compile(r"(?:apiserver|dashboard|historyserver)$")
+"""KubeRay's other programs."""
 _CHART_DEPTH: Final = 3
 """Values for an environment are often in a folder such as ``environments/prod`` of their chart."""
 
@@ -34,10 +48,30 @@ def find_values_release(files: Files, document: Place) -> Release | None:
         chart = ChartSource(key=(CHART,))
     if chart is None and not _is_default_of_other_chart(files, document.file.name):
         image = str(document.get("image", "repository") or CHART)
-        is_operator = _KEYS & values.keys() and ("kuberay" in image or "operator" in image)
+        is_operator = (
+            _KEYS & values.keys() and ("kuberay" in image or "operator" in image) and not _OTHER_IMAGE.search(image)
+        )
+        if is_operator or "operator" in values:
+            _reject_other_chart(document.file.name, values)
         chart = ChartSource() if is_operator or not values else None
     layer = YamlLayer(document)
     return None if chart is None else Release(document.file.name, chart, (layer,), layer.add)
+
+
+def _reject_other_chart(name: str, values: dict[Any, Any]) -> None:
+    """Raise for values that keep a workload below a key which KubeRay's chart lacks; Helm ignores unknown values."""
+    unknown = (key for key in values if key not in _KEYS and key != "global" and not str(key).startswith(("x-", ".")))
+    sections = [key for key in unknown if isinstance(values[key], dict) and _WORKLOAD_KEYS & values[key].keys()]
+    if not sections or _OWN_KEYS & values.keys():
+        return
+    hint = f"name the values of the chart {CHART}, or the Chart.yaml that depends on it"
+    if "operator" in sections:  # bitnami/charts, bitnami/kuberay/templates/operator/deployment.yaml
+        hint = (
+            "run without --write-patch, and set the advised flags by hand. Bitnami's chart takes them in "
+            "operator.args, which replaces its default arguments, and the limits in operator.resources"
+        )
+    message = f"has values of another chart ({CHART} does not read `{sections[0]}`), so nothing was written"
+    raise NothingToAnalyseError(message, where=name, hint=hint)
 
 
 def _find_own_chart(files: Files, document: Place) -> ChartSource | None:
