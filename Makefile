@@ -33,7 +33,7 @@ VENV_PIP = $(@D)/bin/python -m pip
 CHROMIUM := $(if $(shell grep -sx ID=debian /etc/os-release),chromium-headless-shell,chromium)
 # The programs that tests need, as COMMAND:DEBIAN-PACKAGE. None has to run as a service.
 SYSTEM_TOOLS ?= prometheus:prometheus promtool:prometheus $(CHROMIUM):$(CHROMIUM) curl:curl sqlite3:sqlite3 cc:build-essential \
-  docker-registry:docker-registry victoria-metrics:victoria-metrics prometheus-alertmanager:prometheus-alertmanager
+  docker-registry:docker-registry victoria-metrics:victoria-metrics prometheus-alertmanager:prometheus-alertmanager nginx:nginx
 
 # Tests of the pure core, which start no process and no server.
 CORE_TESTS := $(addprefix tests/,model knowledge delay simulator/queueing signals diagnosis advice)

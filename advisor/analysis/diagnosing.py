@@ -83,10 +83,13 @@ def _make_cases(
 ) -> tuple[list[Case], Case | None]:
     """Make a case of each episode, and one of the last episode's tail if that is shorter than the episode."""
     everything, scrapes = observed.signals(whole), observed.scrapes
+    is_hidden = not isinstance(observed, FactsObservation) and observed.is_operator_hidden
 
     def make_case(episode: Episode) -> Case:
         signals = everything if episode.window == whole else observed.signals(episode.window)
-        return Case(signals, everything, episode, None if scrapes is None else len(scrapes), options.thresholds)
+        return Case(
+            signals, everything, episode, None if scrapes is None else len(scrapes), options.thresholds, is_hidden
+        )
 
     if isinstance(observed, FactsObservation):
         return [make_case(episode) for episode in observed.episodes(options.cut_rules)], None

@@ -29,6 +29,7 @@ class Case:
     episode: Episode
     scrapes: int | None  # scrapes of the whole observation; None for figures from a facts file
     thresholds: Thresholds
+    is_operator_hidden: bool = False  # Ray objects were observed, but not its Pod, metrics or log
 
     @property
     def too_few_scrapes(self) -> bool:

@@ -93,7 +93,9 @@ def diagnose(case: Case) -> Diagnosis:
             finding for finding in found.values() if get_role(finding) is Role.ABOUT_DATA and not finding.refuses
         ]
         is_explained = get_role(refusals[0]) is Role.CAUSE
-        left = () if is_explained else (*_early_signs(found.values()), *_list_candidates(case))
+        left = (
+            () if is_explained or case.is_operator_hidden else (*_early_signs(found.values()), *_list_candidates(case))
+        )
         supported = _select_supported(case, left)
         if supported and refusals[0].code is FindingCode.INSUFFICIENT_DATA and case.scrapes is None:
             refusals[0] = insufficient_data.undecided(case, supported, left)  # facts need no controller

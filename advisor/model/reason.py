@@ -5,6 +5,7 @@ from typing import Final, NamedTuple
 
 import msgspec
 
+SCOPE_FLAG: Final = "--watch-namespace"
 OPERATOR_KIND: Final = "Operator"
 """Kind under which the operator's own Pods are recorded, so that they are not counted as Ray's."""
 WORKLOAD_KIND: Final = "Workload"
@@ -225,6 +226,11 @@ class Reason(msgspec.Struct, frozen=True, kw_only=True):
     def is_vague(self) -> bool:
         """Whether it says only that something is wrong; then it does not outrank a cause that the figures prove."""
         return self.kind.is_vague and not self.is_recognised
+
+    @property
+    def may_need_setting(self) -> bool:
+        """Whether a setting of the operator may help."""
+        return self.kind.may_follow_from_load or SCOPE_FLAG in self.fix
 
 
 class KnownBug(msgspec.Struct, frozen=True, kw_only=True):

@@ -143,7 +143,7 @@ def summarise_advice(report: Report) -> str:
         return f"No operator setting helps this. For the load on the operator, set {', '.join(changed)}."
     if changed:
         return f"Set {', '.join(changed)}; keep the rest."
-    if first.is_stated and not any(reason.kind.may_follow_from_load for reason in report.reasons[:1]):
+    if first.is_stated and not any(reason.may_need_setting for reason in report.reasons[:1]):
         return "No operator setting helps."
     if report.ask:
         return f"Before you change a setting, find out {report.ask[0].text or report.ask[0].figure}."

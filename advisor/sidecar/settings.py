@@ -62,7 +62,7 @@ class LogPod:
 
     @classmethod
     def parse(cls, text: str) -> Self:
-        """Parse ``[NAMESPACE/]NAME`` or ``[NAMESPACE/]LABEL=VALUE,...``; "" for KubeRay's labels.
+        """Parse ``[NAMESPACE/]NAME`` or ``[NAMESPACE/]LABEL=VALUE,...``; ``[NAMESPACE/]`` for KubeRay's labels.
 
         Raises:
             ValueError: the text has another form.
@@ -75,7 +75,7 @@ class LogPod:
             namespace, rest = "", text
         if "=" in rest and all(map(_SELECTOR.fullmatch, rest.split(","))):
             return cls(namespace=namespace, selector=rest)
-        if not _NAME.fullmatch(rest):
+        if rest and not _NAME.fullmatch(rest):
             raise ValueError(f"{text!r} is not a Pod; expected NAMESPACE/NAME or NAMESPACE/LABEL=VALUE")
         return cls(namespace=namespace, name=rest)
 

@@ -1,5 +1,6 @@
 """Creates and connects the sidecar's components."""
 
+import logging
 import math
 import threading
 from collections import Counter, defaultdict
@@ -12,7 +13,13 @@ from advisor.sidecar.embedded.embedded_operator import EmbeddedSettings, ObjectW
 from advisor.sidecar.embedded.reason_watcher import ReasonWatcher
 from advisor.sidecar.export.capacity import Overload, check_capacity
 from advisor.sidecar.export.collected_data import CollectedData
-from advisor.sidecar.export.input_checks import check_log, check_metrics, check_objects, check_server_metrics
+from advisor.sidecar.export.input_checks import (
+    check_log,
+    check_metrics,
+    check_objects,
+    check_server_metrics,
+    report_missing_operator,
+)
 from advisor.sidecar.export.metrics_collector import SidecarCollector, SidecarView
 from advisor.sidecar.export.server import ServedData, Server
 from advisor.sidecar.log.file_follower import FileFollower, StreamFollower, stdin_chunks
@@ -31,6 +38,9 @@ from advisor.sources.kubernetes.kinds import KINDS, ObservedObject
 from advisor.sources.net.endpoint import Endpoint
 from advisor.sources.recordings.sidecar import RecentRequests
 
+_LOG = logging.getLogger(__name__)
+_FIRST_LIST_SECONDS = 10.0
+"""Time for the first list of the operator's Pods."""
 _LOG_PATIENCE_SECONDS = 60.0
 """Time that the operator has to start before a missing log file counts as unhealthy."""
 _LAG_CHECK_SECONDS = 0.5
@@ -54,6 +64,8 @@ class Sidecar:
     def __init__(self, settings: Settings, life: Lifecycle) -> None:
         self._life = life
         self._settings = settings
+        self._started_at = life.clock.monotonic()
+        self._missing_operator: Check | None = None
         has_log = settings.log_stdin or settings.log_file is not None or settings.log_pod is not None
         self._data = CollectedData(
             ObserverSettings(has_log=has_log, has_watches=settings.watch, keys=settings.keys),
@@ -88,6 +100,7 @@ class Sidecar:
         life.on_tick.append(self._data.observer.advance)
         life.on_tick.append(lambda _now: self._note_blindness())
         life.on_tick.append(self._data.mark_loops)
+        life.on_tick.append(self._note_missing_operator)
         life.on_jump.append(lambda _jump: self._data.reset_clock(life.clock.wall()))
         server = Server(settings.host, settings.port, self._make_served_data())
         server_scraper = self._server_scraper if settings.api_server_metrics else None
@@ -126,6 +139,15 @@ class Sidecar:
             times = (watcher.stale_since, self._overload.since, self._scraper.standby_since)
             self._data.blind_times.update(now, min(filter(None, times), default=None))
 
+    def _note_missing_operator(self, _now: float) -> None:
+        needs_pod = self._pod_log is not None or not self._scraper.ok
+        if self._data.pods.has_seen_pod or not needs_pod:
+            self._missing_operator = None
+        elif self._missing_operator is None and self._life.clock.monotonic() - self._started_at > _FIRST_LIST_SECONDS:
+            if (pod := find_operator_pod(self._settings)) is not None:
+                self._missing_operator = report_missing_operator(pod)
+                _LOG.warning("%s %s", self._missing_operator.text, self._missing_operator.fix)
+
     def _get_outage_time(self) -> float | None:
         return self._life.clock.wall() if self._scraper.error else None
 
@@ -135,6 +157,7 @@ class Sidecar:
         unlisted = sorted(KINDS.keys() - self._synced_kinds())
         now, settings = self._life.clock.wall(), self._settings
         return [
+            *filter(None, [self._missing_operator]),
             check_metrics(self._scraper.url, scrape_error),
             check_log(None if self._log is None else log_problem, is_file=self._pod_log is None),
             check_objects(None if self._object_watcher is None else unlisted),

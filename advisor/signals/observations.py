@@ -102,6 +102,7 @@ class Observations:
         self._unwatched = [Window(start, end) for start, end in sorted(setup.unwatched) if start < end]
         self._up = self._instances.gauge(store.get("up"))
         self.scrapes = self._answered = self._instances.scrape_times()
+        self.is_operator_hidden = bool(timeline.changes) and not (self.scrapes or digest.records or setup.container)
         if not self.scrapes and (digest.records or timeline.changes or setup.deployment) and setup.start and setup.end:
             # Without metrics, log and objects are still analysed for the recorded time.
             self.scrapes = sorted({setup.start, setup.end})

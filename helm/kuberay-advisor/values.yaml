@@ -40,9 +40,11 @@ operator:
   name: kuberay-operator
   # The operator's name on the service's pages and in its metrics; defaults to NAMESPACE/NAME.
   title: ""
-  # Labels of the operator's Pods; defaults to app.kubernetes.io/name: kuberay-operator, as in KubeRay's chart. KubeRay's plain manifests
-  # use app.kubernetes.io/component: kuberay-operator.
+  # Labels of the operator's Pods. If empty, the watcher tries those of KubeRay's chart, its plain manifests and Bitnami's chart, but monitors,
+  # network policies and the sidecar's Service use only app.kubernetes.io/name: kuberay-operator. `kuberay-advisor check` prints the value.
   selectorLabels: {}
+  # Name of the operator's container port with its metrics, for the operator's monitor.
+  metricsPortName: http
   # The operator's service account; used only by sidecar.rbac.create.
   serviceAccountName: kuberay-operator
   # URL of the operator's metrics, for an operator with one replica. If empty, the watcher scrapes the operator's Pods and follows the
@@ -69,6 +71,8 @@ serve:
   listenAddress: 0.0.0.0
   # Allowed host names, in addition to those of the Service, the Ingress and the HTTPRoute.
   allowedHosts: []
+  # Path below which the Ingress or HTTPRoute serves the pages, such as /advisor; it needs login.proxyTrusted.
+  pathPrefix: ""
   # Whether the service reads the operator through the watcher or the sidecar, whichever is enabled.
   readFromSidecar: true
   # How often the service stores the watcher's or sidecar's metrics by key and priority; 1s to 10m.
@@ -133,7 +137,7 @@ serve:
     key: token
     # Header in which a reverse proxy sends the user's name.
     proxyHeader: ""
-    # Addresses or networks of that proxy; the header is ignored from other clients.
+    # Addresses or networks of that proxy; the header and a path prefix are ignored from other clients.
     proxyTrusted: []
 
   # Notifications about findings.

@@ -18,7 +18,7 @@ NOT_IN_VALUES: Final = ("enabled",)
 """Top-level keys that the chart does not use itself: parent charts disable it with ``enabled``."""
 _PARTIAL: Final = frozenset({"config", "resources", "strategy"})
 """Mappings in which keys are optional."""
-_OPTIONAL: Final = frozenset({"apiServerMetrics", "platform", "rayLogs", "useProxy"})
+_OPTIONAL: Final = frozenset({"apiServerMetrics", "metricsPortName", "pathPrefix", "platform", "rayLogs", "useProxy"})
 """Keys that the templates do without, since `helm upgrade --reuse-values` of an earlier release lacks them."""
 
 
@@ -295,6 +295,7 @@ def _operator() -> Shape:
         name=text(r"^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$"),
         title={"type": "string", "maxLength": 200},
         selectorLabels=TEXT_MAP,
+        metricsPortName=text(r"^[a-z0-9]([-a-z0-9]{0,13}[a-z0-9])?$"),
         serviceAccountName=text(r"^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$"),
         metricsUrl=URL,
         watchNamespaces=NAMES,
@@ -311,6 +312,7 @@ def _serve() -> Shape:
         port=PORT,
         listenAddress=_LISTEN_AT,
         allowedHosts=HOSTS,
+        pathPrefix=text(r"^(/[A-Za-z0-9_-]+)*$"),
         readFromSidecar=BOOLEAN,
         sidecarInterval=DURATION,
         config=section(**dict(_tables())),

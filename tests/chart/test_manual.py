@@ -2,6 +2,7 @@
 
 import re
 
+import pytest
 import yaml
 
 from tests.chart.helm import CHART, Helm, named
@@ -33,7 +34,9 @@ def test_argo_cd_application_renders_the_chart(helm: Helm) -> None:
     text = (ROOT / "helm" / "gitops" / "argo-cd" / "advisor-application.yaml").read_text(encoding="utf-8")
     source = yaml.safe_load(text)["spec"]["source"]
     assert ROOT / source["path"] == CHART
-    assert named(helm.rendered(source["helm"]["valuesObject"]), "PrometheusRule")
+    manifests = helm.rendered(source["helm"]["valuesObject"])
+    assert named(manifests, "PrometheusRule")
+    assert "Delete=false" in str(named(manifests, "PersistentVolumeClaim")["metadata"]["annotations"])
 
 
 def test_slack_example_mounts_its_secret(helm: Helm) -> None:
@@ -42,3 +45,17 @@ def test_slack_example_mounts_its_secret(helm: Helm) -> None:
     config = str(helm.rendered({}, re.findall(r"--set=\S+", example)))
     assert secret in config
     assert "slack_url_file" in config
+
+
+@pytest.mark.parametrize("receiver", ["serve.notify.slack.existingSecret=a", "serve.config.notify.webhook_url_file=/a"])
+def test_notes_warn_of_a_receiver_that_the_policy_blocks_until_their_fix_is_applied(helm: Helm, receiver: str) -> None:
+    policy, notify = "--set=networkPolicy.enabled=true", f"--set={receiver}"
+    (fix,) = re.findall(r"WARNING: The NetworkPolicy.*\n +--set '(.+)'", helm.notes("default", policy, notify))
+    for options in ([policy], [notify], [policy, notify, f"--set={fix}"]):
+        assert "WARNING" not in helm.notes("default", *options)
+
+
+def test_operators_monitor_uses_the_stated_port(helm: Helm) -> None:
+    manifests = helm.rendered({"monitoring.kubePrometheusStack": "prom", "operator.metricsPortName": "http-metrics"})
+    (endpoint,) = named(manifests, "ServiceMonitor", "advisor-kuberay-advisor-operator")["spec"]["endpoints"]
+    assert endpoint["targetPort"] == "http-metrics"

@@ -150,7 +150,7 @@ def test_watcher_gets_operator_selector_metrics_and_namespaces(helm: Helm) -> No
     settings = sidecar_settings(get_main_container(deployment))
     assert settings.log_pod is not None
     assert settings.log_pod.namespace == "ray-system"
-    assert settings.log_pod.selector == "app.kubernetes.io/name=kuberay-operator"
+    assert settings.log_pod.selector == settings.log_pod.name == ""
     assert settings.operator_metrics == "http://kuberay-operator.ray-system.svc:8080/metrics"
     assert settings.namespaces == ("team-a", "team-b")
     assert settings.watch

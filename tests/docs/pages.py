@@ -7,6 +7,7 @@ from advisor.cli.manual import split_sections
 from tests.support import ROOT
 
 PAGES: Final = sorted([*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md")])
+TASKS: Final = sorted(page.stem for page in (ROOT / "docs" / "tasks").glob("*.md"))
 BLOCK: Final = re.compile(r"^(?:<!-- ([^\n]+) -->\n)?```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 """The comment before a code block, its language and its text."""
 
@@ -19,3 +20,9 @@ def read_section(page: str, anchor: str) -> str:
 def read_example(page: str, anchor: str) -> str:
     """The first YAML block of a section."""
     return next(text for _, language, text in BLOCK.findall(read_section(page, anchor)) if language == "yaml")
+
+
+def read_task_files(task: str) -> dict[str, str]:
+    """The blocks of a task's page that are marked as files, by their names."""
+    blocks = BLOCK.findall((ROOT / "docs" / "tasks" / f"{task}.md").read_text(encoding="utf-8"))
+    return {comment.removeprefix("file: "): text for comment, _, text in blocks if comment.startswith("file: ")}

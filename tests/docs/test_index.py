@@ -38,9 +38,9 @@ def test_manual_quotes_the_measured_noise_of_equal_runs() -> None:
     assert re.findall(r"\d+%", read_section("forecast", "noise"))[0] == median
 
 
-def test_readme_links_every_page_of_the_manual() -> None:
-    manual = INDEX.read_text(encoding="utf-8").partition("## Reference")[0]
-    assert {DOCS / target for target in LINE.findall(manual)} <= set(linked(ROOT / "README.md"))
+def test_index_goes_from_start_to_reference() -> None:
+    parts = re.findall(r"^## (.+)", INDEX.read_text(encoding="utf-8"), re.MULTILINE)
+    assert parts == ["Start", "Tasks", "Explanation", "Reference", "Validation"]
 
 
 def test_readme_and_index_link_to_each_other() -> None:

@@ -196,11 +196,11 @@ def _list_reasons(
     measured: Measurements, chains: Sequence[Chain], replay: "Replay", observed: "Observations", end: float
 ) -> tuple[Reason, ...]:
     """Return the measured reasons, and those that follow from the state at the end."""
-    from advisor.reasons.chains.marking import list_held_requests, list_unmet_demand
+    from advisor.reasons.chains.marking import list_derived_blocks, list_held_requests
     from advisor.reasons.explanation import reword_for_other_operator
     from advisor.reasons.grouping import add_loop_costs, group_reasons
 
-    derived = (*list_unmet_demand(chains, end), *list_held_requests(measured.unfinished, replay.judge, end))
+    derived = (*list_derived_blocks(chains, end), *list_held_requests(measured.unfinished, replay.judge, end))
     reasons = (add_loop_costs(reason, observed.measure_loop) for reason in group_reasons(derived, measured.reasons))
     return tuple(reasons if observed.choice.profile.is_kuberay else map(reword_for_other_operator, reasons))
 

@@ -13,7 +13,8 @@ from advisor.sources.kubernetes.installation.reader import InstallationReader
 from advisor.sources.kubernetes.operators import InstalledOperator
 
 _DEFAULT_LABELS: Final = {"app.kubernetes.io/name": CONTAINER_NAME}
-"""The chart's default for operator.selectorLabels."""
+"""What the chart's monitors and network policies select without operator.selectorLabels."""
+_DEFAULT_PORT_NAME: Final = "http"
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,12 +74,21 @@ def parse_labels(selector: str) -> dict[str, str]:
     return {key: value for key, is_equality, value in terms if is_equality}
 
 
+def make_selector_values(operator: InstalledOperator) -> Values:
+    """Return the values by which monitors and network policies find an operator, where the defaults do not."""
+    labels, port_name = parse_labels(operator.pod_selector), operator.metrics_port_name
+    values: Values = {
+        "operator.selectorLabels": {} if _DEFAULT_LABELS.items() <= labels.items() else labels,
+        "operator.metricsPortName": "" if port_name == _DEFAULT_PORT_NAME else port_name,
+    }
+    return {path: value for path, value in values.items() if value}
+
+
 def make_operator_values(operator: InstalledOperator) -> Values:
     """Return the chart's values that describe an operator, where they differ from the defaults."""
-    labels = parse_labels(operator.pod_selector)
     values: Values = {
         "operator.name": "" if operator.name == CONTAINER_NAME else operator.name,
-        "operator.selectorLabels": {} if _DEFAULT_LABELS.items() <= labels.items() else labels,
+        **make_selector_values(operator),
         "operator.watchNamespaces": list(operator.watched_namespaces),
     }
     return {path: value for path, value in values.items() if value}

@@ -11,6 +11,7 @@ from advisor.analysis.installation.installation import (
     Installation,
     Part,
     make_operator_values,
+    make_selector_values,
     parse_labels,
     read_operator,
 )
@@ -22,6 +23,7 @@ from advisor.sources.kubernetes.deployment import Deployment
 from advisor.sources.kubernetes.installation.objects import LEASES, Lease
 from advisor.sources.kubernetes.installation.reader import InstallationReader, NotReadError
 from advisor.sources.kubernetes.operators import InstalledOperator
+from advisor.sources.kubernetes.pod_log import OPERATOR_SELECTORS
 from advisor.sources.recordings.sidecar import CHECKS
 
 INPUT_LINKS: Final = (Link.METRICS, Link.LOG, Link.RBAC)
@@ -111,9 +113,11 @@ def _check_watcher(installation: Installation, part: Part, watcher: Deployment) 
     container = next(container for container in watcher.spec.template.spec.containers if container.name == part.name)
     flags = flag_values((container.args or ())[1:])
     namespace, _, selector = (flags.get("log-pod") or flags.get("operator-pod") or "").partition("/")
-    is_selected = all(parse_labels(selector).items() <= (pod.metadata.labels or {}).items() for pod in pods)
+    tried = [parse_labels(labels).items() for labels in ((selector,) if selector else OPERATOR_SELECTORS)]
+    is_selected = all(any(labels <= (pod.metadata.labels or {}).items() for labels in tried) for pod in pods)
     if namespace and not (namespace == operator.namespace and is_selected):
-        text = f"The watcher looks for {selector} in {namespace}, which is not {operator.namespace}/{operator.name}."
+        wanted = selector or "KubeRay's known labels"
+        text = f"The watcher looks for {wanted} in {namespace}, which is not {operator.namespace}/{operator.name}."
         command = installation.upgrade({"operator.namespace": operator.namespace, **make_operator_values(operator)})
         fix = "Each operator needs a release of its own. If this one is meant for it, set:"
         return Check(Link.WATCHER, Outcome.FAILED, text, fix, command)
@@ -121,6 +125,9 @@ def _check_watcher(installation: Installation, part: Part, watcher: Deployment) 
         text = "The watcher runs beside an injected sidecar, so both read the operator."
         command = installation.upgrade({"watcher.enabled": False, "sidecar.enabled": True, "sidecar.rbac.create": True})
         return Check(Link.WATCHER, Outcome.FAILED, text, "Remove the sidecar, or use only that:", command)
+    if namespace and not selector and "operator.selectorLabels" in (values := make_selector_values(operator)):
+        fix = "It finds the operator by itself, but the chart's monitors and network policies need these values:"
+        return Check(Link.WATCHER, Outcome.OK, f"{watcher.title} is ready.", fix, installation.upgrade(values))
     return Check(Link.WATCHER, Outcome.OK, f"{watcher.title} is ready.")
 
 

@@ -9,7 +9,7 @@ from typing import Final
 from urllib.parse import urlsplit
 
 from advisor.analysis.installation import monitoring
-from advisor.analysis.installation.installation import Installation, Part, read_operator
+from advisor.analysis.installation.installation import Installation, Part, make_selector_values, read_operator
 from advisor.model.results.checks import Check, Link, Outcome
 from advisor.sources.kubernetes.installation.monitors import Monitor
 from advisor.sources.kubernetes.installation.objects import SERVICES, LivePod, Service
@@ -177,7 +177,8 @@ class _Scrapes:
             text = f"{text} {rejection.text}"
         if monitor is None or not installation.release.owns(monitor):
             switch = "monitoring.operatorMonitor" if part.name == "operator" else "serviceMonitor.enabled"
-            command = installation.upgrade({switch: True})
+            values = make_selector_values(installation.operator) if part.name == "operator" else {}
+            command = installation.upgrade({**values, switch: True})
             return Check(Link.SCRAPE, Outcome.FAILED, text, "Let the chart create a monitor:", command)
         if rejection is None:
             return Check(Link.SCRAPE, Outcome.FAILED, text, "Leave the namespace of the chart's monitors empty.")

@@ -54,8 +54,8 @@ _option = functools.partial(click.option, show_default=True)
     is_flag=False,
     flag_value="",
     metavar="[POD]",
-    help="Follow the log of a Pod, given as NAMESPACE/NAME or NAMESPACE/LABEL=VALUE; without a value, of the operator "
-    "that KubeRay's chart installs in this namespace.",
+    help="Follow the log of a Pod, given as NAMESPACE/NAME or NAMESPACE/LABEL=VALUE; NAMESPACE/ tries the known labels "
+    "of KubeRay's operator there, and no value tries them in this namespace.",
 )
 @_option(
     "--operator-pod",

@@ -36,6 +36,8 @@ _MAX_NAMED = 2
 
 
 def _examine(case: Case) -> Finding | None:
+    if case.is_operator_hidden:
+        return _describe_hidden(case)
     has_no_controller = not case.signals.controllers and not case.is_standby
     if has_no_controller and case.scrapes is None:
         reason = "the input has no figure of any controller"
@@ -55,6 +57,24 @@ def _examine(case: Case) -> Finding | None:
         next_steps=(
             "record a few minutes at a scrape interval of 15 s or less while users wait",
             "give the operator's log and the object timeline as well: they name objects and Pods",
+        ),
+    )
+
+
+def _describe_hidden(case: Case) -> Finding:
+    return finding(
+        case,
+        _PAGE,
+        title="The operator cannot be seen, so only its delay is measured",
+        severity=Severity.INFO,
+        refuses=True,
+        summary="Without the operator's Pod, metrics and log, its settings, its spare capacity and the cause of a "
+        "delay cannot be known.",
+        next_steps=(
+            (
+                "if you run the operator, `kuberay-advisor check` prints the values that find it. If a cloud provider "
+                "does, take the times of late requests to its support"
+            ),
         ),
     )
 
@@ -114,6 +134,8 @@ def _shows_trouble(case: Case, signs: Sequence[Candidate]) -> bool:
 
 def leave_open(case: Case, supported: Sequence[Candidate], possible: Sequence[Candidate]) -> Finding:
     """Return the finding for an incident whose cause the figures do not prove."""
+    if case.is_operator_hidden:
+        return _describe_hidden(case)
     problems = [candidate for candidate in supported[:_MAX_NAMED] if candidate.code is not FindingCode.HEALTHY]
     return msgspec.structs.replace(
         undecided(case, supported, possible), title="The cause is not proven", summary=_describe_likeliest(problems)

@@ -43,6 +43,8 @@ def _examine(case: Case) -> Finding | None:
     absent = signals.absent_series
     if case.is_standby and not signals.controllers:
         return None  # a standby has no such series by design
+    if case.is_operator_hidden:
+        return None  # insufficient-data says so
     makes_requests = signals.client.requests_per_second.or_else(0.0) > 0.0
     lacks_request_times = makes_requests and not signals.client.request_seconds_mean.known
     if not absent and not lacks_request_times:

@@ -9,13 +9,14 @@ from typing import Final
 
 from advisor.delay.steps import Behaviour
 from advisor.model.chain import Cause, Chain, ChainState, Link, LinkKind, LinkState
-from advisor.model.formatting import format_age, format_instant
+from advisor.model.formatting import format_age, format_instant, format_names
 from advisor.model.incident import Blame, Request
 from advisor.model.inputs.ray_state import RayReason
 from advisor.model.inputs.source_data import ObjectChange, Setup
 from advisor.model.reason import (
     FINISHED_STATES,
     RAY_KINDS,
+    SCOPE_FLAG,
     WORKLOAD_KIND,
     ObjectId,
     Owner,
@@ -69,6 +70,8 @@ _UNEXPLAINED: Final = Pattern(
     fix="Read the object's Events and the operator's log, and look for fields that are new in your KubeRay.",
     owner=Owner.WORKLOAD,
 )
+_NOT_WATCHED: Final = "the operator does not watch its namespace"
+_MAX_NAMESPACES: Final = 10
 _HELD_SECONDS: Final = 90.0
 """A Pod's default grace period, and a minute."""
 _LOOP_FIX: Final = "Its log shows what it waits for. Check that this exists, and that the Pod can reach it."
@@ -79,7 +82,10 @@ def make_chain(snapshot: Snapshot, top: ObjectChange) -> Chain:
     now = snapshot.now
     reached = add_running_steps(snapshot, top, list_steps(snapshot, top))
     listed = (*_list_spec_steps(snapshot, top), *add_owed_steps(snapshot, top, reached))
-    steps = [judged for step in add_repeated_steps(snapshot, top, listed) for judged in _judge(step, now)]
+    scoped = (
+        _name_scope(step, top, snapshot.list_other_scope(top)) for step in add_repeated_steps(snapshot, top, listed)
+    )
+    steps = [judged for step in scoped for judged in _judge(step, now)]
     marked = _mark(steps, now)
     state = _get_state(top, steps, marked)
     return Chain(
@@ -123,11 +129,13 @@ class Chains:
         return self._made[top.id]
 
 
-def list_unmet_demand(chains: Iterable[Chain], now: float) -> Iterator[Blocked]:
-    """Yield the objects whose work no group can ever take; only a comparison with the spec shows that."""
+def list_derived_blocks(chains: Iterable[Chain], now: float) -> Iterator[Blocked]:
+    """Yield the objects whose work no group can take, or that no operator watches; nothing states either."""
     for chain in chains:
         cause, top = chain.cause, ObjectId(chain.kind, chain.namespace, chain.name)
-        if chain.state is ChainState.BLOCKED and cause and cause.link is LinkKind.DEMAND and cause.reason:
+        if chain.state is not ChainState.BLOCKED or cause is None or cause.reason is None:
+            continue
+        if cause.link is LinkKind.DEMAND or cause.summary == _NOT_WATCHED:
             first = now if cause.since is None else datetime.fromisoformat(cause.since).timestamp()
             match = Match(cause.reason, _DERIVED, values=(("meaning", cause.summary), ("fix", cause.fix)))
             statement = Statement(source=StatementSource.RAY, message=cause.message)
@@ -198,6 +206,23 @@ def _list_spec_steps(snapshot: Snapshot, top: ObjectChange) -> Iterator[Step]:
     for statement in top.statements:
         if statement.source is StatementSource.SPEC and statement.reason == SpecCheck.REMARK:
             yield Step(LinkKind.OBJECT, LinkState.DONE, statement.message, top.id)
+
+
+def _name_scope(step: Step, top: ObjectChange, watched: Sequence[str]) -> Step:
+    """Return a step that waits for the operator with its reason, if that operator watches only other namespaces."""
+    if not watched or step.kind is not LinkKind.OPERATOR or step.state is not LinkState.WAITING:
+        return step
+    return replace(
+        step,
+        detail=_NOT_WATCHED,
+        holds=(),
+        reason=ReasonKind.OTHER,
+        message=f"the operator watches only {format_names(watched, _MAX_NAMESPACES)}",
+        fix=f"Add {top.namespace} to the operator's {SCOPE_FLAG} (watchNamespace in its chart), or use a namespace "
+        "that it watches. If another operator is meant for this namespace, check that one.",
+        command="",
+        owner=Owner.WORKLOAD,
+    )
 
 
 def _judge(step: Step, now: float) -> Iterator[Step]:

@@ -117,6 +117,14 @@ class Snapshot:
         """Whether a RayCluster may have Pods that are not among the objects."""
         return "Pod" in self.unread and all(stated.reason != "HeadPodNotFound" for stated in cluster.statements)
 
+    def list_other_scope(self, top: ObjectChange) -> list[str]:
+        """Return the operator's namespaces if an object is outside of them, and no other operator has acted on it."""
+        watched = self._behaviour.namespaces
+        if not watched or top.namespace in watched:
+            return []
+        is_handled = top.state or self.get_pods(top.id) or self.get_clusters(top) or self.list_holds(top)
+        return [] if is_handled else sorted(watched)
+
     def _get_behaviour(self, change: ObjectChange) -> Behaviour:
         """Outside the operator's namespaces, an object waits for another operator, of which nothing is known."""
         watched = self._behaviour.namespaces

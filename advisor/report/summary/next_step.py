@@ -105,7 +105,7 @@ def _make_own_step(report: Report) -> NextStep:
     if applied := _describe_applied(report):
         return NextStep(f"Nothing more: since then the operator has been given {applied}.")
     if reason := get_leading_reason(report):
-        may_help = reason.is_operator or reason.is_vague or reason.kind.may_follow_from_load
+        may_help = reason.is_operator or reason.is_vague or reason.may_need_setting
         return NextStep(reason.fix if may_help else f"{reason.fix} No operator setting helps.", reason.next_step)
     if question := get_question(report):
         what = question.text or question.figure

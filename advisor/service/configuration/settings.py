@@ -340,18 +340,13 @@ def _reject_contradictions(values: Mapping[str, Any], origins: Mapping[str, str]
             where=origins["store.keep_samples"],
             hint=f"keep at least {format_duration(values['schedule.last'])}",
         )
-    has_login = values["login.proxy_header"] is not None or values["login.token_file"] is not None
-    if values["login.proxy_trusted"] and not has_login:
-        raise SettingsError(
-            "login.proxy_trusted has no effect without login.proxy_header",
-            where=origins["login.proxy_trusted"],
-            hint="name the header that the proxy sets, such as X-Forwarded-User",
-        )
 
 
 def _with_warnings(config: Config) -> Config:
     warnings = []
     listen = config.listen
+    if config.login.proxy_trusted and not config.login.is_needed:
+        warnings.append("login.proxy_trusted keeps nobody out without login.proxy_header: it only allows a path prefix")
     if not listen.is_loopback and not config.login.is_needed:
         warnings.append(
             f"everybody who can connect to {listen.host}:{listen.port} can read all data: set login.token_file"

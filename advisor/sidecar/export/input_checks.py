@@ -3,7 +3,19 @@
 from collections.abc import Sequence
 
 from advisor.model.results.checks import Check, Link, Outcome
+from advisor.sidecar.settings import LogPod
 from advisor.sources.kubernetes.api.reader import KubeError
+
+
+def report_missing_operator(pod: LogPod) -> Check:
+    """Return the failed check of a watcher that has never seen a Pod of the operator."""
+    wanted = f"the name {pod.name}" if pod.name else f"the labels {pod.selector or 'of KubeRay'}"
+    text = f"The watcher finds no operator: it sees no Pod with {wanted} in the namespace {pod.namespace}."
+    fix = (
+        "Set operator.namespace and operator.selectorLabels as `kuberay-advisor check` prints them. If a cloud "
+        "provider runs the operator, only its delay can be measured."
+    )
+    return Check(Link.OPERATOR, Outcome.FAILED, text, fix)
 
 
 def check_metrics(url: str, error: str) -> Check:

@@ -12,8 +12,9 @@ from typing import Final, NamedTuple, Self
 
 import msgspec
 
-from advisor.errors import InputNotFoundError, SettingsError, nearest
-from advisor.model.chain import Chain, ChainReport
+from advisor.delay.steps import Behaviour
+from advisor.errors import AdvisorError, InputNotFoundError, SettingsError, nearest
+from advisor.model.chain import Chain, ChainReport, ChainState, LinkKind
 from advisor.model.inputs.source_data import ObjectChange, ReadNote
 from advisor.model.reason import RAY_KINDS, ObjectId
 from advisor.reasons.chains.marking import list_unready_chains, make_chain
@@ -44,6 +45,7 @@ from advisor.sources.kubernetes.objects.decoding import ObjectDecoder
 from advisor.sources.kubernetes.objects.image_pulls import ImagePulls
 from advisor.sources.kubernetes.objects.pod_settings import PodSettings, read_pod_settings
 from advisor.sources.kubernetes.objects.warning_events import WarningEvents, group_cluster_events, list_claim_events
+from advisor.sources.kubernetes.operators import find_operator
 from advisor.sources.kubernetes.ray_snapshot import RaySnapshot
 
 _TIMEOUT_SECONDS: Final = 10.0
@@ -135,7 +137,10 @@ class _Reader:
         warnings += self._collect(self._start_loop_events(objects, warnings, is_cut=events[0].result().is_cut))
         objects = [*(self._add_settings(obj, warnings) for obj in ray.collect(warnings)), *self._collect([workloads])]
         now = self._client.now()
-        snapshot = _make_snapshot(objects, warnings, pulls[0] if pulls else [], now, self._unread)
+        take_snapshot = partial(_make_snapshot, objects, warnings, pulls[0] if pulls else [], now, self._unread)
+        snapshot = take_snapshot()
+        if _has_ignored_object(snapshot) and (watched := self._read_operator_scope()):
+            snapshot = take_snapshot(behaviour=Behaviour(namespaces=frozenset(watched)))
         if query.name:
             named = (snapshot.get_object(ObjectId(top.kind, top.namespace, top.name)) for top in tops)
             count, chains = len(tops), tuple(make_chain(snapshot, top) for top in named if top is not None)
@@ -148,6 +153,13 @@ class _Reader:
         return ChainReport(
             namespace=query.namespace, time=now, object_count=count, chains=chains, notes=notes, known_bugs=bugs
         )
+
+    def _read_operator_scope(self) -> tuple[str, ...]:
+        """Return the namespaces that the only operator is limited to; none if the user may not see it."""
+        try:
+            return find_operator(self._client, own_namespace=self._query.namespace).watched_namespaces
+        except AdvisorError:
+            return ()
 
     def _read_named(self) -> tuple[list[ObservedObject], list[ObservedObject]]:
         """Return the objects of that name, and their RayClusters and Pods."""
@@ -277,6 +289,13 @@ class _Reader:
         return objects
 
 
+def _has_ignored_object(snapshot: Snapshot) -> bool:
+    """Whether an object without a state has waited unusually long for the operator."""
+    chains = (make_chain(snapshot, top) for top in snapshot.list_top_objects() if not top.state)
+    causes = (chain.cause for chain in chains if chain.state is ChainState.BLOCKED)
+    return any(cause is not None and cause.link is LinkKind.OPERATOR and cause.reason is None for cause in causes)
+
+
 def _format_rule(kind: Kind) -> str:
     return format_rule(kind, "get, list" if kind.is_ray else "list")
 
@@ -306,6 +325,8 @@ def _make_snapshot(
     pull_events: list[ObservedObject],
     now: float,
     unread: set[str],
+    *,
+    behaviour: Behaviour | None = None,
 ) -> Snapshot:
     warnings, pulls, tracker = WarningEvents(), ImagePulls(), Judge()
     warnings.listed(now, warning_events)
@@ -320,7 +341,7 @@ def _make_snapshot(
         if change.kind == "RayCluster" and change.name in past:
             pods = None if PODS.name in unread else [pod for pod in changes if pod.cluster == change.name]
             tracker.loops.add_events(change, past[change.name], pods)
-    return Snapshot(changes, tracker, now, unread)
+    return Snapshot(changes, tracker, now, unread, behaviour)
 
 
 def _list_changes(

@@ -34,7 +34,7 @@ _VENDOR: Final = (
     "a cloud provider runs the operator (GKE's Ray operator add-on does: "
     "cloud.google.com/kubernetes-engine/docs/add-on/ray-on-gke). Settings of an "
     "operator that a provider runs cannot be changed: use fewer, larger clusters, and let Kueue admit jobs at a pace "
-    "that it can follow"
+    "that it can follow. The advisor's chart still measures its delay: `kuberay-advisor docs install a-hidden-operator`"
 )
 
 
@@ -49,6 +49,7 @@ class InstalledOperator:
     pod_selector: str
     metrics_port: int
     setup: Setup
+    metrics_port_name: str = ""
     limits: dict[str, float] = field(default_factory=dict)  # cpu in cores, memory in bytes
     watched_namespaces: tuple[str, ...] = ()  # empty for all
     replica_failure: str = ""  # why the Deployment cannot create Pods, in its own words
@@ -221,14 +222,19 @@ def _read_operator(reader: KubeClient, candidate: _Candidate) -> InstalledOperat
         message = "its value is not known, so the objects of all namespaces are taken for this operator's"
         notes.append(ReadNote(where="--watch-namespace", message=message))
         watched = ""
+    elif watched:
+        message = f"the operator ignores Ray objects outside of {watched}, and they were not read"
+        notes.append(ReadNote(where="--watch-namespace", message=message))
     address = known.get("metricsAddr") or flags.get("metrics-addr") or flags.get("metrics-bind-address")
+    port = container.find_metrics_port(str(address or "")) or METRICS_PORT
     return InstalledOperator(
         namespace=namespace,
         name=deployment.metadata.name,
         profile=candidate.profile,
         container=container.name,
         pod_selector=deployment.spec.selector.format(),
-        metrics_port=container.find_metrics_port(str(address or "")) or METRICS_PORT,
+        metrics_port=port,
+        metrics_port_name=next((named.name for named in container.ports or () if named.container_port == port), ""),
         setup=Setup(
             version=_find_version(candidate),
             args=args,

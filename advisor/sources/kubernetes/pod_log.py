@@ -34,8 +34,12 @@ _DEFAULT_CONTAINER = "kubectl.kubernetes.io/default-container"
 OPERATOR_SELECTORS = (
     "app.kubernetes.io/name=kuberay-operator",
     "app.kubernetes.io/component=kuberay-operator",
+    "app.kubernetes.io/part-of=kuberay,app.kubernetes.io/component=operator",
 )
-"""Labels of the operator's Pods in the chart and in the plain manifests."""
+"""Labels of the operator's Pods in KubeRay's chart, in its plain manifests, and in Bitnami's chart.
+
+Only the last may have several labels: a watch excludes the earlier ones by negating them.
+"""
 _HEALTHY_SECONDS = 10.0
 """A connection of this length counts as a success, even without a line."""
 _TIME = re.compile(r"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d+))?(Z|[+-]\d\d:\d\d)")

@@ -14,6 +14,12 @@ spec:
       valuesObject:
         image:
           registry: registry.example.com
+        # Keeps the history when a sync replaces the Pod. It needs a default StorageClass, or storageClass here.
+        persistence:
+          enabled: true
+          annotations:
+            # Also keeps it when the claim leaves the chart, or this Application is deleted.
+            argocd.argoproj.io/sync-options: Prune=false,Delete=false
         monitoring:
           # The name of kube-prometheus-stack's release; remove `monitoring` if you have none.
           kubePrometheusStack: monitoring

@@ -13,6 +13,7 @@ imagePullSecrets: [own, shared]
 operator:
   namespace: ray-system
   title: prod/eu
+  metricsPortName: http-metrics
   selectorLabels:
     app.kubernetes.io/name: kuberay-operator
     app.kubernetes.io/instance: kuberay
@@ -50,6 +51,7 @@ serve:
     ipFamilyPolicy: PreferDualStack
     annotations: {example.com/internal: "true"}
     labels: {tier: tools}
+  pathPrefix: /advisor
   ingress:
     enabled: true
     className: nginx

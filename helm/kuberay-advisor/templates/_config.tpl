@@ -75,6 +75,8 @@ files:
 {{- end }}
 {{- if $serve.login.proxyHeader }}
 {{- $_ := set $login "proxy_header" $serve.login.proxyHeader }}
+{{- end }}
+{{- if $serve.login.proxyTrusted }}
 {{- $_ := set $login "proxy_trusted" $serve.login.proxyTrusted }}
 {{- end }}
 {{- $notify := dict }}
@@ -88,12 +90,9 @@ files:
 {{- if $serve.notify.useProxy }}
 {{- $_ := set $notify "use_proxy" true }}
 {{- end }}
-{{- $hosts := concat (ternary $serve.ingress.hosts list $serve.ingress.enabled) (ternary $serve.httpRoute.hostnames list $serve.httpRoute.enabled) }}
-{{- if and $notify $hosts (not (dig "notify" "service_url" "" $serve.config)) }}
-{{- if not (hasPrefix "*" (first $hosts)) }}
-{{- $isPlain := and $serve.ingress.enabled (not $serve.ingress.tls) }}
-{{- $_ := set $notify "service_url" (printf "%s://%s" (ternary "http" "https" $isPlain) (first $hosts)) }}
-{{- end }}
+{{- $address := include "kuberay-advisor.address" . }}
+{{- if and $notify $address (not (contains "*" $address)) (not (dig "notify" "service_url" "" $serve.config)) }}
+{{- $_ := set $notify "service_url" $address }}
 {{- end }}
 {{- $listen := dict "host" $serve.listenAddress "port" $serve.port }}
 {{- $store := dict "path" (printf "%s/history.db" (include "kuberay-advisor.history" .)) }}

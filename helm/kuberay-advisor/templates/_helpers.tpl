@@ -102,9 +102,10 @@ annotations:
 {{- toYaml (default (dict "app.kubernetes.io/name" "kuberay-operator") .Values.operator.selectorLabels) }}
 {{- end }}
 
+{{/* For the watcher; "" lets it try the known labels. */}}
 {{- define "kuberay-advisor.operatorSelector" -}}
 {{- $pairs := list }}
-{{- range $label, $value := include "kuberay-advisor.operatorLabels" . | fromYaml }}
+{{- range $label, $value := .Values.operator.selectorLabels }}
 {{- $pairs = append $pairs (printf "%s=%s" $label $value) }}
 {{- end }}
 {{- join "," $pairs }}

@@ -19,8 +19,8 @@ template includes it first; it is idempotent. Renders nothing.
 {{- if kindIs "map" $path }}
 {{- $path = $path.path | default "/" }}
 {{- end }}
-{{- if ne $path "/" }}
-{{- fail (printf "ingress.hosts: the path %s of %s cannot be: the pages are at the root of a host; use /" $path $one.host) }}
+{{- if not (has $path (list "/" $values.serve.pathPrefix)) }}
+{{- fail (printf "ingress.hosts: the path %s of %s cannot be: use /, or set serve.pathPrefix to it" $path $one.host) }}
 {{- end }}
 {{- end }}
 {{- $one = $one.host }}
@@ -64,14 +64,16 @@ template includes it first; it is idempotent. Renders nothing.
 {{- end }}
 {{- end }}
 
-{{/* Where readers reach the service, such as https://advisor.example.com; "" where no Ingress or route says it. */}}
+{{/* Where readers reach the service, such as https://advisor.example.com; "" where no Ingress, route or notify.service_url says it. */}}
 {{- define "kuberay-advisor.address" -}}
 {{- $serve := .Values.serve }}
 {{- if $serve.enabled }}
 {{- if and $serve.ingress.enabled $serve.ingress.hosts }}
-{{- printf "%s://%s" (ternary "http" "https" (empty $serve.ingress.tls)) (first $serve.ingress.hosts) }}
+{{- printf "%s://%s" (ternary "http" "https" (empty $serve.ingress.tls)) (first $serve.ingress.hosts) }}{{ $serve.pathPrefix | default "" }}
 {{- else if and $serve.httpRoute.enabled $serve.httpRoute.hostnames }}
-{{- printf "https://%s" (first $serve.httpRoute.hostnames) }}
+{{- printf "https://%s" (first $serve.httpRoute.hostnames) }}{{ $serve.pathPrefix | default "" }}
+{{- else }}
+{{- dig "notify" "service_url" "" $serve.config | trimSuffix "/" }}
 {{- end }}
 {{- end }}
 {{- end }}

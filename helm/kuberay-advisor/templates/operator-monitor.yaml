@@ -2,6 +2,7 @@
 {{- $kind := include "kuberay-advisor.monitorKind" . }}
 {{- if and (ne $kind "PodMonitoring") (include "kuberay-advisor.monitorsOperator" .) }}
 {{- $namespace := include "kuberay-advisor.operatorNamespace" . }}
+{{- $port := .Values.operator.metricsPortName | default "http" }}
 {{- $own := index .Values (untitle $kind) }}
 {{- /* As KubeRay's own chart makes it. Its series about objects have a label namespace of their own. */}}
 {{- $values := mustMerge (dict "scheme" "http" "honorLabels" true) (pick $own "interval" "scrapeTimeout" "relabelings" "metricRelabelings") }}
@@ -20,11 +21,11 @@ spec:
       {{- include "kuberay-advisor.operatorLabels" . | nindent 6 }}
   {{- if eq $kind "ServiceMonitor" }}
   endpoints:
-    {{- include "kuberay-advisor.endpoint" (dict "root" . "values" $values "part" (dict "portField" "targetPort" "port" "http")) | nindent 4 }}
+    {{- include "kuberay-advisor.endpoint" (dict "root" . "values" $values "part" (dict "portField" "targetPort" "port" $port)) | nindent 4 }}
   {{- else }}
   {{- /* The job would be this monitor's name, which the rules take for the advisor's. */}}
   {{- $_ := set $values "relabelings" (prepend $own.relabelings (dict "action" "replace" "targetLabel" "job" "replacement" .Values.operator.name)) }}
   podMetricsEndpoints:
-    {{- include "kuberay-advisor.endpoint" (dict "root" . "values" $values "part" (dict "port" "http")) | nindent 4 }}
+    {{- include "kuberay-advisor.endpoint" (dict "root" . "values" $values "part" (dict "port" $port)) | nindent 4 }}
   {{- end }}
 {{- end }}

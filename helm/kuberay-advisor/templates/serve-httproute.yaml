@@ -15,10 +15,20 @@ spec:
     - matches:
         - path:
             type: PathPrefix
-            value: /
-      {{- with .filters }}
+            value: {{ $.Values.serve.pathPrefix | default "/" }}
+      {{- if or .filters $.Values.serve.pathPrefix }}
       filters:
+        {{- with $.Values.serve.pathPrefix }}
+        - type: URLRewrite
+          urlRewrite:
+            path: {type: ReplacePrefixMatch, replacePrefixMatch: /}
+        - type: RequestHeaderModifier
+          requestHeaderModifier:
+            set: [{name: X-Forwarded-Prefix, value: {{ quote . }}}]
+        {{- end }}
+        {{- with .filters }}
         {{- toYaml . | nindent 8 }}
+        {{- end }}
       {{- end }}
       backendRefs:
         - name: {{ include "kuberay-advisor.fullname" $ }}

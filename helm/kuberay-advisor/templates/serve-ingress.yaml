@@ -1,6 +1,9 @@
 {{- include "kuberay-advisor.resolve" . }}
 {{- with .Values.serve.ingress }}
 {{- if and $.Values.serve.enabled .enabled }}
+{{- $prefix := $.Values.serve.pathPrefix }}
+{{- /* ingress-nginx removes a prefix only through the groups of a regular expression. */}}
+{{- $isPattern := and $prefix (hasKey .annotations "nginx.ingress.kubernetes.io/rewrite-target") }}
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
@@ -20,8 +23,8 @@ spec:
     - host: {{ quote . }}
       http:
         paths:
-          - path: /
-            pathType: Prefix
+          - path: {{ $prefix | default "/" }}{{ if $isPattern }}(/|$)(.*){{ end }}
+            pathType: {{ if $isPattern }}ImplementationSpecific{{ else }}Prefix{{ end }}
             backend:
               service:
                 name: {{ include "kuberay-advisor.fullname" $ }}

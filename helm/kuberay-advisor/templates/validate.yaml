@@ -55,6 +55,9 @@
 {{- if and $serve.login.proxyHeader (not $serve.login.proxyTrusted) }}
 {{- fail "serve.login.proxyHeader needs serve.login.proxyTrusted: else anybody could send the header" }}
 {{- end }}
+{{- if and $serve.pathPrefix (not $serve.login.proxyTrusted) }}
+{{- fail "serve.pathPrefix needs serve.login.proxyTrusted, the addresses of the ingress or gateway: the service takes a prefix only from those" }}
+{{- end }}
 {{- if and $serve.ingress.enabled (not $serve.ingress.hosts) }}
 {{- fail "serve.ingress.enabled needs serve.ingress.hosts: the service answers only to names that it knows" }}
 {{- end }}

@@ -350,7 +350,7 @@ data:
 
     [notify]
     cooldown = "1d"
-    service_url = "https://advisor.example.com"
+    service_url = "https://advisor.example.com/advisor"
     severities = ["critical", "warning", "info"]
     slack_url_file = "/var/run/secrets/kuberay-advisor/slack/url"
     use_proxy = true
@@ -636,7 +636,7 @@ spec:
         team: ray
         tier: tools
       annotations:
-        checksum/config: 2cc831dc7ae258f9b8ec36dffb36ed928b05aebb8071f77c3b5e457e7383d9a3
+        checksum/config: ce3dfe569149ebcdb878871cb56570bf0678d934b946c675700091f7265d73f1
         example.com/owner: tools
     spec:
       serviceAccountName: advisor
@@ -1007,7 +1007,7 @@ spec:
     - host: "advisor.example.com"
       http:
         paths:
-          - path: /
+          - path: /advisor
             pathType: Prefix
             backend:
               service:
@@ -1043,8 +1043,14 @@ spec:
     - matches:
         - path:
             type: PathPrefix
-            value: /
+            value: /advisor
       filters:
+        - type: URLRewrite
+          urlRewrite:
+            path: {type: ReplacePrefixMatch, replacePrefixMatch: /}
+        - type: RequestHeaderModifier
+          requestHeaderModifier:
+            set: [{name: X-Forwarded-Prefix, value: "/advisor"}]
         - responseHeaderModifier:
             set:
             - name: X-Robots-Tag

@@ -496,7 +496,7 @@ spec:
             - --scrape-pods
             - --operator-cpu-limit=0.1
             - --scrape-interval=5s
-            - --log-pod=ray/app.kubernetes.io/name=kuberay-operator
+            - --log-pod=ray/
             - --qps=10
             - --burst=20
             - --keys=20

@@ -340,7 +340,7 @@ spec:
             - --scrape-pods
             - --operator-cpu-limit=0.1
             - --scrape-interval=5s
-            - --log-pod=ray/app.kubernetes.io/name=kuberay-operator
+            - --log-pod=ray/
             - --no-watch
             - --qps=10
             - --burst=20

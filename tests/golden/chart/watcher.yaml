@@ -244,7 +244,7 @@ spec:
             - --scrape-pods
             - --operator-cpu-limit=2
             - --scrape-interval=5s
-            - --log-pod=ray-system/app.kubernetes.io/name=kuberay-operator
+            - --log-pod=ray-system/
             - --namespace=team-a
             - --namespace=team-b
             - --qps=10

@@ -189,7 +189,6 @@ def test_operator_flags_replace_operators_of_the_file(file: Path) -> None:
         ("[notify]\nseverities = 3", "notify.severities ... critical, warning, info"),
         ("[login]\nproxy_header = 'a b'", "(allowed: the name of an HTTP header)"),
         ("[login]\nproxy_header = 'X-User'", "line 2: login.proxy_header needs login.proxy_trusted"),
-        ("[login]\nproxy_trusted = ['10.0.0.0/8']", "login.proxy_trusted has no effect without login.proxy_header"),
         ("[login]\nproxy_trusted = ['ten']", "login.proxy_trusted ... 10.0.0.0/8"),
         ("[login]\ntoken_file = ''", "login.token_file cannot be '' (allowed: a path)"),
         ("[listen]\nallowed_hosts = ['a:1/']", "listen.allowed_hosts ... without ports"),

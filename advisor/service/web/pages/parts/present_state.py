@@ -7,6 +7,7 @@ from advisor.analysis.owners import get_platform_problem
 from advisor.model.formatting import format_age
 from advisor.model.incident import Incident
 from advisor.model.report import Report
+from advisor.model.results.checks import Link, Outcome
 from advisor.report.document_model import Block, Paragraph
 from advisor.report.summary import make_summary
 from advisor.report.summary.headline import capitalise
@@ -70,6 +71,9 @@ def list_doubts(service: Service, status: OperatorStatus, outdated: Outdated | N
         yield from describe_failure(status.failure)
     elif status.report is None:
         yield Paragraph(NO_REPORT, style="empty")
+    for check in service.sidecar_checks(status.operator):
+        if check.outcome is Outcome.FAILED and check.link in (Link.OPERATOR, Link.WATCHER):
+            yield Paragraph(f"{check.text} {check.fix}", style="notice", role="alert")
     for issue in service.health_issues():
         if issue.operator == status.operator:
             yield Paragraph(f"{issue.text}.", style="stale")
