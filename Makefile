@@ -52,9 +52,13 @@ BROWSER := tests/browser
 SUMMARY := .venv-test/summary.txt
 VERSION := $(shell sed -n 's/^__version__ = "\(.*\)"/\1/p' advisor/__init__.py)
 
+# A line like the next one names the group in which `help` lists the targets below it.
+##@ Everyday
 .PHONY: help
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-20s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^##@ / { group = substr($$0, 5); if (!(group in rows)) order[++count] = group } \
+	  /^[a-z-]+:.*## / { rows[group] = rows[group] sprintf("  %-20s %s\n", $$1, $$2) } \
+	  END { for (i = 1; i <= count; i++) printf "%s\n%s\n", order[i], rows[order[i]] }' $(MAKEFILE_LIST)
 
 .PHONY: demo
 demo: ## install into .venv and serve a demo with a simulated operator
@@ -65,10 +69,12 @@ demo: ## install into .venv and serve a demo with a simulated operator
 install: .venv/.stamp build
 	$(DEMO)/python -m pip install --quiet --disable-pip-version-check --no-deps --force-reinstall dist/*.whl
 
+##@ Single checks
 .PHONY: smoke
 smoke: install ## analyse an example with this machine's Python and without extras
 	$(DEMO)/kuberay-advisor analyze --recording advisor/examples/saturated-one-worker --verbose >/dev/null
 
+##@ Everyday
 .PHONY: quick
 quick: ## check style, types and layers, and test the core
 	$(MAKE) --jobs=2 types core-tests lint layers
@@ -87,16 +93,19 @@ test-all: system-deps lab-build .venv-sbom/.stamp ## as `test`, plus what a rele
 	@echo "test-all: passed"
 	@cat $(SUMMARY)
 
+##@ Single checks
 .PHONY: lint
 lint: .venv-test/.stamp ## check style and formatting with ruff
 	$(TEST)/ruff check
 	$(TEST)/ruff format --check
 
+##@ Everyday
 .PHONY: format
 format: .venv-test/.stamp ## format the code and apply ruff's fixes
 	$(TEST)/ruff check --fix
 	$(TEST)/ruff format
 
+##@ Single checks
 # At the lowest priority, mypy uses the time in which tests wait or coverage is reported.
 .PHONY: types
 types: .venv-test/.stamp ## check types with mypy
@@ -138,6 +147,7 @@ fuzz-properties: .venv-test/.stamp
 wheel: .venv-test/.stamp build
 	$(TEST)/python -m pip install --quiet --no-deps --force-reinstall dist/*.whl
 
+##@ Generated files
 # grafana-dashboard-builder generates the dashboards from the YAML files in dashboards/sources.
 .PHONY: dashboards
 dashboards: .venv-dashboards/.stamp ## write dashboards/*.json from their sources (DASHBOARDS_ARGS="--clusters --out DIR")
@@ -177,6 +187,7 @@ rules-replay: .venv-test/.stamp ## replay the rules over all recordings, and lis
 chart: .venv-test/.stamp ## update the chart's rules, dashboards, schema and README
 	$(TEST)/python -m scripts.chart
 
+##@ Tools and dependencies
 # Uses Helm 4 from PATH, else from conda-forge, else builds it with Go, which takes some minutes once.
 # Without Helm, the chart's tests are skipped; in CI they fail.
 .PHONY: chart-tools
@@ -198,6 +209,7 @@ tools: .venv-tools/.stamp ## install actionlint, cosign, crane, helm, kubectl, k
 
 RECORDINGS ?= tests/shared/recordings tests/shared/recordings-1.8.0
 
+##@ Simulated trials
 .PHONY: sizing
 sizing: .venv-test/.stamp ## simulate planned loads and write docs/operator-sizing.md
 	$(TEST)/python -m scripts.sizing
@@ -219,6 +231,7 @@ LAB = $(TEST)/python -m tests.lab
 LAB_ARGS ?=
 REPEAT ?= 1
 
+##@ The lab
 .PHONY: lab-build
 lab-build: .venv-test/.stamp ## build the lab's programs (needs Go; up to half an hour the first time)
 	$(LAB) build
@@ -320,6 +333,7 @@ lab-smoke: .venv-test/.stamp ## run one small scenario, if the lab is built
 BUILD_DATE = $(shell git log -1 --format=%ct 2>/dev/null || $(PYTHON) -c 'import os; print(int(os.stat("PKG-INFO").st_mtime))' \
   2>/dev/null || echo 1580601600)
 
+##@ Packages
 .PHONY: build
 build: .venv-build/.stamp ## build a reproducible sdist and wheel in dist/
 	rm -rf dist
@@ -337,6 +351,7 @@ compiled-test: compiled-wheel wheel ## test queues and simulator of the compiled
 	PYTHONSAFEPATH=1 PYTHONPATH="$(CURDIR)/build/compiled" $(TEST)/python -m pytest -p no:cacheprovider tests/simulator \
 	  tests/sidecar/runtime tests/legacy tests/compiled/same_results.py
 
+##@ Single checks
 # Ray is large, so it is not in the test environment; its folder comes first on sys.path.
 .PHONY: ray-test
 ray-test: .venv-ray/.stamp wheel ## test the engine ray on a real Ray
@@ -347,6 +362,7 @@ ray-test: .venv-ray/.stamp wheel ## test the engine ray on a real Ray
 	$(TEST)/python -m pip install --quiet --disable-pip-version-check --no-deps --require-hashes --requirement $< --target $(@D)
 	touch $@
 
+##@ Packages
 # Licences are read from the test environment, which has the same versions as an installation.
 .PHONY: sbom
 sbom: .venv-sbom/.stamp .venv-test/.stamp build ## bills of materials (CycloneDX) of an install and of the image, in dist/; and docs/licences.md
@@ -372,6 +388,7 @@ image: ## build the container image with docker or podman (IMAGE=NAME IMAGE_ARGS
 
 include release.mk
 
+##@ Tools and dependencies
 # Lock files cover every platform and Python >= 3.11, hold hashes, and name no index.
 .PHONY: lock
 lock: .venv-lock/.stamp ## pin the dependencies again (UPGRADE=--upgrade for the newest)
@@ -397,6 +414,7 @@ lock: .venv-lock/.stamp ## pin the dependencies again (UPGRADE=--upgrade for the
 system-deps: ## as root or in CI, install the Debian packages that tests need; otherwise list them
 	@scripts/system-deps.sh $(SYSTEM_TOOLS)
 
+##@ Everyday
 .PHONY: clean
 clean: ## remove environments, builds and caches
 	rm -rf .venv .venv-{test,build,compile,lock,sbom,dashboards,python,ray,tools} $(BROWSER)/node_modules build dist htmlcov lab-recordings \

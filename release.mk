@@ -17,6 +17,7 @@ REPOSITORY = $(or $(REGISTRY),$(error set REGISTRY=HOST/PATH: where image and ch
 RELEASE_FILES := *.whl *.tar.gz *.tgz *.cdx.json *.ref
 RELEASE_NOTES = awk '/^\#\# / { is_ours = $$2 == "[$(VERSION)]"; next } is_ours' CHANGELOG.md
 
+##@ Releases
 .PHONY: release-check
 release-check: ## fail unless TAG=vX.Y.Z is the package's version, has a changelog section, and REGISTRY is set
 	@[[ "$${TAG:-}" == "v$(VERSION)" ]] || { echo "release-check: TAG is '$${TAG:-}', but advisor/__init__.py has $(VERSION)" >&2; exit 1; }
