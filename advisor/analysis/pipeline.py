@@ -25,6 +25,7 @@ from advisor.report.summary.headline import make_headline
 from advisor.signals.facts.facts_signals import FactsObservation
 from advisor.signals.objects.bug_signs import find_report_bugs
 from advisor.signals.settings import get_known_values
+from advisor.signals.work.account import list_poll_loads
 
 if TYPE_CHECKING:
     from advisor.analysis.comparing.change_history import ChangeHistory
@@ -182,6 +183,7 @@ def _describe(loaded: LoadedInput, diagnosed: Diagnosed, target: Target, options
         state=present.state,
         delay=None if measure is None else measure.delay,
         incidents=diagnosed.incidents,
+        poll_loads=list_poll_loads(diagnosed.diagnoses[-1].case.signals),
         load_delays=_list_load_delays(loaded.observed, verdict.case.episode, options),
     )
 

@@ -7,17 +7,18 @@ from typing import Final
 import msgspec
 
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.causes import write_seconds
 from advisor.diagnosis.causes.loops import LOOP_TITLE, find_delaying_loop
 from advisor.diagnosis.engine import Diagnosis, is_cause, rule_for
 from advisor.diagnosis.findings import insufficient_data, operator_fails
+from advisor.diagnosis.waits import CIRCUMSTANCES, WaitCause, covers_most, explain_wait
 from advisor.knowledge.logs import is_server_error
 from advisor.model.finding import Confidence, Finding, FindingCode
 from advisor.model.formatting import format_instant, format_kind
 from advisor.model.incident import Incident
 from advisor.model.reason import Owner, Reason, ReasonKind, Statement, StatementSource
-from advisor.model.signal import Window, divide
+from advisor.model.signal import Window
 from advisor.model.signals import EpisodeKind
+from advisor.model.worker_time import WorkerTime
 from advisor.reasons.component import Stage
 from advisor.reasons.kinds import PAGES, get_owner
 from advisor.reasons.matching import find_fault
@@ -26,9 +27,6 @@ from advisor.reasons.ranking import rate_reason
 _MAX_HOLDERS: Final = 8
 _HOLDER_FACTOR: Final = 4.0
 """Each object that holds up the others takes this many times as long as the next busiest one."""
-_CIRCUMSTANCES: Final = (FindingCode.RESYNC_LOAD, FindingCode.SETTING_NOT_APPLIED, FindingCode.PRIORITY_STARVATION)
-"""Findings that are the cause only if there is no other. The first two come with any rollout. Starvation follows from
-any long backlog, and holds up a request only if it was made while the operator was down."""
 _EXITS: Final = (ReasonKind.OPERATOR_OOM_KILLED, ReasonKind.OPERATOR_CRASHES)
 _RECOVERY_SECONDS: Final = 60.0
 """After an exit, a new process takes the lease and lists all objects within this time, and its Pod becomes ready."""
@@ -111,23 +109,22 @@ def _close_if_idle(incident: Incident, diagnoses: Sequence[Diagnosis]) -> Incide
 def _explain(
     incident: Incident, diagnoses: Sequence[Diagnosis], reasons: Sequence[Reason], downtimes: Sequence[Window]
 ) -> Explained:
-    """Find the one cause of an incident: what is stated for its time, or else what the figures of its time prove."""
+    """Find the one cause of an incident: a stated failure, an operator that was down, or what its wait shows."""
     diagnosis = _choose_diagnosis(incident, diagnoses)
-    causes = sorted(filter(_can_delay_requests, diagnosis.findings), key=lambda found: found.code in _CIRCUMSTANCES)
+    causes = sorted(filter(_can_delay_requests, diagnosis.findings), key=lambda found: found.code in CIRCUMSTANCES)
     earlier = [other for other in diagnoses if other.case.episode.window.end <= diagnosis.case.episode.window.start]
-    if earlier and causes and causes[0].code is FindingCode.WORKERS_SATURATED:
-        causes = [*_find_slower_server(diagnosis, earlier[-1]), *causes]
+    wait = explain_wait(incident, diagnosis, earlier[-1].case if earlier else None, causes)
     reasons = [reason for reason in reasons if not _is_earlier_exit(reason, incident, diagnosis.case)]
     reason = next((reason for reason in reasons if _stops_requests(reason, incident)), None)
-    reason = reason or find_delaying_loop(incident, causes, reasons, diagnosis.case.thresholds.hot_key_share)
+    reason = reason or find_delaying_loop(incident, wait.finding, reasons, diagnosis.case.thresholds.hot_key_share)
     down_seconds = sum(window.overlap(incident.since, incident.last_late) for window in downtimes)
     if reason is not None:
-        code = get_finding_code(reason)
+        code, wait = get_finding_code(reason), WaitCause(None, worker_time=wait.worker_time if reason.loops else None)
         finding = make_stated_finding(reason, next((found for found in causes if found.code is code), None))
-    elif 2.0 * down_seconds > incident.last_late - incident.since and not diagnosis.case.episode.is_outage:
-        finding, causes = operator_fails.describe_silence(diagnosis.case, down_seconds), []
-    elif causes:
-        finding = causes[0]
+    elif covers_most(downtimes, incident) and not diagnosis.case.episode.is_outage:
+        finding, causes, wait = operator_fails.describe_silence(diagnosis.case, down_seconds), [], WaitCause(None)
+    elif wait.finding is not None:
+        finding = wait.finding
     else:
         finding = insufficient_data.leave_open(diagnosis.case, diagnosis.supported, diagnosis.open_causes)
     is_open = finding.code is FindingCode.INSUFFICIENT_DATA
@@ -136,7 +133,9 @@ def _explain(
         cause=None if is_open else finding.code,
         reason="" if reason is None else reason.meaning,
         findings=tuple(dict.fromkeys(other.code for other in causes if other.code is not finding.code)),
-        holders=() if reason is not None else _list_holders(diagnosis, finding),
+        holders=() if reason is not None else _list_holders(diagnosis, finding, wait.worker_time),
+        account=wait.account,
+        worker_time=wait.worker_time,
     )
     return Explained(explained, finding, diagnosis, reason)
 
@@ -149,19 +148,6 @@ def _choose_diagnosis(incident: Incident, diagnoses: Sequence[Diagnosis]) -> Dia
         return window.overlap(incident.since, incident.last_late), -abs(window.end - incident.last_late)
 
     return max(diagnoses, key=count_shared_seconds)
-
-
-def _find_slower_server(during: Diagnosis, before: Diagnosis) -> list[Finding]:
-    """Return the finding of a slow API server if that, and not more load, is why the workers became busy.
-
-    Their busy time is the number of writes times the time of each, so the cause is the factor that rose more.
-    """
-    old, new = before.case, during.case
-    slowdown = divide(write_seconds(new), write_seconds(old))
-    growth = divide(*(case.signals.client.write_requests_per_second.value for case in (new, old)))
-    if slowdown is None or growth is None or slowdown <= growth:
-        return []
-    return [finding for finding in during.findings if finding.code is FindingCode.API_SERVER_SLOW]
 
 
 def _can_delay_requests(finding: Finding) -> bool:
@@ -191,10 +177,10 @@ def _covers(reason: Reason, incident: Incident) -> bool:
     return reason.first_seen <= middle and (reason.is_ongoing or reason.last_seen >= middle)
 
 
-def _list_holders(diagnosis: Diagnosis, cause: Finding) -> tuple[str, ...]:
+def _list_holders(diagnosis: Diagnosis, cause: Finding, time: WorkerTime | None) -> tuple[str, ...]:
     """Return the few objects that take most of the time of the workers that the others wait for, if there are such."""
     signals = diagnosis.case.signals
-    controller = signals.controller(cause.subject) or diagnosis.case.longest_waiting
+    controller = None if time is None else signals.controller(time.controller)
     if controller is None or not rule_for(cause.code).is_about_waits:
         return ()
     keys = [key for key in signals.keys if key.controller == controller.controller]

@@ -27,7 +27,13 @@ class KnownIncident(NamedTuple):
 def copy_cause(explained: Incident, measured: Incident) -> Incident:
     """Return the figures of one incident with the cause of another."""
     return replace(
-        measured, cause=explained.cause, reason=explained.reason, findings=explained.findings, holders=explained.holders
+        measured,
+        cause=explained.cause,
+        reason=explained.reason,
+        findings=explained.findings,
+        holders=explained.holders,
+        account=explained.account,
+        worker_time=explained.worker_time,
     )
 
 

@@ -9,6 +9,7 @@ import msgspec
 
 from advisor.model.finding import FindingCode
 from advisor.model.inputs.policy import Positive
+from advisor.model.worker_time import WorkerTime
 
 CLEANUP_SECONDS: Final = 120.0
 """Operator delay that a clean-up may always have: no user waits for it, but its Pods keep their nodes and quota."""
@@ -185,6 +186,8 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     holders: tuple[str, ...] = ()  # the few objects that occupy the workers, if there are such
     quote: str = ""  # the error of the request that waited longest, if most of them had one
     is_lower_bound: bool = False  # the median request already waited when it was first seen
+    account: str = ""  # where the time went, in words
+    worker_time: WorkerTime | None = None  # of the controller for which the requests queued, if they did
 
 
 class LoadDelay(msgspec.Struct, frozen=True, kw_only=True):

@@ -15,6 +15,7 @@ from advisor.model.reason import KnownBug, Reason, ReasonKind, State
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, KeyLoad, NamespaceLoad
 from advisor.model.start import ClusterStart, UnreadyClusters
+from advisor.model.worker_time import PollLoad
 
 
 class TimelineSeries(msgspec.Struct, frozen=True, kw_only=True):
@@ -126,6 +127,7 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
     load_delays: tuple[LoadDelay, ...] = ()  # of the largest and the last loads, in order of time
     calibration: dict[str, float] = {}  # by quantity, the factor by which measured changes corrected `predictions`
     recommendation: Recommendation | None = None  # None for data without times
+    poll_loads: tuple[PollLoad, ...] = ()  # of the objects that run at the end
 
     def find_largest(self, quantity: str) -> float | None:
         """Return the largest value of a figure over all controllers; None if none has it."""

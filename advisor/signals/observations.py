@@ -4,6 +4,7 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Sequence
 from copy import copy
 from dataclasses import replace
+from functools import cached_property
 from itertools import pairwise, starmap
 
 import msgspec
@@ -42,7 +43,7 @@ from advisor.signals.requests.estimate import OperatorSeries, estimate_delay, li
 from advisor.signals.requests.estimated_loads import estimate_loads, list_late_bursts
 from advisor.signals.requests.loads import list_request_loads
 from advisor.signals.requests.periods import skip_handover
-from advisor.signals.requests.stops import find_downtimes
+from advisor.signals.requests.stops import find_downtimes, find_failing_writes
 from advisor.signals.samples.curves import Gauge, merge_times
 from advisor.signals.samples.instances import LEASE, Instances, is_foreign
 from advisor.signals.samples.series_names import CORE_SERIES, OBJECT_SERIES, VANISHED_LABEL
@@ -355,9 +356,17 @@ class Observations:
             absent_series=tuple(name for name in CORE_SERIES if name not in self._store.names()),
             api_server=self._api_server.signals(window),
             profile=self._profile,
+            work=self._digest.work.sum_by_purpose(window, self.activity.list_running(window)),
+            failing_writes=self._failing_writes,
             restart_times=tuple(time for time in self._instances.list_restarts(self.all_rollouts) if time in window),
         )
         return measured if self.stated is None else fill_gaps(measured, self.stated, "", [])
+
+    @cached_property
+    def _failing_writes(self) -> tuple[Window, ...]:
+        series = self._select_series()
+        stops = find_failing_writes(self._client, series.divide_scrapes(), series.calm_seconds)
+        return tuple(stop.window for stop in stops)
 
     def measure_loop(self, loop: Loop) -> Loop:
         """Return a loop with its shares of the operator's work during its last minutes."""

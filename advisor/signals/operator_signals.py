@@ -1,7 +1,11 @@
 """All signals of an operator, with the profile that explains them."""
 
+import msgspec
+
 from advisor.knowledge.profile import Profile
 from advisor.knowledge.profiles import KUBERAY
+from advisor.model.inputs.work import Purpose
+from advisor.model.signal import Window
 from advisor.model.signals import (
     ApiServerSignals,
     ControllerSignals,
@@ -12,6 +16,16 @@ from advisor.model.signals import (
     NamespaceLoad,
     TimeBudget,
 )
+
+
+class ControllerWork(msgspec.Struct, frozen=True, kw_only=True):
+    """One controller's reconciles in the log, and the objects that it polls."""
+
+    seconds: dict[Purpose, float] = {}
+    reconciles: float = 0.0
+    poll_count: float = 0.0
+    running_count: int = 0  # at the window's end
+    running_peak: int = 0
 
 
 class OperatorSignals(Figures, frozen=True, kw_only=True, omit_defaults=True):
@@ -27,6 +41,8 @@ class OperatorSignals(Figures, frozen=True, kw_only=True, omit_defaults=True):
     api_server: ApiServerSignals | None = None  # None if the input has no series of the API server
     profile: Profile = KUBERAY
     restart_times: tuple[float, ...] = ()  # without rollouts
+    work: dict[str, ControllerWork] = msgspec.field(default_factory=dict)
+    failing_writes: tuple[Window, ...] = ()  # times of the whole observation in which many got 5xx or no answer
 
     def controller(self, name: str) -> ControllerSignals | None:
         """Return the controller with this label, or None."""

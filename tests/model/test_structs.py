@@ -111,6 +111,7 @@ from advisor.model.results.whatif import Advised
 from advisor.model.signal import Quality, Signal, Unit, Window, measured, missing
 from advisor.model.signals import ApiServerSignals, Episode, EpisodeKind, Figures, KeyLoad, NamespaceLoad
 from advisor.model.start import ClusterStart, PodStart, StartPhase, UnreadyClusters, UnreadyGroup
+from advisor.model.worker_time import PollLoad, TimeShare, WorkerTime
 from advisor.signals.operator_signals import OperatorSignals
 from tests.model import history_examples
 from tests.report import fleet_examples, whatif_examples
@@ -313,6 +314,8 @@ EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
         key_counts={},
         polled_counts={},
     ),
+    WorkerTime(controller="rayjob", workers=1.0, busy_workers=1.0, places=(TimeShare("cpu", 0.0, 0.1),)),
+    PollLoad(controller="rayjob", running_count=9, poll_seconds=0.1, pause_seconds=3.0, workers=1.0, other_workers=0.0),
     Measurements(finished=(), unfinished=(), reasons=()),
     AllowedRanges(schema="kuberay-advisor/allowed/v1", figures={"client.requests_per_second": AllowedRange(most=9.0)}),
     CheckedFigure(name="makespan_seconds", least=None, most=9.0, value=8.0, unit="seconds", is_allowed=True),

@@ -51,9 +51,9 @@ def _explain_rate(queue: Queue, name: str, chosen: Sizing) -> str:
         )
     if queue.polled_count and queue.poll_seconds:
         workers = queue.polled_count * queue.work_seconds / (queue.poll_seconds + queue.work_seconds)
-        polled = f"About {queue.polled_count:,.0f} running {format_kind(queue.controller)}s"
-        poll = f"each takes {work}, after a pause of {queue.poll_seconds:g} s"
-        return f"{polled} need {_format_number(workers)} reconcile workers for their polls: {poll}."
+        polled = f"On average, {queue.polled_count:,.0f} starting and running {format_kind(queue.controller)}s"
+        poll = f"a step or poll takes {work}, after a pause of {queue.poll_seconds:g} s"
+        return f"{polled} need {_format_number(workers)} reconcile workers in all: {poll}."
     now, then = (_format_number(60.0 * workers / queue.work_seconds) for workers in (queue.workers, chosen.concurrency))
     workers_now = _name(name, chosen.with_value(name, queue.workers))
     return f"A reconcile takes {work}: {now} a minute with {workers_now}, {then} with {chosen.concurrency:g}."

@@ -28,10 +28,10 @@ def name_driver(finding: Finding, reasons: Sequence[Reason]) -> Finding:
 
 
 def find_delaying_loop(
-    incident: Incident, causes: Sequence[Finding], reasons: Sequence[Reason], min_share: float
+    incident: Incident, cause: Finding | None, reasons: Sequence[Reason], min_share: float
 ) -> Reason | None:
     """Return the costliest loop of an incident's time, if loops were most of the work that made requests late."""
-    if not causes or causes[0].code not in _OF_LOAD:
+    if cause is None or cause.code not in _OF_LOAD:
         return None
     middle = (incident.since + incident.last_late) / 2.0
 

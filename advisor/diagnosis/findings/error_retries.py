@@ -42,6 +42,30 @@ _ALL_FAIL_RATIO = 0.95
 _MAX_NAMED = 3
 ERROR_LABEL = "most frequent error: "
 """Begins the evidence whose rest is text of the operator's log."""
+FAILING_WRITES = "The API server answered many of the operator's writes with 5xx, or not at all."
+
+
+def describe_failing_writes(case: Case) -> Finding:
+    """Return the finding for requests that waited for failed writes, however many other reconciles succeeded."""
+    signals = case.signals
+    errors = [
+        evidence(f"errors of {controller.controller}", controller.errors_per_second)
+        for controller in signals.controllers
+        if controller.errors_per_second.value
+    ]
+    if signals.log.commonest_error:
+        errors.append(Evidence(text=f"{ERROR_LABEL}{signals.log.commonest_error}", origin="operator log"))
+    return finding(
+        case,
+        _PAGE,
+        confidence=Confidence.MEDIUM,
+        summary="Objects wait for the retry of a failed write, and not for a reconcile worker.",
+        shown=(evidence("answers 5xx", signals.client.server_error_ratio), *errors),
+        next_steps=(
+            'read the errors in the operator\'s log ("Reconciler error"); if an admission webhook fails, they name it',
+            "kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations",
+        ),
+    )
 
 
 def _examine(case: Case) -> Finding | None:

@@ -156,7 +156,11 @@ def _examine(case: Case) -> Finding | None:
     checks = _checks(case)
     if any(result.refuted for result in checks) or causes.cause_hidden(case) or causes.more_workers_are_slower(case):
         return None
+    return describe_shortage(case, worst)
 
+
+def describe_shortage(case: Case, worst: ControllerSignals) -> Finding:
+    """Return the finding for one controller with a backlog."""
     if worst.controller in case.signals.profile.fixed_workers:
         next_step = "this controller's reconcile workers are fixed; find out why its reconciles take so long"
     else:
@@ -174,7 +178,7 @@ def _examine(case: Case) -> Finding | None:
             evidence("objects in the backlog, mean", worst.backlog_mean),
             evidence("objects in the backlog, peak", worst.backlog_peak),
         ),
-        checks=checks,
+        checks=_checks(case),
         next_steps=(next_step,),
         subject=worst.controller,
         lost_seconds=_estimate_lost_seconds(case),

@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from advisor.diagnosis.engine import is_cause, rule_for
+from advisor.diagnosis.time_wording import describe_room
 from advisor.model.advice import Patch, Prediction
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.formatting import describe_quantity, format_instant, format_value
@@ -54,6 +55,7 @@ def make_entries(report: Report) -> Iterator[Block]:
     changes = steps.describe_changes(report)
     if not (step.changes_settings or changes):  # changes stand beside the load that they are for
         yield Entry("Settings", [Paragraph(_describe_recommendation(report))], views=View.BRIEF, rank=_USEFUL)
+    yield Entry("Room", [Paragraph("" if report.ongoing_incident else describe_room(report.poll_loads))], rank=_USEFUL)
     yield from _make_others(report)
     yield from _make_past(report, "" if step.changes_settings else changes)
     yield Entry("Requests", [Paragraph("" if report.delay is None else describe_delay(report.delay))], rank=_EXTRA)

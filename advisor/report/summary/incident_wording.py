@@ -18,13 +18,14 @@ _MAX_NAMED: Final = 3
 
 
 def describe_incident(incident: Incident, now: float) -> str:
-    """Say when it was, who waited how long, why, and which objects held up the others."""
+    """Say when it was, who waited how long, why, which objects held up the others, and where the time went."""
     clock = format_clock(format_instant(incident.since), now)
     if incident.until is None:
         time = f"Since {clock} ({format_age(max(now, incident.last_late) - incident.since)}, ongoing)"
     else:
         time = f"At {clock}, for {format_age(incident.until - incident.since)} (over)"
-    return f"{time}, {describe_impact(incident)}: {describe_cause(incident)}.{_describe_holders(incident)}"
+    details = f"{_describe_holders(incident)} {incident.account}".rstrip()
+    return f"{time}, {describe_impact(incident)}: {describe_cause(incident)}.{details}"
 
 
 def describe_impact(incident: Incident) -> str:

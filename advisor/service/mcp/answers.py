@@ -6,6 +6,7 @@ from itertools import islice
 from typing import Final
 
 from advisor.analysis.whatif import wording as whatif_wording
+from advisor.diagnosis.time_wording import describe_room
 from advisor.model.advice import Patch
 from advisor.model.finding import Finding, FindingCode, Severity
 from advisor.model.formatting import describe_quantity, format_instant, format_value
@@ -114,6 +115,8 @@ def describe_diagnosis(latest: LatestReport, patch_kind: str) -> Iterator[Paragr
     if (standing := report.recommendation) is not None:
         sentences = (describe_status(standing), describe_headroom(standing), describe_standing(standing))
         yield [f"Standing recommendation: {mark(' '.join(filter(None, sentences)))}"]
+    if report.ongoing_incident is None and (room := describe_room(report.poll_loads)):
+        yield [f"Room: {mark(room)}"]
     yield from _describe_open_questions(report, mark)
     # An inconclusive finding repeats its candidates as evidence, and its questions as actions.
     reasons = {f"{candidate.code}: {candidate.reason}" for candidate in report.candidates}

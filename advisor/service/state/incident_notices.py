@@ -38,7 +38,7 @@ def describe_turn(recorded: RecordedIncident, time: float, report: Report | None
         kind=NoticeKind.NEW if incident.until is None else NoticeKind.RESOLVED,
         code=code,
         severity=Severity.CRITICAL,
-        title=_OPEN_TITLE if code is FindingCode.INSUFFICIENT_DATA else rule_for(code).title,
+        title=_OPEN_TITLE if incident.cause is None else rule_for(incident.cause).title,
         summary=join_lines(headline, recorded.quote),
         verdict=headline,
         time=time,

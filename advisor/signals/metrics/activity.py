@@ -4,6 +4,7 @@ import math
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from itertools import accumulate, pairwise
 from statistics import fmean
 from typing import Final
@@ -15,7 +16,7 @@ from advisor.model.inputs.source_data import Series, SeriesStore
 from advisor.model.signal import Window, divide
 from advisor.signals.metrics.client import ClientSeries
 from advisor.signals.metrics.controllers import ControllerSeries
-from advisor.signals.samples.curves import increase, increases
+from advisor.signals.samples.curves import Gauge, increase, increases
 from advisor.signals.samples.instances import Instances
 from advisor.signals.samples.series_names import OBJECT_SERIES, PROVISIONED
 
@@ -170,6 +171,16 @@ class ActivitySeries:
         has_burst = totals[last] - totals[first] > _MAX_POSTS_PER_POLLED * polled[first]
         is_steady = polled[first] >= max(_MANY_POLLED, _STEADY_SHARE * polled[last]) and not has_burst
         return Window(times[first], times[last]) if is_steady else whole
+
+    def list_running(self, window: Window) -> dict[str, Sequence[float]]:
+        """Return the number of running RayJobs and of RayServices at each scrape of a window, by controller."""
+        return {controller: count.slice(window)[1] for controller, count in self._running.items()}
+
+    @cached_property
+    def _running(self) -> dict[str, Gauge]:
+        jobs = (job for job in self._store.get(_JOB_STATUS) if job.labels.get("deployment_status") == "Running")
+        services = self._store.get(OBJECT_SERIES["RayService"])
+        return {"rayjob": self._instances.count_objects(jobs), "rayservice": self._instances.count_objects(services)}
 
     def _count(self, series: Iterable[Series], times: Sequence[float]) -> list[float]:
         """Return the number of objects at each time."""

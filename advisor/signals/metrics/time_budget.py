@@ -11,6 +11,7 @@ from msgspec.structs import replace
 
 from advisor.model.signal import Quality, Signal, Unit, Window, measured, missing
 from advisor.model.signals import ClientSignals, ControllerSignals, ProcessSignals, TimeBudget
+from advisor.model.worker_time import TimeShare
 
 _PARTS = ("api_server", "client_limiter", "cpu", "external")
 _NO_BUSY_TIME = "no worker was busy in the window"
@@ -52,6 +53,27 @@ def time_budget(
     shares = {part: _share(part, busy, uppers, estimates, window) for part in _PARTS}
     total = measured(busy, Unit.WORKER_SECONDS, origin="busy worker seconds of all controllers", window=window)
     return TimeBudget(busy_worker_seconds=total, **shares, rest=_rest(busy, uppers, window))
+
+
+def bound_places(
+    busy: float, calling_seconds: float | None, client: ClientSignals, process: ProcessSignals, window: Window
+) -> tuple[TimeShare, ...]:
+    """Return the range of each part in the ``busy`` seconds of one controller, which may have had all of each.
+
+    ``calling_seconds`` are those in which it usually makes external calls; None if it makes none.
+    """
+    uppers = {
+        "api_server": _measured_bound(client.api_seconds, busy).seconds,
+        "client_limiter": _measured_bound(client.limiter_wait_seconds, busy).seconds,
+        "cpu": _cpu_bound(process, busy, window).seconds,
+    }
+    left = max(0.0, busy - sum(uppers.values()))
+    uppers |= {"rest": left} if calling_seconds is None else {"external": min(busy, max(left, calling_seconds))}
+    surplus = sum(uppers.values()) - busy
+    return tuple(
+        TimeShare(part, round(max(0.0, seconds - surplus) / busy, 3), round(seconds / busy, 3))
+        for part, seconds in uppers.items()
+    )
 
 
 def with_external_share(budget: TimeBudget, external: Signal) -> TimeBudget:

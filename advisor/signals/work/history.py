@@ -1,14 +1,15 @@
 """Reads the measured work of any window: totals by key and purpose, and hot keys."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from msgspec.structs import replace
 
-from advisor.model.inputs.work import HotPeriod, Key, Work, WorkInterval, WorkRow
+from advisor.model.inputs.work import HotPeriod, Key, Purpose, Work, WorkInterval, WorkRow
 from advisor.model.signal import Window
 from advisor.model.signals import KeyLoad, NamespaceLoad
+from advisor.signals.operator_signals import ControllerWork
 from advisor.signals.samples.interval_index import IntervalIndex
 
 
@@ -57,6 +58,24 @@ class WorkHistory:
         for row, time_share, count_share in self._list_rows(window):
             totals[row.key].add(row, time_share, count_share)
         return dict(totals)
+
+    def sum_by_purpose(self, window: Window, running: Mapping[str, Sequence[float]]) -> dict[str, ControllerWork]:
+        """Return the work of each controller; ``running`` has the metrics' counts, for where no object was seen."""
+        sums = defaultdict[str, dict[Purpose, KeyTotals]](lambda: defaultdict(KeyTotals))
+        for row, time_share, count_share in self._list_rows(window):
+            sums[row.key.controller][row.purpose].add(row, time_share, count_share)
+        intervals, work = list(self._list_intervals(window)), {}
+        for name in sorted({*sums, *running}):
+            seen = [interval.polled_counts.get(name, 0) for interval in intervals]
+            counts = seen if any(seen) else running.get(name) or [0]
+            work[name] = ControllerWork(
+                seconds={purpose: total.busy_seconds for purpose, total in sums[name].items()},
+                reconciles=sum((total.reconciles for total in sums[name].values()), 0.0),
+                poll_count=sums[name][Purpose.POLLS].reconciles,
+                running_count=round(counts[-1]),
+                running_peak=round(max(counts)),
+            )
+        return work
 
     def count_keys(self, controller: str, totals: Iterable[Key], window: Window) -> int:
         """Return how many keys of a controller were reconciled at least; ``totals`` are those of the window."""

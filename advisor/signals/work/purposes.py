@@ -11,7 +11,7 @@ from advisor.model.inputs.work import Key, Purpose, WorkRow
 KINDS: Final = frozenset({"RayCluster", "RayJob", "RayService"})
 _RESTING_STATES: Final = ("complete", "failed", "suspended", "validationfailed")
 _ECHO_SECONDS: Final = 60.0
-"""The last write of a change queues its key again, and that reconcile is no resync. Assumed, with its queue wait."""
+"""For this long, reconciles still belong to the change that has settled, or to a new RayService. Assumed."""
 _TIME: Final = itemgetter(0)
 
 
@@ -47,7 +47,8 @@ class Purposes:
         if not count:
             return Purpose.CHANGES
         since, need = needs[count - 1]
-        return Purpose.CHANGES if need is Purpose.RESYNCS and row.first_line - since < _ECHO_SECONDS else need
+        may_follow_change = need is Purpose.RESYNCS or row.key.controller == "rayservice"
+        return Purpose.CHANGES if may_follow_change and row.first_line - since < _ECHO_SECONDS else need
 
     def count_polled(self, time: float) -> dict[str, int]:
         """Return the running objects of each controller that has some."""
@@ -67,6 +68,6 @@ def _find_need(change: ObjectChange) -> Purpose:
     if change.kind == "RayCluster":
         is_whole = state == "ready" and (change.ready_workers or 0) == (change.desired or 0)
         return Purpose.RESYNCS if is_whole or state == "suspended" else Purpose.CHANGES
-    if state == "running":
+    if state == "running" or change.kind == "RayService":  # which is polled in any state
         return Purpose.POLLS
     return Purpose.RESYNCS if state in _RESTING_STATES else Purpose.CHANGES

@@ -10,6 +10,7 @@ from advisor.model.advice import Status, Upgrade, raise_setting
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.incident import Blame, Category, Incident, Objective, Request, RequestKind
 from advisor.model.signal import Window
+from advisor.model.worker_time import TimeShare, WorkerTime
 from advisor.report.documents.recommendation import make_day_table
 from advisor.service.record.values import DeliveryState, RecordedIncident
 from advisor.service.state.incident_notices import describe_turn
@@ -60,6 +61,25 @@ def make_world_with_late_repairs() -> World:
     answer = RecentRequests(time=NOW, observed_since=NOW - 600.0, requests=requests)
     world.store.record.save(world.store.record.load_follower("one", Objective()).add_requests(answer))
     return world
+
+
+@pytest.mark.parametrize(
+    ("purposes", "first_bar"),
+    [
+        ((TimeShare("polls", 0.6, 1.0),), "polls ... 60% to 100% ... not known ... 40%"),
+        ((), "needs the operator's log"),
+    ],
+)
+def test_page_and_notice_say_where_the_time_went(purposes: tuple[TimeShare, ...], first_bar: str) -> None:
+    world, sentence = make_world(), "API requests were held up by the priority level ray."
+    places = (TimeShare("api_server", 0.2, 0.8),)
+    time = WorkerTime(controller="rayjob", workers=1.0, busy_workers=1.0, purposes=purposes, places=places)
+    recorded = add_estimated_incident(world, NOW - 900.0)
+    recorded = replace(recorded, incident=replace(recorded.incident, account=sentence, worker_time=time))
+    world.store.record.put_incident(recorded)
+    text = page(world, f"/incidents/{recorded.id}").text
+    assert text == Mentions(f"{sentence} ... for what ... {first_bar} ... in what ... API requests ... 20% to 80%")
+    assert sentence in describe_turn(recorded, NOW).summary
 
 
 class TestOverview:

@@ -47,6 +47,7 @@ from advisor.service.web.pages.components import (
     use_arrows,
 )
 from advisor.service.web.pages.operator import delay_chart
+from advisor.service.web.pages.parts.worker_time import list_time_sections
 from advisor.service.web.request_args import MAX_DIGITS, abort_if_unknown, get_page, make_pager
 
 _PAGE_ROWS: Final = 50
@@ -140,6 +141,7 @@ def make_view(service: Service, number: int) -> View:
         *_list_tiles(recorded, deliveries),
         Section("Over time", [_draw(service, recorded, details, changes)], "charts", "two-thirds plots stacked"),
         Section("Cause", cause, "cause", "third"),
+        *list_time_sections(incident.worker_time),
         Section(
             "Who waited", list(_list_requests(recorded, details.requests)), "requests", "two-thirds" if teams else ""
         ),
@@ -226,6 +228,7 @@ def _explain_cause(recorded: RecordedIncident) -> Iterator[Block]:
     incident, finding = recorded.incident, recorded.explanation.finding
     link = () if incident.cause is None else (" (", make_finding_link(incident.cause), ")")
     yield Paragraph((capitalise(wording.describe_cause(incident)), *link, "."))
+    yield Paragraph(incident.account)
     yield Code(recorded.quote, "text")
     if incident.holders:
         yield Paragraph(f"{wording.name_holders(incident)} occupied the workers.")

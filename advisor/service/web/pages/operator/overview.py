@@ -7,6 +7,7 @@ from typing import Final
 import msgspec
 from flask import url_for
 
+from advisor.diagnosis.time_wording import describe_room
 from advisor.model.advice import Recommendation
 from advisor.model.formatting import UNKNOWN, format_age, format_setting
 from advisor.model.incident import Delay, DelayOrigin
@@ -65,11 +66,12 @@ def make_view(service: Service, name: str) -> View:
     )
     picture = layout_charts([replace(chart, width=_CHART_WIDTH, height=_CHART_HEIGHT)], "delay")
     words = span.words if window == whole else f"{format_age(window.seconds)} on record"
+    room = "" if report is None or outdated or report.ongoing_incident else describe_room(report.poll_loads)
     sections = [
         _make_share_tile(history.delay, words),
         _make_delay_tile(history),
         _make_advice_tile(name, None if report is None else report.recommendation, changes),
-        Section(delay_chart.TITLE, [picture], "delay", "plots"),
+        Section(delay_chart.TITLE, [picture, Paragraph(room)], "delay", "plots"),
         Section("Incidents", list(_list_incidents(service, name, incidents, span)), "incidents", "greater"),
         Section("For the teams", list(_list_problems(service, status, outdated, span)), "blocked", "lesser"),
     ]
@@ -103,6 +105,8 @@ def _make_headline(
         blocks.append(Paragraph(UNREADABLE, style="empty"))
     elif report is not None and outdated is None and state.health is Health.UNKNOWN:
         blocks.append(Paragraph(report.verdict))
+    if status.incident is not None and outdated is None:
+        blocks.append(Paragraph(status.incident.incident.account))
     if state.step.text:
         blocks.append(Entry("Do", make_step_blocks(state.step._replace(command=""))))
     about: tuple[str | Span, ...] = (_describe_settings(status),)
