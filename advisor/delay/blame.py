@@ -1,22 +1,25 @@
-"""Who is responsible for a wait: the last finished reconcile decides, then the object's statements, then metrics."""
+"""Who is responsible for a wait: the last finished reconcile decides, then the object's statements, then metrics.
+
+Our model of KubeRay's steps will always lack cases, so a step that is not taken proves nothing. A wait is charged only
+on evidence that does not come from that model: the operator is down, its queue is behind, its writes fail, or its cache
+is stale. Once it has had its chance, the wait is unexplained, however many objects share it, and makes no incident.
+"""
 
 import math
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
-from advisor.delay.evidence import Health, Reconcile, ReconcileLog
+from advisor.delay.evidence import Reconcile, ReconcileLog
+from advisor.delay.health import SETTLE_SECONDS, Health
 from advisor.delay.steps import Owed, Step
 from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
 from advisor.model.incident import Blame
 from advisor.model.inputs.source_data import Subject
 from advisor.model.reason import Statement, StatementSource
 
-SETTLE_SECONDS: Final = 4.0
-"""By then a watch shows what a reconcile has done, and KubeRay's own pause between two steps, up to 3 s, is over."""
 _SKEW_SECONDS: Final = 0.5
 """The operator may get a watch event earlier than we do."""
-_SEVERAL_TEAMS: Final = 2
 
 
 class Verdict(NamedTuple):
@@ -32,6 +35,7 @@ class Verdict(NamedTuple):
 FaultFinder = Callable[[Statement], Verdict | None]
 """Returns whose fault an error or a statement is; None if it does not say."""
 NOT_TRIED: Final = Verdict(Blame.OPERATOR)
+UNEXPLAINED: Final = Verdict(Blame.UNEXPLAINED)
 
 
 @dataclass(slots=True, eq=False)
@@ -42,7 +46,9 @@ class Wait:
     since: float
     changed_at: float  # when what is owed last changed; earlier evidence is about something else
     verdict: Verdict | None = NOT_TRIED  # None for a wait that was found, until there is evidence
-    is_widespread: bool = False  # its step has succeeded for nobody
+    is_widespread: bool = False  # a policy refuses it that stops the platform
+    is_queued: bool = False  # it began with an event for which KubeRay queues its object, whatever is owed
+    was_looked_at: bool = False  # by a reconcile, which the log will forget
     refusal: Verdict | None = None  # its team's, before a failure of the operator hid that
 
     @property
@@ -82,13 +88,27 @@ class Evidence:
         last = next(iter(self.log.list_last(wait.owed.actor.id, now)), None)
         if last is None or last.outcome is None or last.ended < wait.changed_at - _SKEW_SECONDS:
             return self._find_stated_failure(wait)
+        if self._was_retried(wait, last):
+            return self._find_stated_failure(wait)
         if last.outcome.subject is Subject.ERROR:
-            error = Statement(source=StatementSource.LOG, message=last.outcome.detail, since=last.ended, at=last.ended)
-            return self.find_fault(error) or self._find_stated_failure(wait)
+            return self._find_logged_fault(last) or self._find_stated_failure(wait)
         if last.outcome.subject is Subject.EXPECTATION and wait.owed.terminating_pod:
             return blame_terminating_pod(wait.owed)
+        lagging = Verdict(Blame.OPERATOR, last_at=last.ended)
         # A conflict or an unmet expectation: its cache lags. That outranks no refusal, and proves no step.
-        return self._find_stated_failure(wait) or (NOT_TRIED if wait.is_charged else None)
+        return self._find_stated_failure(wait) or (lagging if wait.is_charged else None)
+
+    def _was_retried(self, wait: Wait, last: Reconcile) -> bool:
+        """Whether a later reconcile has ended without a line, and so without an error."""
+        actor = wait.owed.actor
+        until = min(self.log.until - SETTLE_SECONDS, self.health.get_drained_at(actor.kind))
+        return last.ended < until and not self.log.shows_none(actor.id, last.ended, until)
+
+    def _find_logged_fault(self, reconcile: Reconcile) -> Verdict | None:
+        outcome, time = reconcile.outcome, reconcile.ended
+        if outcome is None or outcome.subject is not Subject.ERROR:
+            return None
+        return self.find_fault(Statement(source=StatementSource.LOG, message=outcome.detail, since=time, at=time))
 
     def _find_stated_failure(self, wait: Wait) -> Verdict | None:
         if not wait.owed.actor.statements:  # as for nearly all of a backlog, which is judged at each scrape
@@ -99,68 +119,70 @@ class Evidence:
 
     def find_inaction(self, wait: Wait, now: float) -> Verdict | None:
         """Return the verdict on a step that the operator has had its chance to take, and has not taken."""
-        if now - wait.changed_at < SETTLE_SECONDS:
+        if now - wait.changed_at < SETTLE_SECONDS or self.has_missed_event(wait, now):
             return None
         actor = wait.owed.actor
         finished = self.log.list_last(actor.id, now - SETTLE_SECONDS)
         fruitless = [reconcile for reconcile in finished if reconcile.began >= wait.changed_at - _SKEW_SECONDS]
         # One reconcile may have read an older version, or may only have prepared the step with a write of its own.
         is_repeated = sum(reconcile.began > max(wait.changed_at, actor.t) for reconcile in fruitless) > 1
-        if not (is_repeated and all(map(self._is_unexplained, fruitless))) and not self._has_caught_up(wait, now):
+        has_looked = is_repeated and all(map(self._is_unexplained, fruitless))
+        if not (has_looked or self._has_caught_up(wait) or self._is_in_teams_backoff(wait, now)):
             return None
         if wait.owed.terminating_pod:
             return blame_terminating_pod(wait.owed)
         error = fruitless[0].outcome if fruitless else None
         if error is None or error.subject is not Subject.ERROR:
-            return Verdict(Blame.UNEXPLAINED)
+            return UNEXPLAINED
         return Verdict(Blame.UNEXPLAINED, error.detail, last_at=error.time)
 
     def _is_unexplained(self, reconcile: Reconcile) -> bool:
         outcome = reconcile.outcome
         if outcome is None or outcome.subject is not Subject.ERROR:
             return outcome is None
-        return self.find_fault(Statement(source=StatementSource.LOG, message=outcome.detail)) is None
+        return self._find_logged_fault(reconcile) is None
 
-    def _has_caught_up(self, wait: Wait, now: float) -> bool:
+    def _is_in_teams_backoff(self, wait: Wait, now: float) -> bool:
+        """Whether an object waits for its retry after a mistake of its team, so that a long queue is not the cause."""
+        actor = wait.owed.actor.id
+        last = None if wait.is_queued else next(iter(self.log.list_last(actor, now)), None)
+        if last is None or (fault := self._find_logged_fault(last)) is None:
+            return False
+        return fault.blame is Blame.TEAM and self.log.shows_none(actor, last.ended, now)
+
+    def _has_caught_up(self, wait: Wait) -> bool:
         """Whether the metrics show that the object is neither queued, nor being reconciled, nor in a back-off."""
-        actor, failed_at = wait.owed.actor, self.health.failed_at
+        drained_at, failed_at = self.health.get_drained_at(wait.owed.actor.kind), self.health.failed_at
         # The pause before a retry doubles, so it is at most as long as the wait before it.
         retry_at = failed_at + min(MAX_BACKOFF_SECONDS, failed_at - wait.since)
-        if self.health.get_drained_at(actor.kind) < max(wait.changed_at, retry_at) + SETTLE_SECONDS:
-            return False
-        # Without any reconcile since, its cache lacks the change.
-        return not (wait.is_charged and self.log.shows_none(actor.id, wait.changed_at - SETTLE_SECONDS, now))
+        return drained_at >= max(wait.changed_at, retry_at)
 
-    def list_widespread(self, waits: Iterable[Wait]) -> list[Wait]:
-        """Return the waits of several teams for one step that one policy refuses, or that fails without a reason.
+    def has_missed_event(self, wait: Wait, now: float) -> bool:
+        """Whether the operator has logged on, but has not reacted to an event that it watches: its cache is stale.
 
-        Only those count that began after the step last succeeded for anybody.
+        A reconcile of the last moments is left out, since it may be the one that takes the step.
         """
-        groups: dict[tuple[Step, str], list[Wait]] = {}
-        for wait in waits:
-            verdict, step = wait.verdict, wait.owed.step
-            is_candidate = verdict is not None and (verdict.policy or verdict.blame is Blame.UNEXPLAINED)
-            is_unserved = min(wait.since, wait.changed_at) > self.served_at.get(step, -math.inf)
-            if verdict is not None and is_candidate and is_unserved:
-                groups.setdefault((step, verdict.policy), []).append(wait)
-        return [wait for group in groups.values() if _count_teams(group) >= _SEVERAL_TEAMS for wait in group]
-
-    def is_left_behind(self, wait: Wait, now: float) -> bool:
-        """Whether a step succeeds for others again, and this object has had its retry since."""
-        served_at = self.served_at.get(wait.owed.step, -math.inf)
-        if wait.verdict is None or served_at < wait.since:
+        since, until = wait.changed_at - SETTLE_SECONDS, now - SETTLE_SECONDS
+        if (
+            not wait.is_queued
+            or until < wait.changed_at
+            or not self.log.since <= since < self.log.until - SETTLE_SECONDS
+        ):
             return False
-        failed_at = wait.verdict.last_at or wait.verdict.first_at
-        return failed_at is None or failed_at > served_at or now > failed_at + MAX_BACKOFF_SECONDS + SETTLE_SECONDS
+        wait.was_looked_at = wait.was_looked_at or not self.log.shows_none(wait.owed.actor.id, since, until)
+        return not wait.was_looked_at
+
+    def is_unproven(self, wait: Wait, now: float) -> bool:
+        """Whether a wait lasts with nothing against the operator so far; the next scrapes will decide."""
+        if wait.verdict != NOT_TRIED or now - wait.since < SETTLE_SECONDS:
+            return False
+        has_kept_up = self.health.has_kept_up(wait.owed.actor.kind, wait.since, now)
+        return has_kept_up and not self.has_missed_event(wait, now)
 
 
 def blame_terminating_pod(owed: Owed) -> Verdict:
     """Return the verdict on a wait for a Pod that does not terminate."""
     return Verdict(Blame.TEAM, f"Pod {owed.terminating_pod} is still terminating")
-
-
-def _count_teams(waits: Iterable[Wait]) -> int:
-    return len({wait.owed.actor.namespace for wait in waits})
 
 
 def _is_about(statement: Statement, wait: Wait) -> bool:

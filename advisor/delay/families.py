@@ -4,7 +4,7 @@ from advisor.delay.state import Cluster, Family
 from advisor.delay.steps.owed import get_details
 from advisor.delay.steps.raycluster import count_wanted_pods
 from advisor.model.inputs.source_data import ObjectChange
-from advisor.model.reason import ObjectId
+from advisor.model.reason import FINISHED_STATES, ObjectId
 
 
 class Families:
@@ -13,7 +13,7 @@ class Families:
     def __init__(self) -> None:
         self._families: dict[ObjectId, Family] = {}
         self._clusters: dict[ObjectId, Cluster] = {}
-        self._selectors: dict[ObjectId, dict[ObjectId, None]] = {}  # RayJobs, by the RayCluster that they wait for
+        self._selectors: dict[ObjectId, dict[ObjectId, None]] = {}  # owners, by the RayCluster that they name
 
     def list_tops(self) -> list[ObjectId]:
         """Return the top object of each family."""
@@ -25,6 +25,10 @@ class Families:
         if family is not None and (selected := _find_selected(family.owner)) is not None:
             family.selected = self._clusters.get(selected, Cluster()).latest
         return family
+
+    def get_cluster(self, change: ObjectChange) -> Cluster:
+        """Return the state of a RayCluster, given it or one of its Pods."""
+        return self._clusters.get(_get_cluster_id(change)) or Cluster()
 
     def has(self, change: ObjectChange) -> bool:
         """Whether an earlier version of an object is known."""
@@ -51,7 +55,7 @@ class Families:
         if change.kind == "Pod":
             tops = _update_pod(cluster, change)
         else:
-            tops = [*self._update_cluster(cluster, change), *self._selectors.get(name, ())]
+            tops = list(dict.fromkeys((*self._update_cluster(cluster, change), *self._selectors.get(name, ()))))
         if cluster.latest is None and not cluster.pod_count:
             del self._clusters[name]
         return tops
@@ -107,8 +111,11 @@ def _get_top(cluster: ObjectChange) -> ObjectId:
     return ObjectId(kind, cluster.namespace, name) if kind in ("RayJob", "RayService") else cluster.id
 
 
-def _find_selected(job: ObjectChange | None) -> ObjectId | None:
-    """Return the RayCluster of another family for which a RayJob waits."""
-    if job is None or job.state != "Initializing" or not get_details(job).is_cluster_selected:
+def _find_selected(owner: ObjectChange | None) -> ObjectId | None:
+    """Return the RayCluster that a RayJob or RayService needs. KubeRay finds it by name, whoever owns it."""
+    if owner is None or owner.state in FINISHED_STATES:
         return None
-    return ObjectId("RayCluster", job.namespace, get_details(job).cluster)
+    details = get_details(owner)
+    if not details.cluster or (details.is_cluster_selected and owner.state != "Initializing"):
+        return None
+    return ObjectId("RayCluster", owner.namespace, details.cluster)

@@ -2,16 +2,20 @@
 
 A request is open for as long as `list_owed` has a step for it. A step that becomes due while we watch counts from that
 change. One that is found counts from the time in its objects, and only once there is evidence against the operator.
+A step that the operator takes confirms the wait for it. A request that its user withdraws was not served.
 """
 
 import math
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
-from advisor.delay.blame import NOT_TRIED, SETTLE_SECONDS, Evidence, Verdict, Wait
-from advisor.delay.evidence import Scrape
+from advisor.delay.blame import NOT_TRIED, UNEXPLAINED, Evidence, Verdict, Wait
+from advisor.delay.downtimes import Downtimes
 from advisor.delay.families import Families
+from advisor.delay.health import SETTLE_SECONDS, Scrape
+from advisor.delay.measure import MIN_OBSERVED_SECONDS
 from advisor.delay.open_request import OpenRequest, begin_wait
+from advisor.delay.policies import PolicyOutages
 from advisor.delay.state import Family, is_ray_pod
 from advisor.delay.steps import Behaviour, Owed, Step, list_owed
 from advisor.delay.steps.owed import get_details, get_spec_time
@@ -22,6 +26,8 @@ from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import RAY_KINDS, ObjectId
 
 _CREATIONS: Final = {"Pod": Step.CREATE_PODS, "RayCluster": Step.CREATE_CLUSTER}
+_REMOVALS: Final = (Step.DELETE_JOB, Step.CLEAN_UP_REDIS, Step.REMOVE_FINALIZER)
+"""The steps by which the operator itself makes an object go."""
 
 _Slot = tuple[ObjectId, RequestKind, Category]
 """Has at most one open request."""
@@ -34,6 +40,8 @@ class Ledger:
         self._evidence = evidence
         self._behaviour = behaviour
         self._families = Families()
+        self._policies = PolicyOutages(self._families, evidence.served_at)
+        self.downtimes = Downtimes()
         self._open: dict[ObjectId, dict[_Slot, OpenRequest]] = {}
         self._last_keys: dict[ObjectId, dict[tuple[str, Category], tuple[float, int]]] = {}
         self._timers: dict[ObjectId, float] = {}
@@ -55,15 +63,19 @@ class Ledger:
         tops = families.update(change)
         is_lost = born_at is not None and families.get_birth(change) is None
         self._note_work(change, is_found=is_found)
+        if change.kind in _CREATIONS and (is_found or change.event == "ADDED"):
+            self._policies.note_pods(change)
         for top in () if self._is_blind else tops:
             if is_found:
                 self._forget(top)  # what seemed to be owed followed from an incomplete state
             for request in self._open.get(top, {}).values():
-                self._judge(request, now)
+                self._judge(top, request, now)
                 request.has_creation |= change.event == "ADDED"
                 if is_lost and born_at is not None and born_at >= request.opened_at:
                     request.interrupt(now)  # the operator has done its part, and has to do it again
             self._update(top, now, is_found=is_found)
+            for request in () if is_found else self._open.get(top, {}).values():
+                request.wait.is_queued |= request.wait.changed_at == now and _queues(change, request.wait.owed.actor)
 
     def add_scrape(self, scrape: Scrape) -> None:
         """Add the operator's metrics at one time."""
@@ -96,22 +108,30 @@ class Ledger:
         if self._behaviour.namespaces is None:  # the log may have shown since that a namespace is watched
             for top in list(self._open):
                 self._update(top, now)
-        requests = {request.wait: request for request in self._list_requests()}
-        for wait, request in requests.items():
-            self._judge(request, now)
-            if wait.is_widespread and self._evidence.is_left_behind(wait, now):
+        for top, requests in list(self._open.items()):
+            passed_over = [request.passed_over for request in requests.values()]
+            for request in requests.values():
+                self._judge(top, request, now)
+            if passed_over != [request.passed_over for request in requests.values()]:
+                self._update(top, now)
+        stopped = self._policies.select_stopped((request.wait for request in self._list_requests()), now)
+        for request in self._list_requests():
+            if request.wait in stopped:
+                request.wait.is_widespread = True
+            elif request.wait.is_widespread and self._policies.is_left_behind(request.wait, now):
                 request.interrupt(now)
-        for wait in self._evidence.list_widespread(requests):
-            wait.is_widespread = True
 
     def take_finished(self) -> list[Request]:
         """Return the requests that have finished since the last call."""
         finished, self._finished = self._finished, []
         return finished
 
-    def list_open(self) -> list[Request]:
+    def list_open(self, now: float) -> list[Request]:
         """Return the open requests that wait, or have waited for the operator; call `review` first."""
-        requests = (request.freeze() for request in self._list_requests())
+        requests = (
+            request.freeze_unproven() if self._evidence.is_unproven(request.wait, now) else request.freeze()
+            for request in self._list_requests()
+        )
         return [request for request in requests if request.list_turns(0.0) or request.held_since is not None]
 
     def list_waiting(self) -> list[tuple[float, str]]:
@@ -132,6 +152,7 @@ class Ledger:
         if not is_found:
             if creation is not None and change.event == "ADDED":
                 served_at[creation] = change.t
+                self.downtimes.add_work(change.t)
             return
         created_at = change.created_at if creation is not None else None
         self._worked_at = max(self._worked_at, created_at or 0.0, get_details(change).status_written_at or 0.0)
@@ -156,12 +177,13 @@ class Ledger:
         """Bring the requests of a family in line with its state."""
         self._timers.pop(top, None)
         family, requests = self._families.get(top), self._open.pop(top, {})
-        due = {} if family is None else self._select_due(family, now)
+        due = {} if family is None else self._select_due(family, requests, now)
         for slot, request in list(requests.items()):
             before = request.wait.owed
-            owed = due.get(slot) or before._replace(step=Step.WAIT, terminating_pod="")
-            if owed.step is not before.step and before.step not in _CREATIONS.values():
-                self._evidence.served_at[before.step] = now
+            owed = due.get(slot) or before._replace(step=Step.WAIT, terminating_pod="", mistake="")
+            if before.step is not Step.WAIT:
+                request.is_cancelled = slot not in due and _is_withdrawn(before, family)
+            self._note_outcome(request, owed, now)
             request.move_on(owed, now)
             if slot in due:
                 continue
@@ -179,16 +201,26 @@ class Ledger:
         elif family is None:
             self._forget(top)
 
-    def _select_due(self, family: Family, now: float) -> dict[_Slot, Owed]:
+    def _note_outcome(self, request: OpenRequest, following: Owed, now: float) -> None:
+        """Note a step that was taken; a cancellation shows no success, and confirms no wait."""
+        step = request.wait.owed.step
+        if request.is_cancelled:
+            if self._evidence.is_unproven(request.wait, now):
+                request.apply(UNEXPLAINED, now)
+        elif following.step is not step and step not in _CREATIONS.values():
+            self._evidence.served_at[step] = now
+
+    def _select_due(self, family: Family, requests: Mapping[_Slot, OpenRequest], now: float) -> dict[_Slot, Owed]:
         """Return the first step of each request that is due, and set a timer for the later ones."""
-        due: dict[_Slot, Owed] = {}
+        steps: dict[_Slot, list[Owed]] = {}
         is_watched = self._is_watched(family.top.namespace)
-        for owed in list_owed(family, self._behaviour):
-            slot = (owed.subject, owed.kind, owed.category)
+        for owed in sorted(list_owed(family, self._behaviour), key=_rank):
             if owed.is_timed and owed.due_at is not None and owed.due_at > now:
                 self._set_timer(family.top, owed.due_at)
-            elif slot not in due or due[slot].step is Step.WAIT:
-                due[slot] = owed if is_watched else owed._replace(is_certain=False)
+            else:
+                slot = (owed.subject, owed.kind, owed.category)
+                steps.setdefault(slot, []).append(owed if is_watched else owed._replace(is_certain=False))
+        due = {slot: requests[slot].choose(own) if slot in requests else own[0] for slot, own in steps.items()}
         for name, cluster in family.clusters.items():
             subject = ObjectId("RayCluster", family.top.namespace, name)
             scale_up = due.get((subject, RequestKind.SCALE_UP, Category.START))
@@ -216,11 +248,14 @@ class Ledger:
         last_keys[subject.kind, owed.category] = (max(time, last_time), count + 1)
         return f"{time:.3f}" if time > last_time else f"{time:.3f}+{count}"
 
-    def _judge(self, request: OpenRequest, now: float) -> None:
+    def _judge(self, top: ObjectId, request: OpenRequest, now: float) -> None:
         wait, evidence = request.wait, self._evidence
         if wait.owed.step is Step.WAIT:
             return
-        verdict = evidence.find_failure(wait, now)
+        if wait.verdict == UNEXPLAINED and evidence.has_missed_event(wait, now):
+            # An idle operator's log shows that only with its next lines.
+            wait.verdict, request.passed_over = NOT_TRIED, None
+        verdict = evidence.find_failure(wait, now) or self._find_backoff(top, wait)
         is_teams = wait.verdict is not None and wait.verdict.blame is Blame.TEAM
         if verdict is None and not is_teams and (wait.owed.is_certain or wait.verdict is not None):
             verdict = evidence.find_inaction(wait, now)
@@ -233,6 +268,15 @@ class Ledger:
         if verdict is not None:
             request.apply(verdict, now)
 
+    def _find_backoff(self, top: ObjectId, wait: Wait) -> Verdict | None:
+        """Return the refusal for which an object already waited when a deadline passed; nothing wakes it for that."""
+        if not wait.owed.is_timed or wait.is_queued:
+            return None
+        others = (request.wait for request in self._open[top].values() if request.wait is not wait)
+        verdicts = (other.verdict for other in others if other.owed.actor.id == wait.owed.actor.id)
+        refusals = (verdict for verdict in verdicts if verdict is not None and verdict.blame is Blame.TEAM)
+        return next((verdict._replace(policy="") for verdict in refusals), None)
+
     def _date(self, request: OpenRequest, verdict: Verdict) -> None:
         """Set the begin of a wait that was found, or not known to be owed, when its first evidence comes."""
         wait, due_at = request.wait, request.wait.owed.due_at
@@ -240,13 +284,11 @@ class Ledger:
             wait.since = verdict.first_at or wait.since
         elif verdict.blame is Blame.OPERATOR:
             # While the operator still worked for others, the object may have been stuck for a reason of its own.
-            stopped_at = max(due_at or math.inf, self._worked_at)
+            is_passed_over = due_at is not None and due_at + MIN_OBSERVED_SECONDS < self._worked_at
+            stopped_at = math.inf if is_passed_over else max(due_at or math.inf, self._worked_at)
             wait.since = min(wait.since, stopped_at, max(due_at or 0.0, verdict.first_at or math.inf))
         else:
             wait.since = min(wait.since, due_at or verdict.first_at or math.inf)
-            if not verdict.policy:  # what was stuck before the observation shows no outage of its step
-                served_at = self._evidence.served_at
-                served_at[wait.owed.step] = max(served_at.get(wait.owed.step, -math.inf), wait.since)
         request.is_lower_bound = wait.since != due_at
 
     def _finish(self, request: OpenRequest) -> None:
@@ -256,6 +298,31 @@ class Ledger:
         is_needless = request.last_step in _CREATIONS.values() and not request.has_creation and is_doubtful
         if finished.turns and not is_needless:
             self._finished.append(finished)
+
+
+def _rank(owed: Owed) -> tuple[bool, ...]:
+    """Order the operator's steps first, the certain ones before the others; of waits, the RayCluster's says most."""
+    is_wait = owed.step is Step.WAIT
+    return is_wait, not owed.is_certain, is_wait and owed.actor.kind != "RayCluster"
+
+
+def _queues(change: ObjectChange, actor: ObjectChange) -> bool:
+    """Whether KubeRay queues an object for a change: of its spec, or of what it owns (SetupWithManager)."""
+    if change.kind == "Pod":
+        return actor.kind == "RayCluster" and change.cluster == actor.name
+    if change.id == actor.id:
+        return change.observed is None or change.observed != change.generation
+    return change.owner == f"{actor.kind}/{actor.name}"
+
+
+def _is_withdrawn(owed: Owed, family: Family | None) -> bool:
+    """Whether a step that is no longer owed has ended with a deletion or an edit of its object."""
+    before = owed.actor
+    if owed.step in _REMOVALS or before.deletion is not None:
+        return False
+    objects = () if family is None else (family.owner, *family.list_clusters())
+    actor = next((found for found in objects if found is not None and found.id == before.id), None)
+    return actor is None or actor.deletion is not None or actor.generation != before.generation
 
 
 def _count_pods(owed: Owed) -> int:

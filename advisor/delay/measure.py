@@ -1,8 +1,8 @@
 """The operator delay of an observation, and the incidents in it; the same rules for requests and for metrics."""
 
 import math
-from bisect import bisect_left, bisect_right
-from collections import Counter
+from bisect import bisect_left, bisect_right, insort
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import accumulate
@@ -121,8 +121,10 @@ class Measure:
         return [wait for wait in late if misses[bisect_left(misses, wait.late_at)] - wait.late_at < self.calm_seconds]
 
     def make_incident(self, group: Sequence[LateWait]) -> Incident:
-        """Return the figures of one incident's waits."""
-        until, middle = max(wait.until for wait in group), _find_median(group)
+        """Return the figures of one incident's waits. Assumed requests give them only if no real one was late."""
+        since, until = min(wait.since for wait in group), max(wait.until for wait in group)
+        group = [wait for wait in group if wait.request is not None] or group
+        middle = _find_median(group)
         by_delay = sorted(group, key=attrgetter("seconds"), reverse=True)
         # Metrics do not show when most requests came, so their range reaches up to the worst time.
         low = middle.seconds if middle.bounds is None else middle.bounds[0]
@@ -134,7 +136,7 @@ class Measure:
             if wait.request is not None:
                 kinds[wait.request.kind, wait.category] += round(wait.weight)
         return Incident(
-            since=round(min(wait.since for wait in group), 3),
+            since=round(since, 3),
             until=round(until, 3) if self.has_ended(until, self.now) else None,
             last_late=round(until, 3),
             delay_seconds=round(low, 3),
@@ -165,23 +167,33 @@ def _find_median(waits: Sequence[LateWait]) -> LateWait:
     return ordered[bisect_left(totals, totals[-1] / 2.0)]
 
 
+class _Served(NamedTuple):
+    """The waits of one kind of request that the operator has served, in order of time."""
+
+    timely_begins: list[float]
+    ends: list[float]
+
+
 def measure_requests(requests: Iterable[Request], start: float, now: float, objective: Objective) -> Measure | None:
     """Measure the delay of observed requests; None if none waited for the operator from ``start`` on.
 
     Earlier requests only show when an incident began.
     """
-    turns = [(request, request.get_longest_turn(now)) for request in requests if request.list_turns(now)]
+    turns = [(request, request.get_longest_turn(now)) for request in requests if objective.can_judge(request, now)]
     recent = [request for request, (_, end) in turns if end >= start]
     if not recent:
         return None
     begins: dict[Category, list[float]] = {}
-    served: dict[tuple[RequestKind, Category], list[float]] = {}
-    for request, (since, _) in sorted(turns, key=lambda pair: pair[1]):
+    served = defaultdict[tuple[RequestKind, Category], _Served](lambda: _Served([], []))
+    for request, (since, until) in sorted(turns, key=lambda pair: pair[1]):
         begins.setdefault(request.category, []).append(since)
-        if request.turns and not objective.is_late(request, now):
-            served.setdefault((request.kind, request.category), []).append(since)
+        if request.waiting_since is None and request.held_since is None and not request.is_cancelled:
+            own = served[request.kind, request.category]
+            insort(own.ends, until)
+            if not objective.is_late(request, now):
+                own.timely_begins.append(since)
     late = [
-        _make_wait(request, now, objective, served.get((request.kind, request.category), ()))
+        _make_wait(request, now, objective, served[request.kind, request.category])
         for request, _ in turns
         if objective.is_late(request, now)
     ]
@@ -217,16 +229,24 @@ def _count_between(times: Sequence[float], low: float, high: float) -> int:
     return bisect_right(times, high) - bisect_left(times, low)
 
 
-def _make_wait(request: Request, now: float, objective: Objective, served: Sequence[float]) -> LateWait:
-    """Return the wait of a late request; ``served`` has the times at which others of its kind were served in time.
+def _find_next(times: Sequence[float], after: float) -> float:
+    place = bisect_right(times, after)
+    return times[place] if place < len(times) else math.inf
 
-    One that a whole back-off later has still not followed them is stuck for a reason of its own. It is then a blocked
-    object, and no longer keeps an incident open.
+
+def _make_wait(request: Request, now: float, objective: Objective, served: _Served) -> LateWait:
+    """Return the wait of a late request, given the others of its kind.
+
+    One that still waits a whole back-off after others were served in time is stuck for a reason of its own. It is then
+    a blocked object, and no longer keeps an incident open. One that was cancelled while its writes failed shows no
+    recovery, so it keeps the incident open until another is served, or until its last retry would have come.
     """
     since, until = request.get_longest_turn(now)
     allowed_seconds = objective.get_allowed_seconds(request.pod_count, request.category)
     is_waiting = request.waiting_since == since
-    following = bisect_right(served, since + allowed_seconds)
-    if following < len(served) and served[following] + MAX_BACKOFF_SECONDS < until:
-        until, is_waiting = served[following] + MAX_BACKOFF_SECONDS, False
+    stuck_at = _find_next(served.timely_begins, since + allowed_seconds) + MAX_BACKOFF_SECONDS
+    if stuck_at < until:
+        until, is_waiting = stuck_at, False
+    elif request.is_cancelled and request.quote:
+        until = max(until, min(now, until + MAX_BACKOFF_SECONDS, _find_next(served.ends, since + allowed_seconds)))
     return LateWait(since, until, request.get_delay_seconds(now), allowed_seconds, is_waiting, request=request)

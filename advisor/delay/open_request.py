@@ -1,9 +1,10 @@
 """One request while it is open: its present wait, and the turns of the operator that are over."""
 
-from dataclasses import dataclass
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
 from typing import Final
 
-from advisor.delay.blame import NOT_TRIED, Verdict, Wait, blame_terminating_pod
+from advisor.delay.blame import NOT_TRIED, UNEXPLAINED, Verdict, Wait, blame_terminating_pod
 from advisor.delay.steps import Owed, Step
 from advisor.model.incident import Blame, Request
 
@@ -27,12 +28,21 @@ class OpenRequest:
     last_step: Step | None = None  # of the operator
     failure: Verdict = NOT_TRIED  # the last one that was charged
     has_creation: bool = False  # whether the operator has created anything for it
+    is_cancelled: bool = False
+    passed_over: Owed | None = None  # a step that the operator has not taken, for no known reason
 
     @property
     def subject(self) -> str:
         """Its object, as "Kind namespace/name"."""
         kind, namespace, name = self.wait.owed.subject
         return f"{kind} {namespace}/{name}"
+
+    def choose(self, steps: Sequence[Owed]) -> Owed:
+        """Return the step to wait for. One that the operator has passed over must not hide the others."""
+        if self.passed_over is None or len(steps) == 1:
+            return steps[0]
+        known = _identify(self.passed_over)
+        return next((owed for owed in steps if owed.step is not Step.WAIT and _identify(owed) != known), steps[0])
 
     def move_on(self, owed: Owed, now: float) -> None:
         """Continue with what is owed now."""
@@ -49,7 +59,7 @@ class OpenRequest:
         elif _get_demand(owed) == _get_demand(before):
             wait.owed = owed
         elif wait.is_charged or (wait.verdict is None and wait.may_be_charged):
-            wait.owed, wait.changed_at, wait.refusal = owed, now, None
+            wait.owed, wait.changed_at, wait.refusal, wait.is_queued = owed, now, None, False
         else:
             self.wait = begin_wait(owed, now)
 
@@ -59,9 +69,12 @@ class OpenRequest:
         if wait.verdict is not None and not wait.is_charged and verdict.blame is Blame.OPERATOR:
             wait.since = max(wait.since, verdict.last_at or now)  # until this failure it was not the operator's
             wait.refusal = wait.verdict if wait.verdict.blame is Blame.TEAM else None
-        if wait.is_widespread and verdict.blame is Blame.TEAM and not verdict.policy:
+        if wait.is_widespread and verdict.blame is not Blame.OPERATOR and not verdict.policy:
             self.interrupt(now)
         wait.verdict = verdict
+        is_first = self.passed_over is None or self.passed_over.actor.id == wait.owed.actor.id
+        if verdict.blame is Blame.UNEXPLAINED and is_first:
+            self.passed_over = wait.owed
         if not wait.is_charged:
             self._end_turn(wait.since)
         elif verdict.quote:
@@ -74,6 +87,12 @@ class OpenRequest:
             self.turn_since = wait.since if self.turn_since is None else self.turn_since
             self._end_turn(now)
             wait.since, wait.is_widespread = now, False
+
+    def freeze_unproven(self) -> Request:
+        """Return it as a value whose present wait is unexplained; later evidence may still charge all of that."""
+        unproven = replace(self, wait=replace(self.wait))
+        unproven.apply(UNEXPLAINED, self.wait.since)
+        return unproven.freeze()
 
     def freeze(self) -> Request:
         """Return it as a value."""
@@ -94,6 +113,7 @@ class OpenRequest:
             held_since=wait.since if is_held else None,
             terminating_pod=owed.terminating_pod if wait.verdict == blame_terminating_pod(owed) else "",
             is_lower_bound=self.is_lower_bound,
+            is_cancelled=self.is_cancelled,
             blame=self._get_blame() if is_waiting else self.failure.blame,
             quote=quote[:_MAX_QUOTE_CHARACTERS],
         )
@@ -115,9 +135,15 @@ class OpenRequest:
 
 def begin_wait(owed: Owed, now: float) -> Wait:
     """Return the wait for a step that has just become due."""
+    if owed.mistake:
+        return Wait(owed, now, now, Verdict(Blame.TEAM, owed.mistake))
     if owed.step is Step.WAIT:
         return Wait(owed, now, now, blame_terminating_pod(owed) if owed.terminating_pod else None)
     return Wait(owed, now, now, NOT_TRIED if owed.is_certain else None)
+
+
+def _identify(owed: Owed) -> tuple[object, ...]:
+    return owed.step, owed.actor.id, *_get_demand(owed)
 
 
 def _get_demand(owed: Owed) -> tuple[object, ...]:

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from advisor.delay.blame import Evidence
-from advisor.delay.evidence import SCRAPED_SERIES, Sample, Scrape
+from advisor.delay.health import SCRAPED_SERIES, Sample, Scrape
 from advisor.delay.ledger import Ledger
 from advisor.delay.steps import Behaviour
 from advisor.model.incident import Request
@@ -18,6 +18,8 @@ class RecordedRequests:
         self._ledger = Ledger(evidence, Behaviour.from_setup(setup))
         self._store = store
         self._scrapes: list[Scrape] | None = None  # the latest first; not made for a source without objects
+        ups = (sample for up in store.get("up") for sample in zip(up.times, up.values, strict=True))
+        self._failed_at = {time for time, value in ups if not value}
         self._has_pods = False
         self._implies_pods = False
         self._has_details = True
@@ -40,13 +42,23 @@ class RecordedRequests:
             return [], []
         self._add_scrapes(end)
         self._ledger.review(end)
-        return self._ledger.take_finished(), self._ledger.list_open()
+        return self._ledger.take_finished(), self._ledger.list_open(end)
+
+    def list_downtimes(self) -> tuple[tuple[float, float], ...]:
+        """Return start and end of the operator's downtimes; call `finish` first."""
+        return self._ledger.downtimes.list_since(0.0)
 
     def _add_scrapes(self, until: float) -> None:
         if self._scrapes is None:
-            self._scrapes = list(_list_scrapes(self._store))
+            self._scrapes = list(_list_scrapes(self._store, self._failed_at))
         while self._scrapes and self._scrapes[-1].time <= until:
-            self._ledger.add_scrape(self._scrapes.pop())
+            scrape = self._scrapes.pop()
+            if scrape.time in self._failed_at and not scrape.queues:
+                self._ledger.downtimes.add_silence(scrape.time)
+            else:
+                self._ledger.downtimes.add_answer()
+            if scrape.queues:
+                self._ledger.add_scrape(scrape)
 
 
 def _may_have_pods(change: ObjectChange) -> bool:
@@ -57,11 +69,10 @@ def _may_have_pods(change: ObjectChange) -> bool:
     return bool(has_status or not change.details or change.details.cluster)
 
 
-def _list_scrapes(store: SeriesStore) -> Iterator[Scrape]:
-    """Yield the scrapes of the replica that leads, the latest first."""
+def _list_scrapes(store: SeriesStore, failed_at: set[float]) -> Iterator[Scrape]:
+    """Yield the scrapes, the latest first; only those of the replica that leads have queues."""
     by_time: dict[float, list[Sample]] = {}
     for series in (series for name in SCRAPED_SERIES for series in store.get(name)):
         for time, value in zip(series.times, series.values, strict=True):
             by_time.setdefault(time, []).append((series.name, series.labels, value))
-    scrapes = (Scrape.from_samples(time, by_time[time]) for time in sorted(by_time, reverse=True))
-    return (scrape for scrape in scrapes if scrape.queues)
+    return (Scrape.from_samples(time, by_time.get(time, ())) for time in sorted({*by_time, *failed_at}, reverse=True))

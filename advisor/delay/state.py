@@ -98,7 +98,7 @@ class Family:
     top: ObjectId
     owner: ObjectChange | None = None  # the RayJob or RayService
     clusters: dict[str, Cluster] = field(default_factory=dict)
-    selected: ObjectChange | None = None  # the RayCluster of a RayJob's spec.clusterSelector
+    selected: ObjectChange | None = None  # the RayCluster that the owner names; a selected or restored one is not its
 
     def list_clusters(self) -> list[ObjectChange]:
         """Return its RayClusters, also those that are being deleted."""

@@ -40,7 +40,7 @@ class Blame(enum.StrEnum):
     """Who is responsible for a wait, by the evidence."""
 
     OPERATOR = "operator"
-    PLATFORM = "platform"  # a policy or webhook that stops several teams
+    PLATFORM = "platform"  # a policy or webhook that lets nothing through
     TEAM = "team"
     UNEXPLAINED = "unexplained"
 
@@ -65,6 +65,7 @@ class Request(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     quote: str = ""  # the evidence for that
     held_since: float | None = None
     terminating_pod: str = ""  # if that is what holds it
+    is_cancelled: bool = False  # its object was deleted or changed before the operator took the step
 
     @property
     def identity(self) -> str:
@@ -106,6 +107,10 @@ class Objective(msgspec.Struct, frozen=True, kw_only=True):
     def is_late(self, request: Request, now: float) -> bool:
         """Whether a request has waited longer than it may, up to ``now``."""
         return request.get_delay_seconds(now) > self.get_allowed_seconds(request.pod_count, request.category)
+
+    def can_judge(self, request: Request, now: float) -> bool:
+        """Whether a request counts as in time or as late. One that was cancelled early is neither."""
+        return self.is_late(request, now) if request.is_cancelled else bool(request.list_turns(now))
 
 
 class DelayOrigin(enum.StrEnum):

@@ -20,3 +20,4 @@ class Measurements(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True
     requests_since: float = 0.0  # requests that finished earlier were dropped
     objects_since: float = 0.0  # likewise the raw changes of objects
     work: Work | None = None  # without it, the log is measured again
+    downtimes: tuple[tuple[float, float], ...] = ()  # in which no replica ran and led, beyond a usual handover

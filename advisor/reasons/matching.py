@@ -25,6 +25,7 @@ from advisor.model.reason import ReasonKind, Statement, StatementSource
 from advisor.reasons.component import Component, Pattern, Stage
 from advisor.reasons.components import COMPONENTS
 from advisor.reasons.kinds import PAGES
+from advisor.reasons.policy_names import name_policy
 
 _MAX_SEARCHED_CHARACTERS: Final = 5000
 """More than the readers keep of a message. Of a longer text, the beginning and the end are searched."""
@@ -142,7 +143,7 @@ def find_fault(statement: Statement) -> Verdict | None:
     if match.stops_operator or match.kind in _STOP_WRITES or is_failing_server:
         return verdict._replace(blame=Blame.OPERATOR)
     if match.kind is ReasonKind.ADMISSION_DENIED:
-        return verdict._replace(policy=next((name for _, name in match.values), ""))
+        return verdict._replace(policy=name_policy(_shorten(statement.text), dict(match.values)))
     return None if match.is_vague else verdict
 
 

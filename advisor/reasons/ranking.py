@@ -9,6 +9,7 @@ from advisor.model.reason import Owner, Reason, ReasonKind
 from advisor.reasons.holds import Hold
 from advisor.reasons.kinds import OUTAGES, PAGES, get_owner, is_queueing
 
+UNEXPLAINED_WAIT: Final = "the wait is unexplained: the operator keeps up, but does not take the next step"
 _CRITICAL_OBJECT_SECONDS: Final = 1500.0
 _MAX_COUNTED_SECONDS: Final = 300.0
 """Five objects for five minutes are critical, or 25 for one. Fewer than five never are: time alone makes no outage."""
@@ -46,6 +47,8 @@ def rate_reason(reason: Reason) -> Severity:
     if reason.is_usual:
         return Severity.INFO
     if reason.kind is ReasonKind.QUEUED or is_queueing(reason.kind, reason.owner):
+        return Severity.WARNING
+    if reason.meaning == UNEXPLAINED_WAIT:  # it may be an error of our model
         return Severity.WARNING
     seconds = (datetime.fromisoformat(reason.last_seen) - datetime.fromisoformat(reason.first_seen)).total_seconds()
     return rate_blocked(reason.object_count, seconds)

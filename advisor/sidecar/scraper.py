@@ -159,7 +159,7 @@ class Scraper:
 
     Args:
         selection: samples to read. Series that exist for each object are read as often as the CPU share allows.
-        on_failure: called with the Unix time of each failed scrape, once one has shown that the address is right.
+        on_failure: called with the Unix time of each failed scrape, unless the address may be wrong.
         pods: the operator's Pods, whose CPU limit replaces that of the rules.
         scrapes_pods: whether to scrape those Pods, with the endpoint's scheme and path, once any is found.
     """
@@ -243,7 +243,7 @@ class Scraper:
         self._note_standby(result)
         if result.exposition is None:
             self.failed += 1
-            if self.ok:
+            if self.ok or self._pods.has_none_ready:
                 self._on_failure(result.time)
             return
         if is_wide:

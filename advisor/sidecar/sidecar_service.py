@@ -92,7 +92,7 @@ class Sidecar:
             rules=settings.pacing(),
             on_scrape=self._data.add_scrape,
             on_restart=self._data.observer.add_restart,
-            on_failure=self._data.blind_times.add_failed_scrape,
+            on_failure=self._data.add_failed_scrape,
             pods=self._data.pods,
             scrapes_pods=settings.scrape_pods,
         )

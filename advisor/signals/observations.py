@@ -38,7 +38,7 @@ from advisor.signals.objects.object_timeline import ObjectTimeline
 from advisor.signals.operator_signals import OperatorSignals
 from advisor.signals.outages import find_outages, is_lifeless
 from advisor.signals.requests.bursts import Creations
-from advisor.signals.requests.combining import add_estimate, cut_unwatched
+from advisor.signals.requests.combining import add_downtimes, add_estimate, cut_unwatched
 from advisor.signals.requests.estimate import OperatorSeries, estimate_delay, list_delay_ranges, list_failing_waits
 from advisor.signals.requests.estimated_loads import estimate_loads, list_late_bursts
 from advisor.signals.requests.loads import list_request_loads
@@ -81,6 +81,7 @@ class Observations:
         *,
         chosen: ProfileChoice | None = None,
     ) -> None:
+        self.downtimes: Sequence[tuple[float, float]] = ()
         self._store = store
         self._digest = digest
         self._objects = timeline
@@ -159,7 +160,7 @@ class Observations:
             failing = list_failing_waits(series, objective)
             measured = add_estimate(measured, scrapes[0], failing, estimated, self._unwatched)
         downtimes = [stop.window for stop in find_downtimes(self._up, self._answered)]
-        return None if measured is None else replace(measured, downtimes=downtimes)
+        return None if measured is None else add_downtimes(measured, downtimes, self.downtimes)
 
     def _estimate_delay(self, series: OperatorSeries, now: float, objective: Objective) -> Measure | None:
         scrapes = self._all_scrapes

@@ -84,9 +84,9 @@ def refuse_two_teams(error, *, between=(), after=(), log=()):
 
 @pytest.mark.parametrize(
     ("error", "verdict"),
-    [(POLICY, (Blame.PLATFORM, True)), ("unknown", (Blame.UNEXPLAINED, True)), (QUOTA, (Blame.TEAM, False))],
+    [(POLICY, (Blame.PLATFORM, True)), ("unknown", (Blame.UNEXPLAINED, False)), (QUOTA, (Blame.TEAM, False))],
 )
-def test_step_that_succeeds_for_nobody_is_charged_unless_quotas_refuse_it(error, verdict):
+def test_step_that_succeeds_for_nobody_is_charged_only_if_a_policy_refuses_it(error, verdict):
     assert judge(refuse_two_teams(error)) == [verdict] * 2
 
 

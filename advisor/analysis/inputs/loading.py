@@ -161,6 +161,7 @@ def load_source(
     end = max(whole.end, setup.end or 0.0)
     measured = replay.finish(Window(whole.start, end))
     observed.requests = (*measured.finished, *measured.unfinished)
+    observed.downtimes = measured.downtimes
     observed.unfinished_requests = frozenset(measured.unfinished)
     conflicts = list_conflicts(stated, observed.pod_settings.get(whole))
     omissions = (*_list_omissions(observed, store.origin), *_list_losses(measured, whole))

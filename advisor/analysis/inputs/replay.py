@@ -71,4 +71,5 @@ class Replay:
             unfinished=tuple(unfinished),
             reasons=self.judge.list_reasons(window.start, window.end),
             unwatched=self._unwatched,
+            downtimes=self._requests.list_downtimes(),
         )

@@ -17,11 +17,12 @@ _NAMESPACES: Final = re.compile(r"[a-z0-9,-]*")
 """Anything else is a variable, or was anonymised."""
 
 _RELEASES: Final = (
-    # first series, replaces_job_head, acknowledges_updates
-    ((1, 6), True, True),  # an annotation marks the heads that are not replaced
-    ((1, 5), False, True),
-    ((1, 3), True, True),  # a RayService gets conditions, which carry the observed generation
-    ((0, 0), True, False),
+    # first series, replaces_job_head, acknowledges_updates, resumes_without_field, deletes_selecting_jobs
+    ((1, 8), True, True, True, True),
+    ((1, 6), True, True, False, False),  # an annotation marks the heads that are not replaced
+    ((1, 5), False, True, False, False),
+    ((1, 3), True, True, False, False),  # conditions carry the observed generation, and keep a suspension
+    ((0, 0), True, False, True, False),
 )
 
 
@@ -32,6 +33,8 @@ class Behaviour:
     namespaces: frozenset[str] | None = frozenset()  # that it watches; empty for all that are in the data
     replaces_job_head: bool | None = None  # after the RayCluster of a RayJob has been ready
     acknowledges_updates: bool | None = None  # writes a RayService's status after every change of its spec
+    resumes_without_field: bool | None = None  # a RayCluster whose spec.suspend is removed, and not set to false
+    deletes_selecting_jobs: bool | None = None  # applies deletion rules to a RayJob with spec.clusterSelector
     deletes_surplus: bool | None = None  # of a RayCluster that has an autoscaler
     deletes_finished_jobs: bool | None = None  # the RayJob itself, and not only its RayCluster
     cleans_up_redis: bool | None = None
@@ -41,12 +44,14 @@ class Behaviour:
         """Return the behaviour of an operator with this release, command line and environment."""
         release = parse_release(setup.version or "")
         rows = (row[1:] for row in _RELEASES if release is not None and release[:2] >= row[0])
-        replaces_job_head, acknowledges_updates = next(rows, (None, None))
+        replaces_job_head, acknowledges_updates, resumes_without_field, deletes_selecting_jobs = next(rows, (None,) * 4)
         switches = setup.switches or {}
         return cls(
             namespaces=_find_namespaces(setup),
             replaces_job_head=replaces_job_head,
             acknowledges_updates=acknowledges_updates,
+            resumes_without_field=resumes_without_field,
+            deletes_selecting_jobs=deletes_selecting_jobs,
             deletes_surplus=switches.get(_RANDOM_DELETE),
             deletes_finished_jobs=switches.get(_JOB_DELETE),
             cleans_up_redis=switches.get(_REDIS_CLEANUP),

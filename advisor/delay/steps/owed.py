@@ -43,6 +43,7 @@ class Owed(NamedTuple):
     is_timed: bool = False  # a deadline or TTL, which may lie in the future
     is_certain: bool = True  # otherwise it depends on something that is not known
     terminating_pod: str = ""  # for which KubeRay waits; for a step of its own, only if it has deleted that Pod itself
+    mistake: str = ""  # of its team, because of which KubeRay silently does nothing
 
 
 def get_details(change: ObjectChange) -> RayDetails:

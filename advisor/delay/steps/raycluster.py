@@ -12,6 +12,7 @@ from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import ObjectId
 
 _REDIS_FINALIZER: Final = "ray.io/gcs-ft-redis-cleanup-finalizer"
+SUSPEND_REMOVED: Final = "spec.suspend was removed, and the condition RayClusterSuspended is still true"
 
 
 class _Difference(NamedTuple):
@@ -37,12 +38,19 @@ def list_cluster_steps(latest: ObjectChange, cluster: Cluster, top: ObjectId, be
         yield from _list_removal(latest, cluster, get_spec_time(latest))
     elif is_suspending and cluster.pod_count:  # KubeRay finishes a suspension that was taken back
         yield from _list_removal(latest, cluster, None)
+    elif stays_suspended(latest, behaviour):
+        yield owe_start(Step.WAIT, top, latest)._replace(mistake=SUSPEND_REMOVED)
     elif (is_scaled := is_scaled_by_operator(latest, cluster, behaviour)) is not False:
         differences = _compare_groups(latest, cluster)
         steps = (*_list_growth(latest, cluster, top, differences), *_list_shrinking(latest, differences, behaviour))
         # Without the spec, only the status says how many Pods are wanted, and that follows the operator's work.
         is_certain = is_scaled and (latest.details or latest.state != "ready")
         yield from steps if is_certain else (step._replace(is_certain=False) for step in steps)
+
+
+def stays_suspended(latest: ObjectChange, behaviour: Behaviour) -> bool:
+    """Whether KubeRay waits for ``suspend: false`` in a RayCluster from which that field was removed."""
+    return get_details(latest).is_suspend_removed and behaviour.resumes_without_field is False
 
 
 def is_scaled_by_operator(latest: ObjectChange, cluster: Cluster, behaviour: Behaviour) -> bool | None:
@@ -128,6 +136,8 @@ def _list_growth(
     repair = Owed(Step.WAIT, RequestKind.SCALE_UP, Category.REPAIR, latest.id, latest)
     own = owe_start(Step.WAIT, top, latest, get_spec_time(latest)) if is_starting else repair
     pod = _find_terminating_pod(group for group in differences if group.missing or group.ended)
+    if not pod and cluster.head_count:  # with the upgrade strategy Recreate, all groups wait for the old head
+        pod = next(iter(cluster.groups[HEAD_GROUP].terminating), "")
     if added := _count_added(latest, cluster, differences, missing):
         scale_up = repair._replace(step=Step.CREATE_PODS, category=Category.START, due_at=get_spec_time(latest))
         yield scale_up._replace(pod_count=added, terminating_pod=pod)

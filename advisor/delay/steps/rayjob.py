@@ -58,7 +58,9 @@ def _owe_at(step: Step, job: ObjectChange, time: float) -> Owed:
 
 def _list_start(job: ObjectChange, family: Family) -> Iterator[Owed]:
     details = get_details(job)
-    cluster = family.selected if details.is_cluster_selected else next(reversed(family.list_clusters()), None)
+    cluster = (
+        family.selected if details.is_cluster_selected else next(reversed(family.list_clusters()), family.selected)
+    )
     if job.state == "Waiting":  # for its user, who submits the job
         if details.plan is not None and details.plan.has_job_id:
             yield owe_start(Step.SUBMIT_JOB, job.id, job, _get_state_time(job))
@@ -91,9 +93,10 @@ def _list_deletions(job: ObjectChange, family: Family, behaviour: Behaviour) -> 
         if clusters:
             yield owe_cleanup(Step.DELETE_CLUSTER, job, is_certain=False)
         return
-    for policy, time in plan.deletions:
+    is_deleted = not get_details(job).is_cluster_selected or behaviour.deletes_selecting_jobs
+    for policy, time in () if is_deleted is False else plan.deletions:
         if policy is DeletionPolicy.SELF or (policy is DeletionPolicy.SHUTDOWN and behaviour.deletes_finished_jobs):
-            yield _owe_at(Step.DELETE_JOB, job, time)
+            yield _owe_at(Step.DELETE_JOB, job, time)._replace(is_certain=bool(is_deleted))
         elif policy is DeletionPolicy.WORKERS:
             if any(get_details(cluster).workers for cluster in clusters):
                 yield _owe_at(Step.SUSPEND, job, time)

@@ -39,9 +39,11 @@ def _list_start(service: ObjectChange, family: Family, behaviour: Behaviour) -> 
     if not details.cluster:
         if not family.clusters:  # otherwise it is only the watch of RayServices that is behind
             yield owe_start(Step.INITIALISE, service.id, service, get_spec_time(service))
-    elif details.cluster not in family.clusters:
+    elif details.cluster not in family.clusters and family.selected is None:
         is_lost = service.ready and not details.is_upgrading
         yield owe_start(Step.CREATE_CLUSTER, service.id, service, None if is_lost else details.written_at)
     # Only releases that acknowledge updates have the condition Ready, which gives that time.
     elif _is_outdated(service) and (behaviour.acknowledges_updates or details.reached_at is not None):
-        yield owe_start(Step.UPDATE, service.id, service, get_spec_time(service))
+        # KubeRay writes no status for a new generation alone, and renews that condition only while Serve runs.
+        update = owe_start(Step.UPDATE, service.id, service, get_spec_time(service))
+        yield update._replace(is_certain=service.ready is not False)

@@ -209,6 +209,8 @@ class RayDetails(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     spec_written_by: str = ""  # as ``written_by``
     status_written_at: float | None = None
     plan: JobPlan | None = None  # of a RayJob; older recordings lack it
+    is_suspend_removed: bool = False  # a RayCluster is suspended by its status, and its spec lacks the field
+    template_digests: tuple[str, ...] = ()  # of a RayCluster's Pod templates, in the order of its groups
 
 
 class ObjectChange(msgspec.Struct, frozen=True, kw_only=True):

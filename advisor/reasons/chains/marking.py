@@ -8,6 +8,7 @@ from itertools import islice
 from typing import Final
 
 from advisor.delay.steps import Behaviour
+from advisor.delay.steps.raycluster import SUSPEND_REMOVED
 from advisor.model.chain import Cause, Chain, ChainState, Link, LinkKind, LinkState
 from advisor.model.formatting import format_age, format_instant, format_names
 from advisor.model.incident import Blame, Request
@@ -45,7 +46,7 @@ from advisor.reasons.grouping import Blocked
 from advisor.reasons.holds import Hold
 from advisor.reasons.judge import Judge
 from advisor.reasons.matching import Match
-from advisor.reasons.ranking import find_best_hold
+from advisor.reasons.ranking import UNEXPLAINED_WAIT, find_best_hold
 
 MAX_REPORT_CHAINS: Final = 20
 _TIMED_LINKS: Final = (LinkKind.OPERATOR, LinkKind.DEMAND, LinkKind.AUTOSCALER, LinkKind.CLEANUP)
@@ -66,12 +67,18 @@ _TERMINATING: Final = Pattern(
 )
 _UNEXPLAINED: Final = Pattern(
     ReasonKind.OTHER,
-    meaning="the wait is unexplained: the operator keeps up, but does not take the next step",
+    meaning=UNEXPLAINED_WAIT,
     fix="Read the object's Events and the operator's log, and look for fields that are new in your KubeRay.",
     owner=Owner.WORKLOAD,
 )
 _NOT_WATCHED: Final = "the operator does not watch its namespace"
 _MAX_NAMESPACES: Final = 10
+_STAYS_SUSPENDED: Final = Pattern(
+    ReasonKind.INVALID_SPEC,
+    meaning="KubeRay up to 1.7 resumes a RayCluster only if its spec says suspend: false",
+    fix="Set suspend: false in the RayCluster's spec.",
+    commands=("kubectl edit {kind} {name} --namespace {namespace}",),
+)
 _HELD_SECONDS: Final = 90.0
 """A Pod's default grace period, and a minute."""
 _LOOP_FIX: Final = "Its log shows what it waits for. Check that this exists, and that the Pod can reach it."
@@ -143,7 +150,7 @@ def list_derived_blocks(chains: Iterable[Chain], now: float) -> Iterator[Blocked
 
 
 def list_held_requests(requests: Iterable[Request], judge: Judge, now: float) -> Iterator[Blocked]:
-    """Yield the objects that wait for a terminating Pod, or for no known reason; nothing is stated about those."""
+    """Yield the objects that wait for something that nothing states, such as a terminating Pod."""
     stated = {judge.get_top(hold.subject) for hold in judge.list_current_holds(now) if not hold.match.is_symptom}
     for request in requests:
         if (first := request.held_since) is None or now - first < _HELD_SECONDS:
@@ -156,6 +163,8 @@ def list_held_requests(requests: Iterable[Request], judge: Judge, now: float) ->
                 ObjectId("Pod", namespace, request.terminating_pod),
                 Match(ReasonKind.FINALIZER_STAYS, _TERMINATING),
             )
+        elif request.quote == SUSPEND_REMOVED:
+            subject, match = top, Match(ReasonKind.INVALID_SPEC, _STAYS_SUSPENDED)
         elif request.blame is Blame.UNEXPLAINED and not request.quote and top not in stated:
             subject, match = top, Match(ReasonKind.OTHER, _UNEXPLAINED)
         else:

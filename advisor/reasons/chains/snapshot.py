@@ -7,7 +7,7 @@ from typing import Final
 from advisor.delay.state import Cluster, Family
 from advisor.delay.steps import Behaviour, Owed, Step, list_owed
 from advisor.delay.steps.owed import get_details
-from advisor.delay.steps.raycluster import count_wanted_pods, is_scaled_by_operator
+from advisor.delay.steps.raycluster import count_wanted_pods, is_scaled_by_operator, stays_suspended
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import (
     OPERATOR_KIND,
@@ -124,6 +124,10 @@ class Snapshot:
             return []
         is_handled = top.state or self.get_pods(top.id) or self.get_clusters(top) or self.list_holds(top)
         return [] if is_handled else sorted(watched)
+
+    def stays_suspended(self, cluster: ObjectChange) -> bool:
+        """Whether KubeRay does not resume a RayCluster, although its spec no longer suspends it."""
+        return stays_suspended(cluster, self._get_behaviour(cluster))
 
     def _get_behaviour(self, change: ObjectChange) -> Behaviour:
         """Outside the operator's namespaces, an object waits for another operator, of which nothing is known."""

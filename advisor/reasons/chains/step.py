@@ -154,7 +154,7 @@ def make_pod_step(snapshot: Snapshot, kind: LinkKind, detail: str, pod: ObjectCh
 def is_suspended(snapshot: Snapshot, change: ObjectChange) -> bool:
     """Whether an object is suspended. A RayCluster's state stays "suspended" until its new Pods are ready."""
     if change.details:
-        return change.details.is_suspended
+        return change.details.is_suspended or snapshot.stays_suspended(change)
     return (change.state or "").lower() == "suspended" and not snapshot.get_pods(change.id)
 
 

@@ -29,6 +29,7 @@ from advisor.model.signal import Window
 from advisor.service.record.intervals import IntervalCounter, IntervalRow
 from advisor.service.record.known_requests import KnownRequest, KnownRequests
 from advisor.service.record.windows import clip_windows, join_windows
+from advisor.signals.requests.estimate import list_down_waits
 from advisor.sources.recordings.sidecar import RecentRequests
 
 _SETTLING_SECONDS: Final = MIN_OBSERVED_SECONDS + CALM_SECONDS
@@ -145,6 +146,7 @@ class Follower:
         progress.answered_at, progress.watched_since = now, recent.observed_since
         progress.estimated_until, progress.vanished_at = now, None
         waits = self._settle_requests(before - _SETTLING_SECONDS)
+        waits += list_down_waits(recent.downtimes, now, self.objective)
         self._requests.forget(now - CONTEXT_SECONDS)
         observed = [Window(min(now, max(before, recent.observed_since)), now)]
         return self._make_entry(self._find_incidents(waits, observed, CALM_SECONDS), observed, intervals)

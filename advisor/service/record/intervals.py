@@ -94,7 +94,7 @@ class IntervalCounter:
 
     def add_request(self, request: Request, now: float, objective: Objective) -> None:
         """Count a request, if it has waited for the operator."""
-        if not request.list_turns(now):
+        if not objective.can_judge(request, now):
             return
         _, end = request.get_longest_turn(now)
         seconds, one = request.get_delay_seconds(now), {request.category: 1}

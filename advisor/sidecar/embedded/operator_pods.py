@@ -74,6 +74,11 @@ class OperatorPods:
         replicas.sort(key=lambda replica: (replica.pod.key != self.followed, -(replica.pod.created or 0.0)))
         return replicas[:_MAX_PODS]
 
+    @property
+    def has_none_ready(self) -> bool:
+        """Whether the operator's Pods are known, and none of them is ready."""
+        return self.has_seen_pod and not any(replica.pod.ready for replica in self.list_replicas())
+
     def get_process(self) -> OperatorProcess | None:
         """Return what the followed Pod runs, or else what all run; None if they differ."""
         replicas = self.list_replicas()

@@ -83,6 +83,11 @@ class CollectedData:
         self._pass_setup(time)
         self.requests.add_scrape(time, exposition.samples)
 
+    def add_failed_scrape(self, time: float) -> None:
+        """Add a scrape that the operator did not answer."""
+        self.blind_times.add_failed_scrape(time)
+        self.requests.add_failed_scrape(time, has_no_pod=self.pods.has_none_ready)
+
     def add_log_batch(self, batch: LogBatch) -> None:
         """Add parsed log lines."""
         self.observer.add_log_batch(batch)
@@ -218,6 +223,7 @@ class CollectedData:
             unfinished=unfinished,
             reasons=self._blocked.list_reasons(start, end),
             unwatched=self._list_unwatched(start, end, self.requests.dropped_until),
+            downtimes=self.requests.list_downtimes(start),
             requests_since=self.requests.dropped_until,
             work=self.observer.export_work(start),
             objects_since=self._objects.dropped_until,

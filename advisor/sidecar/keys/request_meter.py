@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from advisor.delay.blame import Evidence
-from advisor.delay.evidence import SCRAPED_SERIES, Scrape
+from advisor.delay.health import SCRAPED_SERIES, Scrape
 from advisor.delay.ledger import Ledger
 from advisor.delay.steps import Behaviour, Step
 from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
@@ -16,6 +16,7 @@ from advisor.model.incident import Blame, Category, Objective, Request, RequestK
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, Setup
 from advisor.reasons.matching import find_fault
 from advisor.sidecar.runtime.metrics import HistogramSnapshot
+from advisor.sidecar.shadow.reconcile_tracker import is_standby
 from advisor.simulator.queueing.metrics import DurationHistogram
 from advisor.simulator.queueing.types import to_ns
 from advisor.sources.metrics.exposition_parser import Sample
@@ -92,18 +93,34 @@ class RequestMeter:
             log = self._evidence.log
             for record in records:
                 log.add(record)
+            self._ledger.downtimes.add_work(log.until)
             if log.until >= self._trimmed_at + _TRIM_SECONDS and records:
                 self._trimmed_at = log.until
                 log.forget_before(log.until - MAX_BACKOFF_SECONDS - _TRIM_SECONDS)
 
-    def add_scrape(self, time: float, samples: Iterable[Sample]) -> None:
+    def add_scrape(self, time: float, samples: Sequence[Sample]) -> None:
         """Add a scrape of the operator."""
         needed = ((name, dict(labels), value) for name, labels, value in samples if name in SCRAPED_SERIES)
         scrape = Scrape.from_samples(time, needed)
         with self._lock:
             self._follow_watches(time)
+            # Beside a standby whose leader is not scraped, nothing is observed.
+            if is_standby(samples) and self._observed_since is not None:
+                self._ledger.downtimes.add_silence(time)
+            else:
+                self._ledger.downtimes.add_answer()
             self._ledger.add_scrape(scrape)
             self._collect(time)
+
+    def add_failed_scrape(self, time: float, *, has_no_pod: bool = False) -> None:
+        """Add a scrape that got no answer; ``has_no_pod`` if the operator is known to have no ready Pod."""
+        with self._lock:
+            self._ledger.downtimes.add_silence(time, has_no_pod=has_no_pod)
+
+    def list_downtimes(self, since: float) -> tuple[tuple[float, float], ...]:
+        """Return start and end of the operator's downtimes that reach beyond a time."""
+        with self._lock:
+            return self._ledger.downtimes.list_since(since)
 
     def set_setup(self, time: float, setup: Setup) -> None:
         """Set what the operator runs with."""
@@ -141,7 +158,8 @@ class RequestMeter:
                 return None
             self._answered_at = max(self._answered_at, now)
             requests = (*(request for time, request in self._finished if time >= since), *unfinished)
-            return RecentRequests(time=now, observed_since=self._observed_since, requests=requests)
+            downtimes = self._ledger.downtimes.list_since(since - MAX_BACKOFF_SECONDS)
+            return RecentRequests(time=now, observed_since=self._observed_since, requests=requests, downtimes=downtimes)
 
     def list_measured(self, since: float, end: float) -> tuple[tuple[Request, ...], tuple[Request, ...]]:
         """Return the requests that have finished since a time, and the open ones, judged at least up to ``end``."""
@@ -167,12 +185,12 @@ class RequestMeter:
         self._follow_watches(now)
         self._ledger.review(now)
         self._collect(now)
-        return self._ledger.list_open()
+        return self._ledger.list_open(now)
 
     def _collect(self, time: float) -> None:
         self._collected_at = time
         for request in self._ledger.take_finished():
-            for group in _list_groups(request):
+            for group in _list_groups(request) if self._objective.can_judge(request, time) else ():
                 self._delays[group].observe(to_ns(request.get_delay_seconds(time)))
             self._count_if_late(request, time)
             self._counted.discard(request.identity)

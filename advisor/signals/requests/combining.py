@@ -1,7 +1,7 @@
 """Joins what watches and metrics show of the operator delay.
 
-Watched requests overrule an estimated backlog. They never overrule writes that keep failing, and they say nothing about
-a time without fresh watches.
+Watched requests overrule an estimated backlog. They never overrule writes that keep failing or an operator that is
+down, and they say nothing about a time without fresh watches.
 """
 
 from collections.abc import Iterable, Sequence
@@ -10,9 +10,9 @@ from dataclasses import replace
 import msgspec
 
 from advisor.delay.measure import LateWait, Measure
-from advisor.model.incident import Request
+from advisor.model.incident import DelayOrigin, Request
 from advisor.model.signal import Window
-from advisor.signals.requests.estimate import select_unseen
+from advisor.signals.requests.estimate import list_down_waits, select_unseen
 
 
 def cut_unwatched(requests: Iterable[Request], unwatched: Sequence[Window], now: float) -> list[Request]:
@@ -46,6 +46,14 @@ def add_estimate(
     gaps = [Window(*gap) for window in unwatched for gap in _subtract((window.start, window.end), scraped)]
     observed = [Window(*part) for part in _subtract((start, measured.now), gaps)]
     return replace(measured, late=[*measured.late, *added], observed=observed)
+
+
+def add_downtimes(measure: Measure, unanswered: Sequence[Window], downtimes: Sequence[tuple[float, float]]) -> Measure:
+    """Add the waits of the measured ``downtimes``; an estimate already has those in which no scrape was answered."""
+    leaderless = [span for span in downtimes if not any(window.overlap(*span) for window in unanswered)]
+    unseen = leaderless if measure.delay.origin is DelayOrigin.METRICS else downtimes
+    late = [*measure.late, *list_down_waits(unseen, measure.now, measure.delay.objective)]
+    return replace(measure, late=late, downtimes=[*unanswered, *(Window(*span) for span in leaderless)])
 
 
 def _subtract(span: tuple[float, float], windows: Iterable[Window]) -> list[tuple[float, float]]:

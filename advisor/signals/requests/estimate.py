@@ -104,6 +104,11 @@ def list_failing_waits(
     return _list_stopped_waits(stops, series, objective)
 
 
+def list_down_waits(downtimes: Iterable[tuple[float, float]], now: float, objective: Objective) -> list[LateWait]:
+    """Return the waits of the assumed requests in some downtimes; no real request has to wait for an incident."""
+    return [wait for span in downtimes for wait in _list_blocked_waits(Window(*span), now, objective.delay_seconds)]
+
+
 def select_unseen(waits: Sequence[LateWait], measure: Measure) -> list[LateWait]:
     """Return the waits that overlap no incident of a measure."""
     seen = measure.find_incidents() if waits else ()

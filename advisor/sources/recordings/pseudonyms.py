@@ -219,6 +219,7 @@ class Pseudonyms:
             work_state=details.work_state if _REASON.fullmatch(details.work_state) else "",
             scaling=details.scaling and msgspec.structs.replace(details.scaling, groups=self._groups(details.scaling)),
             work_message=self.text(details.work_message),
+            template_digests=tuple(map(self.get, details.template_digests)),
             unknown=tuple(map(self.get, details.unknown)),
         )
 

@@ -82,7 +82,7 @@ class _RecordParser(JsonLineParser[LogRecord]):
 def _check_measurements(measured: Measurements) -> Measurements:
     """Return measurements, or raise a ValueError if no watcher can have written them."""
     turns = (turn for request in (*measured.finished, *measured.unfinished) for turn in request.list_turns(0.0))
-    times = [time for span in (*turns, *measured.unwatched) for time in span]
+    times = [time for span in (*turns, *measured.unwatched, *measured.downtimes) for time in span]
     for reason in measured.reasons:
         if not (reason.objects and reason.summary):
             raise ValueError("a reason has no object or no summary")

@@ -61,7 +61,7 @@ class Leadership(msgspec.Struct, frozen=True):
     led_at: float | None
 
 
-class RecentRequests(msgspec.Struct, frozen=True, kw_only=True):
+class RecentRequests(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """Requests to the operator that a sidecar knows, with times in Unix seconds by its clock.
 
     ``requests`` has those that have finished since the time that was asked for, then all open ones. An open one comes
@@ -72,6 +72,7 @@ class RecentRequests(msgspec.Struct, frozen=True, kw_only=True):
     time: float
     observed_since: float
     requests: tuple[Request, ...]
+    downtimes: tuple[tuple[float, float], ...] = ()  # the recent ones; see `Measurements`
 
 
 def parse_sidecar_url(url: str) -> Endpoint:

@@ -190,6 +190,7 @@ class ReplayedSidecar:
     def _add_scrape(self, scrape: Scrape) -> None:
         self._is_scrape_failing = scrape.text is None
         if scrape.text is None:
+            self._data.add_failed_scrape(round(scrape.time, 3))
             return
         exposition = parse_scrape(scrape.text)
         values = {sample.name: sample.value for sample in exposition.samples}

@@ -34,6 +34,7 @@ from advisor.sources.kubernetes.objects.statuses import (
     cut_message,
     to_timestamp,
 )
+from advisor.sources.kubernetes.objects.template_digests import digest_templates
 from advisor.sources.kubernetes.objects.unknown_fields import find_unknown_fields
 from advisor.sources.text.json_text import JSON_ERRORS, decode_json
 from advisor.sources.text.masking import mask_secrets
@@ -220,6 +221,10 @@ class ObjectDecoder:
             self.skipped += 1
             return None
         observed = self._make_observed(item, find_unknown_fields(self._kind.name, body))
+        if observed is not None and observed.details is not None and self._kind.name == "RayCluster":
+            return replace(
+                observed, details=msgspec.structs.replace(observed.details, template_digests=digest_templates(body))
+            )
         if observed is not None and self._kind.name == OPERATOR_KIND:
             return replace(observed, process=read_operator_process(body))
         return observed
@@ -299,6 +304,7 @@ def _read_details(
     last_editors = list_last_managers(editors)
     upgrade = (spec.upgrade_strategy or _UpgradeStrategy()).cluster_upgrade_options or _UpgradeOptions()
     details = (item.status or RayStatus()).make_details(upgrade.interval_seconds or 0)
+    was_suspended = item.status is not None and bool(item.status.get_condition("RayClusterSuspended", "True"))
     return msgspec.structs.replace(
         details,
         unknown=(*details.unknown, *unknown)[:_MAX_UNKNOWN],
@@ -306,6 +312,7 @@ def _read_details(
         is_head_final=(item.metadata.annotations or {}).get(_FINAL_HEAD_ANNOTATION) == "true",
         is_cluster_selected=bool(spec.cluster_selector),
         is_suspended=bool(spec.suspend or spec.idle_suspend or (spec.ray_cluster_config or spec).suspend),
+        is_suspend_removed=was_suspended and spec.suspend is None and not spec.idle_suspend,
         queue=(item.metadata.labels or {}).get(QUEUE_LABEL, ""),
         other_manager="" if spec.managed_by == KUBERAY_CONTROLLER else spec.managed_by or "",
         submission_mode=_intern(spec.submission_mode or ""),
