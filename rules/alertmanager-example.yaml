@@ -20,6 +20,7 @@ route:
       matchers:
         - alertname=~"KubeRay.+"
         - severity="critical"
+      group_interval: 30s
       repeat_interval: 4h
     - receiver: ticket
       matchers:

@@ -6,7 +6,7 @@ A step that the operator takes confirms the wait for it. A request that its user
 """
 
 import math
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Final
 
 from advisor.delay.blame import NOT_TRIED, UNEXPLAINED, Evidence, Verdict, Wait
@@ -34,9 +34,12 @@ _Slot = tuple[ObjectId, RequestKind, Category]
 
 
 class Ledger:
-    """Takes object changes and scrapes in order of time; times are Unix seconds."""
+    """Takes object changes and scrapes in order of time; times are Unix seconds. ``model`` may be wrong."""
 
-    def __init__(self, evidence: Evidence, behaviour: Behaviour) -> None:
+    def __init__(
+        self, evidence: Evidence, behaviour: Behaviour, model: Callable[[Family, Behaviour], list[Owed]] = list_owed
+    ) -> None:
+        self._model = model
         self._evidence = evidence
         self._behaviour = behaviour
         self._families = Families()
@@ -214,7 +217,7 @@ class Ledger:
         """Return the first step of each request that is due, and set a timer for the later ones."""
         steps: dict[_Slot, list[Owed]] = {}
         is_watched = self._is_watched(family.top.namespace)
-        for owed in sorted(list_owed(family, self._behaviour), key=_rank):
+        for owed in sorted(self._model(family, self._behaviour), key=_rank):
             if owed.is_timed and owed.due_at is not None and owed.due_at > now:
                 self._set_timer(family.top, owed.due_at)
             else:

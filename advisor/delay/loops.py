@@ -33,6 +33,7 @@ class Correction:
     max_pause_seconds: float  # a result that lasts longer was progress
     min_seconds: float = 0.0
     min_count: int = 0
+    min_per_second: float = 0.0
     round_seconds: float = 5.0  # steps that are closer together may answer the same event
     silent_seconds: float = 0.0  # for how long the evidence may pause while the loop goes on
 
@@ -78,7 +79,8 @@ class Run(Generic[_Evidence]):
         """Whether it has repeated more than ordinary life explains."""
         limits = self.correction
         has_lasted = self.last - self.since >= limits.min_seconds
-        return has_lasted and self.round_count >= limits.min_rounds and self.count >= limits.min_count
+        needed_count = max(limits.min_count, limits.min_per_second * (self.last - self.since))
+        return has_lasted and self.round_count >= limits.min_rounds and self.count >= needed_count
 
     @property
     def expires(self) -> float:

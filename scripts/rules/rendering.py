@@ -264,6 +264,8 @@ def example() -> str:
                     {
                         "receiver": "page",
                         "matchers": ['alertname=~"KubeRay.+"', 'severity="critical"'],
+                        # A new alert in a group that has been notified waits this long; the default is 5 minutes.
+                        "group_interval": "30s",
                         "repeat_interval": "4h",
                     },
                     {

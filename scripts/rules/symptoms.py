@@ -318,6 +318,8 @@ _DURATIONS: Final = (
         _PAGING,
         f"{_MISSED}\n"
         f"or max_over_time({_MISSED}[5m]) and {_LATE} == 1\n"
+        # Users who delete their waiting objects end the failures, but only a success shows a recovery.
+        f"or max_over_time({_MISSED}[{_BACKOFF}]) and {_FAILING} == 1\n"
         f"or {_OLDEST_OF_OPERATOR} >= time() - max_over_time({_MISSED_AT}[6h])",
         "These seconds while a page lasts: also after a short pause, and while requests of its time still wait.",
     ),

@@ -56,12 +56,13 @@ def reconcile(time, error="", namespace="team", subject=Subject.LINE):
     return [LogRecord(time=time, subject=subject, **fields), last]
 
 
-def metrics(depth=0, failures_per_second=0):
+def metrics(depth=0, failures_per_second=0, keys_per_second=0, priority="0", forbidden=()):
     """Ten minutes of scrapes."""
     times, queue = array("d", range(0, 600, 5)), {"controller": "raycluster"}
     rows = [
-        ("workqueue_depth", queue, lambda _: depth),
-        ("workqueue_queue_duration_seconds_count", queue, lambda _: 1),
+        ("workqueue_depth", queue | {"priority": priority}, lambda _: depth),
+        ("workqueue_queue_duration_seconds_count", queue, lambda time: 1 + time * keys_per_second),
+        *(("rest_client_requests_total", {"code": "403", "method": method}, float) for method in forbidden),
         ("rest_client_requests_total", {"code": "500", "method": "POST"}, lambda time: time * failures_per_second),
     ]
     return [Series(name, labels, times, array("d", map(value, times))) for name, labels, value in rows]

@@ -1,13 +1,14 @@
 """Whose wait it is, by the log, the objects' statements and the metrics."""
 
 import pytest
+from msgspec.structs import replace
 
 from advisor.delay.measure import measure_requests
 from advisor.model.incident import Blame, Category, Objective, Request, RequestKind
-from advisor.model.inputs.source_data import Subject
+from advisor.model.inputs.source_data import JobPlan, Setup, Subject
 from advisor.model.reason import Statement, StatementSource
 from advisor.report.summary.incident_wording import describe_delay
-from tests.delay.changes import QUOTA, RUNNING, WEBHOOK, cluster, follow, metrics, pod, reconcile, terminating
+from tests.delay.changes import QUOTA, RUNNING, WEBHOOK, cluster, follow, job, metrics, pod, ray, reconcile, terminating
 
 POLICY = "pods \"a-head\" is forbidden: ValidatingAdmissionPolicy 'owner' with binding 'all' denied request"
 RBAC = 'pods is forbidden: User "system:serviceaccount:ray:kuberay-operator" cannot create resource "pods"'
@@ -41,8 +42,17 @@ def test_last_reconcile_decides_also_during_the_back_off(error, blame):
 @pytest.mark.parametrize("event", ["ADDED", "EXISTING"])
 @pytest.mark.parametrize(
     ("series", "is_charged"),
-    [((), True), (metrics(depth=9), True), (metrics(failures_per_second=1), True), (metrics(), False)],
-    ids=["down", "behind", "failing", "idle"],
+    [
+        ((), True),
+        (metrics(depth=9), True),
+        (metrics(failures_per_second=1), True),
+        (metrics(), False),
+        (metrics(depth=9, keys_per_second=200), False),
+        (metrics(depth=9, keys_per_second=200, priority="-100"), True),
+        (metrics(forbidden=("GET", "PUT")), True),
+        (metrics(forbidden=("POST", "PUT")), False),
+    ],
+    ids=["down", "behind", "failing", "idle", "polling", "starving", "without rights", "refused"],
 )
 def test_without_a_log_the_metrics_decide(event, series, is_charged):
     requests = follow(cluster(10, event), series=series, until=300)
@@ -52,6 +62,56 @@ def test_without_a_log_the_metrics_decide(event, series, is_charged):
 def test_idle_operator_whose_log_lacks_the_object_is_charged():
     log = reconcile(1, namespace="other") + reconcile(200, namespace="other")
     assert judge(follow(cluster(10, "ADDED"), log=log, series=metrics(), until=300)) == [(Blame.OPERATOR, True)]
+
+
+@pytest.mark.parametrize("served_at", [299.99, 300.03, 303.0])
+def test_wait_for_a_stale_cache_stays_charged_when_it_is_served(served_at):
+    log = reconcile(1, namespace="other") + reconcile(served_at - 0.03)
+    changes = (cluster(10, "ADDED"), pod(served_at, "head"), pod(served_at, "w1"))
+    (request,) = follow(*changes, log=log, series=metrics())
+    assert request.turns == ((10, served_at),)
+
+
+def reconcile_job(time, error=""):
+    return [replace(record, controller="rayjob", name="job") for record in reconcile(time, error)]
+
+
+def test_deadline_in_the_back_off_of_a_quota_is_its_teams():
+    changes = (job(9, "ADDED"), job(10, state="Initializing", plan=JobPlan(deadline_at=100)))
+    requests = follow(*changes, log=reconcile_job(92, QUOTA), until=400)
+    assert judge(requests) == [(Blame.TEAM, False)] * 2
+
+
+def test_step_that_becomes_possible_in_a_teams_back_off_is_not_charged_to_a_busy_operator():
+    early = job(10, "ADDED", state="Initializing", is_cluster_selected=True, cluster="a")
+    log = reconcile_job(92, "clusterSelector mode is enabled, but a is not found") + reconcile(99)
+    changes = (*RUNNING[:2], early, cluster(100, "ADDED", state="ready"))
+    assert judge(follow(*changes, log=log, series=metrics(depth=9), until=300)) == [(Blame.UNEXPLAINED, False)]
+
+
+def test_failure_is_no_evidence_after_a_retry_without_an_error():
+    log = reconcile(11, WEBHOOK) + reconcile(12)[:1] + reconcile(200, namespace="other")
+    assert judge(follow(cluster(10, "ADDED"), log=log, series=metrics(), until=300)) == [(Blame.UNEXPLAINED, False)]
+
+
+@pytest.mark.parametrize("is_serving", [False, True])
+def test_update_that_is_never_acknowledged_hides_no_lost_head(is_serving):
+    edited = ray("RayService", "s", 10, "ADDED", cluster="a", generation=2, observed=1, ready=is_serving)
+    changes = (pod(1, "head"), cluster(1, "ADDED", 0, owner="RayService/s"), edited, pod(100, "head", "DELETED"))
+    log = [replace(line, controller="rayservice", name="s") for line in reconcile(11) + reconcile(13)]
+    (request,) = follow(*changes, log=log, setup=Setup(version="1.8.0"), until=300)
+    assert (request.step, request.waiting_since) == ("create-pods", 100)
+
+
+def test_workers_behind_a_terminating_head_are_their_teams():
+    changes = (pod(9, "head", "MODIFIED", statements=terminating()), pod(10, "w1", "DELETED"))
+    (request,) = follow(*RUNNING, *changes, series=metrics(), until=300)
+    assert (request.blame, request.terminating_pod, request.get_delay_seconds(300)) == (Blame.TEAM, "head", 0)
+
+
+@pytest.mark.parametrize("kind", ["RayService", "RayJob"])
+def test_cluster_that_was_restored_without_its_owner_is_not_owed(kind):
+    assert follow(ray(kind, "x", 0, "EXISTING", state="Running", cluster="a"), *RUNNING, until=300) == []
 
 
 def test_old_event_exempts_no_later_request():

@@ -77,3 +77,9 @@ def test_retry_begins_when_the_old_cluster_is_gone(latest, step):
 )
 def test_changed_service_waits_for_its_first_step(version, fields, steps):
     assert list_steps(owner=ray("RayService", "s", 0, generation=3, observed=2, **fields), version=version) == steps
+
+
+@pytest.mark.parametrize(("version", "is_owed"), [("1.5.1", False), ("1.7.0", False), ("1.8.0", True), (None, False)])
+def test_job_with_a_selector_is_deleted_by_some_releases(version, is_owed):
+    finished = job(0, state="Complete", is_cluster_selected=True, plan=JobPlan(deletions=((DeletionPolicy.SELF, 0),)))
+    assert list_steps(None, owner=finished, version=version) == [Step.DELETE_JOB] * is_owed

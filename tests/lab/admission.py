@@ -22,6 +22,8 @@ _WEBHOOKS: Final = "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfi
 _LEVELS: Final = "/apis/flowcontrol.apiserver.k8s.io/v1/prioritylevelconfigurations"
 _SCHEMAS: Final = "/apis/flowcontrol.apiserver.k8s.io/v1/flowschemas"
 _LEVEL: Final = "third-party"
+BREAKS: Final = "breaks-policy"
+"""The webhook refuses a Pod with this node selector, as Kyverno would for the policy that it names."""
 _START_SECONDS: Final = 30.0
 
 
@@ -81,7 +83,7 @@ class _ReviewHandler(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         review = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         time.sleep(self.server.queue.reserve(time.monotonic()))
-        review["response"] = {"uid": review.pop("request")["uid"], "allowed": True}
+        review["response"] = _judge(review.pop("request"))
         body = json.dumps(review).encode()
         self.send_response(200)
         self.send_header("Content-Type", "application/json")
@@ -91,6 +93,14 @@ class _ReviewHandler(BaseHTTPRequestHandler):
 
     def log_message(self, *_: Any) -> None:
         """Log nothing."""
+
+
+def _judge(request: dict[str, Any]) -> dict[str, Any]:
+    if (policy := request["object"]["spec"].get("nodeSelector", {}).get(BREAKS)) is None:
+        return {"uid": request["uid"], "allowed": True}
+    pod = f"Pod/{request['namespace']}/{request['object']['metadata']['name']}"
+    message = f"\n\nresource {pod} was blocked due to the following policies \n\n{policy}:\n  check: validation error\n"
+    return {"uid": request["uid"], "allowed": False, "status": {"message": message}}
 
 
 def _create(stack: contextlib.ExitStack, cluster: Cluster, path: str, name: str, **fields: Any) -> None:

@@ -173,6 +173,19 @@ class TestLog:
         old = make("RayCluster", "a", owner="RayService/demo", deletionTimestamp=ago(150), finalizers=[finalizer])
         assert list_drivers(with_log(lines, old)) == drivers
 
+    def test_few_old_names_in_rare_reconciles_are_no_loop(self):
+        lines = (make_line(age, "Deleting pod", name=f"w{n}") for age in range(900, 0, -40) for n in range(10))
+        assert not with_log(lines).reasons
+
+    def test_slow_termination_becomes_no_loop_when_its_object_is_gone(self):
+        field, finalizer = {"delete Ray cluster": "a"}, "ray.io/gcs-ft-redis-cleanup-finalizer"
+        lines = (make_line(age, "reconcileRayCluster", "RayService", **field) for age in self.AGES)
+        old = make("RayCluster", "a", owner="RayService/demo", deletionTimestamp=ago(150), finalizers=[finalizer])
+        assert not list_drivers(with_log(lines, old).delete("RayCluster", "a", 1))
+        assert not list_drivers(
+            with_log(self.OLD_NAMES, pod(name="a", deletionTimestamp=ago(150))).delete("Pod", "a", 5)
+        )
+
     def test_loop_is_forgotten(self):
         judge = with_log(self.OLD_NAMES).track()
         judge.forget_before(NOW + 100)

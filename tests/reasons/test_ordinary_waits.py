@@ -136,3 +136,13 @@ def test_orderly_stop_is_no_loss_of_the_lease(fields, is_loss):
     cluster.records += LogParser().records([line.encode()])
     assert [record.subject is Subject.LEADER_LOST for record in cluster.records] == [is_loss]
     assert cluster.reasons == ()
+
+    @pytest.mark.parametrize(("name", "has_come"), [("pool", True), ("another", False)])
+    def test_job_that_came_before_its_cluster_only_waits_for_its_retry(self, name, has_come):
+        status = {"jobDeploymentStatus": "Initializing", "rayClusterName": "pool"}
+        job = make("RayJob", "etl", age=400, spec={"clusterSelector": {"ray.io/cluster": "pool"}}, status=status)
+        cluster = Cluster(job, make("RayCluster", name, age=30))
+        for age in (400, 72):
+            cluster.reconcile(age, error="clusterSelector mode is enabled, but pool is not found", key="rayjob/etl")
+        (reason,) = cluster.reasons
+        assert (reason.retry_by is not None, "exists now" in reason.fix) == (has_come, has_come)

@@ -163,6 +163,18 @@ CASES: Final[dict[str, tuple[Series, list[str]]]] = {
         )
         for method in ("POST", "PUT", "PATCH", "DELETE")
     },
+    "users delete the objects whose creations fail": (
+        operator() | creations(500, during(5, 12), during(15, 0, 5)) | requests("start", during(5, 4)),
+        _LATE,
+    ),
+    "unexplained waits": (
+        operator()
+        | {
+            name.replace('"team"', '"unexplained"'): values
+            for name, values in requests("start", of_teams=during(40, 9)).items()
+        },
+        [],
+    ),
     "late repairs among quick starts": (operator() | _CALM | requests("repair", during(45, 3)), _LATE),
     "late clean-ups": (operator() | _CALM | requests("clean-up", lambda m: 3 * (12 <= m < 15)), _LATE),
     "the last victims wait among many": (
@@ -243,6 +255,7 @@ def test_case_fires_its_alerts_once(episodes: list[Episode], case: str) -> None:
         ("retries that fail for long", 45),
         ("DELETE fails, and no request is late", 5),
         ("late repairs among quick starts", 45),
+        ("users delete the objects whose creations fail", 15),
         ("late clean-ups", 5),
         ("the last victims wait among many", 30),
         ("long outage with an older sidecar", 45),

@@ -1,7 +1,8 @@
 """Objects that the operator deletes in one reconcile after another, as its log shows."""
 
+import math
 from collections.abc import Iterator
-from typing import Final
+from typing import Final, NamedTuple
 
 from advisor.delay.loops import Correction, LoopFinder, Repeat, Run
 from advisor.delay.steps.owed import Step
@@ -14,13 +15,25 @@ USUAL_DELETION_SECONDS: Final = 90.0
 REDIS_FINALIZER: Final = "ray.io/gcs-ft-redis-cleanup-finalizer"
 REDIS_CLEANUP_SECONDS: Final = 300.0
 """The deadline of the Job for which that finalizer waits."""
+_MAX_PAUSE_SECONDS: Final = 75.0
 _CORRECTIONS: Final = {
-    kind: Correction(step, action, 3, 75.0, USUAL_DELETION_SECONDS, min_count=30)
-    for kind, step, action in (
-        ("RayCluster", Step.DELETE_PODS, "deletes the same Pods"),
-        ("RayService", Step.DELETE_CLUSTER, "deletes the same RayClusters"),
+    kind: Correction(step, action, 3, _MAX_PAUSE_SECONDS, USUAL_DELETION_SECONDS, min_count=30, min_per_second=rate)
+    for kind, step, action, rate in (
+        # Autoscaler v2 leaves its last names in workersToDelete. They cause no reconcile, so only their cost counts.
+        ("RayCluster", Step.DELETE_PODS, "deletes the same Pods", 1.0),
+        ("RayService", Step.DELETE_CLUSTER, "deletes the same RayClusters", 0.0),
     )
 }
+_GRACE_SECONDS: Final = 30.0
+"""An object that goes within this time explains no repetitions, and is forgotten immediately."""
+
+
+class _Termination(NamedTuple):
+    """Why an object stays after its deletion, and between which Unix times."""
+
+    finalizers: str = ""
+    since: float = -math.inf
+    until: float = -math.inf
 
 
 class RepeatedDeletions:
@@ -28,7 +41,7 @@ class RepeatedDeletions:
 
     def __init__(self) -> None:
         self._finder = LoopFinder[LogRecord]()  # with the first deletion of the latest reconcile
-        self._finalizers: dict[ObjectId, str] = {}  # of the RayClusters and Pods that are being deleted
+        self._terminations: dict[ObjectId, _Termination] = {}  # also those that are over, while a run may need them
 
     def add_deletion(self, key: ObjectId, record: LogRecord) -> None:
         """Add a logged deletion."""
@@ -53,23 +66,29 @@ class RepeatedDeletions:
         """Add a change of a Ray object or a Pod."""
         if change.event == "DELETED":
             self._finder.end(change.id, change.t)
-            self._finalizers.pop(change.id, None)
+            known = self._terminations.pop(change.id, None)
+            if known is not None and change.t - known.since > _GRACE_SECONDS:
+                self._terminations[change.id] = known._replace(until=change.t)
         elif change.statements and change.statements[0].source is StatementSource.FINALIZER:
-            self._finalizers[change.id] = change.statements[0].message
+            stated = change.statements[0]
+            known = self._terminations.get(change.id) or _Termination(since=min(change.t, stated.since or math.inf))
+            self._terminations[change.id] = _Termination(stated.message or known.finalizers, known.since, math.inf)
 
     def list_loops(self) -> Iterator[tuple[Run[LogRecord], Driver]]:
-        """Yield each loop with its driver; not while a worker drains, or KubeRay cleans Redis up."""
+        """Yield each loop with its driver; not for the time in which a worker drains, or Redis is cleaned up."""
         for run in self._finder.list_loops():
             kind, _, name = run.evidence.detail.partition("/")
-            finalizers = self._finalizers.get(ObjectId(kind, run.key.namespace, name))
+            finalizers, _, gone_at = self._terminations.get(ObjectId(kind, run.key.namespace, name), _Termination())
             message = f"each reconcile deletes {kind} {name} again"
             if kind == "Pod":
-                if finalizers is None:
+                if run.last - gone_at >= USUAL_DELETION_SECONDS:
                     yield run, make_driver(OLD_NAMES, message, "workersToDelete")
             elif finalizers != REDIS_FINALIZER or run.last - run.since > REDIS_CLEANUP_SECONDS:
                 message += f"; it waits for the finalizer {finalizers}" if finalizers else ""
-                yield run, make_driver(OLD_CLUSTERS, message, f"finalizer {finalizers or ''}".rstrip())
+                yield run, make_driver(OLD_CLUSTERS, message, f"finalizer {finalizers}".rstrip())
 
     def forget_before(self, time: float) -> None:
         """Drop the deletions that no later one can continue."""
         self._finder.forget_before(time)
+        oldest = time - USUAL_DELETION_SECONDS - _MAX_PAUSE_SECONDS
+        self._terminations = {name: known for name, known in self._terminations.items() if known.until >= oldest}

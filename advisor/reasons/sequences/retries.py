@@ -25,9 +25,10 @@ _SKEW_SECONDS: Final = 2.0
 """Kubernetes truncates its times to whole seconds, and a watch lags slightly."""
 _FAILED_CREATION: Final = re.compile(r"Failed(?:To)?Create(?:Head|Worker)?(?P<kind>Pod|RayCluster)")
 """The reason of KubeRay's Event or condition."""
+_NO_CLUSTER: Final = re.compile(r"RayClusterNotFound|cluster ?[sS]elector mode")
 _MEANING: Final = "the cause has been gone since {resumed}, and the back-off ends by {due}"
 _FIX: Final = (
-    "New {created}s are accepted again, so wait for the operator's next retry, at {due} at the latest. Or make it try "
+    "{change}, so wait for the operator's next retry, at {due} at the latest. Or make it try "
     "now with this command, which only sets an annotation."
 )
 _ANNOTATE: Final = "kubectl annotate {} --overwrite kuberay-advisor/retry={{stamp}}"
@@ -41,9 +42,12 @@ class Retries:
 
     def __init__(self) -> None:
         self._created: dict[tuple[str, str], list[float]] = {}  # sorted times, by kind and namespace
+        self._selected: dict[ObjectId, ObjectId] = {}  # the RayCluster for which a RayJob waits
+        self._clusters: dict[ObjectId, float] = {}  # with their creation
 
     def add(self, change: ObjectChange) -> None:
         """Add one change."""
+        self._follow_selection(change)
         if change.event not in ("ADDED", "EXISTING"):
             return
         is_by_operator = (change.kind == "Pod" and change.cluster) or (change.kind == "RayCluster" and change.owner)
@@ -51,17 +55,38 @@ class Retries:
         if is_by_operator and created is not None:
             insort(self._created.setdefault((change.kind, change.namespace), []), created)
 
+    def _follow_selection(self, change: ObjectChange) -> None:
+        exists, details = change.event != "DELETED", change.details
+        if change.kind == "RayCluster":
+            self._clusters.pop(change.id, None)
+            if exists and change.created_at is not None:
+                self._clusters[change.id] = change.created_at
+        elif change.kind == "RayJob":
+            self._selected.pop(change.id, None)
+            if exists and details and details.is_cluster_selected and change.state == "Initializing":
+                self._selected[change.id] = ObjectId("RayCluster", change.namespace, details.cluster)
+
     def mark(self, holds: Iterable[Hold], now: float) -> dict[Hold, Hold]:
         """Return what stands for each of the current holds whose cause is gone."""
         by_object: dict[tuple[ObjectId, ReasonKind], list[Hold]] = {}
+        early: dict[ObjectId, list[Hold]] = {}
         for hold in holds:
-            if hold.match.kind in OUTAGES:
+            if hold.subject in self._selected and _NO_CLUSTER.search(hold.statement.text):
+                early.setdefault(hold.subject, []).append(hold)
+            elif hold.match.kind in OUTAGES:
                 by_object.setdefault((hold.subject, hold.match.kind), []).append(hold)
         outages: dict[tuple[ReasonKind, str], list[list[Hold]]] = {}
         for (_, kind), own in by_object.items():
             if created := _find_refused_kind(own):
                 outages.setdefault((kind, created), []).append(own)
-        return dict(pair for (_, created), objects in outages.items() for pair in self._mark(objects, created, now))
+        marked = dict(pair for (_, created), objects in outages.items() for pair in self._mark(objects, created, now))
+        return marked | dict(pair for job, own in early.items() for pair in self._mark_early_job(job, own, now))
+
+    def _mark_early_job(self, job: ObjectId, holds: Sequence[Hold], now: float) -> Iterator[tuple[Hold, Hold]]:
+        """Mark a RayJob that came before its RayCluster; one that it does not own does not wake it."""
+        created_at = self._clusters.get(self._selected[job])
+        if created_at is not None and (due := _find_next_retry(holds, created_at, now)) is not None:
+            yield from ((hold, _describe(hold, "The RayCluster exists now", created_at, due, now)) for hold in holds)
 
     def _mark(self, objects: Sequence[Sequence[Hold]], created: str, now: float) -> Iterator[tuple[Hold, Hold]]:
         resumed = self._find_end([hold for own in objects for hold in own], created)
@@ -69,7 +94,9 @@ class Retries:
             return
         for own in objects:
             if (due := _find_next_retry(own, resumed, now)) is not None:
-                yield from ((hold, _describe(hold, created, resumed, due, now)) for hold in own)
+                yield from (
+                    (hold, _describe(hold, f"New {created}s are accepted again", resumed, due, now)) for hold in own
+                )
 
     def _find_end(self, holds: Sequence[Hold], created: str) -> float | None:
         """Return the first creation after the last failure; None without one.
@@ -120,12 +147,12 @@ def _find_next_retry(holds: Sequence[Hold], resumed: float, now: float) -> float
     return next((time for time in candidates if time > now), None)
 
 
-def _describe(hold: Hold, created: str, resumed: float, due: float, now: float) -> Hold:
+def _describe(hold: Hold, change: str, resumed: float, due: float, now: float) -> Hold:
     """Return a hold that has the words for a retry in place of those for its cause."""
     values = (
         ("resumed", format_clock(format_instant(resumed), now)),
         ("due", format_clock(format_instant(due), now)),
-        ("created", created),
+        ("change", change),
         ("stamp", f"{now:.0f}"),
     )
     pattern = replace(hold.match.pattern, meaning=_MEANING, fix=_FIX, commands=(_ONE_OBJECT,))

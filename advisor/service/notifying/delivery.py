@@ -20,7 +20,6 @@ from advisor.sources.text.json_text import decode_json
 
 _LOG: Final = logging.getLogger("advisor.web.webhook")
 RETRY_SECONDS: Final = 86_400.0
-_MAX_BATCH: Final = 200
 _MAX_READ: Final = 2000
 """Notices among which superseded ones are looked for."""
 
@@ -39,6 +38,8 @@ class Sender:
         self._clock = clock
         self._random = random
         self._failures = 0
+        self._suspects: frozenset[int] = frozenset()  # the notices of a refused batch, which are sent one by one
+        self._has_lost_suspect = False  # the others' success must not hide why
         self._figures = DeliveryFigures(receiver=settings.name)
         self._stop = threading.Event()
         self._wake = threading.Event()
@@ -74,7 +75,9 @@ class Sender:
         """Send the oldest notices in one request; return the pause before the next in seconds, None if none wait."""
         outbox = self._store.outbox
         with self._store.transaction():
-            batch = self._drop_superseded(self._read_pending())[:_MAX_BATCH]
+            batch = self._drop_superseded(self._read_pending())
+            is_suspect = bool(batch) and batch[0][0].id in self._suspects
+            del batch[1 if is_suspect else self.settings.max_notices :]
             # Before the request: after a crash nobody knows whether it has arrived.
             unsent = [row.id for row, _ in batch if not row.may_have_arrived]
             outbox.mark(unsent, may_have_arrived=True)
@@ -84,7 +87,11 @@ class Sender:
         try:
             post_notices(self.settings, [notice for _, notice in batch])
         except RequestFailedError as error:
-            refused = len(ids) if error.is_final else 0
+            is_divided = error.is_about_content and len(ids) > 1
+            if is_divided:
+                self._suspects = frozenset(ids)
+            refused = len(ids) if error.is_final and not is_divided else 0
+            self._has_lost_suspect = bool(refused)
             if refused or str(error) != figures.last_error:
                 _LOG.warning(
                     "%s: %s%s", figures.receiver, error, f"; {refused} notices are given up" if refused else ""
@@ -93,9 +100,12 @@ class Sender:
             outbox.finish(ids[:refused], self._clock(), DeliveryState.DROPPED)
             errors, refused = figures.errors + 1, figures.refused + refused
             self._figures = replace(figures, last_error=str(error), errors=errors, refused=refused)
+            if error.is_about_content:  # the receiver is up, so the next notice need not wait longer
+                self._failures = 0
             return self._count_pause_seconds(error.pause_seconds)
         outbox.finish(ids, self._clock(), DeliveryState.DELIVERED)
-        self._failures, self._figures = 0, replace(figures, sent=figures.sent + len(ids), last_error="")
+        last_error = figures.last_error if is_suspect and self._has_lost_suspect else ""
+        self._failures, self._figures = 0, replace(figures, sent=figures.sent + len(ids), last_error=last_error)
         return 0.0
 
     def _run(self) -> None:

@@ -15,7 +15,7 @@ from advisor.report.rendering.markup import printable
 from advisor.report.summary.next_step import is_command
 from advisor.service.state.notices import Notice, NoticeKind
 
-_MAX_NOTICES: Final = 20
+MAX_NOTICES: Final = 20
 _MAX_BLOCKS: Final = 50
 _MAX_TEXT_LENGTH: Final = 600
 _MAX_HEADER_LENGTH: Final = 150
@@ -26,16 +26,16 @@ _Block = dict[str, Any]
 
 def make_slack_body(notices: Sequence[Notice]) -> bytes:
     """Return one message for all notices. A patch stands only in the last one that has it."""
-    last = {(notice.operator, notice.patch): index for index, notice in enumerate(notices[:_MAX_NOTICES])}
+    last = {(notice.operator, notice.patch): index for index, notice in enumerate(notices[:MAX_NOTICES])}
     shown = [
         notice if last[notice.operator, notice.patch] == index else msgspec.structs.replace(notice, patch="")
-        for index, notice in enumerate(notices[:_MAX_NOTICES])
+        for index, notice in enumerate(notices[:MAX_NOTICES])
     ]
     lines, blocks = list(map(_make_text, shown)), [block for notice in shown for block in _make_entry(notice)]
     if len(blocks) >= _MAX_BLOCKS:
         blocks = [block for notice in shown for block in _make_short_entry(notice)]
-    if len(notices) > _MAX_NOTICES:
-        lines.append(f"and {len(notices) - _MAX_NOTICES} more")
+    if len(notices) > MAX_NOTICES:
+        lines.append(f"and {len(notices) - MAX_NOTICES} more")
         blocks.append({"type": "context", "elements": [_make_plain(lines[-1])]})
     return msgspec.json.encode({"text": "\n".join(lines), "mrkdwn": False, "blocks": blocks})
 

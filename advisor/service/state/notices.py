@@ -358,6 +358,8 @@ class Notifier:
         root, path = self.service_url.rstrip("/"), f"{page}/{quote(notice.operator)}"
         event = f"{notice.kind} {notice.code} {notice.owner} {notice.title} {notice.time}"
         if notice.incident is not None:
-            path, event = f"incidents/{notice.incident_id}", f"{notice.incident.since} {notice.incident.until is None}"
+            # Such a service counts from 1 again, so the number alone may lead to another incident.
+            path = f"incidents/{notice.incident_id}?began={int(notice.incident.since)}"
+            event = f"{notice.incident.since} {notice.incident.until is None}"
         digest = hashlib.sha256(f"{event} {notice.operator}".encode()).hexdigest()[:_ID_LENGTH]
         return replace(notice, id=digest, link=f"{root}/{path}" if root else "")

@@ -40,6 +40,14 @@ def main() -> None:
     default=["stopped"],
     help="How the operator is held up; repeat it for more rounds.",
 )
+@click.option(
+    "--situation",
+    "names",
+    type=click.Choice([case.namespace for case in SITUATION_CASES]),
+    metavar="NAME",
+    multiple=True,
+    help="Run only these situations.",
+)
 @click.option("--sequences", "sequence_count", type=click.IntRange(0), default=60, show_default=True)
 @click.option("--samples/--no-samples", "has_samples", default=True, help="KubeRay's own samples; they need Go.")
 @click.option("--baseline", type=_FOLDER, help="A checkout of an earlier release, whose watcher runs too.")
@@ -50,6 +58,7 @@ def run_once(
     seed: int,
     release: KubeRayRelease,
     holds: tuple[Hold, ...],
+    names: tuple[str, ...],
     sequence_count: int,
     has_samples: bool,
     baseline: Path | None,
@@ -61,7 +70,8 @@ def run_once(
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         samples = read_samples(release) if has_samples else ()
-        cases = [*SITUATION_CASES, *draw_sequences(seed, sequence_count, len(holds)), *samples]
+        situations = (case for case in SITUATION_CASES if not names or case.namespace in names)
+        cases = [*situations, *draw_sequences(seed, sequence_count, len(holds)), *samples]
         run_trial(Trial(seed, release, cases, holds, not inputs_only, baseline), folder, click.echo)
     except (BuildError, LabError) as error:
         raise click.ClickException(str(error)) from error

@@ -8,13 +8,14 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from tests.lab.admission import limit_admission
 from tests.lab.binaries import KubeRayRelease, toolbox
 from tests.lab.cluster import NAMESPACES, Cluster
 from tests.lab.laboratory import laboratory
 from tests.lab.pod_starts import let_pods_drain
 from tests.lab.processes import LabError
 from tests.lab.ray_objects import PLURALS
-from tests.lab.scenario import OperatorSettings, Rule
+from tests.lab.scenario import OperatorSettings, Rule, Webhook
 from tests.lab.shift import inputs
 from tests.lab.shift.driver import PlatformControlPlane
 from tests.lab.shift.infrastructure import WRITES, Infrastructure
@@ -30,6 +31,7 @@ _CROWD: Final = NAMESPACES[0]
 """The namespace of the objects that occupy the workers."""
 _CROWD_RULE: Final = Rule(methods=WRITES, path=f"/namespaces/{_CROWD}/(?:ray|pods|services)", delay_ms=12_000.0)
 _OUTAGE_RULE: Final = Rule(methods=WRITES, status=500)
+_POLICY_ENGINE: Final = Webhook(seconds_per_pod=0.001, at_a_time=_CONCURRENCY, timeout_seconds=10)
 _HELD_SECONDS: Final = 20.0
 _RECOVERING_SECONDS: Final = 4.0
 _RESUME_SECONDS: Final = 20.0
@@ -59,6 +61,7 @@ def run_trial(trial: Trial, folder: Path, say: Callable[[str], None]) -> None:
     folder.mkdir(parents=True)
     with laboratory(toolbox(), say, keep=folder / "lab", plane=PlatformControlPlane) as lab, ExitStack() as stack:
         let_pods_drain(lab)
+        stack.enter_context(limit_admission(lab.cluster, _POLICY_ENGINE, None))
         namespaces = {case.namespace for case in trial.cases}
         for namespace in namespaces:
             lab.cluster.post("/api/v1/namespaces", {"metadata": {"name": namespace}})

@@ -4,6 +4,8 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, Final
 
+from tests.lab.admission import BREAKS
+from tests.lab.pod_starts import DRAINS
 from tests.lab.turns.case import UNWATCHED, Action, Case, combine
 from tests.lab.workload import NO_DASHBOARD_PORT, Workload
 
@@ -44,6 +46,21 @@ def _create_shared_cluster(job: Workload) -> None:
 def _restrict_pods(workload: Workload) -> None:
     labels = {"pod-security.kubernetes.io/enforce": "restricted"}
     workload.api.patch(workload.namespace_path, {"metadata": {"labels": labels}})
+
+
+def _slow_down_head(workload: Workload) -> None:
+    for name in workload.list_pods("head"):
+        workload.api.patch(f"{workload.namespace_path}/pods/{name}", {"metadata": {"annotations": {DRAINS: "yes"}}})
+
+
+def _remove_owners(workload: Workload) -> None:
+    """Leave its RayClusters as a restore from a backup does."""
+    for cluster in workload.list_clusters():
+        workload.api.patch(cluster.path, {"metadata": {"ownerReferences": None}})
+
+
+def _wait(_workload: Workload) -> None:
+    """Let a phase pass."""
 
 
 _create_interactive = _create(submissionMode="InteractiveMode", entrypoint=None)
@@ -144,4 +161,49 @@ _MISTAKES: Final = (
     _job("pod-security", _restrict_pods, _create()),
     _job("head-without-dashboard-port", _create(head_pod=NO_DASHBOARD_PORT)),
 )
-SITUATION_CASES: Final = (*_NEW_OBJECTS, *_LATER_LIFE, *_MISTAKES)
+_create_unschedulable = _create(head_pod={"nodeSelector": {"pool": "none"}})
+_edit_serve = _edit(serveConfigV2="applications:\n- name: app\n  import_path: app:other\n")
+_upgrade = partial(Workload.edit_cluster, rayVersion="2.51.0")
+_DELETE_SELF: Final = {"deletionRules": [{"policy": "DeleteSelf", "condition": {"jobStatus": "SUCCEEDED"}}]}
+_SEEMINGLY_OWED: Final = (
+    _service("starting-service-edited", _create_unschedulable, _edit_serve),
+    _service("edited-service-loses-head", _create_unschedulable, _edit_serve, _lose_head),
+    _job("job-before-its-cluster", _create_with_selector, _wait, _create_shared_cluster, _wait),
+    # The retries come after 41 s and 82 s.
+    _job("deadline-in-a-back-off", _forbid("count/rayclusters.ray.io"), _create(activeDeadlineSeconds=43)),
+    _cluster("suspend-removed", _create(suspend=True), _edit(suspend=None)),
+    _job(
+        "selecting-job-deletes-itself",
+        _create_shared_cluster,
+        partial(_create_with_selector, jobId="x-SUCCEEDED-after-1", deletionStrategy=_DELETE_SELF),
+    ),
+    _cluster(
+        "recreated-behind-a-slow-head", _create(upgradeStrategy={"type": "Recreate"}), _slow_down_head, _upgrade, _wait
+    ),
+    _service("restored-service", _create(), _remove_owners),
+    _job("restored-job", _create(), _remove_owners),
+    *(
+        _cluster(f"refused-for-{policy}", _create(head_pod={"nodeSelector": {BREAKS: policy}}))
+        for policy in ("labels", "limits")
+    ),
+    *(
+        _cluster(f"quota-of-redis-clean-up-{team}", _create(cluster=_REDIS), combine(_forbid("pods"), Workload.delete))
+        for team in "ab"
+    ),
+    _job("job-cancelled", combine(_create(), Workload.delete)),
+    _service(
+        "old-redis-cluster-stays",
+        _create(cluster=_REDIS, rayClusterDeletionDelaySeconds=1),
+        _slow_down_head,
+        _upgrade,
+        _wait,
+    ),
+    _cluster(
+        "old-names-stay",
+        _create(workers=11, enableInTreeAutoscaling=True),
+        partial(Workload.autoscale, workers=1),
+        _wait,
+    ),
+)
+"""Steps that KubeRay, or some of its releases, takes late or never."""
+SITUATION_CASES: Final = (*_NEW_OBJECTS, *_LATER_LIFE, *_MISTAKES, *_SEEMINGLY_OWED)

@@ -143,7 +143,7 @@ def test_notices_of_each_incident(moments: list[Moment]) -> None:
             sent = [notice for notice in moment.notices if notice["incident_id"] == incident["id"]]
             assert [notice["kind"] for notice in sent] == ["new", "resolved"][: 1 if incident["until"] is None else 2]
             assert moment.get_figure(page, "notices") == f"{len(sent)} delivered"
-            assert all(notice["link"].endswith(f"/incidents/{incident['id']}") for notice in sent)
+            assert all(f"/incidents/{incident['id']}?began=" in notice["link"] for notice in sent)
             for end in sent[1:]:
                 for fact in ("since", "until", "cause", "request_count", "delay_seconds"):
                     assert end["incident"][fact] == incident[fact]

@@ -1,16 +1,18 @@
 """The outbox, against a real receiver."""
 
+import dataclasses
 from contextlib import closing
 
 import pytest
 from msgspec.structs import replace
 
 from advisor.service.notifying.delivery import RETRY_SECONDS
+from advisor.service.notifying.slack import make_slack_body
 from advisor.service.state.notices import NoticeKind
 from advisor.service.web.security import AccessPolicy
 from tests.service.record.recording import Process, open_receiver
 from tests.service.web.running_service import NOW, make_app
-from tests.service.web.test_webhook import notice
+from tests.service.web.test_webhook import SECRET, notice, serve_webhook, statuses
 
 BEGIN = replace(notice(), id="begin", incident_id=1)
 END = replace(notice(kind=NoticeKind.RESOLVED), id="end", incident_id=1)
@@ -50,3 +52,43 @@ def test_metrics_show_notices_that_wait_expire_and_are_refused(tmp_path):
         text = client.get("/metrics").text
     assert 'notices_pending{receiver="webhook"} 0' in text
     assert all(f'dropped_total{{reason="{reason}",receiver="webhook"}} 1' in text for reason in ("expired", "refused"))
+
+
+def deliver_all(folder, behave, names, **settings):
+    """The bodies of all requests, and the sender's figures."""
+    with serve_webhook(behave) as hook, closing(Process(folder, NOW)) as process:
+        (folder / "url").write_text(hook.url)
+        process.sender.settings = dataclasses.replace(process.sender.settings, **settings)
+        process.sender.send(map(notice, names))
+        assert None in [process.sender.deliver() for _ in range(len(names) + 2)]
+        return [body for *_, body in hook.received], process.sender.figures
+
+
+def test_slack_gets_many_notices_in_several_messages(tmp_path):
+    names = [f"operator-{number:02}" for number in range(25)]
+    bodies, figures = deliver_all(tmp_path, statuses(200), names, body=make_slack_body)
+    assert [[name for name in names if name in str(body["blocks"])] for body in bodies] == [names[:20], names[20:]]
+    assert figures.sent == 25
+
+
+@pytest.mark.parametrize("status", [400, 413])
+def test_refused_batch_is_sent_singly_and_the_reason_is_shown_without_the_url(tmp_path, status):
+    def refuse_b(handler):
+        is_refused = any(sent["operator"] == "b" for sent in handler.server.received[-1][2]["notices"])
+        handler.send_response(status if is_refused else 200)
+        handler.end_headers()
+        handler.wfile.write(f"invalid_blocks\n\x1b[2J at {handler.path}".encode())
+
+    bodies, figures = deliver_all(tmp_path, refuse_b, "abc")
+    assert ["".join(sent["operator"] for sent in body["notices"]) for body in bodies] == ["abc", "a", "b", "c"]
+    assert (figures.sent, figures.refused, figures.waiting) == (2, 1, 0)
+    assert figures.last_error.startswith(f"status {status}: invalid_blocks ")
+    assert not any(part in figures.last_error for part in (*SECRET.split("-"), "hooks", "\x1b"))
+
+
+def test_refusal_stays_final_if_its_text_is_cut_off(tmp_path):
+    def break_off(handler):
+        handler.wfile.write(b"HTTP/1.1 403 No\r\nContent-Length: 99\r\n\r\nno")
+
+    _, figures = deliver_all(tmp_path, break_off, "ab")
+    assert (figures.refused, figures.last_error) == (2, "status 403")

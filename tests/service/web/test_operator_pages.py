@@ -187,6 +187,13 @@ class TestIncidents:
         second = page(world, next(href for href in first.hrefs() if "page=2" in href))
         assert [int(row[0]) for row in (*first.rows[1:], *second.rows[1:])] == list(range(60, 0, -1))
 
+    def test_link_from_a_lost_history_shows_no_other_incident(self) -> None:
+        client = make_world(PAST).client()
+        began = int(client.get("/api/v1/incidents").json["incidents"][0]["since"])
+        own, old = (client.get(f"/incidents/1?began={time}") for time in (began, began - 3600))
+        assert (own.status_code, old.status_code) == (200, 404)
+        assert "incident is gone" in old.text
+
     @pytest.mark.parametrize("path", ["/incidents/7", f"/incidents/{10**30}", "/incidents?operator=nobody"])
     def test_unknown_incident_or_operator_is_404(self, path: str) -> None:
         page(World(), path, 404)

@@ -82,7 +82,7 @@ def test_burst_is_notified_when_it_begins_and_ends(past_burst):
     assert "requests have waited" in new.summary
     assert "--reconcile-concurrency" in new.next_step
     assert "next such load" in resolved.next_step
-    assert new.link == resolved.link == "https://advisor.example/incidents/1"
+    assert new.link == resolved.link == f"https://advisor.example/incidents/1?began={int(new.incident.since)}"
 
 
 def test_overview_from_metrics_has_a_range_and_a_share_of_the_time(past_burst):

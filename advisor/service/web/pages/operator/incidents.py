@@ -132,6 +132,11 @@ def make_view(service: Service, number: int) -> View:
     recorded = record.get_incident(number) if number < 10**MAX_DIGITS else None
     if recorded is None:
         abort(HTTPStatus.NOT_FOUND, f"incident {number} is not stored (any more)")
+    if request.args.get("began") not in (None, str(int(recorded.incident.since))):
+        abort(
+            HTTPStatus.NOT_FOUND,
+            f"this link's incident is gone with an earlier history; another now has the number {number}",
+        )
     name, incident = recorded.operator, recorded.incident
     details, deliveries = record.get_details(number), service.store.outbox.list_deliveries(number)
     changes = list_changes(service.store, name, now, service.change_rules(), limit=_MAX_CHANGES)
