@@ -6,7 +6,6 @@ from msgspec.structs import replace
 from advisor.delay.measure import measure_requests
 from advisor.model.incident import Objective
 from advisor.service.record.follower import Follower
-from advisor.sources.metrics.exposition_parser import Sample
 from tests.delay.changes import WEBHOOK, cluster, failure, follow, job, pod, reconcile
 from tests.sidecar.test_request_meter import make_meter
 
@@ -28,12 +27,12 @@ def test_failing_writes_are_not_over_because_users_give_up(later, now, end):
     assert [incident.until for incident in measure_requests(requests, 0, now, Objective()).find_incidents()] == [end]
 
 
-def lead(meter, time, value=1.0):
-    meter.add_scrape(time, [Sample("leader_election_master_status", (), value)])
+def lead(meter, time):
+    meter.add_scrape(time, ())
 
 
 def stand_by(meter, time):
-    lead(meter, time, 0.0)
+    meter.add_scrape(time, (), is_standby=True)
 
 
 def be_silent(meter, time):

@@ -20,6 +20,7 @@ from advisor.sidecar.keys.key_state import KeyState
 from advisor.sidecar.keys.request_meter import RequestMeter
 from advisor.sidecar.log.log_reader import LogBatch
 from advisor.sidecar.shadow.observer import Observer, ObserverSettings
+from advisor.sidecar.shadow.reconcile_tracker import is_standby
 from advisor.simulator.queueing.informer import Change, ChangeType
 from advisor.sources.kubernetes.kinds import ObservedObject, StartLookup, as_object_change
 from advisor.sources.kubernetes.objects.warning_events import WarningEvents
@@ -81,7 +82,7 @@ class CollectedData:
         self._peaks.take(time, exposition)
         self.observer.add_scrape(time, exposition)
         self._pass_setup(time)
-        self.requests.add_scrape(time, exposition.samples)
+        self.requests.add_scrape(time, exposition.samples, is_standby=is_standby(exposition.samples))
 
     def add_failed_scrape(self, time: float) -> None:
         """Add a scrape that the operator did not answer."""

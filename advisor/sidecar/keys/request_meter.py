@@ -16,7 +16,6 @@ from advisor.model.incident import Blame, Category, Objective, Request, RequestK
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, Setup
 from advisor.reasons.matching import find_fault
 from advisor.sidecar.runtime.metrics import HistogramSnapshot
-from advisor.sidecar.shadow.reconcile_tracker import is_standby
 from advisor.simulator.queueing.metrics import DurationHistogram
 from advisor.simulator.queueing.types import to_ns
 from advisor.sources.metrics.exposition_parser import Sample
@@ -98,14 +97,14 @@ class RequestMeter:
                 self._trimmed_at = log.until
                 log.forget_before(log.until - MAX_BACKOFF_SECONDS - _TRIM_SECONDS)
 
-    def add_scrape(self, time: float, samples: Sequence[Sample]) -> None:
+    def add_scrape(self, time: float, samples: Iterable[Sample], *, is_standby: bool = False) -> None:
         """Add a scrape of the operator."""
         needed = ((name, dict(labels), value) for name, labels, value in samples if name in SCRAPED_SERIES)
         scrape = Scrape.from_samples(time, needed)
         with self._lock:
             self._follow_watches(time)
             # Beside a standby whose leader is not scraped, nothing is observed.
-            if is_standby(samples) and self._observed_since is not None:
+            if is_standby and self._observed_since is not None:
                 self._ledger.downtimes.add_silence(time)
             else:
                 self._ledger.downtimes.add_answer()
