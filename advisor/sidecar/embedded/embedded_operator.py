@@ -157,11 +157,11 @@ class EmbeddedOperator:
 
     def list_pods(self, key: str) -> Sequence[ObservedObject]:
         """Return the Pods of a RayCluster."""
-        return self.informers["Pod"].of_cluster(key)
+        return self.informers["Pod"].list_children(key)
 
-    def list_clusters(self, namespace: str) -> Sequence[ObservedObject]:
-        """Return the RayClusters of a namespace."""
-        return self.informers["RayCluster"].objects(namespace)
+    def list_clusters(self, key: str) -> Sequence[ObservedObject]:
+        """Return the RayClusters of the RayJob or RayService with a key."""
+        return self.informers["RayCluster"].list_children(key)
 
     def get_start(self, pod: ObservedObject) -> PodStart | None:
         """Return the times of a Pod's start, by its status and its Events."""

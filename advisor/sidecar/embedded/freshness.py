@@ -76,7 +76,7 @@ class WatchChecker:
         cluster = name if kind == "RayCluster" else owner and owner.details and owner.details.cluster
         names = {kind: name, "RayCluster": cluster, "Job": name if kind == "RayJob" else ""}
         if cluster:
-            pods = self._informers["Pod"].of_cluster(f"{namespace}/{cluster}")
+            pods = self._informers["Pod"].list_children(f"{namespace}/{cluster}")
             yield _Part(PODS.select(f"{CLUSTER_LABEL}={cluster}"), pods)
         for other, other_name in names.items():
             if other_name:

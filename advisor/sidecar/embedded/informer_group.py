@@ -42,10 +42,10 @@ class InformerGroup:
         member = self.find_member(key)
         return None if member is None else member.get(key)
 
-    def of_cluster(self, key: str) -> tuple[ObservedObject, ...]:
-        """Return the cached objects with the label of a RayCluster."""
+    def list_children(self, key: str) -> tuple[ObservedObject, ...]:
+        """Return the cached objects of a RayCluster, or the RayClusters of an owner."""
         member = self.find_member(key)
-        return () if member is None else member.of_cluster(key)
+        return () if member is None else member.list_children(key)
 
     def objects(self, namespace: str | None = None) -> tuple[ObservedObject, ...]:
         """Return all cached objects, or those of one namespace."""

@@ -6,7 +6,7 @@ from advisor.model.start import PodStart
 from advisor.sidecar.embedded.embedded_operator import RULES
 from advisor.sidecar.keys.key_state import KeyState
 from advisor.simulator.queueing.informer import Change
-from advisor.sources.kubernetes.kinds import ObservedObject, get_cluster_key
+from advisor.sources.kubernetes.kinds import ObservedObject, get_cluster_key, get_parent_key
 
 
 class ReplayOperator:
@@ -44,9 +44,9 @@ class ReplayOperator:
         """Return the Pods of a RayCluster."""
         return list(self._objects.get(key, {}).values())
 
-    def list_clusters(self, namespace: str) -> Sequence[ObservedObject]:
-        """Return the RayClusters of a namespace."""
-        return [cluster for cluster in self._objects.get("raycluster", {}).values() if cluster.namespace == namespace]
+    def list_clusters(self, key: str) -> Sequence[ObservedObject]:
+        """Return the RayClusters of the RayJob or RayService with a key."""
+        return [cluster for cluster in self._objects.get("raycluster", {}).values() if get_parent_key(cluster) == key]
 
     def get_start(self, pod: ObservedObject) -> PodStart | None:
         """Return the times of a Pod's start."""

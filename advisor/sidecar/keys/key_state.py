@@ -50,8 +50,8 @@ class ObjectCache(Protocol):
         """Return the Pods with the label of a RayCluster."""
         ...
 
-    def list_clusters(self, namespace: str) -> Sequence[ObservedObject]:
-        """Return the RayClusters of a namespace."""
+    def list_clusters(self, key: str) -> Sequence[ObservedObject]:
+        """Return the RayClusters of the RayJob or RayService with a key."""
         ...
 
     def get_start(self, pod: ObservedObject) -> PodStart | None:

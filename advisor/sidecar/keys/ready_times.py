@@ -65,7 +65,7 @@ class ReadyTime:
             if before is None:
                 self._since = first_seen(now, found.created)
         elif self._since is not None:
-            owned = (cluster for cluster in list_clusters(found.namespace) if _is_owner(found, cluster))
+            owned = (cluster for cluster in list_clusters(found.key) if _is_owner(found, cluster))
             return self._end(now, sum(_count_pods(cluster.desired_workers, cluster) for cluster in owned))
         return None
 

@@ -18,7 +18,7 @@ from advisor.simulator.queueing.informer import Change, ChangeType, InformerCach
 from advisor.simulator.queueing.object_store import WatchEvent
 from advisor.sources.kubernetes.api.client import KubeClient
 from advisor.sources.kubernetes.api.reader import AnswerStream, KubeError, SilenceError, Wait, split_lines
-from advisor.sources.kubernetes.kinds import ObservedObject, Selection, get_cluster_key
+from advisor.sources.kubernetes.kinds import ObservedObject, Selection, get_parent_key
 from advisor.sources.kubernetes.objects.decoding import Bookmark, ObjectDecoder
 from advisor.sources.kubernetes.watch_lag import WatchLag
 from advisor.sources.net.backoff import Backoff
@@ -228,7 +228,7 @@ class SharedInformer:
         self.reflector = Reflector(client, selection, self, wait)
         self._monotonic_ns = monotonic_ns
         self._cache: InformerCache[ObservedObject] = InformerCache(
-            namespaces=namespaces, resync_period_ns=resync_period_ns, index=get_cluster_key
+            namespaces=namespaces, resync_period_ns=resync_period_ns, index=get_parent_key
         )
         # _notify_lock is held while changes are reported, so that they stay in order. _lock guards only the cache, so
         # that a listener, or a thread that it waits for, may look up objects.
@@ -250,8 +250,8 @@ class SharedInformer:
         with self._lock:
             return self._cache.objects(namespace)
 
-    def of_cluster(self, key: str) -> tuple[ObservedObject, ...]:
-        """Return the cached objects with the label of a RayCluster."""
+    def list_children(self, key: str) -> tuple[ObservedObject, ...]:
+        """Return the cached objects of a RayCluster, or the RayClusters of an owner."""
         with self._lock:
             return self._cache.group(key)
 

@@ -196,6 +196,13 @@ def get_cluster_key(one: ObservedObject) -> str | None:
     return f"{one.namespace}/{name}" if name else None
 
 
+def get_parent_key(one: ObservedObject) -> str | None:
+    """Return the key of a RayCluster's controlling owner, or of another object's RayCluster."""
+    if one.kind != "RayCluster":
+        return get_cluster_key(one)
+    return next((f"{one.namespace}/{owner.name}" for owner in one.owners if owner.controller), None)
+
+
 StartLookup = Callable[[ObservedObject], PodStart | None]
 """Returns the times of a Pod's start, more precise than those in its status."""
 

@@ -17,6 +17,8 @@ from advisor.sources.kubernetes.kinds import ObservedObject
 
 _NEGLIGIBLE_SECONDS: Final = 0.5
 """The reader spends nothing on measuring a shorter lag."""
+_CHECK_SECONDS: Final = 0.05
+"""A check after each event would slow a reader that is behind already."""
 _OPENING_SECONDS: Final = 1.0
 """A server ends the watch of a slow reader. The next one is empty for a moment, although its backlog is still there."""
 
@@ -35,13 +37,16 @@ class WatchLag:
 
     def follow(self, stream: AnswerStream) -> Iterator[bytes]:
         """Yield the bytes of a watch."""
-        self._opened_at, self._awaited = self._monotonic(), stream
+        self._opened_at = checked_at = self._monotonic()
+        self._awaited = stream
         try:
             for chunk in stream:
                 self._awaited = None
                 yield chunk
                 self._awaited = stream
-                self.measure_seconds()
+                if (now := self._monotonic()) - checked_at >= _CHECK_SECONDS:
+                    checked_at = now
+                    self.measure_seconds()
         finally:
             self._awaited = None
 
