@@ -22,10 +22,12 @@ from tests.lab.shift.loops.cases import draw_loops
 from tests.lab.shift.loops.scores import format_loop_table, list_false_loops, score_loops
 from tests.lab.shift.monitoring import PROGRAMS
 from tests.lab.shift.paging import PageScore, format_page_details, format_page_table, replay_pages, score_pages
+from tests.lab.shift.plan import LARGE_STOCK, Stock
 from tests.lab.shift.recurring.rounds import SWEEP, UNCHANGED_ROUNDS, Story, draw_rounds
 from tests.lab.shift.recurring.scores import format_scores
 from tests.lab.shift.replay import replay
 from tests.lab.shift.score import Score, score_source
+from tests.lab.shift.stories import STORIES, draw_story
 from tests.lab.shift.table import format_details, format_table
 from tests.lab.shift.timeline import format_timeline
 from tests.lab.shift.truth import find_truth
@@ -46,6 +48,8 @@ def main() -> None:
 @click.option("--release", type=click.Choice(RELEASES), default=RELEASES[-1], show_default=True)
 @click.option("--healthy", is_flag=True, help="Inject no fault.")
 @click.option("--large", is_flag=True, help="Begin with 1,500 finished RayJobs and 1,500 Pods.")
+@click.option("--usual", is_flag=True, help="Three namespaces and three running jobs, instead of a drawn platform.")
+@click.option("--story", "large_story", type=click.Choice(list(STORIES)), help="A large load; it decides the minutes.")
 @click.option("--fault", "faults", type=click.Choice(list(FAULTS)), multiple=True, help="These, instead of drawn ones.")
 @click.option(
     "--recurring",
@@ -64,6 +68,8 @@ def run(
     release: KubeRayRelease,
     healthy: bool,
     large: bool,
+    usual: bool,
+    large_story: str | None,
     faults: tuple[str, ...],
     story: Story | None,
     unchanged_rounds: int | None,
@@ -75,13 +81,16 @@ def run(
         raise click.UsageError(f"{folder} exists; remove it, or name another folder")
     if not inputs_only and (missing := [program for program in PROGRAMS if shutil.which(program) is None]):
         raise click.ClickException(f"{', '.join(missing)} is not installed; run: make system-deps")
-    if inputs_only and story == "standing":
-        raise click.UsageError("--recurring standing applies what the service recommends; leave out --inputs-only")
+    if inputs_only and (story == "standing" or large_story):
+        raise click.UsageError("this story applies what the service recommends; leave out --inputs-only")
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     if has_loops:
         plan = draw_loops(seed, release)
+    elif large_story is not None:
+        plan = draw_story(large_story, seed, release)
     elif story is None:
-        plan = draw_plan(seed, 60.0 * minutes, release, has_incidents=not healthy, faults=faults, is_large=large)
+        stock = LARGE_STOCK if large else Stock() if usual else None
+        plan = draw_plan(seed, 60.0 * minutes, release, has_incidents=not healthy, faults=faults, stock=stock)
     else:
         plan = draw_rounds(seed, story, release, unchanged_rounds)
     try:
@@ -127,6 +136,8 @@ def score(folders: tuple[Path, ...], *, live: bool) -> None:
         said = [*_read_statements(folder, is_live=live), *run_baselines(folder / "inputs")]
         speakers = {statement.source for statement in said}
         click.echo(f"{folder.name}: seed {shift.seed}, KubeRay {shift.settings[0][1].release}")
+        if shift.platform:
+            click.echo(f"  {shift.platform}")
         for source in (source for source in (*SOURCES, *BASELINES) if source in speakers):
             scores[source].append(score_source(shift, truth, source, said))
         for source in (source for source in SOURCES if source in speakers):

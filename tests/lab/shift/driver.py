@@ -39,6 +39,8 @@ class Shift(msgspec.Struct):
     happenings: list[Happening]
     problems: list[str] = []
     """Steps that failed, and gaps in the inputs."""
+    platform: str = ""
+    story: str = ""
 
     def write(self, folder: Path) -> None:
         (folder / _SHIFT).write_bytes(msgspec.json.format(msgspec.json.encode(self), indent=1) + b"\n")
@@ -94,7 +96,8 @@ def run_shift(plan: Plan, seed: int, folder: Path, say: Callable[[str], None], *
 
 def _populate(lab: Laboratory, settings: OperatorSettings, stock: Stock) -> Platform:
     """Bring the platform into the state of a usual morning."""
-    users = Users(lab.cluster)
+    users = Users(lab.cluster, stock.teams)
+    users.add_namespaces()
     lab.plane.serve_ray_kinds(settings.release)
     add_finished_jobs(users, stock)
     infrastructure = Infrastructure(lab, settings)
@@ -114,7 +117,8 @@ def _begin(plan: Plan, seed: int, problems: list[str]) -> Shift:
         msgspec.structs.replace(happening, since=start + happening.since, until=start + happening.until)
         for happening in sorted(plan.happenings, key=lambda happening: happening.since)
     ]
-    return Shift(seed, start, start + plan.seconds, [(start, plan.settings)], happenings, problems)
+    settings = [(start, plan.settings)]
+    return Shift(seed, start, start + plan.seconds, settings, happenings, problems, plan.stock.describe(), plan.story)
 
 
 def _note_rollout(shift: Shift, folder: Path, settings: OperatorSettings) -> None:

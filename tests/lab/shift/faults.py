@@ -8,10 +8,10 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from tests.lab.binaries import KubeRayRelease
-from tests.lab.scenario import OperatorSettings, Rule
+from tests.lab.scenario import OperatorSettings, PriorityLevel, Rule, Webhook
 from tests.lab.shift.infrastructure import WRITES
-from tests.lab.shift.ordinary_life import SHARED_CLUSTER, SHARED_WORKERS, draw_ordinary_life
-from tests.lab.shift.plan import LARGE_STOCK, Action, Happening, Plan, Stock
+from tests.lab.shift.ordinary_life import SHARED_WORKERS, draw_ordinary_life
+from tests.lab.shift.plan import LARGE_STOCK, SHARED_CLUSTER, Action, Happening, Plan, Stock, draw_stock
 from tests.lab.shift.users import Job
 from tests.lab.workload import Workload
 
@@ -29,6 +29,9 @@ _FAILING_DELETIONS_SECONDS: Final = 480.0
 _WAKE_SECONDS: Final = 60.0
 """After a long outage, objects are woken: their back-off of up to 1,000 s would reach into the next fault."""
 _SPOT_WAVE_SECONDS: Final = 90.0
+_SCARCE_SEATS_SECONDS: Final = 270.0
+_POLLED_JOBS_PER_WORKER: Final = 60
+"""Their polls keep a worker about half busy."""
 HOT_KEY: Final = "hot-key"
 
 
@@ -116,6 +119,35 @@ def _slow_down_writes(plan: Plan, since: float) -> float:
     return _apply_rule(plan, since, Rule(methods=WRITES, delay_ms=delay_ms, jitter_ms=500.0))
 
 
+def _limit_admission(
+    plan: Plan, since: float, until: float, seconds_per_pod: float, level: PriorityLevel | None = None
+) -> float:
+    webhook = Webhook(seconds_per_pod=seconds_per_pod, at_a_time=64)
+    plan.at(since, lambda platform: platform.infrastructure.limit_admission(webhook, level))
+    plan.at(until, lambda platform: platform.infrastructure.free_admission())
+    return until
+
+
+def _slow_down_webhook(plan: Plan, since: float) -> float:
+    plan.sweep(since + 10.0, plan.dice.randint(20, 30), 4 * plan.settings.concurrency)
+    return _limit_admission(plan, since, _draw_end(plan, since), plan.dice.uniform(0.3, 1.0))
+
+
+def _slow_down_writes_beside_webhook(plan: Plan, since: float) -> float:
+    """The webhook is slow enough to be noticed, but is not where the time goes."""
+    return _limit_admission(plan, since, _slow_down_writes(plan, since), plan.dice.uniform(0.1, 0.4))
+
+
+def _take_seats_away(plan: Plan, since: float) -> float:
+    """Sixteen workers share two or three seats, which a request keeps while a webhook reviews its Pod."""
+    level = PriorityLevel(seats=plan.dice.randint(2, 3), queue_length=100)
+    # As for a throttled client, both rollouts are far from the sweep.
+    plan.roll_out(since, replace(plan.settings, concurrency=16))
+    plan.sweep(since + 150.0, 25 * level.seats, 7)
+    plan.roll_out(since + 480.0, plan.settings)
+    return _limit_admission(plan, since + 90.0, since + _SCARCE_SEATS_SECONDS, plan.dice.uniform(0.2, 0.3), level)
+
+
 def _shed_writes(plan: Plan, since: float) -> float:
     share = plan.dice.uniform(0.5, 0.65)
     rule = Rule(methods=WRITES, delay_ms=30.0, status=429, probability=share, retry_after_seconds=2)
@@ -191,6 +223,11 @@ FAULTS: Final = {
     "throttled-client": Fault(_throttle_client, ("client-throttled",), _AFTERMATH_SECONDS),
     "cpu-limit": Fault(_limit_cpu, ("cpu-limited",)),
     "slow-api-server": Fault(_slow_down_writes, ("api-server-slow",)),
+    "slow-webhook": Fault(_slow_down_webhook, ("api-server-slow", "workers-saturated")),
+    "innocent-webhook": Fault(_slow_down_writes_beside_webhook, ("api-server-slow",)),
+    "scarce-seats": Fault(
+        _take_seats_away, ("api-server-slow",), _AFTERMATH_SECONDS, longest_seconds=_SCARCE_SEATS_SECONDS
+    ),
     "shedding-api-server": Fault(_shed_writes, ("api-server-slow",)),
     "failing-api-server": Fault(_fail_creations, ("error-retries", "api-server-slow"), _AFTERMATH_SECONDS),
     "operator-down": Fault(_kill_operator, ("operator-fails", "memory-limited")),
@@ -226,17 +263,20 @@ def draw_plan(
     *,
     has_incidents: bool,
     faults: Sequence[str] = (),
-    is_large: bool = False,
+    stock: Stock | None = None,
 ) -> Plan:
-    """Draw a shift; `faults` names the faults in their order, which is drawn otherwise."""
+    """Draw a shift; the faults in their order and the platform are drawn too, unless they are given."""
     dice = random.Random(seed)
     # One worker is KubeRay's default. The proxy is how the lab's dashboards are reached.
     concurrency = 1 if has_incidents else dice.choice((1, 2, 4))
     args = ("--use-kubernetes-proxy=true",)
     settings = OperatorSettings(release=release, concurrency=concurrency, cpu_limit_cores=0.5, args=args)
-    if is_large:  # one worker could not poll all its jobs
+    stock = stock or draw_stock(dice)
+    if stock == LARGE_STOCK:
         settings = replace(settings, concurrency=10, cpu_limit_cores=1.0)
-    plan = Plan(dice, seconds, settings, LARGE_STOCK if is_large else Stock())
+    elif polling_workers := stock.long_jobs // _POLLED_JOBS_PER_WORKER:
+        settings = replace(settings, concurrency=concurrency + polling_workers, cpu_limit_cores=1.0)
+    plan = Plan(dice, seconds, settings, stock)
     draw_ordinary_life(plan)
     if has_incidents:
         names = [name for name in FAULTS if name != HOT_KEY]

@@ -3,12 +3,14 @@
 import itertools
 import socket
 from collections.abc import Callable
+from contextlib import ExitStack
 from typing import Any, Final
 
+from tests.lab.admission import limit_admission
 from tests.lab.binaries import KUBERAY_RELEASES
 from tests.lab.control_plane import OPERATOR_NAMESPACE
 from tests.lab.laboratory import Laboratory
-from tests.lab.scenario import Dashboard, Faults, OperatorSettings, Rule
+from tests.lab.scenario import Dashboard, Faults, OperatorSettings, PriorityLevel, Rule, Webhook
 from tests.lab.shift.users import format_now
 
 RELEASES: Final = [release for release in KUBERAY_RELEASES if release >= "1.5"]
@@ -51,6 +53,7 @@ class Infrastructure:
         # Bound but not listening: calls to the webhook are refused, and reach no other program.
         self._dead_socket = socket.socket()
         self._dead_socket.bind(("127.0.0.1", 0))
+        self._admission = ExitStack()
         self.on_rollout: list[Callable[[OperatorSettings], None]] = []
         self._set_faults()
         self.operator = lab.start_operator(settings)
@@ -58,6 +61,7 @@ class Infrastructure:
 
     def close(self) -> None:
         self._dead_socket.close()
+        self._admission.close()
 
     def roll_out(self, settings: OperatorSettings) -> None:
         """Replace the operator and its Pod; the new one leads when the old lease has expired."""
@@ -129,6 +133,13 @@ class Infrastructure:
 
     def remove_dead_webhook(self) -> None:
         self._lab.cluster.delete(f"{_WEBHOOKS}/policy")
+
+    def limit_admission(self, webhook: Webhook, level: PriorityLevel | None) -> None:
+        """Put a real webhook for new Pods into effect, and perhaps a real priority level."""
+        self._admission.enter_context(limit_admission(self._lab.cluster, webhook, level))
+
+    def free_admission(self) -> None:
+        self._admission.close()
 
     def add_refusing_policy(self) -> None:
         """Require a label of every new Pod that no team sets."""

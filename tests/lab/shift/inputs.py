@@ -1,7 +1,8 @@
 """The raw inputs of a shift, recorded without the product's code, so that any version of it can be replayed.
 
 ``watches.jsonl`` has each object as the API server sent it, ``scrapes.jsonl`` each response of the metrics endpoints,
-and ``operator.log`` the operator's log. They are compressed when the shift ends.
+``apiserver.jsonl`` the API server's series about requests, and ``operator.log`` the operator's log.
+They are compressed when the shift ends.
 """
 
 import lzma
@@ -10,6 +11,7 @@ import shutil
 import threading
 import time
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
 from typing import IO, Any, Final, NamedTuple
@@ -22,6 +24,7 @@ from tests.lab.processes import LabError
 
 WATCHES: Final = "watches.jsonl"
 SCRAPES: Final = "scrapes.jsonl"
+SERVER_SCRAPES: Final = "apiserver.jsonl"
 LOG: Final = "operator.log"
 SCRAPE_SECONDS: Final = 5.0
 EXISTING: Final = "EXISTING"
@@ -35,6 +38,11 @@ _PATHS: Final = {
     "Event": "/api/v1/events",
 }
 _SILENCE_SECONDS: Final = 60.0
+_SERVER_SERIES: Final = re.compile(
+    r"^(?!\w+_bucket)(?:process_start_time|apiserver_(?:request_(?:duration|total)|current_inflight|admission_webhook"
+    r"|flowcontrol_(?:request_wait|rejected))).*\n",
+    re.MULTILINE,
+)
 _LOG_TIME: Final = re.compile(rb'"ts":"([^"]+)"')
 
 
@@ -96,11 +104,13 @@ class InputRecorder:
         folder.mkdir()
         self._cluster = cluster
         self._watches, self._scrapes = JsonLines(folder / WATCHES), JsonLines(folder / SCRAPES)
+        self._server_scrapes = JsonLines(folder / SERVER_SCRAPES)
         self._stop = threading.Event()
         self.problems: list[str] = []
         versions = {kind: self._list(kind) for kind in _PATHS}
         for kind, version in versions.items():
             threading.Thread(target=self._watch, args=(kind, version), daemon=True).start()
+        threading.Thread(target=self._scrape_server, daemon=True).start()
         threading.Thread(target=self._scrape, args=(targets,), daemon=True).start()
 
     def stop(self) -> None:
@@ -141,10 +151,16 @@ class InputRecorder:
                     self._scrapes.append(Scrape(time.time(), target, text))
                 self._stop.wait(began + SCRAPE_SECONDS - time.time())
 
+    def _scrape_server(self) -> None:
+        while not self._stop.wait(2 * SCRAPE_SECONDS):
+            with suppress(LabError):
+                began, lines = time.time(), _SERVER_SERIES.findall(self._cluster.read_metrics())
+                self._server_scrapes.append(Scrape(began, "apiserver", "".join(lines)))
+
 
 def compress(folder: Path) -> None:
     """Replace the files by compressed ones; xz also finds what repeats from one scrape to the next."""
-    for name in (WATCHES, SCRAPES, LOG):
+    for name in (WATCHES, SCRAPES, SERVER_SCRAPES, LOG):
         with (folder / name).open("rb") as source, lzma.open(folder / f"{name}.xz", "wb", preset=2) as target:
             shutil.copyfileobj(source, target)
         (folder / name).unlink()
@@ -179,6 +195,12 @@ def read_watches_since(folder: Path, since: float) -> Iterator[Watched]:
 
 def read_scrapes(folder: Path) -> Iterator[Scrape]:
     return map(msgspec.json.Decoder(Scrape).decode, read_lines(folder / SCRAPES))
+
+
+def read_server_scrapes(folder: Path) -> Iterator[Scrape]:
+    """Yield the scrapes of the API server, which earlier shifts lack."""
+    if any(folder.glob(f"{SERVER_SCRAPES}*")):
+        yield from map(msgspec.json.Decoder(Scrape).decode, read_lines(folder / SERVER_SCRAPES))
 
 
 def read_log(folder: Path) -> Iterator[LogLine]:

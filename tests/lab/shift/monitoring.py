@@ -106,10 +106,12 @@ class Monitoring:
         return path
 
     def _start_sidecar(self, operator: Operator) -> None:
+        values = yaml.safe_load((ROOT / "helm" / "kuberay-advisor" / "values.yaml").read_text())["watcher"]
         self._start(
             "sidecar",
             *(*PROGRAM, "sidecar", f"--listen={self._sidecar}", f"--kubeconfig={self._lab.plane.kubeconfig}"),
             *(f"--operator-metrics={operator.metrics}", f"--log-file={operator.log}"),
+            *("--api-server-metrics", f"--cpu-budget={values['cpuBudget']}", f"--memory-limit={values['memoryLimit']}"),
             f"--operator-pod={OPERATOR_NAMESPACE}/{'='.join(OPERATOR_LABEL)}",
         )
 

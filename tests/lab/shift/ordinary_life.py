@@ -4,44 +4,49 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Final
 
-from tests.lab.cluster import NAMESPACES
 from tests.lab.shift.mistakes import draw_mistakes
-from tests.lab.shift.plan import Happening, Key, Plan, Stock
+from tests.lab.shift.plan import SHARED_CLUSTER, Happening, Key, Plan, Stock
 from tests.lab.shift.users import Job, Users
 from tests.lab.workload import Workload
 
-SHARED_CLUSTER: Final = ("team-b", "shared")
 SHARED_WORKERS: Final = 60
-_DEVELOPMENT_CLUSTERS: Final = [(NAMESPACES[number % 3], f"dev-{number}") for number in range(12)]
-_AUTOSCALED: Final = Key("RayCluster", "team-c", "autoscaled")
+_SERVING_TEAMS: Final = 3
 _DAY_SECONDS: Final = 86_400
 _AUTOSCALER_SECONDS: Final = 15.0
 """Until the cluster autoscaler has seen a new Pod; it scans every 10 s."""
 _SWEEP_JOBS_PER_WORKER: Final = 5
 
 
+def _list_development_clusters(stock: Stock) -> list[tuple[str, str]]:
+    return [(stock.get_team(number), f"dev-{number}") for number in range(12)]
+
+
+def _get_autoscaled_cluster(stock: Stock) -> Key:
+    return Key("RayCluster", stock.teams[-1], "autoscaled")
+
+
 def add_finished_jobs(users: Users, stock: Stock) -> None:
     """Create the RayJobs that earlier days have left."""
     for number in range(stock.finished_jobs):
-        users.add_finished(Job(NAMESPACES[number % 3], f"old-{number}", 2, 1))
+        users.add_finished(Job(stock.get_team(number), f"old-{number}", 2, 1))
 
 
 def add_standing_objects(users: Users, stock: Stock) -> None:
     """Create the clusters, services and jobs that outlast the shift."""
-    for team, name in _DEVELOPMENT_CLUSTERS:
+    for team, name in _list_development_clusters(stock):
         users.create("RayCluster", team, name, 2)
     users.create("RayCluster", *SHARED_CLUSTER, SHARED_WORKERS)
-    users.get_workload(*_AUTOSCALED).create(enableInTreeAutoscaling=True)
-    for team in NAMESPACES:
+    users.get_workload(*_get_autoscaled_cluster(stock)).create(enableInTreeAutoscaling=True)
+    for team in stock.teams[:_SERVING_TEAMS]:
         users.create("RayService", team, "model", 2)
     for number in range(stock.long_jobs):
-        users.submit(Job(NAMESPACES[number % 3], f"long-{number}", stock.workers_per_long_job, _DAY_SECONDS))
+        users.submit(Job(stock.get_team(number), f"long-{number}", stock.workers_per_long_job, _DAY_SECONDS))
 
 
 def draw_ordinary_life(plan: Plan) -> None:
     """Add the usual requests, teams' mistakes and one full pool."""
     for per_minute, draw in _RATES:
-        for seconds in plan.draw_arrivals(per_minute):
+        for seconds in plan.draw_arrivals(per_minute * plan.stock.activity):
             draw(plan, seconds)
     draw_mistakes(plan)
     _fill_pool(plan, plan.dice.uniform(0.1, 0.6) * plan.seconds)
@@ -66,13 +71,13 @@ def _wait_for_node(plan: Plan, seconds: float) -> None:
 
 
 def _scale(plan: Plan, seconds: float) -> None:
-    team, name = plan.dice.choice(_DEVELOPMENT_CLUSTERS)
+    team, name = plan.dice.choice(_list_development_clusters(plan.stock))
     workers = plan.dice.choice((0, 1, 2, 3, 4, 8))
     plan.at(seconds, lambda platform: platform.users.scale(team, name, workers))
 
 
 def _autoscale(plan: Plan, seconds: float) -> None:
-    plan.act(seconds, _AUTOSCALED, Workload.autoscale, plan.dice.randint(0, 8))
+    plan.act(seconds, _get_autoscaled_cluster(plan.stock), Workload.autoscale, plan.dice.randint(0, 8))
 
 
 def _preempt(plan: Plan, seconds: float) -> None:
@@ -80,11 +85,21 @@ def _preempt(plan: Plan, seconds: float) -> None:
 
 
 def _lose_head(plan: Plan, seconds: float) -> None:
-    plan.act(seconds, Key("RayCluster", *plan.dice.choice(_DEVELOPMENT_CLUSTERS)), Workload.lose_pods, "head")
+    plan.act(
+        seconds,
+        Key("RayCluster", *plan.dice.choice(_list_development_clusters(plan.stock))),
+        Workload.lose_pods,
+        "head",
+    )
 
 
 def _evict_worker(plan: Plan, seconds: float) -> None:
-    plan.act(seconds, Key("RayCluster", *plan.dice.choice(_DEVELOPMENT_CLUSTERS)), Workload.evict_pod, "worker")
+    plan.act(
+        seconds,
+        Key("RayCluster", *plan.dice.choice(_list_development_clusters(plan.stock))),
+        Workload.evict_pod,
+        "worker",
+    )
 
 
 def _admit_twice(plan: Plan, seconds: float) -> None:
@@ -109,7 +124,7 @@ def _miss_deadline(plan: Plan, seconds: float) -> None:
 
 
 def _update_service(plan: Plan, seconds: float) -> None:
-    key = Key("RayService", plan.draw_team(), "model")
+    key = Key("RayService", plan.dice.choice(plan.stock.teams[:_SERVING_TEAMS]), "model")
     plan.act(seconds, key, Workload.edit_cluster, rayVersion=f"2.51.{seconds:.0f}")
 
 
@@ -130,7 +145,7 @@ def _fill_pool(plan: Plan, seconds: float) -> None:
     end = seconds + plan.dice.uniform(600.0, 1200.0)
     for number in range(9):
         arrival = seconds + 20.0 * number
-        plan.submit(arrival, Job(NAMESPACES[number % 3], plan.make_name("queued"), 2, 120, pool="reserved"))
+        plan.submit(arrival, Job(plan.stock.get_team(number), plan.make_name("queued"), 2, 120, pool="reserved"))
         plan.at(arrival + _AUTOSCALER_SECONDS, lambda platform: platform.users.announce("reserved", has_room=False))
     plan.at(end, lambda platform: platform.users.add_node("reserved"))
     plan.happenings.append(Happening("full-pool", seconds, end))

@@ -20,6 +20,7 @@ _FAILED_SHARE: Final = 0.16
 """As in the Helios trace (InternLM/AcmeTrace, data/cluster_summary.csv), whose median job runs for 206 s."""
 _RUN_LOG_MEAN: Final = 5.3
 _MAX_RUN_SECONDS: Final = 1800
+SHARED_CLUSTER: Final = ("team-b", "shared")
 ROLLOUT: Final = "rollout"
 _Arguments = ParamSpec("_Arguments")
 
@@ -67,11 +68,30 @@ class Key(NamedTuple):
 
 
 class Stock(NamedTuple):
-    """The jobs that a platform has when the shift begins."""
+    """The jobs and namespaces that a platform has when the shift begins, and how busy its teams are."""
 
     finished_jobs: int = 200
     long_jobs: int = 3
     workers_per_long_job: int = 4
+    teams: tuple[str, ...] = NAMESPACES
+    activity: float = 1.0  # the factor of all rates of ordinary life
+
+    def get_team(self, number: int) -> str:
+        return self.teams[number % len(self.teams)]
+
+    def describe(self) -> str:
+        return f"namespaces: {len(self.teams)}, activity: {self.activity:g}, running jobs: {self.long_jobs}"
+
+
+def name_teams(count: int) -> tuple[str, ...]:
+    """Return so many namespaces, among them always that of the shared cluster."""
+    return (SHARED_CLUSTER[0], *(f"project-{number}" for number in range(1, count)))
+
+
+def draw_stock(dice: random.Random) -> Stock:
+    """Draw a platform: one or many namespaces, quiet or busy, few or hundreds of running jobs."""
+    stock = Stock(teams=name_teams(dice.choice((1, 3, 30))), activity=dice.choice((0.3, 1.0, 2.0)))
+    return dice.choice((stock, stock, stock._replace(long_jobs=dice.randint(200, 300), workers_per_long_job=1)))
 
 
 LARGE_STOCK: Final = Stock(finished_jobs=1500, long_jobs=82, workers_per_long_job=16)
@@ -88,6 +108,7 @@ class Plan:
     stock: Stock = field(default_factory=Stock)
     steps: list[Step] = field(default_factory=list)
     happenings: list[Happening] = field(default_factory=list)
+    story: str = ""
     _numbers: Iterator[int] = field(default_factory=itertools.count)
 
     def at(self, seconds: float, action: Action) -> None:
@@ -118,7 +139,7 @@ class Plan:
         return f"{prefix}-{next(self._numbers)}"
 
     def draw_team(self) -> str:
-        return self.dice.choice(NAMESPACES)
+        return self.dice.choice(self.stock.teams)
 
     def draw_job(self, prefix: str) -> Job:
         """Draw a job of usual size, duration and outcome."""

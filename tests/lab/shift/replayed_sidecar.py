@@ -18,6 +18,7 @@ from advisor.sidecar.export.server import ServedData, Server
 from advisor.sidecar.log.log_reader import LogReader
 from advisor.sidecar.process import CpuBudget
 from advisor.sidecar.scraper import RestartWatch
+from advisor.sidecar.server_scraper import is_read_due
 from advisor.sidecar.shadow.observer import ObserverSettings
 from advisor.signals.samples.series_names import SELECTION
 from advisor.simulator.queueing.informer import Change, InformerCache
@@ -25,6 +26,7 @@ from advisor.simulator.queueing.object_store import EventType, WatchEvent
 from advisor.sources.kubernetes.kinds import KINDS, OPERATOR_PODS, WARNING_EVENTS, Kind, ObservedObject
 from advisor.sources.kubernetes.objects.decoding import ObjectDecoder
 from advisor.sources.kubernetes.objects.image_pulls import ImagePulls
+from advisor.sources.kubernetes.server_metrics import parse_server_metrics
 from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser
 from tests.lab.control_plane import OPERATOR_NAMESPACE
 from tests.lab.shift.inputs import (
@@ -35,6 +37,7 @@ from tests.lab.shift.inputs import (
     Watched,
     read_log,
     read_scrapes,
+    read_server_scrapes,
     read_watches,
     read_watches_since,
 )
@@ -108,8 +111,10 @@ class ReplayedSidecar:
         self._now = since = start or next(read_watches(folder)).time
         scrapes = (scrape for scrape in read_scrapes(folder) if scrape.target == "operator" and scrape.time >= since)
         log = (line for line in (read_log(folder) if has_log else ()) if line.time >= since)
+        server = (scrape for scrape in read_server_scrapes(folder) if scrape.time >= since)
+        self._server_read_at = 0.0
         self._inputs: Iterator[Watched | Scrape | LogLine]
-        self._inputs = iter(heapq.merge(watches, scrapes, log, key=attrgetter("time")))
+        self._inputs = iter(heapq.merge(watches, scrapes, server, log, key=attrgetter("time")))
         self._next = next(self._inputs, None)
         self._lines: list[bytes] = []
         self._is_scrape_failing = False
@@ -143,6 +148,8 @@ class ReplayedSidecar:
                 self._lines.append(item.text)
             elif isinstance(item, Watched):
                 self._add_object(item)
+            elif item.target == "apiserver":
+                self._add_server_scrape(item)
             else:
                 self._read_lines()
                 self._add_scrape(item)
@@ -186,6 +193,12 @@ class ReplayedSidecar:
             else:
                 self._data.add_change(watched.time, change)
                 self._embedded.add_change(watched.time, change)
+
+    def _add_server_scrape(self, scrape: Scrape) -> None:
+        passed_seconds = scrape.time - self._server_read_at
+        if scrape.text and is_read_due(scrape.time, passed_seconds, self._data.requests.list_waiting):
+            self._server_read_at = scrape.time
+            self._data.server_samples.take(round(scrape.time, 3), parse_server_metrics([scrape.text.encode()]))
 
     def _add_scrape(self, scrape: Scrape) -> None:
         self._is_scrape_failing = scrape.text is None

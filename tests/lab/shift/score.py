@@ -51,6 +51,14 @@ class IncidentScore:
             return "open"
         return "right" if self.listed["cause"] in self.truth.causes else "false"
 
+    def is_named(self, part: str) -> bool:
+        """Whether it says that the time went to a webhook or priority level."""
+        return self.listed is not None and part in self.listed.get("account", "")
+
+    @property
+    def is_count_exact(self) -> bool:
+        return self.listed is not None and self.listed.get("request_count") == self.truth.late_count
+
     @property
     def is_begin_right(self) -> bool:
         return self.listed is not None and abs(self.listed["since"] - self.truth.since) <= _BEGIN_SECONDS
@@ -79,6 +87,7 @@ class Score:
     """The peak memory in MiB and the mean CPU in millicores of a live sidecar."""
     false_loops: list[str] | None = None
     """The objects that it showed in a loop, although the driver provoked none; None if it cannot see loops."""
+    is_story: bool = False
 
 
 def score_source(shift: Shift, truth: Truth, source: str, statements: Iterable[Said]) -> Score:
@@ -106,6 +115,7 @@ def score_source(shift: Shift, truth: Truth, source: str, statements: Iterable[S
         _compare_reconciles(truth, counts),
         _measure_footprint(footprints),
         list_false_loops(shift, said),
+        bool(shift.story),
     )
 
 
@@ -151,7 +161,8 @@ def _measure_healthy_time(shift: Shift, truth: Truth, limit: float, states: Sequ
     A fault that delays nobody may be a warning, and the end of either may show as late as its notice.
     """
     faults = [happening for happening in shift.happenings if happening.causes]
-    troubles = [(fault.since, fault.until + FAULTS[fault.name].undoing_seconds) for fault in faults]
+    undoing_seconds = {name: fault.undoing_seconds for name, fault in FAULTS.items()}
+    troubles = [(fault.since, fault.until + undoing_seconds.get(fault.name, 0.0)) for fault in faults]
     troubles += [(incident.since, incident.until) for incident in truth.incidents]
     healthy = ok = 0.0
     for state, following in itertools.pairwise(states):

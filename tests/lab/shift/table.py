@@ -9,6 +9,8 @@ from tests.lab.shift.score import IncidentScore, Score
 
 _OK_SHARE: Final = 0.99
 _RIGHT_SHARE: Final = 0.9
+_LARGE_PART_SHARE: Final = 0.5
+_SMALL_PART_SHARE: Final = 0.2
 _RECONCILE_ERROR: Final = 0.02
 _MAX_MIB: Final = 120.0
 _MAX_MILLICORES: Final = 50.0
@@ -66,6 +68,27 @@ def _judge_causes(source: str, scores: Sequence[Score]) -> Result:
     return Result(text, not causes["false"] and not causes["missed"])
 
 
+def _list_namings(source: str, scores: Sequence[Score]) -> Iterator[tuple[float, bool]]:
+    """Yield the true share of each part of the API server, and whether it was named; only the sidecar reads those."""
+    for incident in (incident for score in scores for incident in score.incidents if source == "sidecar"):
+        yield from ((share, incident.is_named(part)) for part, share in incident.truth.part_shares.items())
+
+
+def _judge_large_parts(source: str, scores: Sequence[Score]) -> Result:
+    named = [is_named for share, is_named in _list_namings(source, scores) if share >= _LARGE_PART_SHARE]
+    return Result(f"{sum(named)} of {len(named)}", sum(named) >= _RIGHT_SHARE * len(named)) if named else _NOTHING
+
+
+def _judge_small_parts(source: str, scores: Sequence[Score]) -> Result:
+    named = [is_named for share, is_named in _list_namings(source, scores) if share < _SMALL_PART_SHARE]
+    return Result(f"{sum(named)} of {len(named)}", not any(named)) if named else _NOTHING
+
+
+def _judge_counts(source: str, scores: Sequence[Score]) -> Result:
+    stories = [score for score in scores if score.is_story and source == "sidecar"]
+    return _require_of_all(lambda incident: incident.is_count_exact)(source, stories)
+
+
 def _judge_reconciles(_source: str, scores: Sequence[Score]) -> Result:
     errors = [score.reconcile_error for score in scores if score.reconcile_error is not None]
     return Result(f"{max(errors):.1%}", max(errors) <= _RECONCILE_ERROR) if errors else _NOTHING
@@ -86,6 +109,9 @@ BARS: Final = (
     Bar("one notice of the begin", "in 2 min (4 from metrics)", _require_of_all(lambda one: one.is_begin_noticed)),
     Bar("one notice of the end", "in 2 min (4 from metrics)", _require_of_all(lambda one: one.is_end_noticed)),
     Bar("cause", "9 of 10 right; from metrics right or open", _judge_causes),
+    Bar("webhook or level with half of the time", "9 of 10 named", _judge_large_parts),
+    Bar("webhook or level with less than a fifth", "none named", _judge_small_parts),
+    Bar("late requests of a story", "exact", _judge_counts),
     Bar("begin", "within 1 min", _require_of_all(lambda one: one.is_begin_right)),
     Bar("delay", "within 20 % or 1 s", _require_of_all(lambda one: one.is_delay_right)),
     Bar("count of reconciles, worst controller", "within 2 %", _judge_reconciles),
@@ -115,6 +141,10 @@ def format_details(shift: Shift, source: str, score: Score) -> Iterator[str]:
                 f"{listed.get('cause')} ({incident.cause}), begin {listed['since'] - truth.since:+.0f} s, "
                 f"delay {listed['delay_seconds']:.0f}{high} s for {truth.delay_seconds:.0f} s"
             )
+            if count := listed.get("request_count"):
+                said += f", {count} late requests for {truth.late_count}"
+        for part, share in truth.part_shares.items():
+            said += f"; {part} took {share:.0%}{', named' if incident.is_named(part) else ''}"
         faults = " and ".join(truth.faults) or "no fault"
         yield f"{source}: minute {(truth.since - shift.start) / 60:.1f}, {faults}: begin {begins}; end {ends}; {said}"
     for path in score.false_loops or ():

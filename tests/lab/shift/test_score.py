@@ -10,8 +10,10 @@ from tests.lab.shift.score import score_source
 from tests.lab.shift.table import BARS
 from tests.lab.shift.truth import TrueIncident, Truth
 
-_SHIFT = Shift(0, 0.0, 3600.0, [], [])
-_INCIDENT = TrueIncident(1000.0, 1200.0, 12, 40.0, ["dead-webhook"], ["error-retries"])
+_SHIFT = Shift(0, 0.0, 3600.0, [], [], story="polling")
+_INCIDENT = TrueIncident(
+    1000.0, 1200.0, 12, 40.0, ["dead-webhook"], ["error-retries"], part_shares={"slow": 0.6, "quick": 0.1}
+)
 _TRUTH = Truth([_INCIDENT], [], [(3500.0, {"rayjob": 1000, "raycluster": 100})])
 _NOTICES = ((1060.0, "new"), (1260.0, "resolved"))
 
@@ -27,7 +29,8 @@ def _list_missed_bars(
     **incident: Any,
 ) -> list[str]:
     """Score a source that is right, except for what the arguments change."""
-    listed = {"since": 1010.0, "until": 1200.0, "cause": "error-retries", "delay_seconds": 42.0} | incident
+    listed = {"since": 1010.0, "until": 1200.0, "cause": "error-retries", "delay_seconds": 42.0}
+    listed |= {"request_count": 12, "account": "the webhook slow"} | incident
     states = {time: "critical" if 1060 <= time < critical_until else "ok" for time in range(0, 3600, 15)}
     said = [
         *(Said(time, source, "state", {"platform_state": state}) for time, state in states.items()),
@@ -40,8 +43,8 @@ def _list_missed_bars(
         Said(3500.0, source, "footprint", {"peak_mib": peak_mib, "cpu_seconds": 30.0 + cpu_seconds}),
     ]
     results = {bar.measure: bar.judge(source, [score_source(_SHIFT, _TRUTH, source, said)]) for bar in BARS}
-    assert all(result.is_met is not None for result in results.values())
-    return [measure for measure, result in results.items() if not result.is_met]
+    assert sum(result.is_met is None for result in results.values()) == (0 if source == "sidecar" else 3)
+    return [measure for measure, result in results.items() if result.is_met is False]
 
 
 @pytest.mark.parametrize(
@@ -70,6 +73,9 @@ def test_right_source_meets_all_bars(changes: dict[str, Any]) -> None:
         ({"notices": ((1060.0, "new"), (1100.0, "resolved"))}, "one notice of the end"),
         ({"cause": None}, "cause"),
         ({"source": "prometheus", "cause": "hot-key"}, "cause"),
+        ({"account": ""}, "webhook or level with half of the time"),
+        ({"account": "slow and quick"}, "webhook or level with less than a fifth"),
+        ({"request_count": 11}, "late requests of a story"),
         ({"since": 900.0}, "begin"),
         ({"delay_seconds": 30.0}, "delay"),
         ({"reconciles": 97}, "count of reconciles, worst controller"),

@@ -16,6 +16,7 @@ from tests.lab.shift.driver import Shift
 from tests.lab.shift.faults import HOT_KEY
 from tests.lab.shift.inputs import read_log, read_scrapes, read_watches
 from tests.lab.shift.plan import ROLLOUT, Happening
+from tests.lab.shift.server_parts import measure_shares
 from tests.lab.shift.waits import OBJECTIVE_SECONDS, Request, Turn, list_requests
 
 _LATE_SHARE: Final = 0.05
@@ -43,6 +44,8 @@ class TrueIncident(msgspec.Struct):
     """The right finding codes; none if no fault was injected, so that any cause may be right."""
     grace_seconds: float = 0.0
     """How much later than usual it can be noticed, because it began with clean-ups, which may wait longer."""
+    part_shares: dict[str, float] = {}
+    """The share of the operator's time in each webhook and priority level."""
 
     @property
     def noticeable_since(self) -> float:
@@ -141,4 +144,7 @@ def find_truth(shift: Shift, inputs: Path) -> Truth:
     mistaken = {path for happening in shift.happenings for path in happening.mistaken}
     found = list_requests(read_watches(inputs), read_log(inputs), shift.end)
     requests = [request for request in found if request.subject.split()[1] not in mistaken]
-    return Truth(find_incidents(requests, shift.happenings), requests, list(count_reconciles(inputs)))
+    incidents = find_incidents(requests, shift.happenings)
+    for incident in incidents:
+        incident.part_shares = measure_shares(inputs, incident.since, incident.until)
+    return Truth(incidents, requests, list(count_reconciles(inputs)))

@@ -61,8 +61,13 @@ def _make_job(job: Job) -> dict[str, Any]:
 class Users:
     """Actions in the cluster that do not touch the operator."""
 
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: Cluster, teams: Sequence[str] = NAMESPACES) -> None:
         self._cluster = cluster
+        self._teams = teams
+
+    def add_namespaces(self) -> None:
+        for team in self._teams:
+            self._cluster.post("/api/v1/namespaces", {"metadata": {"name": team}}, may_exist=True)
 
     def get_workload(self, kind: str, team: str, name: str) -> Workload:
         return Workload(self._cluster, kind, team, name)
@@ -108,7 +113,7 @@ class Users:
     def reclaim_workers(self, clusters: Sequence[str] = ()) -> None:
         """Remove the worker Pods of these RayClusters, or of all, as the loss of a pool of nodes does."""
         selector = "ray.io/node-type=worker" + (f",ray.io/cluster in ({','.join(clusters)})" if clusters else "")
-        for team in NAMESPACES:
+        for team in self._teams:
             self._cluster.delete(f"/api/v1/namespaces/{team}/pods", labelSelector=selector, gracePeriodSeconds=0)
 
     def announce(self, pool: str, *, has_room: bool) -> None:

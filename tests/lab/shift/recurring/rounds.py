@@ -60,7 +60,7 @@ def draw_rounds(seed: int, story: Story, release: KubeRayRelease, unchanged_roun
         _submit_sweep(plan, seconds)
     for seconds, values in zip(sweeps[unchanged_rounds:], changes, strict=True):
         if values is None:
-            _follow_recommendation(plan, seconds - _ROLLOUT_LEAD_SECONDS)
+            follow_recommendation(plan, seconds - _ROLLOUT_LEAD_SECONDS)
         else:
             plan.roll_out(seconds - _ROLLOUT_LEAD_SECONDS, _apply(settings, values))
     plan.steps.sort(key=lambda step: step.seconds)
@@ -92,7 +92,7 @@ def _submit_sweep(plan: Plan, seconds: float) -> None:
     plan.happenings.append(Happening(SWEEP, seconds, seconds))
 
 
-def _follow_recommendation(plan: Plan, seconds: float) -> None:
+def follow_recommendation(plan: Plan, seconds: float) -> None:
     def roll_out(platform: Platform) -> None:
         values = get_values(plan.settings)
         for name, knob in _read_advice(platform.service_url).items():
