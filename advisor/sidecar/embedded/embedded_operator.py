@@ -54,6 +54,8 @@ RULES: Mapping[str, ControllerRules] = MappingProxyType(
 STOP_SECONDS = 2.0
 EVENT_PAUSE_FACTOR = 20.0
 """KubeRay's own service account may not read Events, so a refusal is usual and is retried rarely."""
+_CHECK_CORES = 0.005
+"""A check looks at every wait, so checks are rarer in a backlog of thousands."""
 _READ_KINDS = frozenset({"RayCluster", "RayJob", "RayService", "Pod"})
 """Kinds that a reconcile reads; the others are watched for the shadow queues only."""
 
@@ -218,8 +220,11 @@ class ObjectWatcher:
         operator.start()
         checker = WatchChecker(client, operator.informers, stop.wait)
         try:
-            while not stop.wait(CHECK_SECONDS):
+            cpu_seconds = 0.0
+            while not stop.wait(max(CHECK_SECONDS, cpu_seconds / _CHECK_CORES)):
+                began = time.thread_time()
                 checker.check(time.time(), self._list_waits())
+                cpu_seconds = time.thread_time() - began
         finally:
             operator.stop()
 

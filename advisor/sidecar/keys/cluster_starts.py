@@ -51,6 +51,11 @@ class StartProgress:
         self._is_suspended = False
         self._pods: dict[str, PodStart] = {}
 
+    @property
+    def is_untouched(self) -> bool:
+        """Whether KubeRay has done nothing for it yet, so that its phase cannot change with time alone."""
+        return not self._pods and self._reconciled is None and self.refused is None
+
     def add_reconcile(self, began: float) -> None:
         """Record the start time of a finished KubeRay reconcile."""
         self._reconciled = began if self._reconciled is None else self._reconciled

@@ -168,8 +168,8 @@ class KeyState:
             was_awaited = state.lag.since is not None or state.expectations.has_creates
             state.lag.handled = reconcile.began
             if state.start is not None:
+                was_awaited |= state.start.is_untouched or state.start.ready_at is not None
                 state.start.add_reconcile(reconcile.began)
-                was_awaited |= state.start.ready_at is not None
             if not reconcile.failed:
                 state.expectations.add_success(reconcile.began)
         if was_awaited:
@@ -224,6 +224,8 @@ class KeyState:
             return math.inf
         starts = [(pod, start) for pod in pods if pod.deleting_since is None and (start := cache.get_start(pod))]
         phases = state.start.reconcile(now, current, starts)
+        if phases is None and state.start.is_untouched:  # a backlog costs nothing while it waits
+            return math.inf
         if phases is None:
             by_age = 0.0 if state.start.ready_at else _START_REQUEUE_SHARE * (now - (current.created or now))
             return now + min(_LONGEST_START_REQUEUE_SECONDS, max(_START_REQUEUE_SECONDS, by_age))

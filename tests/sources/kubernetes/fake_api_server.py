@@ -342,10 +342,10 @@ class _Handler(BaseHTTPRequestHandler):
         api = self.server.api
         *_, last = parts = request.path.strip("/").split("/")
         namespace = parts[parts.index("namespaces") + 1] if "namespaces" in parts[:-1] else ""
-        if request.path in api.proxied:
+        if request.path == "/metrics":
+            self._own_metrics()
+        elif request.path in api.proxied:
             self._whole(200, api.proxied[request.path](), {})
-        elif request.path == "/metrics":
-            self._status(403, 'forbidden: User "test" cannot get path "/metrics"')
         elif "proxy" in parts:
             self._status(503, "error trying to reach service: dial tcp 10.0.0.7:8080: connect: connection refused")
         elif last == "portforward":
@@ -360,6 +360,13 @@ class _Handler(BaseHTTPRequestHandler):
             self._one(request, parts[-2], f"{namespace}/{last}")
         else:
             self._json({"kind": "APIResourceList"})
+
+    def _own_metrics(self) -> None:
+        if (read := self.server.api.proxied.get("/metrics")) is None:
+            self._status(403, 'forbidden: User "test" cannot get path "/metrics"')
+        else:
+            text = read()
+            self._stream((text[at : at + 4096] for at in range(0, len(text), 4096)), "text/plain")
 
     def _forward(self, request: ReceivedRequest, pod: str) -> None:
         send, _ = accept_port_forward(self, int(request.query["ports"]))
