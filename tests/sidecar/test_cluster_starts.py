@@ -32,7 +32,7 @@ class Cluster:
 
 def test_start_is_tracked_by_phase_and_counted_once() -> None:
     cluster = Cluster()
-    assert cluster.examine(102.0) is not None
+    assert cluster.examine(102.0) is None
     assert cluster.waiting() == {StartPhase.OPERATOR_QUEUE: 1}
     cluster.pods = [PodStart(created=105.0, scheduled=106.0, sandbox=107.0, has_pull=True)]
     assert cluster.examine(130.0) is not None
@@ -113,4 +113,5 @@ def test_worker_waiting_for_head_is_in_the_phase_of_the_head() -> None:
 
 def test_old_stuck_start_is_reconciled_less_often():
     cluster = Cluster()
+    cluster.pods = [PodStart(created=101.0)]
     assert [cluster.examine(now) for now in (110.0, 600.0, 9000.0)] == [10.0, 50.0, 120.0]

@@ -34,11 +34,13 @@ def level(seconds, count, name="operators", schema="ray", times=READS, instance=
     return histogram(WAIT, times, seconds, count, priority_level=name, flow_schema=schema, instance=instance)
 
 
-def measure(server, pod_seconds, other_seconds):
+def measure(server, pod_seconds, other_seconds, status_seconds=None):
     """The operator creates 400 Pods with their Events, and writes 200 statuses."""
     times = range(0, 900, 5)
     posts = histogram(REQUEST_DURATION, times, (pod_seconds + other_seconds) / 2, 800, verb="POST")
-    store = SeriesStore([*server, *posts, *histogram(REQUEST_DURATION, times, other_seconds, 200, verb="PUT")])
+    store = SeriesStore(
+        [*server, *posts, *histogram(REQUEST_DURATION, times, status_seconds or other_seconds, 200, verb="PUT")]
+    )
     return ApiServerSeries(store, ClientSeries(store, Instances(store))).signals(LOAD)
 
 
@@ -47,9 +49,14 @@ def test_webhook_gets_its_share_however_many_others_call_it(calls):
     assert measure(webhook(0.3, calls), 0.32, 0.02).webhook_share.value == pytest.approx(120 / 140)
 
 
+def test_slow_status_writes_do_not_hide_the_webhook():
+    assert measure(webhook(0.3, 400), 0.38, 0.08, 0.13).webhook_share.value == pytest.approx(120 / 210)
+
+
+@pytest.mark.parametrize("calls", [400, 5000])
 @pytest.mark.parametrize("own_seconds", [0.02, 0.5], ids=["quick requests", "slow etcd"])
-def test_webhook_of_other_clients_gets_no_share(own_seconds):
-    assert measure(webhook(0.4, 5000), own_seconds, own_seconds).webhook_share.value == pytest.approx(0.0)
+def test_webhook_of_other_clients_gets_no_share(own_seconds, calls):
+    assert measure(webhook(0.4, calls), own_seconds, own_seconds).webhook_share.value == pytest.approx(0.0)
 
 
 def test_webhook_that_fits_is_chosen_over_a_slower_one():

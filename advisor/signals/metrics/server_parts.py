@@ -15,6 +15,9 @@ _TOLERANCE: Final = 1.25
 """Operator and API server are not read at the same instant."""
 _MIN_POD_SHARE: Final = 0.25
 """Pods among what KubeRay creates: each object has its Event, and a small RayJob has as many other objects as Pods."""
+_EXCESS_SLACK: Final = 2.0
+"""A Ray object's status takes longer to write than a Pod or an Event, so creations exceed updates by less than the
+webhook's time. Where the operator can have made all its calls, the webhook's own total is the better figure."""
 _MIN_LEVEL_SHARE: Final = 0.5
 """A level counts each of its requests, also one that did not wait. With fewer, it is not the operator's."""
 
@@ -69,7 +72,9 @@ def attribute_to_webhook(webhook: ByOperation, own: ByOperation) -> float:
     in_creations = _attribute(webhook.get(CREATE, Calls()), creations, _MIN_POD_SHARE)
     # What slows updates as much as creations, such as etcd or a queue, is not this webhook.
     common_seconds = creations.number * Calls(updates.seconds - in_updates, updates.number).mean_seconds
-    return in_updates + min(in_creations, max(0.0, creations.seconds - common_seconds))
+    has_other_callers = webhook.get(CREATE, Calls()).number > creations.number
+    slack = 1.0 if has_other_callers else _EXCESS_SLACK
+    return in_updates + min(in_creations, slack * max(0.0, creations.seconds - common_seconds))
 
 
 def _attribute(part: Calls, own: Calls, min_share: float) -> float:
