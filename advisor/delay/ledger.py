@@ -9,6 +9,8 @@ import math
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Final
 
+from msgspec.structs import replace
+
 from advisor.delay.blame import NOT_TRIED, UNEXPLAINED, Evidence, Verdict, Wait
 from advisor.delay.downtimes import Downtimes
 from advisor.delay.families import Families
@@ -52,7 +54,11 @@ class Ledger:
         self._finished: list[Request] = []
         self._served_namespaces: set[str] = set()
         self._worked_at = -math.inf  # the operator's last work before the observation, by the objects
-        self._is_blind = False
+        self._blind_since: float | None = None
+
+    @property
+    def _is_blind(self) -> bool:
+        return self._blind_since is not None
 
     def add_change(self, change: ObjectChange) -> None:
         """Add one change of an object."""
@@ -68,7 +74,10 @@ class Ledger:
         self._note_work(change, is_found=is_found)
         if change.kind in _CREATIONS and (is_found or change.event == "ADDED"):
             self._policies.note_pods(change)
-        for top in () if self._is_blind else tops:
+        if self._is_blind:
+            self._note_blind_creation(change, tops)
+            return
+        for top in tops:
             if is_found:
                 self._forget(top)  # what seemed to be owed followed from an incomplete state
             for request in self._open.get(top, {}).values():
@@ -93,20 +102,30 @@ class Ledger:
                 self._forget(top)
             self._update(top, now, is_found=True)
 
-    def pause(self) -> None:
-        """Forget the open requests, because the changes are not known to be complete; the state is still kept."""
-        self._is_blind = True
-        for top in (*self._open, *self._timers):
-            self._forget(top)
+    def pause(self, since: float = -math.inf) -> None:
+        """Leave the open requests as they are, because changes from a time on may be missing or late."""
+        self._blind_since = since
+        self._timers.clear()
 
     def resume(self, now: float) -> None:
-        """Find the open requests in the present state."""
-        self._is_blind = False
-        for top in self._families.list_tops():
+        """Bring the open requests up to the present state, and find the new ones."""
+        for top in dict.fromkeys((*self._families.list_tops(), *self._open, *self._last_keys)):
             self._update(top, now, is_found=True)
+        self._blind_since = None
+
+    def _note_blind_creation(self, change: ObjectChange, tops: Iterable[ObjectId]) -> None:
+        """An object's own time shows how long a request has at least waited for it."""
+        if change.event != "ADDED":
+            return
+        for request in (request for top in tops for request in self._open.get(top, {}).values()):
+            request.has_creation = True
+            if request.wait.owed.step is _CREATIONS.get(change.kind) and request.blind_creation_at is None:
+                request.blind_creation_at = min(change.t, change.created_at or 0.0)
 
     def review(self, now: float) -> None:
         """Judge all waits by the evidence up to a time."""
+        if self._is_blind:
+            return
         self._run_timers(now)
         if self._behaviour.namespaces is None:  # the log may have shown since that a namespace is watched
             for top in list(self._open):
@@ -131,16 +150,19 @@ class Ledger:
 
     def list_open(self, now: float) -> list[Request]:
         """Return the open requests that wait, or have waited for the operator; call `review` first."""
-        requests = (
-            request.freeze_unproven() if self._evidence.is_unproven(request.wait, now) else request.freeze()
-            for request in self._list_requests()
-        )
+        requests = (self._freeze(request, now) for request in self._list_requests())
         return [request for request in requests if request.list_turns(0.0) or request.held_since is not None]
+
+    def _freeze(self, request: OpenRequest, now: float) -> Request:
+        if self._evidence.is_unproven(request.wait, now):
+            unproven = request.freeze_unproven()
+            return replace(unproven, held_since=None) if self._is_blind else unproven
+        return request.freeze() if self._blind_since is None else request.freeze_blind(self._blind_since)
 
     def list_waiting(self) -> list[tuple[float, str]]:
         """Return begin and subject of each wait that is, or may become, the operator's."""
         requests = (request for request in self._list_requests() if request.wait.may_be_charged)
-        return [(request.wait.since, request.subject) for request in requests]
+        return [] if self._is_blind else [(request.wait.since, request.subject) for request in requests]
 
     def _list_requests(self) -> Iterator[OpenRequest]:
         for requests in self._open.values():
@@ -187,6 +209,8 @@ class Ledger:
             if before.step is not Step.WAIT:
                 request.is_cancelled = slot not in due and _is_withdrawn(before, family)
             self._note_outcome(request, owed, now)
+            if self._blind_since is not None:
+                request.skip_blind_time(owed, self._blind_since, now)
             request.move_on(owed, now)
             if slot in due:
                 continue

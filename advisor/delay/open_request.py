@@ -30,6 +30,7 @@ class OpenRequest:
     has_creation: bool = False  # whether the operator has created anything for it
     is_cancelled: bool = False
     passed_over: Owed | None = None  # a step that the operator has not taken, for no known reason
+    blind_creation_at: float | None = None  # when the first object was created for it that was seen too late
 
     @property
     def subject(self) -> str:
@@ -87,6 +88,28 @@ class OpenRequest:
             self.turn_since = wait.since if self.turn_since is None else self.turn_since
             self._end_turn(now)
             wait.since, wait.is_widespread = now, False
+
+    def skip_blind_time(self, owed: Owed, blind_since: float, now: float) -> None:
+        """Go on after a blind time. A step that is still owed has waited throughout; another, as far as is known."""
+        before = self.wait.owed
+        if self.blind_creation_at is not None or _identify(owed) != _identify(before):
+            self._end_wait(blind_since)
+            self.last_step = self.last_step if before.step is Step.WAIT else before.step
+            self.wait, self.blind_creation_at = begin_wait(owed, now), None
+
+    def freeze_blind(self, blind_since: float) -> Request:
+        """Return it as a value during a blind time, without a present wait."""
+        known = replace(self)
+        known.skip_blind_time(self.wait.owed._replace(step=Step.WAIT, terminating_pod="", mistake=""), blind_since, 0.0)
+        return known.freeze()
+
+    def _end_wait(self, blind_since: float) -> None:
+        wait, until = self.wait, max(blind_since, self.blind_creation_at or blind_since)
+        if wait.is_charged:
+            self.is_lower_bound = True
+            if self.turn_since is None and wait.since < until:
+                self.turn_since = wait.since
+            self._end_turn(until)
 
     def freeze_unproven(self) -> Request:
         """Return it as a value whose present wait is unexplained; later evidence may still charge all of that."""

@@ -37,6 +37,9 @@ _FROM_TIMELINE = (
 """Signals that need object changes."""
 _TOTALS = ("clusters_created", "pods_created", "drain_seconds")
 """Those of them that need every change of their window."""
+_POD_WAITS = ("missing_pod_cluster_seconds", "missing_pod_seconds_max", "pending_pod_seconds")
+"""Those that a late watch inflates: Pods seem to be missing or pending while the operator is idle again."""
+_BLIND = "the watcher's watches were stale or behind in this time"
 _DROPPED = "the watcher has dropped object changes of this time"
 _RATE_SECONDS = 1.0
 _MIN_SUSTAINED_PODS = 20
@@ -48,8 +51,14 @@ class DemandSeries:
     """Object timeline and ``kuberay_*`` counts."""
 
     def __init__(
-        self, store: SeriesStore, timeline: ObjectTimeline, instances: Instances, log: LogDigest | None = None
+        self,
+        store: SeriesStore,
+        timeline: ObjectTimeline,
+        instances: Instances,
+        log: LogDigest | None = None,
+        unwatched: tuple[tuple[float, float], ...] = (),
     ) -> None:
+        self._unwatched = unwatched
         self._log = log
         self._origin = store.origin
         self._timeline = timeline
@@ -79,6 +88,8 @@ class DemandSeries:
             signals = {**self._read_creations(make), **self._read_unready(make)}
             if window.start < self._timeline.complete_since:
                 signals |= {name: make.make(None, unit_of(name), "", reason=_DROPPED) for name in _TOTALS}
+            if any(window.overlap(*span) > 0.0 for span in self._unwatched):
+                signals |= {name: make.make(None, unit_of(name), "", reason=_BLIND) for name in _POD_WAITS}
         else:
             make, mean = counts, self._unprovisioned.mean(window)
             text = f'{PROVISIONED}{{condition="false"}}'

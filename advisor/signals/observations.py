@@ -38,7 +38,7 @@ from advisor.signals.objects.object_timeline import ObjectTimeline
 from advisor.signals.operator_signals import OperatorSignals
 from advisor.signals.outages import find_outages, is_lifeless
 from advisor.signals.requests.bursts import Creations
-from advisor.signals.requests.combining import add_downtimes, add_estimate, cut_unwatched
+from advisor.signals.requests.combining import add_downtimes, add_estimate
 from advisor.signals.requests.estimate import OperatorSeries, estimate_delay, list_delay_ranges, list_failing_waits
 from advisor.signals.requests.estimated_loads import estimate_loads, list_late_bursts
 from advisor.signals.requests.loads import list_request_loads
@@ -68,7 +68,7 @@ class Observations:
     """Samples, log and object changes of one operator; without a profile it is recognised."""
 
     stated: OperatorSignals | None = None  # figures that fill the gaps of the signals
-    _requests: Sequence[Request] = ()
+    requests: Sequence[Request] = ()
     unfinished_requests: frozenset[Request] = frozenset()
 
     def __init__(
@@ -98,7 +98,7 @@ class Observations:
         self._client = ClientSeries(store, self._instances, is_kuberay=self._profile.is_kuberay)
         self._process = ProcessSeries(store, self._instances)
         self.pod_settings = PodSettings(store if self._profile.is_kuberay else SeriesStore())
-        self._demand = DemandSeries(store, timeline, self._instances, digest)
+        self._demand = DemandSeries(store, timeline, self._instances, digest, setup.unwatched)
         self._api_server = ApiServerSeries(store, self._client)
         self.activity = ActivitySeries(store, self._instances, self.controllers, self._client)
         self._unwatched = [Window(start, end) for start, end in sorted(setup.unwatched) if start < end]
@@ -125,16 +125,6 @@ class Observations:
         """The process starts that came with changed settings."""
         self.all_rollouts = self.rollouts
         """The same, with those that `since_rollout` has cut off."""
-
-    @property
-    def requests(self) -> Sequence[Request]:
-        """The requests that the object changes show, without the times in which the watches were not fresh."""
-        return self._requests
-
-    @requests.setter
-    def requests(self, requests: Sequence[Request]) -> None:
-        end = max((*self._all_scrapes[-1:], self.ended or 0.0))
-        self._requests = cut_unwatched(requests, self._unwatched, end) if self._unwatched else requests
 
     def whole(self) -> Window | None:
         """Return the window from the first to the last scrape; None with fewer than two."""

@@ -42,7 +42,7 @@ def analyse_files(*paths):
         return make_report(load_files(contents, Setup(), lambda _: None), UNSIMULATED)
 
 
-def read_server_scrapes(run):
+def read_server_scrapes(run: str) -> list[bytes]:
     return re.split(rb"Date: .*\n", gzip.decompress((RUNS / run / "apiserver.txt.gz").read_bytes()))[1:]
 
 

@@ -119,6 +119,7 @@ def test_time_without_cpu_is_reported_and_not_charged_to_the_operator(tmp_path):
             until(lambda: read_requests(endpoint, ScrapeAccess()))
             recent = read_requests(endpoint, ScrapeAccess())
             assert recent.observed_since >= stopped_at + 6.0
-            assert "RayCluster team-a/one" not in [request.subject for request in recent.requests]
+            own = (request for request in recent.requests if request.subject == "RayCluster team-a/one")
+            assert all(end <= stopped_at for request in own for _, end in request.list_turns(recent.time))
             check = read_checks(endpoint, ScrapeAccess())[-1]
             assert (check.outcome, "watcher.resources.requests.cpu" in check.fix) == (Outcome.FAILED, True)

@@ -3,6 +3,7 @@
 import json
 from pathlib import Path
 
+import msgspec
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -228,3 +229,25 @@ def test_unreachable_sidecar_is_an_error() -> None:
 def test_answer_of_another_form_is_an_error() -> None:
     with serving(answer(b'{"time": "now"}', kind="application/json")) as server, pytest.raises(InputFormatError):
         read(server.url)
+
+
+def test_requests_keep_what_is_known_of_their_waits_through_a_blind_time() -> None:
+    listed = set(KINDS)
+    meter = RequestMeter(Objective(), lambda: listed, lambda: 120.0)
+    start_cluster(meter, "earlier", 0.0, 1.0)
+    for name in ("waits", "served", "undated"):
+        meter.add_change(cluster(100.0, name=name))
+    listed.clear()
+    meter.add_change(msgspec.structs.replace(head(170.0, "served"), created_at=130.0))
+    meter.add_change(head(170.0, "undated"))
+    for name in ("served", "undated"):
+        meter.add_change(cluster(171.0, "MODIFIED", name, state="ready"))
+    known = [((100.0, 120.0),), ((100.0, 130.0),), ((100.0, 120.0),)]
+    assert [request.list_turns(175.0) for request in meter.list_measured(50.0, 175.0)[1]] == known
+
+    listed.update(KINDS)
+    recent = list_recent(meter, 180.0, 50.0)
+    assert list_names(recent) == ["served", "undated", "waits"]
+    waits = [(request.get_delay_seconds(180.0), request.is_lower_bound) for request in recent.requests]
+    assert waits == [(30.0, True), (20.0, True), (80.0, False)]
+    assert view(meter, 180.0).late == 3

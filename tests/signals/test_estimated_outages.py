@@ -6,6 +6,8 @@ import pytest
 
 from advisor.model.incident import Objective
 from advisor.model.inputs.source_data import Setup
+from advisor.model.signal import Window
+from advisor.signals.requests.combining import cut_unwatched
 from tests.signals.builders import observations, requests, series
 from tests.signals.test_operator_delay import TIMES, during, job, ordinary, queue
 
@@ -30,7 +32,7 @@ def failed_scrapes(first, last):
 
 def measure(*found, seen=(), unwatched=()):
     observed = observations(found, setup=Setup(end=END, unwatched=unwatched))
-    observed.requests = seen
+    observed.requests = cut_unwatched(seen, [Window(*span) for span in unwatched], END)
     return observed.measure_delay(Objective())
 
 

@@ -20,6 +20,7 @@ from advisor.reasons.matching import find_fault
 from advisor.signals.demand import TraceBuilder
 from advisor.signals.objects.log_signals import LogDigest
 from advisor.signals.objects.object_timeline import ObjectTimeline
+from advisor.signals.requests.combining import cut_unwatched
 from advisor.signals.work.backlog import may_have_backlog
 from advisor.signals.work.meter import WorkMeter
 
@@ -66,6 +67,8 @@ class Replay:
         if self._measured is not None:
             return self._measured
         finished, unfinished = self._requests.finish(window.end)
+        if blind := [Window(start, end) for start, end in sorted(self._unwatched) if start < end]:
+            finished, unfinished = (cut_unwatched(requests, blind, window.end) for requests in (finished, unfinished))
         return Measurements(
             finished=tuple(finished),
             unfinished=tuple(unfinished),

@@ -46,6 +46,11 @@ class BlindTimes:
             since = min(since, self._unwatched.pop()[0])
         self._unwatched.append((since, now))
 
+    def get_begin(self) -> float | None:
+        """Return when the present blind time began, None without one."""
+        with self._lock:
+            return self._unwatched[-1][0] if self.is_blind else None
+
     def list_unwatched(self, end: float) -> tuple[tuple[float, float], ...]:
         """Return start and end of the times without requests; one that lasts reaches at least to ``end``."""
         with self._lock:

@@ -64,7 +64,9 @@ class CollectedData:
         self.pods = OperatorPods()
         self._blocked = BlockedObjects(bounds.seconds)
         self.blind_times = blind = BlindTimes()
-        self.requests = RequestMeter(objective or Objective(), lambda: () if blind.is_blind else synced_kinds())
+        self.requests = RequestMeter(
+            objective or Objective(), lambda: () if blind.is_blind else synced_kinds(), blind.get_begin
+        )
         self._marked_at = 0.0
         # An Event and a change of one object come in two threads, and the later version has to be counted last.
         self._change_lock = threading.Lock()

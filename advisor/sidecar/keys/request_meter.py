@@ -57,9 +57,16 @@ class RequestMeter:
 
     Args:
         synced_kinds: returns the kinds that are listed, and whose watches are fresh.
+        get_blind_since: returns when watches that are no longer fresh last were, if that is known.
     """
 
-    def __init__(self, objective: Objective, synced_kinds: Callable[[], Collection[str]]) -> None:
+    def __init__(
+        self,
+        objective: Objective,
+        synced_kinds: Callable[[], Collection[str]],
+        get_blind_since: Callable[[], float | None] = lambda: None,
+    ) -> None:
+        self._get_blind_since = get_blind_since
         self._objective = objective
         self._synced_kinds = synced_kinds
         self._behaviour = Behaviour()
@@ -178,7 +185,7 @@ class RequestMeter:
             self._ledger.resume(now)
         elif not is_watching and self._observed_since is not None:
             self._observed_since = None
-            self._ledger.pause()
+            self._ledger.pause(self._get_blind_since() or now)
 
     def _list_open(self, now: float) -> list[Request]:
         self._follow_watches(now)
