@@ -91,7 +91,8 @@ class ScriptedOperator:
             for template in list_templates(obj.kind, phase):
                 self._api.add_copy(template, fields)
                 if not template.name:
-                    self._totals[template.kind]["reconciles"] += 1
+                    # A real queue serves keys in order, so the counters must show none that passes the backlog.
+                    self._totals[template.kind]["reconciles"] += not self._totals[template.kind]["depth"]
                     self._totals[template.kind]["busy"] += _QUICK_RECONCILE_SECONDS
                 elif phase == "create" and template.text.startswith('{"type":"ADDED"'):
                     self._writes["POST"] += 1
@@ -109,6 +110,7 @@ class ScriptedOperator:
             self._object_lines.append(f"kuberay_{obj.kind[3:].lower()}_info{{{labels}}} 1")
         elif phase == "create":
             totals["depth"] -= 1
+            totals["reconciles"] += 1
             totals["wait"] += now - obj.submitted_at
             totals["busy"] += _WORKERS / self._served_per_second
 
