@@ -168,7 +168,7 @@ groups:
         expr: |-
           operator:kuberay_objective_missed_seconds:sum
           or max_over_time(operator:kuberay_objective_missed_seconds:sum[5m]) and operator:kuberay_requests_late:bool == 1
-          or max_over_time(operator:kuberay_objective_missed_seconds:sum[20m]) and operator:kuberay_requests_fail:bool == 1
+          or max_over_time(operator:kuberay_objective_missed_seconds:sum[20m]) and min_over_time(operator:kuberay_requests_fail:bool[5m]) == 1 and operator:kuberay_down:bool == 0
           or ((operator:kuberay_down:bool == 0) + on (cluster, namespace) group_left () namespace:kuberay_advisor_oldest_late_request_seconds:max) >= time() - max_over_time(operator:kuberay_objective_missed_timestamp_seconds:last[6h])
       - alert: KubeRayRequestsLate
         expr: max_over_time(operator:kuberay_requests_late_seconds:paging[150s]) > 0

@@ -319,7 +319,7 @@ _DURATIONS: Final = (
         f"{_MISSED}\n"
         f"or max_over_time({_MISSED}[5m]) and {_LATE} == 1\n"
         # Users who delete their waiting objects end the failures, but only a success shows a recovery.
-        f"or max_over_time({_MISSED}[{_BACKOFF}]) and {_FAILING} == 1\n"
+        f"or max_over_time({_MISSED}[{_BACKOFF}]) and min_over_time({_FAILING}[5m]) == 1 and {_DOWN} == 0\n"
         f"or {_OLDEST_OF_OPERATOR} >= time() - max_over_time({_MISSED_AT}[6h])",
         "These seconds while a page lasts: also after a short pause, and while requests of its time still wait.",
     ),

@@ -167,6 +167,10 @@ CASES: Final[dict[str, tuple[Series, list[str]]]] = {
         operator() | creations(500, during(5, 12), during(15, 0, 5)) | requests("start", during(5, 4)),
         _LATE,
     ),
+    "a moment of failures after a page": (
+        operator() | requests("start", during(5, 4)) | creations(500, lambda m: 50 * (m == 25), constant(5)),
+        _LATE,
+    ),
     "unexplained waits": (
         operator()
         | {
