@@ -14,7 +14,8 @@ from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import Diagnosis
 from advisor.diagnosis.known_incidents import KnownIncident, add_unrecorded
 from advisor.diagnosis.present import Present, diagnose_observation
-from advisor.model.incident import Incident
+from advisor.model.incident import DelayOrigin, Incident
+from advisor.model.report import Timeline
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, EpisodeKind
 from advisor.signals.facts.facts_signals import FactsObservation
@@ -76,6 +77,19 @@ def _divide_incidents(
         elif whole.end - incident.last_late < _MIN_SAMPLED_SECONDS or (incident in known and sampled_seconds > 0.0):
             earlier.append(msgspec.structs.replace(incident, until=incident.last_late))
     return earlier, sampled
+
+
+def chart_delay(loaded: LoadedInput, measure: Measure | None) -> Timeline | None:
+    """Return the operator delay over time, from the same source as its measure."""
+    observed = loaded.observed
+    if measure is None or isinstance(observed, FactsObservation):
+        return None
+    from advisor.signals.delay_timeline import chart_ranges, chart_requests  # facts load faster without
+
+    window = Window(loaded.info.window.start, measure.now)
+    if measure.delay.origin is DelayOrigin.REQUESTS:
+        return chart_requests(observed.requests, window)
+    return chart_ranges(observed.list_delay_ranges(measure.delay.objective), window)
 
 
 def _make_cases(

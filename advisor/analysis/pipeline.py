@@ -12,7 +12,7 @@ from advisor.advice.loads.findings import read_findings, settle_findings
 from advisor.advice.loads.kept import keep_episode
 from advisor.advice.patches import Target
 from advisor.advice.values import keep_settings
-from advisor.analysis.diagnosing import Diagnosed, diagnose_input, list_operating_points
+from advisor.analysis.diagnosing import Diagnosed, chart_delay, diagnose_input, list_operating_points
 from advisor.analysis.inputs.loading import LoadedInput, Observation, Progress, Source, ignore_progress, load_source
 from advisor.analysis.options import Options, with_setting
 from advisor.diagnosis.known_incidents import KnownIncident
@@ -175,6 +175,7 @@ def _describe(loaded: LoadedInput, diagnosed: Diagnosed, target: Target, options
         starts=loaded.starts,
         unready=verdict.case.whole.demand.unready,
         timeline=loaded.timeline,
+        delay_timeline=chart_delay(loaded, measure),
         profile=ProfileUsed(name=profile.name, title=profile.title, why=loaded.observed.choice.why),
         candidates=verdict.candidates if is_open else (),
         ask=verdict.questions if is_open else (),

@@ -112,6 +112,7 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
     keys: tuple[KeyLoad, ...]
     namespaces: tuple[NamespaceLoad, ...]
     timeline: Timeline | None = None  # None if the input has no samples over time
+    delay_timeline: Timeline | None = None  # the operator delay; None if it was not measured
     starts: tuple[ClusterStart, ...] = ()  # the slowest starts of RayClusters in the whole observation
     unready: UnreadyClusters = UnreadyClusters()  # at the end of the whole observation
     profile: ProfileUsed | None = None  # None in reports of older versions without profiles, which are about KubeRay

@@ -3,6 +3,7 @@
 The SVG has CSS classes instead of colours, so the page's style sheet can adapt it to dark mode and print.
 """
 
+import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
@@ -160,6 +161,8 @@ def _bands(marks: Sequence[Mark], across: Scale, bottom: float) -> Iterator[Mark
         last_style = mark.style.rpartition(" ")[2]
         if last_style == "verdict":
             yield element("rect", class_="verdict-mark", x=left, y=_TOP - 3.0, width=width, height=3.0)
+        if mark.style == "change":
+            continue
         need = len(mark.label) * _LETTER_WIDTH + _LABEL_ROOM
         middle = min(max((left + right) / 2.0, _LEFT + need / 2.0), across.end - need / 2.0)
         span = (middle - need / 2.0, middle + need / 2.0)
@@ -169,6 +172,20 @@ def _bands(marks: Sequence[Mark], across: Scale, bottom: float) -> Iterator[Mark
             style = "band-label" if mark.needs_room else f"band-label {last_style}-label"
             labels.append(element("text", mark.label, class_=style, x=middle, y=_TOP - 8.0))
     yield from labels
+    yield from _label_changes([mark for mark in marks if mark.style == "change"], across)
+
+
+def _label_changes(changes: Sequence[Mark], across: Scale) -> Iterator[Markup]:
+    """Put each label right beside its line, in a row of its own, where it crosses no other line or label."""
+    lines = [across(change.start) for change in changes]
+    taken = [(-math.inf, _LEFT), (across.end, math.inf), *zip(lines, lines, strict=True)]
+    for change, line in zip(changes, lines, strict=True):
+        need = len(change.label) * _LETTER_WIDTH + _LABEL_ROOM
+        for side, span, x in (("after", (line, line + need), line + 6.0), ("before", (line - need, line), line - 4.0)):
+            if all(span[1] <= start or end <= span[0] for start, end in taken):
+                taken.append(span)
+                yield element("text", change.label, class_=f"band-label change-label {side}", x=x, y=_TOP + 21.0)
+                break
 
 
 def _value_axis(ticks: Sequence[tuple[float, str]], up: Scale, right: float) -> Iterator[Markup]:

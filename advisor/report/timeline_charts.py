@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from advisor.diagnosis.engine import is_cause, rule_for
 from advisor.model.formatting import format_value
 from advisor.model.report import EpisodeReport, Report, Timeline
-from advisor.model.signal import Window
+from advisor.model.signal import Unit, Window
 from advisor.model.signals import Episode, EpisodeKind
 from advisor.report.charts import Chart, Line, draw_figure
 from advisor.report.rendering.markup import Markup, blocks, element
@@ -43,6 +43,12 @@ _CONTROLLER_CHARTS = (
     ),
 )
 """Title, then quantity, name, style and filling of each line."""
+_DELAY_LINES = (
+    ("delay_seconds_peak", "longest", "pale"),
+    ("delay_seconds_median", "median", "first"),
+    ("delay_seconds_high", "from metrics: at most", "pale"),
+    ("delay_seconds_low", "at least", "first"),
+)
 _CLIENT_LINES = (
     ("api_seconds_mean", "API server", "first", True),
     ("limiter_wait_seconds_mean", "client limiter", "second", False),
@@ -80,6 +86,21 @@ def _rank(timeline: Timeline) -> list[str]:
     }
     ranked = sorted(worked, key=lambda name: (-worked[name], name))[:_MAX_CONTROLLERS]
     return [name for name in ranked if worked[name] >= _MIN_SHARE_OF_BUSIEST * worked[ranked[0]]]
+
+
+def make_delay_charts(report: Report) -> list[Chart]:
+    """Return the chart of the operator delay with its objective; none if no delay is known."""
+    timeline = report.delay_timeline
+    if timeline is None or report.delay is None:
+        return []
+    lines = [
+        Line(name, style, series.values, filled=style == "pale")
+        for quantity, name, style in _DELAY_LINES
+        if (series := timeline.find(quantity)) is not None and any(value is not None for value in series.values)
+    ]
+    limit = Line("objective", "limit", [report.delay.objective.delay_seconds] * (len(timeline.bounds) - 1))
+    chart = Chart("Operator delay", Unit.SECONDS, timeline.bounds, [*lines, limit], _mark_periods(report))
+    return [chart] if lines else []
 
 
 def make_finding_charts(report: Report) -> list[Chart]:

@@ -76,6 +76,8 @@ class TestTimes:
             assert re.fullmatch(r"2026-\d\d-\d\d \d\d:\d\d:\d\d UTC", title)
             assert title[:13] != (time.text_content() or "")[:13]
             expect(page.locator(".zone")).to_contain_text("America/New_York")
+            assert "UTC" not in page.locator("body").inner_text()
+            assert "At 14:31:31 GMT-5" in page.locator("body").inner_text()
 
     def test_times_are_utc_without_scripts(self, browser: Browser) -> None:
         with (

@@ -183,6 +183,8 @@ def test_raycluster_outside_the_watched_namespaces_is_told_so(platform: Platform
     with platform.show_operator("chart"), platform.watch() as watcher:
         platform.create("team-c", 1)
         wait_until("the reason", lambda: "watches only team-a, team-b" in run(capsys, *why), _WAIT_SECONDS, pause=5.0)
+        # A report ends with its last scrape, some seconds before the present.
+        wait_until("the report", lambda: "team-c" in run(capsys, "analyze", "--sidecar", watcher), 30.0, pause=3.0)
         report = run(capsys, "analyze", "--sidecar", watcher)
     assert "Add team-c to the operator's --watch-namespace" in report
     assert "No operator setting helps" not in report

@@ -41,6 +41,7 @@ def bare() -> Report:
         keys=(),
         namespaces=(),
         timeline=None,
+        delay_timeline=None,
     )
 
 

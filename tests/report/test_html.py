@@ -130,6 +130,7 @@ def test_report_without_timeline_has_no_charts(example: Report) -> None:
     bare = msgspec.structs.replace(
         example,
         timeline=None,
+        delay_timeline=None,
         recommendation=msgspec.structs.replace(example.recommendation, curve=None),
         keys=(),
         predictions=(),
@@ -169,7 +170,7 @@ def test_request_chart_has_one_curve_without_limiter_series(example: Report) -> 
     assert example.timeline is not None
     series = tuple(series for series in example.timeline.series if series.quantity == "request_seconds_mean")
     timeline = msgspec.structs.replace(example.timeline, series=series)
-    html = render_html(msgspec.structs.replace(example, timeline=timeline, recommendation=None))
+    html = render_html(msgspec.structs.replace(example, timeline=timeline, delay_timeline=None, recommendation=None))
     assert html.count("<figure>") == 1
     assert "client limiter: highest" in html
     assert 'class="legend"' not in html

@@ -8,18 +8,18 @@ from advisor.model.results.checks import CheckReport
 from advisor.model.results.comparison import Comparison
 from advisor.model.results.fleet import SCHEMA, Fleet
 
-_NO_TIMELINE = b'\n  "timeline": null'
-
 
 def render_json(report: Report) -> str:
-    """Render the report as indented JSON, with one line for each series of the timeline."""
-    text = msgspec.json.format(msgspec.json.encode(msgspec.structs.replace(report, timeline=None)), indent=2)
-    if report.timeline is not None:
-        series = b",\n      ".join(map(msgspec.json.encode, report.timeline.series))
-        bounds = msgspec.json.encode(report.timeline.bounds)
-        timeline = b'{\n    "bounds": %b,\n    "series": [\n      %b\n    ]\n  }' % (bounds, series)
-        # No JSON string contains a line break, so this matches in one place only.
-        text = text.replace(_NO_TIMELINE, _NO_TIMELINE.removesuffix(b"null") + timeline)
+    """Render the report as indented JSON, with one line for each series of a timeline."""
+    bare = msgspec.structs.replace(report, timeline=None, delay_timeline=None)
+    text = msgspec.json.format(msgspec.json.encode(bare), indent=2)
+    for key, timeline in ((b'\n  "timeline": ', report.timeline), (b'\n  "delay_timeline": ', report.delay_timeline)):
+        if timeline is not None:
+            series = b",\n      ".join(map(msgspec.json.encode, timeline.series))
+            bounds = msgspec.json.encode(timeline.bounds)
+            value = b'{\n    "bounds": %b,\n    "series": [\n      %b\n    ]\n  }' % (bounds, series)
+            # No JSON string contains a line break, so this matches in one place only.
+            text = text.replace(key + b"null", key + value)
     return text.decode() + "\n"
 
 

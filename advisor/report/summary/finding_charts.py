@@ -12,7 +12,7 @@ from advisor.model.signal import Unit
 from advisor.report.charts import draw_bar
 from advisor.report.document_model import Block, Chart, Heading, Line, Paragraph, Row, Span, Table
 from advisor.report.summary.headline import get_stuck_clusters, has_own_figures
-from advisor.report.timeline_charts import draw_charts, make_charts, make_finding_charts
+from advisor.report.timeline_charts import draw_charts, make_charts, make_delay_charts, make_finding_charts
 
 _MAX_BARS: Final = 5
 
@@ -22,7 +22,7 @@ def make_chart_blocks(report: Report) -> Iterator[Block]:
     yield from _make_held_objects(report)
     if report.findings[0].code is FindingCode.HOT_KEY and has_own_figures(report):
         yield from _make_busy_objects(report)
-    yield Chart(lambda: draw_charts(make_finding_charts(report), "finding"))
+    yield Chart(lambda: draw_charts([*make_delay_charts(report), *make_finding_charts(report)], "finding"))
     if report.timeline is not None and report.timeline.series:
         yield Chart(lambda: draw_charts(make_charts(report), "chart"), detail="Queue, reconcile workers and requests")
 

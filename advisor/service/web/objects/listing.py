@@ -1,6 +1,6 @@
 """The page ``/objects``: a box for a name or a paste, filters, and the objects that match."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from datetime import datetime
 from typing import Final
 
@@ -41,11 +41,13 @@ _GAPS: Final = {
     "incomplete": "Until the next analysis, only the oldest objects that are not ready are known for {}.",
     "outdated": "The data of {} are out of date; the page Data says why.",
 }
+_ListMore = Callable[[Service, ObjectQuery], Iterator[Section]]
+"""Yields further sections about a query."""
 
 
-def answer(service: Service) -> Response:
+def answer(service: Service, list_more: _ListMore) -> Response:
     """Show the list; a POST is a search or a paste."""
-    return _handle_post(service) if request.method == "POST" else render_view(_make_list_view(service))
+    return _handle_post(service) if request.method == "POST" else render_view(_make_list_view(service, list_more))
 
 
 def list_matches(service: Service, text: str) -> Iterator[Block]:
@@ -58,7 +60,7 @@ def list_matches(service: Service, text: str) -> Iterator[Block]:
         yield Paragraph(Span(f"All {len(rows):,} objects", href=query.get_address()))
 
 
-def _make_list_view(service: Service) -> View:
+def _make_list_view(service: Service, list_more: _ListMore) -> View:
     query, known = ObjectQuery.parse(request.args), KnownObjects.read(service)
     rows = known.objects.search(query.text, query.filters)
     page = get_page(len(rows), _ROWS)
@@ -66,10 +68,15 @@ def _make_list_view(service: Service) -> View:
     is_filtered = bool(query.text or query.filters)
     content: list[Block] = [_make_table(known, shown)]
     if not rows:
-        content = [Paragraph("No object matches." if is_filtered else "None is known.", style="empty")]
+        nothing = "It was not there at the last analysis." if "incident" in request.args else "No object matches."
+        content = [Paragraph(nothing if is_filtered else "None is known.", style="empty")]
     content.append(make_pager(page, len(rows), lambda number: query.get_address(page=number)))
     title = f"{len(rows):,} matching" if is_filtered else "Not ready"
-    sections = [_make_box(known.objects, query), Section(title, content, "objects")]
+    sections = [
+        _make_box(known.objects, query),
+        Section(title, content, "objects"),
+        *list_more(service, query),
+    ]
 
     def data() -> dict[str, object]:
         totals = {"count": len(rows), "page": page.number, "pages": page.count}

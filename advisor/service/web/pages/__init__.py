@@ -11,7 +11,7 @@ from flask import Blueprint, Response, abort
 from advisor.service.state.service_state import Service
 from advisor.service.web.objects import listing, object_page
 from advisor.service.web.page_layout import OPERATORS, View, find_asset, render_view
-from advisor.service.web.pages import about, changes, compare, data, findings, fleet, whatif
+from advisor.service.web.pages import about, changes, compare, data, findings, fleet, past_waits, whatif
 from advisor.service.web.pages.operator import advisory, incidents, overview, queues, reports
 from advisor.service.web.pages.parts import runbook
 from advisor.service.web.pages.parts.fleet_rows import FleetRows
@@ -45,7 +45,9 @@ def create_pages(service: Service) -> Blueprint:
     routes.record_once(lambda state: state.app.extensions.update({OPERATORS: service.store.operators}))
     for endpoint, (path, make_view) in pages.items():
         routes.add_url_rule(path, endpoint, partial(_show, make_view, service))
-    routes.add_url_rule("/objects", "objects", partial(listing.answer, service), methods=["GET", "POST"])
+    routes.add_url_rule(
+        "/objects", "objects", partial(listing.answer, service, past_waits.list_sections), methods=["GET", "POST"]
+    )
     routes.add_url_rule("/what-if/<path:name>", "whatif", partial(whatif.answer, service), methods=["GET", "POST"])
     routes.add_url_rule("/assets/<digest>/<name>", "asset", _asset)
     return routes

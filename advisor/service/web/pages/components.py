@@ -32,6 +32,11 @@ def make_report_link(row: ReportRow) -> Span:
     return make_time_span(row.time, url_for("pages.report", number=row.id))
 
 
+def link_team(operator: str, namespace: str) -> Span:
+    """Build the link from a team's name to its objects, late requests and incidents."""
+    return Span(namespace, "name", href=url_for("pages.objects", operator=operator, namespace=namespace))
+
+
 def make_finding_link(code: FindingCode) -> Span:
     """Link the page of a finding."""
     return Span(code.value, href=url_for("pages.finding", code=code.value))

@@ -59,11 +59,15 @@ def _sort_key(
             value = verdict.queue_wait_seconds_now
         case "age":
             value = get_data_age_seconds(status, now)
-        case "since":
-            value = None if trend is None else trend.since
         case _:
-            value = None if trend is None else _get_rise(trend.waits)
+            value = None if trend is None else _get_trend_value(column, trend)
     return None if value is None else (value,)
+
+
+def _get_trend_value(column: str, trend: Trend) -> float | None:
+    if column == "share":
+        return None if trend.delay is None else (trend.delay.worst or trend.delay).met_ratio
+    return trend.since if column == "since" else _get_rise(trend.waits)
 
 
 def _get_rise(waits: Sequence[float | None]) -> float | None:
@@ -78,6 +82,7 @@ COLUMNS: Final = (
     Column("severity", "platform", is_descending=True),
     Column("finding", "now"),
     Column("do", "next step", is_descending=True),
+    Column("share", "in time"),
     Column("since", "incidents", is_descending=True),
     Column("wait", "queue wait", is_descending=True),
     Column(TREND, "trend", is_descending=True),
@@ -134,7 +139,8 @@ _FILTERS: Final = {state: Severity.INFO.value if state is Health.OK else state.v
 """Values of the URL parameter ``severity``."""
 _MEANING: Final = (
     "Platform is the present state without what the workloads' teams must fix; unknown means that there are no current "
-    "data. Queue wait is the mean time that an object waits before the operator works on it, and the trend shows "
+    "data. In time is the share of requests that met the objective in the day before the last report. "
+    "Queue wait is the mean time that an object waits before the operator works on it, and the trend shows "
     "it for the last reports."
 )
 
@@ -176,7 +182,7 @@ def make_view(service: Service, rows: FleetRows) -> View:
     }
     matching = [status for status in statuses if query.matches(status, health[status.operator])]
     page = get_page(len(matching), _ROWS)
-    compared = rows.get_trends(matching) if query.order.column.name in (TREND, "since") else {}
+    compared = rows.get_trends(matching) if query.order.column.name in (TREND, "since", "share") else {}
     shown = sort_statuses(matching, query.order, now, compared, outdated)[page.first - 1 : page.last]
     counts = Counter(health.values())
     by_state = ", ".join(f"{counts[state]} {state.label}" for state in Health if counts[state])
@@ -203,7 +209,7 @@ def _content(query: _FleetQuery, rows: Sequence[Row]) -> list[Block]:
     if rows:
         heads = [Span(column.head, href=query.address(sort=query.order.get_next(column))) for column in COLUMNS]
         order = COLUMNS.index(query.order.column), "descending" if query.order.is_descending else "ascending"
-        table = Table("Operators", heads, rows, numbers=(5,), sorted_by=order, style="operators")
+        table = Table("Operators", heads, rows, numbers=(4, 6), sorted_by=order, style="operators")
         return [table, Paragraph(_MEANING, is_note=True)]
     if query.text or query.severity:
         return [Paragraph("No operator matches the filter.", style="empty")]

@@ -121,6 +121,8 @@ window.advisorCharts = (() => {
     const right = bbox.left + bbox.width;
     const inside = (value) => Math.min(Math.max(value, bbox.left), right);
     const taken = [];
+    const lines = carried.marks.filter((mark) => mark.style === "change").map((mark) => plot.valToPos(mark.start, "x", true));
+    const besideLines = [[-Infinity, bbox.left], [right, Infinity], ...lines.map((at) => [at, at])];
     ctx.save();
     ctx.textAlign = "center";
     ctx.textBaseline = "alphabetic";
@@ -141,15 +143,15 @@ window.advisorCharts = (() => {
         ctx.fillRect(from, bbox.top - 3 * pixel, width, 3 * pixel);
       }
       const need = ctx.measureText(mark.label).width + 10 * pixel;
-      // Above the mark; that of an instant may also stand beside it.
-      const middle = [0, 0.3, -0.3, 0.65, -0.65]
-        .slice(0, mark.start === mark.end ? undefined : 1)
-        .map((shift) => Math.min(Math.max((from + to) / 2 + shift * need, bbox.left + need / 2), right - need / 2))
-        .find((at) => taken.every(([start, end]) => at + need / 2 <= start || end <= at - need / 2));
+      // A change's label stands right beside its line, in a row of its own, and crosses no other change's line.
+      const above = Math.min(Math.max((from + to) / 2, bbox.left + need / 2), right - need / 2);
+      const [places, row, top] =
+        mark.style === "change" ? [[from + need / 2 + 1, from - need / 2 - 1], besideLines, 19] : [[above], taken, -8];
+      const middle = places.find((at) => row.every(([start, end]) => at + need / 2 <= start || end <= at - need / 2));
       if ((!mark.needs_room || width >= need) && middle !== undefined) {
-        taken.push([middle - need / 2, middle + need / 2]);
+        row.push([middle - need / 2, middle + need / 2]);
         ctx.fillStyle = style.color;
-        ctx.fillText(mark.label, middle, bbox.top - 8 * pixel);
+        ctx.fillText(mark.label, middle, bbox.top + top * pixel);
       }
     });
     ctx.restore();

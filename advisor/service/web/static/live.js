@@ -7,6 +7,9 @@
   const PATIENCE_MS = 10_000;
   const LONGEST_SECONDS = 300;
   const FIELDS = "input, select, textarea";
+  const VERBATIM = "pre, code, textarea, desc";
+  // A time in UTC, or the start of a range that ends with one.
+  const UTC_TIME = /\b(?:(\d{4}-\d\d-\d\d) )?(\d\d:\d\d(?::\d\d)?)(?:( UTC)|(?= to [\d :-]+ UTC))/g;
   const changed = new WeakSet();
 
   const makeElement = (name, properties = {}, ...children) => {
@@ -26,20 +29,37 @@
 
   // Times
 
+  const dayOf = (at) => `${at.getFullYear()}-${two(at.getMonth() + 1)}-${two(at.getDate())}`;
+
+  // Sentences are stored as text, with their times in UTC. A time without a date takes the offset of the page's first time.
+  const localSentences = (root) => {
+    const pageDay = (document.querySelector("time[datetime]")?.dateTime ?? new Date().toISOString()).slice(0, 10);
+    const convert = (whole, day, time, zone) => {
+      const at = new Date(`${day ?? pageDay}T${time}Z`);
+      const parts = () => [day && dayOf(at), clock(at).slice(0, time.length), zone && zoneOf(at)];
+      return Number.isNaN(at.valueOf()) ? whole : parts().filter(Boolean).join(" ");
+    };
+    const walker = document.createTreeWalker(root, NodeFilter.SHOW_TEXT);
+    for (let text = walker.nextNode(); text !== null; text = walker.nextNode()) {
+      if (text.data.includes(" UTC") && !text.parentElement.closest(VERBATIM)) {
+        text.data = text.data.replace(UTC_TIME, convert);
+      }
+    }
+  };
+
   const localTimes = (root) => {
     for (const time of root.querySelectorAll("time[datetime]")) {
       const at = new Date(time.dateTime);
       if (!Number.isNaN(at.valueOf()) && !time.title) {
         time.title = time.textContent;
-        const day = `${at.getFullYear()}-${two(at.getMonth() + 1)}-${two(at.getDate())}`;
         // A time without a year is the short form of tables, which stays short.
         const short = `${two(at.getDate())} ${at.toLocaleDateString("en-US", { month: "short" })} ${clock(at).slice(0, 5)}`;
-        time.textContent = /^\d{4}/.test(time.title) ? `${day} ${clock(at)} ${zoneOf(at)}` : short;
+        time.textContent = /^\d{4}/.test(time.title) ? `${dayOf(at)} ${clock(at)} ${zoneOf(at)}` : short;
       }
     }
     const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
     for (const zoneNote of zone === "UTC" ? [] : root.querySelectorAll(".zone")) {
-      zoneNote.textContent = `Times are in your zone, ${zone}, where they do not say UTC.`;
+      zoneNote.textContent = `Times are in your zone, ${zone}.`;
     }
   };
 
@@ -81,6 +101,7 @@
 
   const enhance = (root) => {
     localTimes(root);
+    localSentences(root);
     copyButtons(root);
     window.advisorCharts?.enliven(root);
   };

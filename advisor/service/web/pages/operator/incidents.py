@@ -40,6 +40,7 @@ from advisor.service.web.pages.changes import summarise_change
 from advisor.service.web.pages.components import (
     has_values,
     layout_charts,
+    link_team,
     make_finding_link,
     make_report_link,
     make_tile,
@@ -50,6 +51,7 @@ from advisor.service.web.pages.operator import delay_chart
 from advisor.service.web.pages.parts.worker_time import list_time_sections
 from advisor.service.web.request_args import MAX_DIGITS, abort_if_unknown, get_page, make_pager
 
+REQUEST_HEADS: Final = ("object", "kind", "request", "since", "delay")
 _PAGE_ROWS: Final = 50
 _OPEN_REQUESTS: Final = 10
 _MAX_EVIDENCE: Final = 3
@@ -69,17 +71,22 @@ def make_list_view(service: Service) -> View:
     name, record = request.args.get("operator") or None, service.store.record
     if name is not None:
         abort_if_unknown(service, name)
-    count = record.count_incidents(name)
+    team = request.args.get("namespace") or None
+    of_team = [] if team is None else list_team_incidents(service, name, team)
+    count = record.count_incidents(name) if team is None else len(of_team)
     page = get_page(count, _PAGE_ROWS)
-    incidents = record.list_incidents(name, limit=_PAGE_ROWS, offset=page.first - 1)
+    offset, whose = page.first - 1, f" in which {team} waited" if team else ""
+    incidents = of_team[offset : page.last] if team else record.list_incidents(name, limit=_PAGE_ROWS, offset=offset)
     content = [
         make_incident_list(incidents, has_operators=name is None),
-        make_pager(page, count, lambda number: url_for("pages.incidents", operator=name, page=number)),
+        make_pager(page, count, lambda number: url_for("pages.incidents", operator=name, namespace=team, page=number)),
         Paragraph("An incident is a time in which requests waited longer than the objective allows.", is_note=True),
     ]
     return View(
         title=f"Incidents of {name}" if name else "Incidents",
-        headline=Headline(f"{count:,} incident{'' if count == 1 else 's'} on record", blocks=[make_export_menu()]),
+        headline=Headline(
+            f"{count:,} incident{'' if count == 1 else 's'} on record{whose}", blocks=[make_export_menu()]
+        ),
         sections=[Section("Newest first" if count else "Nothing to show", content, "incidents")],
         data={
             "count": count,
@@ -89,6 +96,12 @@ def make_list_view(service: Service) -> View:
         },
         operator=name or "",
     )
+
+
+def list_team_incidents(service: Service, operator: str | None, namespace: str) -> list[RecordedIncident]:
+    """Return the incidents in which requests of a namespace were late, the newest first."""
+    incidents = service.store.record.list_incidents(operator, limit=-1)
+    return [recorded for recorded in incidents if namespace in recorded.teams]
 
 
 def make_incident_list(incidents: Iterable[RecordedIncident], *, has_operators: bool = False) -> Table:
@@ -140,7 +153,7 @@ def make_view(service: Service, number: int) -> View:
     name, incident = recorded.operator, recorded.incident
     details, deliveries = record.get_details(number), service.store.outbox.list_deliveries(number)
     changes = list_changes(service.store, name, now, service.change_rules(), limit=_MAX_CHANGES)
-    teams: list[Row] = [(Span(team, "name"), f"{count:,}") for team, count in recorded.teams.items()]
+    teams: list[Row] = [(link_team(name, team), f"{count:,}") for team, count in recorded.teams.items()]
     cause = [*_explain_cause(recorded), Heading("What to do"), *_advise(recorded, changes)]
     sections = [
         *_list_tiles(recorded, deliveries),
@@ -279,14 +292,18 @@ def _list_requests(recorded: RecordedIncident, requests: Sequence[Request]) -> I
     if not requests:
         yield Bullets(incident.objects)
         return
-    heads = ("object", "kind", "request", "since", "delay")
-    address = url_for("pages.objects", operator=recorded.operator)
-    rows = [_make_request_row(late, incident, address) for late in requests]
-    yield Table("Late requests", heads, rows[:_OPEN_REQUESTS], (4,))
+    rows = make_request_rows(recorded, requests)
+    yield Table("Late requests", REQUEST_HEADS, rows[:_OPEN_REQUESTS], (4,))
     if others := rows[_OPEN_REQUESTS:]:
-        yield Fold(f"{len(others):,} more", [Table("More late requests", heads, others, (4,))])
+        yield Fold(f"{len(others):,} more", [Table("More late requests", REQUEST_HEADS, others, (4,))])
     if (incident.request_count or 0) > len(rows):
         yield Paragraph(f"These are the {len(rows):,} longest waits of {incident.request_count:,}.", is_note=True)
+
+
+def make_request_rows(recorded: RecordedIncident, requests: Iterable[Request]) -> list[Row]:
+    """Build a row for each late request, with a link to its object and that object's waits."""
+    address = url_for("pages.objects", operator=recorded.operator, incident=recorded.id)
+    return [_make_request_row(late, recorded.incident, address) for late in requests]
 
 
 def _make_request_row(late: Request, incident: Incident, search_address: str) -> Row:

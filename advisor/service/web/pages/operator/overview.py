@@ -28,6 +28,7 @@ from advisor.service.web.pages.changes import summarise_change
 from advisor.service.web.pages.components import (
     format_seconds,
     layout_charts,
+    link_team,
     make_health_badge,
     make_range_choice,
     make_tile,
@@ -179,7 +180,7 @@ def _list_problems(
     has_objects = service.kind(name) == "sidecar"
     hot = service.loads.list_hot_keys(name, span.seconds) if has_objects and not outdated else []
     keys: list[Row] = [
-        (Span(key.namespace, "name"), link_key(key, name, span, key.name), describe_driver(key))
+        (link_team(name, key.namespace), link_key(key, name, span, key.name), describe_driver(key))
         for key in hot[:_MAX_HOT_KEYS]
     ]
     blocked = [] if row is None else list_blocked_rows(name, row.verdict)

@@ -18,7 +18,14 @@ from advisor.report.document_model import Block, Line, Paragraph, Row, Section, 
 from advisor.report.report_wording import START_HEADS, phase_cells
 from advisor.service.web.json_values import MAX_KEYS
 from advisor.service.web.page_layout import make_minute_span
-from advisor.service.web.pages.components import format_count, format_seconds, format_share, layout_charts, select_lines
+from advisor.service.web.pages.components import (
+    format_count,
+    format_seconds,
+    format_share,
+    layout_charts,
+    link_team,
+    select_lines,
+)
 from advisor.service.web.request_args import TimeRange
 
 _SHOWN_ROWS: Final = 4
@@ -77,14 +84,14 @@ def make_key_table(history: KeyHistory, operator: str, span: TimeRange) -> Table
     return Table("Keys", ("key", *_SHARE_HEADS, "why"), rows, (2,), style="bars")
 
 
-def make_team_table(history: KeyHistory) -> Table:
+def make_team_table(history: KeyHistory, operator: str) -> Table:
     """List the namespaces' shares of the reconcile time, which add up to 100 %."""
     shares = [(team.namespace, team.busy_share or 0.0, "first") for team in history.namespaces[:_SHOWN_TEAMS]]
     if (rest := round(1.0 - sum(share for _, share, _ in shares), 4)) > 0.0:
         shares.append(("others, or not attributed", rest, "rest"))
     percents = round_shares([share for _, share, _ in shares])
     rows: list[Row] = [
-        (Span(name, "name"), _draw_share(share, style), f"{percent}%")
+        (Span(name, "name") if style == "rest" else link_team(operator, name), _draw_share(share, style), f"{percent}%")
         for (name, share, style), percent in zip(shares, percents, strict=True)
         if percent
     ]

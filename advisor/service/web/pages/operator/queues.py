@@ -149,7 +149,7 @@ def _quote_starvation(report: Report | None) -> Iterator[Block]:
 def _list_load(service: Service, name: str, span: TimeRange, keys: KeyHistory | None) -> Iterator[Section]:
     if keys is not None and keys.busy_seconds:
         yield Section("Keys", [queue_keys.make_key_table(keys, name, span)], "keys", "two-thirds")
-        yield Section("Teams", [queue_keys.make_team_table(keys)], "teams", "third")
+        yield Section("Teams", [queue_keys.make_team_table(keys, name)], "teams", "third")
         return
     if keys is not None:
         note = Paragraph(f"The log shows no finished reconcile in the {span.words}.", style="empty")

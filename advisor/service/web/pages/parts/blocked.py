@@ -10,6 +10,7 @@ from advisor.model.results.fleet import FleetVerdict
 from advisor.reasons.kinds import PAGES
 from advisor.report.document_model import Row, Span
 from advisor.report.summary.headline import capitalise
+from advisor.service.web.pages.components import link_team
 
 _MAX_NAMESPACES: Final = 3
 
@@ -29,7 +30,7 @@ def list_blocked_rows(operator: str, verdict: FleetVerdict) -> list[Row]:
     """Return namespace, count and reason of each group of blocked objects."""
     return [
         (
-            Span(group.namespace, "name"),
+            link_team(operator, group.namespace),
             Span(
                 f"{group.count:,} blocked",
                 "word",

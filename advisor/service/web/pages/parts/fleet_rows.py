@@ -7,12 +7,16 @@ from typing import Final, NamedTuple
 from flask import request, url_for
 from msgspec.structs import replace
 
+from advisor.model.advice import DAY_SECONDS
 from advisor.model.finding import Severity
 from advisor.model.formatting import UNKNOWN, format_age
+from advisor.model.incident import Delay, DelayOrigin
+from advisor.model.signal import Window
 from advisor.report.document_model import Chart, Line, Row, Span
 from advisor.report.rendering.html_renderer import render_line
 from advisor.report.rendering.markup import Markup, element
 from advisor.report.report_wording import format_setting_changes
+from advisor.report.summary.incident_wording import format_share
 from advisor.service.state.freshness import Health, Outdated, get_data_age_seconds
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import OperatorStatus, RecentVerdict, ReportRow
@@ -69,6 +73,7 @@ class Trend(NamedTuple):
     reports: Sequence[RecentVerdict]
     line: Markup
     since: float | None
+    delay: Delay | None = None  # of the last day
 
     @property
     def waits(self) -> list[float | None]:
@@ -138,7 +143,9 @@ class FleetRows:
     def _make_trend(self, operator: str, report_id: int, reports: Sequence[RecentVerdict]) -> Trend:
         last = self._service.store.record.list_incidents(operator, limit=1)
         line = draw_sparkline([report.queue_wait_seconds for report in reports])
-        return Trend(report_id, reports, line, last[0].incident.since if last else None)
+        now, objective = self._service.clock(), self._service.options().objective
+        delay = self._service.store.record.read_share(operator, Window(now - DAY_SECONDS, now), objective)
+        return Trend(report_id, reports, line, last[0].incident.since if last else None, delay)
 
     def _describe(self, status: OperatorStatus, *, is_outdated: bool) -> PresentState:
         """Return the present state; cached, since that of a problem needs the whole report."""
@@ -175,6 +182,7 @@ class FleetRows:
             make_health_badge(state.health),
             finding,
             step,
+            _format_share(trend.delay),
             Chart(partial(draw_last_day, self._service.store.record, status.operator, now)),
             UNKNOWN if outdated else format_seconds(verdict.queue_wait_seconds_now),
             Chart(lambda: trend.line),
@@ -186,7 +194,24 @@ def _render_without_report(status: OperatorStatus) -> Row:
     why = "not analysed yet" if status.failure is None else status.failure.failure.error
     state = describe_present(status, lambda: None, is_outdated=False)
     why = why if status.incident is None else state.headline
-    return [name, make_health_badge(state.health), why, _link_source(status.operator), "", UNKNOWN, "", UNKNOWN]
+    return [
+        name,
+        make_health_badge(state.health),
+        why,
+        _link_source(status.operator),
+        UNKNOWN,
+        "",
+        UNKNOWN,
+        "",
+        UNKNOWN,
+    ]
+
+
+def _format_share(delay: Delay | None) -> Line:
+    if delay is None:
+        return UNKNOWN
+    share = Span(format_share((delay.worst or delay).met_ratio), "" if delay.is_met else "stale")
+    return (share, *_note(Span("from metrics"))) if delay.origin is DelayOrigin.METRICS else share
 
 
 def _note(span: Span, prefix: str = "") -> tuple[str, Span]:
