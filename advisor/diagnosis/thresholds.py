@@ -3,7 +3,6 @@
 import msgspec
 
 from advisor.model.inputs.policy import Factor, Positive
-from advisor.signals.work import hot_keys
 
 
 class Thresholds(msgspec.Struct, frozen=True, kw_only=True):
@@ -42,9 +41,9 @@ class Thresholds(msgspec.Struct, frozen=True, kw_only=True):
     """Share of 429 responses: the server sheds load, and client-go waits as long as Retry-After demands."""
     external_share: float = 0.5
     """Share of the busy time of the controllers that call dashboards, spent outside the API server."""
-    hot_key_share: float = hot_keys.MIN_SHARE
+    hot_key_share: float = 0.5
     """Share of busy worker time at which one key, and not the load, is the cause."""
-    hot_key_per_second: float = hot_keys.MIN_PER_SECOND
+    hot_key_per_second: float = 1.0
     """Reconciles of one key per second; the fastest regular poll of KubeRay is one in 2 s (RayService)."""
     error_ratio: float = 0.2
     """Failed reconciles, conflicts and control flow left out, at which retries are a load of their own."""
@@ -75,13 +74,13 @@ class Thresholds(msgspec.Struct, frozen=True, kw_only=True):
     blocked_group_seconds: float = 30.0
     """An unmet expectation older than this is a delete: a create counts as met after 30 s (ray-project/kuberay,
     ray-operator/controllers/ray/expectations/scale_expectations.go)."""
-    idle_workers: float = hot_keys.BUSY_WORKERS
+    idle_workers: float = 0.5
     """Mean busy workers below which the operator is idle."""
     lease_errors_per_hour: float = 1.0
     """Lease errors at which the operator keeps restarting; a single one in days is a past outage."""
     memory_used_ratio: float = 0.9
     """Used share of the memory limit at which the next burst may kill the process, so more memory is advised."""
-    hot_key_loop_per_second: float = hot_keys.LOOP_PER_SECOND
+    hot_key_loop_per_second: float = 5.0
     """Reconciles of one key per second that no chain of its own writes and events explains: a loop or a busy writer."""
     slower_with_more_ratio: float = 0.1
     """Fraction by which throughput is lower with more workers, from measured points, to be more than noise."""
@@ -99,5 +98,5 @@ class Thresholds(msgspec.Struct, frozen=True, kw_only=True):
     """Factor between a wait's 0.99 quantile and its mean at which wide buckets may have distorted the quantile."""
     fewest_scrapes: int = 4
     """Scrapes below which rates and means are unreliable."""
-    fewest_reconciles: float = hot_keys.MIN_RECONCILES
+    fewest_reconciles: float = 20.0
     """Reconciles below which shares of keys and errors are unreliable."""

@@ -9,6 +9,7 @@ from advisor.analysis import Options, load_facts, make_report
 from advisor.analysis.inputs.evidence_loading import load_contents
 from advisor.diagnosis.engine import diagnose
 from advisor.diagnosis.present import judge_present
+from advisor.diagnosis.rating import Grounds
 from advisor.model.advice import Direction
 from advisor.model.finding import Check, FindingCode
 from advisor.model.formatting import format_signal
@@ -82,7 +83,7 @@ def test_share_is_a_number_only_between_close_bounds(low, high, text):
 def test_advice_is_for_the_lasting_bottleneck():
     past = builders.diagnosed(builders.controller(), builders.client(too_many_requests_ratio=0.5))
     now = diagnose(builders.case(builders.saturated(), builders.loaded_client()))
-    present = judge_present(past, now, now, ())
+    present = judge_present(past, now, now, Grounds())
     assert (past.primary.code, present.findings[0].code) == (FindingCode.API_SERVER_SLOW, FindingCode.WORKERS_SATURATED)
     assert advise(past, others=[now], present=present).concurrency.direction is Direction.RAISE
 
@@ -110,5 +111,5 @@ def test_lasting_errors_date_from_their_first_message():
         summary="",
         is_ongoing=True,
     )
-    present = judge_present(failing, failing, failing, (error,))
+    present = judge_present(failing, failing, failing, Grounds(reasons=(error,)))
     assert (present.findings[0].code, present.state.since) == (FindingCode.ERROR_RETRIES, earlier)

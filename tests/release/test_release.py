@@ -88,7 +88,7 @@ def test_workflow_passes_actionlint_and_pins_its_actions(path: Path) -> None:
 
 
 def test_each_step_is_a_make_target(shell: Shell) -> None:
-    targets = {f"make {line.split()[0]}" for line in shell("make help").splitlines()}
+    targets = {f"make {line.split()[0]}" for line in shell("make help").splitlines() if line.startswith(" ")}
     jobs = yaml.safe_load(WORKFLOW.read_text())["jobs"].values()
     steps = {" ".join(step["run"].split()[:2]) for job in jobs for step in job["steps"] if "run" in step}
     assert {target for target in targets if "release-" in target} < steps < targets

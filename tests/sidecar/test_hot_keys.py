@@ -3,9 +3,11 @@ from itertools import count, pairwise
 
 import pytest
 
+from advisor.diagnosis.thresholds import Thresholds
 from advisor.model.inputs.source_data import LogRecord
 from advisor.sidecar.keys.hot_keys import HotKeyWriters
 from advisor.sidecar.views import HotKey
+from advisor.signals.work import hot_keys as rule
 from advisor.signals.work.meter import WorkMeter
 from advisor.sources.kubernetes.kinds import ObservedObject, Writer
 from tests.signals.builders import record
@@ -232,3 +234,10 @@ class TestWriters:
                 observe_update(keys, number / 250, Writer("annotator", START + number // 250))
         found = get_only_hot_key(keys, 20.0)
         assert found.writer == "annotator"
+
+
+def test_rule_has_the_default_thresholds_of_the_diagnosis():
+    limits = Thresholds()
+    assert (limits.hot_key_share, limits.idle_workers) == (rule.MIN_SHARE, rule.BUSY_WORKERS)
+    assert (limits.hot_key_per_second, limits.hot_key_loop_per_second) == (rule.MIN_PER_SECOND, rule.LOOP_PER_SECOND)
+    assert limits.fewest_reconciles == rule.MIN_RECONCILES

@@ -120,7 +120,7 @@ class TestReading:
         with serving(serve_files({"metrics.om": TINY})) as server:
             with SidecarSource(parse_sidecar_url(server.url), ScrapeAccess({"X-Scope": "a"})) as source:
                 source.series(DEPTH)
-            assert [handler.headers["X-Scope"] for handler in server.requests] == ["a"] * 4
+            assert [handler.headers["X-Scope"] for handler in server.requests] == ["a"] * 5
 
     def test_temporary_folder_is_removed_on_exit(self) -> None:
         with open_source({"metrics.om": TINY}) as source:

@@ -28,12 +28,12 @@ _PAGE = Page(
         "server's priority and fairness queues hold the operator's requests. It is latency if they do not take "
         "longer, or if status updates stay quick under the load. The times are the client's, the API server's own, or "
         "those of Pods and RayClusters. An admission webhook or a priority level is named if the server's series "
-        "give it 40% of the time of the operator's requests. Those series cover all clients, so it gets at most its "
-        "mean time for each request of the operator, and nothing if these were too quick to have passed through it."
+        "give it 40% of the time of the operator's requests."
     ),
     refuted_by=(
         "The limiter's own wait, which the exported request duration contains; a CPU quota that stops this process, "
-        "which makes every request look longer than it is."
+        "which makes every request look longer than it is. A webhook or priority level is not named if the "
+        "operator's requests were too quick to have passed through it: the server's series cover all clients."
     ),
     what_to_do=(
         "Look at the API server and etcd: latency by verb and resource, priority and fairness, admission webhooks, "

@@ -33,12 +33,6 @@ class Outcome(NamedTuple):
     first_step: dict[str, float]
 
 
-def resize_rings(platform, share):
-    data = platform.operator.sidecar._data
-    for ring in (data._records, data._objects):
-        ring.resize(share)
-
-
 @cache
 def run_burst(seed: int, ring_share: float) -> Outcome:
     random = Random(seed)
@@ -46,7 +40,7 @@ def run_burst(seed: int, ring_share: float) -> Outcome:
     with open_platform(has_sidecar=True) as platform:
         watcher = platform.watcher
         watcher.options = UNSIMULATED
-        resize_rings(platform, ring_share)
+        platform.operator.sidecar._data.resize(ring_share)
         platform.run(14, arrivals=burst)
         watcher.hurry()
         platform.run(0.25)
@@ -125,9 +119,9 @@ def test_damaged_measurements_are_noted_and_measured_again(outage):
         assert sidecar.MEASUREMENTS in [note.where for note in report.source.notes]
 
 
-def test_requests_that_the_watcher_has_dropped_are_reported(tmp_path):
+def test_requests_that_the_watcher_has_dropped_are_reported(tmp_path, monkeypatch):
+    monkeypatch.setattr("advisor.sidecar.keys.request_meter._MAX_FINISHED", 1)
     with open_platform(has_sidecar=True, rates=None) as platform:
-        platform.operator.sidecar._data.requests.resize(0.0)
         platform.run(6, arrivals=make_sweep(100, 60, "RayCluster"))
         save_recording(platform, tmp_path)
     report = analyse(RecordingSource(tmp_path), UNSIMULATED)

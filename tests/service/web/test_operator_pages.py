@@ -189,7 +189,7 @@ class TestIncidents:
 
     def test_link_from_a_lost_history_shows_no_other_incident(self) -> None:
         client = make_world(PAST).client()
-        began = int(client.get("/api/v1/incidents").json["incidents"][0]["since"])
+        began = int(client.get("/api/v1/operators/one/incidents").json["incidents"][0]["since"])
         own, old = (client.get(f"/incidents/1?began={time}") for time in (began, began - 3600))
         assert (own.status_code, old.status_code) == (200, 404)
         assert "incident is gone" in old.text
