@@ -122,7 +122,7 @@ class TestBesideAnOperator:
             options = ("--operator-metrics", metrics, "--log-file", str(log), "--kubeconfig", str(kubeconfig))
             with sidecar(*options) as (address, process):
                 until(lambda: value(address, "kuberay_advisor_sidecar_scrapes_total", outcome="ok"))
-                looked = {"controller": "advisor-raycluster", "result": "requeue_after"}
+                looked = {"controller": "advisor-raycluster", "result": "success"}
                 until(lambda: value(address, "controller_runtime_reconcile_total", **looked))
                 api.put(raw("RayCluster", "one", generation=2, creationTimestamp="2026-01-01T00:00:00Z"))
                 depth = ("kuberay_advisor_workqueue_depth", {"controller": "raycluster", "priority": "0"})
