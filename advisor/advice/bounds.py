@@ -1,4 +1,9 @@
-"""The values that each setting may have, and the search within them."""
+"""The values that each setting may have, and the search within them.
+
+The search knows only what a setting gains, and a model never shows harm that was not measured. So all that protects the
+cluster narrows the list of values before the search begins: what the findings forbid, what did worse before, a learnt
+capacity, and the size of one step. No result has to be corrected afterwards.
+"""
 
 import math
 from collections.abc import Mapping, Sequence
@@ -40,7 +45,8 @@ def _supersedes(known: KeptLoad, episode: Load) -> bool:
     """Whether a load shows better than the findings' episode what does harm: it came later, or is its simulation."""
     is_later = any(seen.is_late and seen.since >= episode.window.end for seen in known.load.occurrences)
     is_same_time = any(episode.window.overlap(seen.since, seen.until) for seen in known.load.occurrences)
-    return is_later or (is_same_time and episode.queued_seconds > 0.0 and bool(known.model.reproduction))
+    is_its_simulation = is_same_time and episode.queued_seconds > 0.0 and bool(known.model.reproduction)
+    return is_later or is_its_simulation
 
 
 def search_within(

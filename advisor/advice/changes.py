@@ -1,4 +1,9 @@
-"""What earlier changes of an operator's settings mean for the advice and its forecast."""
+"""What earlier changes of an operator's settings mean for the advice and its forecast.
+
+A rollout is the only experiment that the advisor gets. One that did worse sets a ceiling, so that the same advice is
+not given again, until a later rollout of these values does better. The errors of earlier forecasts scale the next one,
+damped so that a single noisy run changes little.
+"""
 
 import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -150,8 +155,9 @@ def _get_log_error(prediction: Prediction, change: MeasuredChange) -> float | No
     if predicted is None or prediction.unit != Unit.SECONDS:
         return None
     is_alike = any((old.quantity, old.simulated) == (quantity, prediction.simulated) for old in predicted.predictions)
-    check = next((check for check in change.comparison.predictions if check.quantity == quantity), None)
-    if not is_alike or check is None or check.measured is None or check.result is PredictionResult.NOT_CHECKED:
+    checked = (check for check in change.comparison.predictions if check.result is not PredictionResult.NOT_CHECKED)
+    check = next((check for check in checked if check.quantity == quantity), None)
+    if not is_alike or check is None or check.measured is None:
         return None
     raw_seconds = check.then / predicted.calibration.get(quantity, 1.0)
     ratio = (check.measured + _NOISE_SECONDS) / (raw_seconds + _NOISE_SECONDS)

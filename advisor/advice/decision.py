@@ -130,8 +130,11 @@ def _reuse_or_choose(inputs: AdviceInputs, standing: Mapping[str, float], earlie
     basis = _make_basis(inputs)
     # A new Pod shows no settings while it waits for the lease.
     is_blind = not inputs.target.settings.concurrency.known
-    if earlier is not None and inputs.loads and (earlier.basis == basis or is_blind):
-        return earlier if earlier.basis == basis else replace(earlier, basis="", curve=None)
+    if earlier is not None and inputs.loads:
+        if earlier.basis == basis:
+            return earlier
+        if is_blind:
+            return replace(earlier, basis="", curve=None)
     # Without a new backlog, formulas would only overrule what the simulator has said of the same settings.
     has_no_news = inputs.is_quick and not any(known.model.has_just_begun for known in inputs.loads)
     is_kept = earlier is not None and not list_moves(earlier.advice) and Sizing.after(earlier.advice) == inputs.current

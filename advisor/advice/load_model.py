@@ -1,4 +1,9 @@
-"""How one load goes with any settings. What was measured outranks what a model says."""
+"""How one load goes with any settings. What was measured outranks what a model says.
+
+There are two models. The simulator is the more exact one, but is used only for a load that it has reproduced with the
+recorded settings. The operational laws need only a few means, and give a range. `LoadModel` hides which one answers, so
+that the search, the forecast and the chart cannot disagree about a load.
+"""
 
 import math
 from functools import cached_property
@@ -66,9 +71,8 @@ class LoadModel:
     def simulated(self) -> "SimulatedLoad | None":
         """The load in the simulator; None if that has not reproduced it."""
         may_simulate = self._policy.most_simulated_pods and not self._inputs.is_quick
-        if not (
-            self.load.reproduction and may_simulate and self._inputs.random and self._target.settings.concurrency.known
-        ):
+        has_model = self.load.reproduction and self._target.settings.concurrency.known
+        if not (may_simulate and has_model and self._inputs.random):
             return None
         # Imported here: most reports simulate nothing, and are faster without.
         from advisor.advice.loads.simulated_predictions import Reproduction, SimulatedLoad

@@ -23,7 +23,7 @@ _MIN_SERVED_WRITES: Final = 2.0
 _NOISE_FACTOR: Final = 1.15
 """Keeps a figure just below a coarse value from halving the step."""
 _MIN_BUSY_SHARE: Final = 0.25
-"""With less, most of the measured CPU time and requests are not those of the backlog."""
+"""With less, most of the measured CPU time and API requests are not those of the backlog."""
 _POD_SHARE: Final = 0.5
 """Of the writes that start a small cluster, those for Pods, which share one bucket of the client limiter."""
 
@@ -76,7 +76,7 @@ def _get_step_writes(models: Sequence[LoadModel], policy: Policy) -> float:
 def _estimate_pod_seconds(model: LoadModel) -> float:
     """Return the time to create a Pod; 0 if unknown. What creations take longer than updates is spent on Pods alone."""
     seconds = model.write_seconds or 0.0
-    # Without request times, the figure is the workers' time for each creation, and no worker waits for an Event.
+    # Without API request times, the figure is the workers' time for each creation, and no worker waits for an Event.
     update_seconds = min(seconds, model.load.rates.update_seconds_mean or model.load.rates.write_seconds_mean or 0.0)
     share, load = _POD_SHARE, None if model.kept is None else model.kept.load
     if load is not None and load.kind is LoadKind.PODS and load.object_count:  # it creates little else

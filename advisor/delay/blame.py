@@ -10,8 +10,8 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
-from advisor.delay.evidence import Reconcile, ReconcileLog
 from advisor.delay.health import SETTLE_SECONDS, Health
+from advisor.delay.reconcile_log import Reconcile, ReconcileLog
 from advisor.delay.steps import Owed, Step
 from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
 from advisor.model.incident import Blame
@@ -22,7 +22,7 @@ _SKEW_SECONDS: Final = 0.5
 """The operator may get a watch event earlier than we do."""
 
 
-class Verdict(NamedTuple):
+class Attribution(NamedTuple):
     """Who is responsible, and the words that show it; ``policy`` names the policy or webhook that refuses."""
 
     blame: Blame
@@ -32,10 +32,10 @@ class Verdict(NamedTuple):
     last_at: float | None = None
 
 
-FaultFinder = Callable[[Statement], Verdict | None]
+FaultFinder = Callable[[Statement], Attribution | None]
 """Returns whose fault an error or a statement is; None if it does not say."""
-NOT_TRIED: Final = Verdict(Blame.OPERATOR)
-UNEXPLAINED: Final = Verdict(Blame.UNEXPLAINED)
+NOT_TRIED: Final = Attribution(Blame.OPERATOR)
+UNEXPLAINED: Final = Attribution(Blame.UNEXPLAINED)
 
 
 @dataclass(slots=True, eq=False)
@@ -45,27 +45,27 @@ class Wait:
     owed: Owed
     since: float
     changed_at: float  # when what is owed last changed; earlier evidence is about something else
-    verdict: Verdict | None = NOT_TRIED  # None for a wait that was found, until there is evidence
+    attribution: Attribution | None = NOT_TRIED  # None for a wait that was found, until there is evidence
     is_widespread: bool = False  # a policy refuses it that stops the platform
     is_queued: bool = False  # it began with an event for which KubeRay queues its object, whatever is owed
     was_looked_at: bool = False  # by a reconcile, which the log will forget
-    refusal: Verdict | None = None  # its team's, before a failure of the operator hid that
+    refusal: Attribution | None = None  # its team's, before a failure of the operator hid that
 
     @property
     def is_charged(self) -> bool:
         """Whether it counts as operator delay."""
-        return self.is_widespread or (self.verdict is not None and self.verdict.blame is Blame.OPERATOR)
+        return self.is_widespread or (self.attribution is not None and self.attribution.blame is Blame.OPERATOR)
 
     @property
     def may_be_charged(self) -> bool:
         """Whether it counts, or nothing yet shows that it is somebody else's."""
-        if self.verdict is None:
+        if self.attribution is None:
             return self.owed.is_certain and self.owed.step is not Step.WAIT
-        return self.is_charged or self.verdict.blame is Blame.UNEXPLAINED
+        return self.is_charged or self.attribution.blame is Blame.UNEXPLAINED
 
 
 @dataclass(slots=True)
-class Evidence:
+class OperatorActivity:
     """All that is known of the operator's work; ``served_at`` has the last success of each step for any object."""
 
     find_fault: FaultFinder
@@ -73,18 +73,18 @@ class Evidence:
     health: Health = field(default_factory=Health)
     served_at: dict[Step, float] = field(default_factory=dict)
 
-    def find_failure(self, wait: Wait, now: float) -> Verdict | None:
-        """Return the verdict on the last failed attempt at a step, if it is known whose fault that was.
+    def find_failure(self, wait: Wait, now: float) -> Attribution | None:
+        """Return the attribution of the last failed attempt at a step, if it is known whose fault that was.
 
         An object that was refused before an outage is its team's again when that is over: its long back-off is too.
         """
-        verdict = self._find_last_failure(wait, now)
-        if wait.refusal is None or verdict is None or verdict.blame is not Blame.OPERATOR:
-            return verdict
-        is_over = self.served_at.get(wait.owed.step, -math.inf) > (verdict.last_at or math.inf)
-        return wait.refusal if is_over else verdict
+        attribution = self._find_last_failure(wait, now)
+        if wait.refusal is None or attribution is None or attribution.blame is not Blame.OPERATOR:
+            return attribution
+        is_over = self.served_at.get(wait.owed.step, -math.inf) > (attribution.last_at or math.inf)
+        return wait.refusal if is_over else attribution
 
-    def _find_last_failure(self, wait: Wait, now: float) -> Verdict | None:
+    def _find_last_failure(self, wait: Wait, now: float) -> Attribution | None:
         last = next(iter(self.log.list_last(wait.owed.actor.id, now)), None)
         if last is None or last.outcome is None or last.ended < wait.changed_at - _SKEW_SECONDS:
             return self._find_stated_failure(wait)
@@ -94,7 +94,7 @@ class Evidence:
             return self._find_logged_fault(last) or self._find_stated_failure(wait)
         if last.outcome.subject is Subject.EXPECTATION and wait.owed.terminating_pod:
             return blame_terminating_pod(wait.owed)
-        lagging = Verdict(Blame.OPERATOR, last_at=last.ended)
+        lagging = Attribution(Blame.OPERATOR, last_at=last.ended)
         # A conflict or an unmet expectation: its cache lags. That outranks no refusal, and proves no step.
         return self._find_stated_failure(wait) or (lagging if wait.is_charged else None)
 
@@ -104,21 +104,21 @@ class Evidence:
         until = min(self.log.until - SETTLE_SECONDS, self.health.get_drained_at(actor.kind))
         return last.ended < until and not self.log.shows_none(actor.id, last.ended, until)
 
-    def _find_logged_fault(self, reconcile: Reconcile) -> Verdict | None:
+    def _find_logged_fault(self, reconcile: Reconcile) -> Attribution | None:
         outcome, time = reconcile.outcome, reconcile.ended
         if outcome is None or outcome.subject is not Subject.ERROR:
             return None
         return self.find_fault(Statement(source=StatementSource.LOG, message=outcome.detail, since=time, at=time))
 
-    def _find_stated_failure(self, wait: Wait) -> Verdict | None:
+    def _find_stated_failure(self, wait: Wait) -> Attribution | None:
         if not wait.owed.actor.statements:  # as for nearly all of a backlog, which is judged at each scrape
             return None
         statements = (statement for statement in wait.owed.actor.statements if _is_about(statement, wait))
-        verdicts = filter(None, map(self.find_fault, statements))
-        return max(verdicts, key=lambda verdict: verdict.last_at or math.inf, default=None)
+        attributions = filter(None, map(self.find_fault, statements))
+        return max(attributions, key=lambda attribution: attribution.last_at or math.inf, default=None)
 
-    def find_inaction(self, wait: Wait, now: float) -> Verdict | None:
-        """Return the verdict on a step that the operator has had its chance to take, and has not taken."""
+    def find_inaction(self, wait: Wait, now: float) -> Attribution | None:
+        """Return the attribution of a step that the operator has had its chance to take, and has not taken."""
         if now - wait.changed_at < SETTLE_SECONDS or self.has_missed_event(wait, now):
             return None
         actor = wait.owed.actor
@@ -134,7 +134,7 @@ class Evidence:
         error = fruitless[0].outcome if fruitless else None
         if error is None or error.subject is not Subject.ERROR:
             return UNEXPLAINED
-        return Verdict(Blame.UNEXPLAINED, error.detail, last_at=error.time)
+        return Attribution(Blame.UNEXPLAINED, error.detail, last_at=error.time)
 
     def _is_unexplained(self, reconcile: Reconcile) -> bool:
         outcome = reconcile.outcome
@@ -163,26 +163,24 @@ class Evidence:
         A reconcile of the last moments is left out, since it may be the one that takes the step.
         """
         since, until = wait.changed_at - SETTLE_SECONDS, now - SETTLE_SECONDS
-        if (
-            not wait.is_queued
-            or until < wait.changed_at
-            or not self.log.since <= since < self.log.until - SETTLE_SECONDS
-        ):
+        is_logged = self.log.since <= since < self.log.until - SETTLE_SECONDS
+        has_had_time = wait.changed_at <= until
+        if not (wait.is_queued and has_had_time and is_logged):
             return False
         wait.was_looked_at = wait.was_looked_at or not self.log.shows_none(wait.owed.actor.id, since, until)
         return not wait.was_looked_at
 
     def is_unproven(self, wait: Wait, now: float) -> bool:
         """Whether a wait lasts with nothing against the operator so far; the next scrapes will decide."""
-        if wait.verdict != NOT_TRIED or now - wait.since < SETTLE_SECONDS:
+        if wait.attribution != NOT_TRIED or now - wait.since < SETTLE_SECONDS:
             return False
         has_kept_up = self.health.has_kept_up(wait.owed.actor.kind, wait.since, now)
         return has_kept_up and not self.has_missed_event(wait, now)
 
 
-def blame_terminating_pod(owed: Owed) -> Verdict:
-    """Return the verdict on a wait for a Pod that does not terminate."""
-    return Verdict(Blame.TEAM, f"Pod {owed.terminating_pod} is still terminating")
+def blame_terminating_pod(owed: Owed) -> Attribution:
+    """Return the attribution of a wait for a Pod that does not terminate."""
+    return Attribution(Blame.TEAM, f"Pod {owed.terminating_pod} is still terminating")
 
 
 def _is_about(statement: Statement, wait: Wait) -> bool:

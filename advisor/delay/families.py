@@ -1,4 +1,9 @@
-"""Keeps the present state of all Ray objects from their changes; its memory grows only with those that exist."""
+"""Keeps the present state of all Ray objects from their changes; its memory grows only with those that exist.
+
+A *family* is a RayJob or RayService with its RayClusters and their Pods, or a RayCluster without an owner. One request
+passes several controllers, but stays in its family. So a change makes the ledger look only at the families that it
+touches, and costs the same on a platform of any size.
+"""
 
 from advisor.delay.state import Cluster, Family
 from advisor.delay.steps.owed import get_details

@@ -11,7 +11,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from advisor.delay.blame import NOT_TRIED, UNEXPLAINED, Evidence, Verdict, Wait
+from advisor.delay.blame import NOT_TRIED, UNEXPLAINED, Attribution, OperatorActivity, Wait
 from advisor.delay.downtimes import Downtimes
 from advisor.delay.families import Families
 from advisor.delay.health import SETTLE_SECONDS, Scrape
@@ -39,13 +39,16 @@ class Ledger:
     """Takes object changes and scrapes in order of time; times are Unix seconds. ``model`` may be wrong."""
 
     def __init__(
-        self, evidence: Evidence, behaviour: Behaviour, model: Callable[[Family, Behaviour], list[Owed]] = list_owed
+        self,
+        activity: OperatorActivity,
+        behaviour: Behaviour,
+        model: Callable[[Family, Behaviour], list[Owed]] = list_owed,
     ) -> None:
         self._model = model
-        self._evidence = evidence
+        self._activity = activity
         self._behaviour = behaviour
         self._families = Families()
-        self._policies = PolicyOutages(self._families, evidence.served_at)
+        self._policies = PolicyOutages(self._families, activity.served_at)
         self.downtimes = Downtimes()
         self._open: dict[ObjectId, dict[_Slot, OpenRequest]] = {}
         self._last_keys: dict[ObjectId, dict[tuple[str, Category], tuple[float, int]]] = {}
@@ -91,7 +94,7 @@ class Ledger:
 
     def add_scrape(self, scrape: Scrape) -> None:
         """Add the operator's metrics at one time."""
-        self._evidence.health.add(scrape)
+        self._activity.health.add(scrape)
         self.review(scrape.time)
 
     def set_behaviour(self, behaviour: Behaviour, now: float) -> None:
@@ -154,7 +157,7 @@ class Ledger:
         return [request for request in requests if request.list_turns(0.0) or request.held_since is not None]
 
     def _freeze(self, request: OpenRequest, now: float) -> Request:
-        if self._evidence.is_unproven(request.wait, now):
+        if self._activity.is_unproven(request.wait, now):
             unproven = request.freeze_unproven()
             return replace(unproven, held_since=None) if self._is_blind else unproven
         return request.freeze() if self._blind_since is None else request.freeze_blind(self._blind_since)
@@ -172,7 +175,7 @@ class Ledger:
         """Note what a change shows of the operator's work."""
         if change.kind == "Pod" or change.state or change.observed:
             self._served_namespaces.add(change.namespace)
-        served_at = self._evidence.served_at
+        served_at = self._activity.served_at
         creation = _CREATIONS.get(change.kind) if change.kind == "Pod" or change.owner else None
         if not is_found:
             if creation is not None and change.event == "ADDED":
@@ -232,10 +235,10 @@ class Ledger:
         """Note a step that was taken; a cancellation shows no success, and confirms no wait."""
         step = request.wait.owed.step
         if request.is_cancelled:
-            if self._evidence.is_unproven(request.wait, now):
+            if self._activity.is_unproven(request.wait, now):
                 request.apply(UNEXPLAINED, now)
         elif following.step is not step and step not in _CREATIONS.values():
-            self._evidence.served_at[step] = now
+            self._activity.served_at[step] = now
 
     def _select_due(self, family: Family, requests: Mapping[_Slot, OpenRequest], now: float) -> dict[_Slot, Owed]:
         """Return the first step of each request that is due, and set a timer for the later ones."""
@@ -256,13 +259,13 @@ class Ledger:
 
     def _is_watched(self, namespace: str) -> bool:
         """Whether the operator's scope is known, or its log, or else an object, shows that it has this namespace."""
-        shown = self._evidence.log.namespaces or self._served_namespaces
+        shown = self._activity.log.namespaces or self._served_namespaces
         return self._behaviour.namespaces is not None or namespace in shown
 
     def _open_request(self, top: ObjectId, owed: Owed, now: float, *, is_found: bool) -> OpenRequest:
         wait = begin_wait(owed, now)
         if is_found and owed.step is not Step.WAIT:
-            wait = Wait(owed, now, min(now, owed.due_at or now), verdict=None)
+            wait = Wait(owed, now, min(now, owed.due_at or now), attribution=None)
         return OpenRequest(self._make_key(top, owed, now), now, wait, is_found=is_found)
 
     def _make_key(self, top: ObjectId, owed: Owed, now: float) -> str:
@@ -276,46 +279,49 @@ class Ledger:
         return f"{time:.3f}" if time > last_time else f"{time:.3f}+{count}"
 
     def _judge(self, top: ObjectId, request: OpenRequest, now: float) -> None:
-        wait, evidence = request.wait, self._evidence
+        wait, activity = request.wait, self._activity
         if wait.owed.step is Step.WAIT:
             return
-        if wait.verdict == UNEXPLAINED and evidence.has_missed_event(wait, now):
+        if wait.attribution == UNEXPLAINED and activity.has_missed_event(wait, now):
             # An idle operator's log shows that only with its next lines.
-            wait.verdict, request.passed_over = NOT_TRIED, None
-        verdict = evidence.find_failure(wait, now) or self._find_backoff(top, wait)
-        is_teams = wait.verdict is not None and wait.verdict.blame is Blame.TEAM
-        if verdict is None and not is_teams and (wait.owed.is_certain or wait.verdict is not None):
-            verdict = evidence.find_inaction(wait, now)
-        if wait.verdict is None:
+            wait.attribution, request.passed_over = NOT_TRIED, None
+        attribution = activity.find_failure(wait, now) or self._find_backoff(top, wait)
+        is_teams = wait.attribution is not None and wait.attribution.blame is Blame.TEAM
+        is_known_due = wait.owed.is_certain or wait.attribution is not None
+        if attribution is None and is_known_due and not is_teams:
+            attribution = activity.find_inaction(wait, now)
+        if wait.attribution is None:
             is_ripe = wait.owed.is_certain and now - wait.since >= SETTLE_SECONDS
-            if verdict is None and is_ripe and evidence.health.shows_trouble(wait.owed.actor.kind, now):
-                verdict = NOT_TRIED
-            if verdict is not None:
-                self._date(request, verdict)
-        if verdict is not None:
-            request.apply(verdict, now)
+            if attribution is None and is_ripe and activity.health.shows_trouble(wait.owed.actor.kind, now):
+                attribution = NOT_TRIED
+            if attribution is not None:
+                self._date(request, attribution)
+        if attribution is not None:
+            request.apply(attribution, now)
 
-    def _find_backoff(self, top: ObjectId, wait: Wait) -> Verdict | None:
+    def _find_backoff(self, top: ObjectId, wait: Wait) -> Attribution | None:
         """Return the refusal for which an object already waited when a deadline passed; nothing wakes it for that."""
         if not wait.owed.is_timed or wait.is_queued:
             return None
         others = (request.wait for request in self._open[top].values() if request.wait is not wait)
-        verdicts = (other.verdict for other in others if other.owed.actor.id == wait.owed.actor.id)
-        refusals = (verdict for verdict in verdicts if verdict is not None and verdict.blame is Blame.TEAM)
-        return next((verdict._replace(policy="") for verdict in refusals), None)
+        attributions = (other.attribution for other in others if other.owed.actor.id == wait.owed.actor.id)
+        refusals = (
+            attribution for attribution in attributions if attribution is not None and attribution.blame is Blame.TEAM
+        )
+        return next((attribution._replace(policy="") for attribution in refusals), None)
 
-    def _date(self, request: OpenRequest, verdict: Verdict) -> None:
+    def _date(self, request: OpenRequest, attribution: Attribution) -> None:
         """Set the begin of a wait that was found, or not known to be owed, when its first evidence comes."""
         wait, due_at = request.wait, request.wait.owed.due_at
         if not wait.owed.is_certain:
-            wait.since = verdict.first_at or wait.since
-        elif verdict.blame is Blame.OPERATOR:
+            wait.since = attribution.first_at or wait.since
+        elif attribution.blame is Blame.OPERATOR:
             # While the operator still worked for others, the object may have been stuck for a reason of its own.
             is_passed_over = due_at is not None and due_at + MIN_OBSERVED_SECONDS < self._worked_at
             stopped_at = math.inf if is_passed_over else max(due_at or math.inf, self._worked_at)
-            wait.since = min(wait.since, stopped_at, max(due_at or 0.0, verdict.first_at or math.inf))
+            wait.since = min(wait.since, stopped_at, max(due_at or 0.0, attribution.first_at or math.inf))
         else:
-            wait.since = min(wait.since, due_at or verdict.first_at or math.inf)
+            wait.since = min(wait.since, due_at or attribution.first_at or math.inf)
         request.is_lower_bound = wait.since != due_at
 
     def _finish(self, request: OpenRequest) -> None:

@@ -20,7 +20,7 @@ _MIN_CALM_SECONDS: Final = 60.0
 _CALM_ROUNDS: Final = 3.0
 """A loop has ended when that many rounds have not come, and it has been calm for a minute."""
 _RATE_ROUNDS: Final = 24
-_Evidence = TypeVar("_Evidence")
+_Detail = TypeVar("_Detail")
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,12 +47,12 @@ class Repeat(NamedTuple):
     made_at: float = math.inf  # when what it corrects was created, if that is known
 
 
-class Run(Generic[_Evidence]):
+class Run(Generic[_Detail]):
     """The repetitions of one correction without progress, in constant memory; ``evidence`` is the caller's."""
 
     __slots__ = ("_rounds", "correction", "count", "ended_at", "evidence", "key", "last", "round_count", "since")
 
-    def __init__(self, key: ObjectId, correction: Correction, first: Repeat, evidence: _Evidence) -> None:
+    def __init__(self, key: ObjectId, correction: Correction, first: Repeat, evidence: _Detail) -> None:
         self.key, self.correction, self.evidence = key, correction, evidence
         self.since = self.last = first.time
         self.count, self.round_count = first.step_count, 1
@@ -106,14 +106,14 @@ class Run(Generic[_Evidence]):
         )
 
 
-class LoopFinder(Generic[_Evidence]):
+class LoopFinder(Generic[_Detail]):
     """Follows the corrections of all keys; those of one key and kind have to come in order of time."""
 
     def __init__(self) -> None:
-        self._runs: dict[ObjectId, dict[Correction, Run[_Evidence]]] = {}
-        self._loops: dict[tuple[ObjectId, Correction], Run[_Evidence]] = {}  # the latest, also if it has ended
+        self._runs: dict[ObjectId, dict[Correction, Run[_Detail]]] = {}
+        self._loops: dict[tuple[ObjectId, Correction], Run[_Detail]] = {}  # the latest, also if it has ended
 
-    def add(self, key: ObjectId, correction: Correction, repeat: Repeat, evidence: _Evidence) -> None:
+    def add(self, key: ObjectId, correction: Correction, repeat: Repeat, evidence: _Detail) -> None:
         """Add an occurrence, whose evidence replaces that of the earlier ones."""
         run = self.get_run(key, correction, repeat.time)
         if run is None:
@@ -124,7 +124,7 @@ class LoopFinder(Generic[_Evidence]):
         if run.is_loop:
             self._loops[key, correction] = run
 
-    def get_run(self, key: ObjectId, correction: Correction, time: float) -> Run[_Evidence] | None:
+    def get_run(self, key: ObjectId, correction: Correction, time: float) -> Run[_Detail] | None:
         """Return the run that an occurrence at that time would continue."""
         run = self._runs.get(key, {}).get(correction)
         return run if run is not None and time - run.last <= correction.max_pause_seconds else None
@@ -142,7 +142,7 @@ class LoopFinder(Generic[_Evidence]):
         for correction in [correction for correction, run in runs.items() if run.last <= time + _SKEW_SECONDS]:
             runs.pop(correction).ended_at = time
 
-    def list_loops(self) -> Iterator[Run[_Evidence]]:
+    def list_loops(self) -> Iterator[Run[_Detail]]:
         """Yield the latest loop of each key and correction, also if it has ended."""
         return iter(self._loops.values())
 

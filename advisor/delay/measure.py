@@ -1,4 +1,10 @@
-"""The operator delay of an observation, and the incidents in it; the same rules for requests and for metrics."""
+"""The operator delay of an observation, and the incidents in it; the same rules for requests and for metrics.
+
+A mean over all reconciles hides a late burst among quick polls, so each request is judged by itself. Its late wait
+counts if, in the minutes before, more requests of its category were late than the objective allows. Counting waits
+without a calm time between them are one incident. Its begin is thus that of a wait, and does not move with the range
+that is analysed. Metrics show no requests; `advisor.signals.requests` gives late waits that stand for them.
+"""
 
 import math
 from bisect import bisect_left, bisect_right, insort

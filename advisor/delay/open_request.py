@@ -1,10 +1,15 @@
-"""One request while it is open: its present wait, and the turns of the operator that are over."""
+"""One request while it is open: its present wait, and the turns of the operator that are over.
+
+A request passes between the operator and others: KubeRay creates the Pods, nodes start them, and KubeRay reports them
+ready. Only the operator's *turns* are its delay. Evidence comes later than the wait that it explains, so the present
+wait can still change its attribution. Progress fixes the time before it, which no later evidence takes back.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Final
 
-from advisor.delay.blame import NOT_TRIED, UNEXPLAINED, Verdict, Wait, blame_terminating_pod
+from advisor.delay.blame import NOT_TRIED, UNEXPLAINED, Attribution, Wait, blame_terminating_pod
 from advisor.delay.steps import Owed, Step
 from advisor.model.incident import Blame, Request
 
@@ -26,7 +31,7 @@ class OpenRequest:
     turns: tuple[tuple[float, float], ...] = ()
     turn_since: float | None = None  # the earlier steps of the present turn began then
     last_step: Step | None = None  # of the operator
-    failure: Verdict = NOT_TRIED  # the last one that was charged
+    failure: Attribution = NOT_TRIED  # the last one that was charged
     has_creation: bool = False  # whether the operator has created anything for it
     is_cancelled: bool = False
     passed_over: Owed | None = None  # a step that the operator has not taken, for no known reason
@@ -59,27 +64,27 @@ class OpenRequest:
                 self._end_turn(now)
         elif _get_demand(owed) == _get_demand(before):
             wait.owed = owed
-        elif wait.is_charged or (wait.verdict is None and wait.may_be_charged):
+        elif wait.is_charged or (wait.attribution is None and wait.may_be_charged):
             wait.owed, wait.changed_at, wait.refusal, wait.is_queued = owed, now, None, False
         else:
             self.wait = begin_wait(owed, now)
 
-    def apply(self, verdict: Verdict, now: float) -> None:
+    def apply(self, attribution: Attribution, now: float) -> None:
         """Judge the present wait anew."""
         wait = self.wait
-        if wait.verdict is not None and not wait.is_charged and verdict.blame is Blame.OPERATOR:
-            wait.since = max(wait.since, verdict.last_at or now)  # until this failure it was not the operator's
-            wait.refusal = wait.verdict if wait.verdict.blame is Blame.TEAM else None
-        if wait.is_widespread and verdict.blame is not Blame.OPERATOR and not verdict.policy:
+        if wait.attribution is not None and not wait.is_charged and attribution.blame is Blame.OPERATOR:
+            wait.since = max(wait.since, attribution.last_at or now)  # until this failure it was not the operator's
+            wait.refusal = wait.attribution if wait.attribution.blame is Blame.TEAM else None
+        if wait.is_widespread and attribution.blame is not Blame.OPERATOR and not attribution.policy:
             self.interrupt(now)
-        wait.verdict = verdict
+        wait.attribution = attribution
         is_first = self.passed_over is None or self.passed_over.actor.id == wait.owed.actor.id
-        if verdict.blame is Blame.UNEXPLAINED and is_first:
+        if attribution.blame is Blame.UNEXPLAINED and is_first:
             self.passed_over = wait.owed
         if not wait.is_charged:
             self._end_turn(wait.since)
-        elif verdict.quote:
-            self.failure = verdict._replace(blame=self._get_blame())
+        elif attribution.quote:
+            self.failure = attribution._replace(blame=self._get_blame())
 
     def interrupt(self, now: float) -> None:
         """End the present turn, and let the wait begin again."""
@@ -121,9 +126,9 @@ class OpenRequest:
         """Return it as a value."""
         wait, owed = self.wait, self.wait.owed
         is_operators_step = owed.step is not Step.WAIT
-        is_held = not wait.is_charged and (wait.verdict is not None or wait.may_be_charged)
+        is_held = not wait.is_charged and (wait.attribution is not None or wait.may_be_charged)
         is_waiting = is_held or wait.is_charged
-        quote = (wait.verdict or NOT_TRIED).quote if is_waiting else self.failure.quote
+        quote = (wait.attribution or NOT_TRIED).quote if is_waiting else self.failure.quote
         return Request(
             kind=owed.kind,
             category=owed.category,
@@ -134,7 +139,7 @@ class OpenRequest:
             turns=self.turns,
             waiting_since=(wait.since if self.turn_since is None else self.turn_since) if wait.is_charged else None,
             held_since=wait.since if is_held else None,
-            terminating_pod=owed.terminating_pod if wait.verdict == blame_terminating_pod(owed) else "",
+            terminating_pod=owed.terminating_pod if wait.attribution == blame_terminating_pod(owed) else "",
             is_lower_bound=self.is_lower_bound,
             is_cancelled=self.is_cancelled,
             blame=self._get_blame() if is_waiting else self.failure.blame,
@@ -142,10 +147,10 @@ class OpenRequest:
         )
 
     def _get_blame(self) -> Blame:
-        verdict = self.wait.verdict
-        if verdict is None:
+        attribution = self.wait.attribution
+        if attribution is None:
             return Blame.UNEXPLAINED
-        return Blame.PLATFORM if self.wait.is_widespread and verdict.policy else verdict.blame
+        return Blame.PLATFORM if self.wait.is_widespread and attribution.policy else attribution.blame
 
     def _end_turn(self, time: float) -> None:
         if self.turn_since is None:
@@ -159,7 +164,7 @@ class OpenRequest:
 def begin_wait(owed: Owed, now: float) -> Wait:
     """Return the wait for a step that has just become due."""
     if owed.mistake:
-        return Wait(owed, now, now, Verdict(Blame.TEAM, owed.mistake))
+        return Wait(owed, now, now, Attribution(Blame.TEAM, owed.mistake))
     if owed.step is Step.WAIT:
         return Wait(owed, now, now, blame_terminating_pod(owed) if owed.terminating_pod else None)
     return Wait(owed, now, now, NOT_TRIED if owed.is_certain else None)
@@ -170,5 +175,5 @@ def _identify(owed: Owed) -> tuple[object, ...]:
 
 
 def _get_demand(owed: Owed) -> tuple[object, ...]:
-    """Return what must stay the same for a verdict to hold."""
+    """Return what must stay the same for an attribution to hold."""
     return owed.pod_count, owed.actor.generation, owed.actor.state, owed.is_certain, bool(owed.terminating_pod)

@@ -53,8 +53,8 @@ class PolicyOutages:
         """Return the waits for a policy that stops the platform."""
         groups: dict[tuple[Step, str], list[Wait]] = {}
         for wait in waits:
-            if wait.verdict is not None and wait.verdict.policy:
-                groups.setdefault((wait.owed.step, wait.verdict.policy), []).append(wait)
+            if wait.attribution is not None and wait.attribution.policy:
+                groups.setdefault((wait.owed.step, wait.attribution.policy), []).append(wait)
         return {
             wait
             for group in groups.values()
@@ -64,9 +64,9 @@ class PolicyOutages:
     def is_left_behind(self, wait: Wait, now: float) -> bool:
         """Whether a step succeeds for others again, and this object has had its retry since."""
         served_at = self._served_at.get(wait.owed.step, -math.inf)
-        if wait.verdict is None or served_at < wait.since:
+        if wait.attribution is None or served_at < wait.since:
             return False
-        failed_at = wait.verdict.last_at or wait.verdict.first_at
+        failed_at = wait.attribution.last_at or wait.attribution.first_at
         return failed_at is None or failed_at > served_at or now > failed_at + MAX_BACKOFF_SECONDS + SETTLE_SECONDS
 
     def _select_of_several_teams(self, waits: Sequence[Wait]) -> list[Wait]:

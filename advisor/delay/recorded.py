@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from advisor.delay.blame import Evidence
+from advisor.delay.blame import OperatorActivity
 from advisor.delay.health import SCRAPED_SERIES, Sample, Scrape
 from advisor.delay.ledger import Ledger
 from advisor.delay.steps import Behaviour
@@ -14,8 +14,8 @@ from advisor.model.reason import FINISHED_STATES, RAY_KINDS
 class RecordedRequests:
     """Takes the object changes in order, and gives a `Ledger` the scrapes between them."""
 
-    def __init__(self, evidence: Evidence, store: SeriesStore, setup: Setup) -> None:
-        self._ledger = Ledger(evidence, Behaviour.from_setup(setup))
+    def __init__(self, activity: OperatorActivity, store: SeriesStore, setup: Setup) -> None:
+        self._ledger = Ledger(activity, Behaviour.from_setup(setup))
         self._store = store
         self._scrapes: list[Scrape] | None = None  # the latest first; not made for a source without objects
         ups = (sample for up in store.get("up") for sample in zip(up.times, up.values, strict=True))

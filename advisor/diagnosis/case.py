@@ -443,7 +443,7 @@ def _describe_counted_failures(errors: int, true_errors: int, reconciles: int) -
         return "no reconcile ended"
     text = f"{errors} of {reconciles} reconciles failed"
     if harmless := errors - true_errors:
-        text += f", {harmless} of them for a conflict or only to run again"
+        text += f", {harmless} of them conflicts or requeues"
     return text
 
 

@@ -29,7 +29,8 @@ _HOLDER_FACTOR: Final = 4.0
 """Each object that holds up the others takes this many times as long as the next busiest one."""
 _EXITS: Final = (ReasonKind.OPERATOR_OOM_KILLED, ReasonKind.OPERATOR_CRASHES)
 _RECOVERY_SECONDS: Final = 60.0
-"""After an exit, a new process takes the lease and lists all objects within this time, and its Pod becomes ready."""
+"""After an exit, a new process takes the lease and lists all objects within this time, and its Pod becomes ready.
+It is also the longest pause before an informer repeats a list that was refused."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,12 +57,12 @@ def explain_incidents(
     return explained, reasons
 
 
-def end_exits(reasons: Sequence[Reason], incidents: Iterable[Incident], last: Case) -> list[Reason]:
-    """End the operator's exits with an incident after which it has run; its Pod goes on showing them."""
+def end_operator_failures(reasons: Sequence[Reason], incidents: Iterable[Incident], last: Case) -> list[Reason]:
+    """End the operator's failures with an incident after which it has worked; its Pod and log go on showing them."""
     reasons = list(reasons)
-    for incident in (incident for incident in incidents if _has_recovered(incident, last)):
+    for incident in (incident for incident in incidents if incident.until is not None):
         for place, reason in enumerate(reasons):
-            if reason.kind in _EXITS and _covers(reason, incident):
+            if _covers(reason, incident) and _has_recovered(reason, incident, last):
                 last_seen = format_instant(incident.last_late)
                 reasons[place] = msgspec.structs.replace(reason, is_ongoing=False, last_seen=last_seen)
     return sorted(reasons, key=lambda reason: not reason.is_ongoing)
@@ -74,13 +75,19 @@ def _give_to_platform(reason: Reason) -> Reason:
         fix = "Check the health and load of the API server, of etcd, and of any proxy in front of them."
         command = PAGES[ReasonKind.API_UNREACHABLE].commands[0]
         reason = msgspec.structs.replace(reason, summary=summary, fix=fix, next_step=command, is_recognised=True)
+    if reason.kind is ReasonKind.ADMISSION_DENIED:
+        fix = "The check stops all new work, not one wrong object: undo its last change, or exempt Ray's Pods from it."
+        reason = msgspec.structs.replace(reason, fix=fix)
     return msgspec.structs.replace(reason, owner=Owner.PLATFORM)
 
 
-def _has_recovered(incident: Incident, last: Case) -> bool:
-    """Whether the operator's present process began in an incident that is over."""
+def _has_recovered(reason: Reason, incident: Incident, last: Case) -> bool:
+    """Whether the operator's present process began in an incident that is over, or it has had its rights since."""
+    if reason.kind is ReasonKind.RBAC_DENIED and reason.is_operator:
+        retried_by = min(incident.last_late, last.episode.window.end - _RECOVERY_SECONDS)
+        return reason.last_seen <= format_instant(retried_by)
     started_at = _get_process_start(last)
-    return incident.until is not None and started_at is not None and incident.since <= started_at <= incident.until
+    return reason.kind in _EXITS and started_at is not None and incident.since <= started_at <= incident.last_late
 
 
 def _is_earlier_exit(reason: Reason, incident: Incident, case: Case) -> bool:

@@ -22,7 +22,7 @@ from advisor.diagnosis.engine import (
 from advisor.diagnosis.episode_findings import rate_episode
 from advisor.diagnosis.incidents import (
     Explained,
-    end_exits,
+    end_operator_failures,
     explain_incidents,
     get_finding_code,
     make_stated_finding,
@@ -80,7 +80,7 @@ def diagnose_observation(
     explained = [choose_cause(found, by_since.get(found.incident.since), sampled_since) for found in explained]
     # The measure also has the incidents before a rollout, with which the cases may begin.
     measured = () if measure is None else measure.find_incidents()
-    reasons = end_exits(reasons, (*(known.incident for known in explained), *measured), cases[-1])
+    reasons = end_operator_failures(reasons, (*(known.incident for known in explained), *measured), cases[-1])
     grounds = Grounds(
         delay=None if measure is None else measure.delay,
         incidents=[known.incident for known in explained],

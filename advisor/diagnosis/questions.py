@@ -18,12 +18,12 @@ _OBJECTS: Final = ("how many objects of NAME exist", "kubectl get KIND --all-nam
 
 _QUESTIONS: Final = {
     "limiter_wait_seconds_mean": (
-        "how long requests wait in the client's limiter",
+        "how long API requests wait in the client's limiter",
         _MEAN.format("rest_client_rate_limiter_duration_seconds", "")
         + "; or 'Waited for ... due to client-side throttling' lines in the operator's log",
     ),
-    "request_seconds_mean": ("how long a request takes", _MEAN.format("rest_client_request_duration_seconds", "")),
-    "requests_per_second": ("how many requests the operator sends", _RATE.format("rest_client_requests_total")),
+    "request_seconds_mean": ("how long an API request takes", _MEAN.format("rest_client_request_duration_seconds", "")),
+    "requests_per_second": ("how many API requests the operator sends", _RATE.format("rest_client_requests_total")),
     "write_requests_per_second": (
         "how many writes the operator sends",
         _RATE.format('rest_client_requests_total{method=~"POST|PUT|PATCH|DELETE"}'),
@@ -36,7 +36,7 @@ _QUESTIONS: Final = {
         ),
     ),
     "api_calls_per_reconcile": (
-        "how many requests a reconcile of NAME makes",
+        "how many API requests a reconcile of NAME makes",
         "sum(rate(rest_client_requests_total[5m])) / sum(rate(controller_runtime_reconcile_total[5m]))",
     ),
     "queue_wait_seconds_mean": (

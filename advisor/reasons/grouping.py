@@ -110,7 +110,8 @@ def _make_reason(group: Sequence[Blocked]) -> Reason:
     predicate = _get_predicate(first, is_several=len(group) > 1 and not is_operator)
     # An error that was pasted alone does not show that anything waits.
     is_alone = who == UNNAMED and (match.stage in _OF_ERRORS or source is StatementSource.CONTAINER_LOG)
-    summary = explanation.meaning if is_alone else f"{who}{predicate}: {explanation.meaning}"
+    names_itself = is_operator and who in explanation.meaning
+    summary = explanation.meaning if is_alone or names_itself else f"{who}{predicate}: {explanation.meaning}"
     namespaces = Counter(blocked.top.namespace for blocked in group if blocked.top.namespace)
     reason = Reason(
         kind=match.kind,

@@ -18,7 +18,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from functools import lru_cache
 from typing import Final, NamedTuple
 
-from advisor.delay.blame import Verdict
+from advisor.delay.blame import Attribution
 from advisor.knowledge.logs import is_server_error
 from advisor.model.incident import Blame
 from advisor.model.reason import ReasonKind, Statement, StatementSource
@@ -131,20 +131,20 @@ def match_statement(statement: Statement) -> Match | None:
     return None if match is not None and statement.is_normal and not match.is_known else match
 
 
-def find_fault(statement: Statement) -> Verdict | None:
+def find_fault(statement: Statement) -> Attribution | None:
     """Return whose fault the failure of a reconcile is; None if the statement does not say."""
     match = match_statement(statement)
     if match is None or match.is_routine:
         return None
-    verdict = Verdict(Blame.TEAM, statement.text, first_at=statement.since, last_at=statement.at)
+    attribution = Attribution(Blame.TEAM, statement.text, first_at=statement.since, last_at=statement.at)
     if match.kind is ReasonKind.CRD_MISSING and match.values:
-        return verdict  # of another component, which only this object asks for
+        return attribution  # of another component, which only this object asks for
     is_failing_server = match.is_vague and is_server_error(statement.text)
     if match.stops_operator or match.kind in _STOP_WRITES or is_failing_server:
-        return verdict._replace(blame=Blame.OPERATOR)
+        return attribution._replace(blame=Blame.OPERATOR)
     if match.kind is ReasonKind.ADMISSION_DENIED:
-        return verdict._replace(policy=name_policy(_shorten(statement.text), dict(match.values)))
-    return None if match.is_vague else verdict
+        return attribution._replace(policy=name_policy(_shorten(statement.text), dict(match.values)))
+    return None if match.is_vague else attribution
 
 
 def explain_harmless(statement: Statement) -> str | None:

@@ -9,7 +9,7 @@ from advisor.model.reason import Owner, Reason, ReasonKind
 from advisor.reasons.holds import Hold
 from advisor.reasons.kinds import OUTAGES, PAGES, get_owner, is_queueing
 
-UNEXPLAINED_WAIT: Final = "the wait is unexplained: the operator keeps up, but does not take the next step"
+UNEXPLAINED_WAIT: Final = "the operator has no backlog but does not act, and the wait is unexplained"
 _CRITICAL_OBJECT_SECONDS: Final = 1500.0
 _MAX_COUNTED_SECONDS: Final = 300.0
 """Five objects for five minutes are critical, or 25 for one. Fewer than five never are: time alone makes no outage."""

@@ -23,12 +23,12 @@ from advisor.model.results.fleet import FleetVerdict
 from advisor.model.signal import MAX_SHOWN_SPREAD, Unit
 from advisor.model.start import START_PHASES, StartPhase
 
-_TIMES: Final = "scrape all of the operator's port 8080; KubeRay exposes times of requests from 1.7 on"
+_TIMES: Final = "scrape all of the operator's port 8080; KubeRay exposes times of API requests from 1.7 on"
 _REMEDIES: Final = (
     ("operator log", "give the operator's log: run the sidecar beside it, or put operator.log.gz into the recording"),
     ("object timeline", "let objects be watched: run the sidecar, or put objects.jsonl.gz into the recording"),
-    ("kube_pod_container_resource_limits", "let the store scrape kube-state-metrics, or state the limits as facts"),
-    ("container_", "let the store scrape the kubelet's cAdvisor"),
+    ("kube_pod_container_resource_limits", "let Prometheus scrape kube-state-metrics, or state the limits as facts"),
+    ("container_", "let Prometheus scrape the kubelet's cAdvisor"),
     ("arguments are not known", "state the operator's arguments with --args, or in the recording's setup.json"),
     ("no series ", "no series has it: state it in a facts file if you know it"),
     ("rest_client_", _TIMES),
@@ -39,7 +39,7 @@ _NO_SAMPLE: Final = "no sample in the window for"
 _SCRAPE: Final = "scrape all of the operator's port 8080, unless this controller has nothing to do"
 
 _OTHER_OPERATOR_HINTS: Final = {
-    _TIMES: "scrape all of the operator's /metrics; times of requests are there only where it registers them",
+    _TIMES: "scrape all of the operator's /metrics; times of API requests are there only where it registers them",
     _SCRAPE: "scrape all of the operator's /metrics, unless this controller has nothing to do",
 }
 """Hints that differ for operators other than KubeRay."""
@@ -175,7 +175,7 @@ def describe_finding(finding: Finding, findings: Sequence[Finding] = ()) -> str:
     if finding.code is FindingCode.INSUFFICIENT_DATA:
         return "claims no cause"
     if finding.is_stated:
-        return "stated, see its reason"
+        return "shown by an error message"
     about = f"{finding.confidence.value} confidence"
     if finding.lost_ratio >= _MIN_SHOWN_SHARE:
         earlier = takewhile(lambda other: other is not finding, findings)
@@ -266,7 +266,7 @@ def describe_start(report: Report) -> str:
     )
     text = f"Of the {format_value(whole, Unit.SECONDS)} that a new RayCluster waited on average: {parts}."
     if report.unready.groups:
-        text = f"Those that got ready waited {format_value(whole, Unit.SECONDS)} on average: {parts}."
+        text = f"The RayClusters that got ready waited {format_value(whole, Unit.SECONDS)} on average: {parts}."
     waits = [
         f"{format_value(share.value * seconds[StartPhase.POD_CREATION], Unit.SECONDS)} {words}"
         for name, words in (("client_limiter", "in the client's limiter"), ("api_server", "at the API server"))
@@ -274,7 +274,7 @@ def describe_start(report: Report) -> str:
         and (share := report.figures.get(f"budget.{name}")) is not None
         and share.value >= _LONG_PHASE_SHARE
     ]
-    return f"{text} Judging by the time of reconciles, Pod creation spent {' and '.join(waits)}." if waits else text
+    return f"{text} Reconcile times suggest that Pod creation spent {' and '.join(waits)}." if waits else text
 
 
 def _get_start_seconds(report: Report) -> dict[StartPhase, float]:

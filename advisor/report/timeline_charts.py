@@ -20,8 +20,8 @@ _TITLES = {
     "depth_peak": "Objects in the queue",
     "errors_per_second": "Failed reconciles per second",
     "reconciles_per_second": "Reconciles per second",
-    "api_seconds_mean": "Time of a request at the API server",
-    "limiter_wait_seconds_mean": "Wait of a request in the rate limiter",
+    "api_seconds_mean": "API server latency",
+    "limiter_wait_seconds_mean": "Wait of an API request in the rate limiter",
 }
 """Titles of the quantities that `Rule.charted` may name."""
 _MIN_USUAL_INTERVALS = 3
@@ -64,7 +64,7 @@ def make_charts(report: Report) -> list[Chart]:
     wanted = [(name, f"{title}: {name}", lines) for name in _rank(timeline) for title, lines in _CONTROLLER_CHARTS]
     client = _CLIENT_LINE if timeline.find("api_seconds_mean") is None else _CLIENT_LINES
     charts = []
-    for controller, title, lines in (*wanted, ("", "Time of a request, mean", client)):
+    for controller, title, lines in (*wanted, ("", "Time of an API request, mean", client)):
         drawn = [
             (series.unit, Line(name, style, series.values, filled=filled))
             for quantity, name, style, filled in lines

@@ -147,3 +147,10 @@ class TestReports:
         comparison = compare_reports(before, after, RULES)
         assert comparison.outcome is Outcome.NOT_COMPARABLE
         assert comparison.summary == Mentions("100 RayClusters ... 20 RayClusters")
+
+
+def test_calm_time_before_an_ongoing_incident_does_not_make_reports_equal() -> None:
+    calm = make_loaded_example(singles(0.5))
+    incident = replace(example().incidents[0], since=2500.0, last_late=2600.0, until=None)
+    assert compare_reports(calm, calm, RULES).delays
+    assert not compare_reports(calm, replace(calm, incidents=(incident,)), RULES).delays

@@ -2,7 +2,7 @@
 
 from array import array
 
-from advisor.delay.blame import Evidence
+from advisor.delay.blame import OperatorActivity
 from advisor.delay.recorded import RecordedRequests
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, RayDetails, Series, SeriesStore, Setup, Subject
 from advisor.model.reason import Statement, StatementSource
@@ -70,10 +70,10 @@ def metrics(depth=0, failures_per_second=0, keys_per_second=0, priority="0", for
 
 def follow(*changes, until=None, log=(), series=(), setup=None, has_pods=True):
     """The finished requests, then the open ones."""
-    evidence = Evidence(find_fault)
+    activity = OperatorActivity(find_fault)
     for record in log:
-        evidence.log.add(record)
-    requests = RecordedRequests(evidence, SeriesStore(series), setup or Setup())
+        activity.log.add(record)
+    requests = RecordedRequests(activity, SeriesStore(series), setup or Setup())
     for change in (*[pod(0, "head", "EXISTING", namespace="other")] * has_pods, *changes):
         requests.add(change)
     finished, unfinished = requests.finish(until or changes[-1].t)

@@ -5,7 +5,7 @@ from random import Random
 
 import pytest
 
-from advisor.delay.blame import Evidence
+from advisor.delay.blame import OperatorActivity
 from advisor.delay.health import Scrape
 from advisor.delay.ledger import Ledger
 from advisor.delay.steps import Behaviour, Step, list_owed
@@ -36,12 +36,12 @@ def draw_wrong_model(dice, step):
 
 def list_answers(inputs, model, *, has_log, restart_at):
     """Yield time and requests of a watcher's answers, one every few seconds."""
-    evidence, asked_at = Evidence(find_fault), 0
-    ledger = Ledger(evidence, Behaviour(), model)
+    activity, asked_at = OperatorActivity(find_fault), 0
+    ledger = Ledger(activity, Behaviour(), model)
     for time, item in inputs:
         if isinstance(item, LogRecord):
             if has_log:
-                evidence.log.add(item)
+                activity.log.add(item)
         else:
             (ledger.add_scrape if isinstance(item, Scrape) else ledger.add_change)(item)
         if time >= asked_at + 3:

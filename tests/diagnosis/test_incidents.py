@@ -123,6 +123,13 @@ def test_exit_of_the_operator_ends_with_its_incident_unless_it_recurs(uptime_sec
     assert present.findings[0].severity is Severity.CRITICAL
 
 
+@pytest.mark.parametrize(("refused_at", "is_ongoing"), [(190.0, False), (280.0, True)], ids=["mended", "still refused"])
+def test_missing_rbac_rule_ends_with_its_incident_unless_it_shows_again(refused_at, is_ongoing):
+    refused = stated(ReasonKind.RBAC_DENIED, is_operator=True, last_seen=format_instant(refused_at))
+    present = judge([calm(BEFORE), calm(DURING), calm(AFTER)], OVER, reasons=[refused])
+    assert (present.state.is_ongoing, present.reasons[0].is_ongoing) == (is_ongoing, is_ongoing)
+
+
 def test_exit_also_ends_with_an_incident_from_before_the_analysed_time():
     killed, late = stated(ReasonKind.OPERATOR_OOM_KILLED, is_operator=True), LateWait(110.0, 200.0, 90.0, 10.0, False)
     present = judge([calm(AFTER, builders.process(uptime_seconds=110.0))], reasons=[killed], late=[late, late])

@@ -9,7 +9,10 @@ from advisor import Options, RecordingSource, analyse
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.reason import State
 from advisor.report.summary import make_summary
+from advisor.service.record.values import RecordedIncident
+from advisor.service.state.incident_notices import describe_turn
 from tests.analysis.report_examples import example
+from tests.messages import Mentions
 
 
 def make_ongoing(report):
@@ -32,6 +35,15 @@ def test_lasting_load_is_in_the_present_tense():
     assert summary.headline.startswith("Since 19:31:31 UTC")
     assert "97 RayClusters have waited 25 s" in summary.headline
     assert summary.next_step.startswith("Set --reconcile-concurrency")
+
+
+def test_outage_that_is_over_is_no_load_and_its_last_notice_gives_no_order():
+    code, burst = FindingCode.OPERATOR_FAILS, example()
+    failed = replace(burst.findings[0], code=code, is_stated=True, next_steps=("Add the rule.",))
+    report = replace(burst, findings=(failed,), incidents=(replace(burst.incidents[0], cause=code),))
+    assert make_summary(report).next_step == Mentions("over ... again, add the rule.")
+    recorded = RecordedIncident(operator="one", incident=report.incidents[0])
+    assert not describe_turn(recorded, report.data_until, report).next_step
 
 
 def test_settings_for_an_earlier_load_are_not_the_next_step():

@@ -16,5 +16,5 @@ def test_every_form_lists_unready_clusters_apart_from_the_average(form, has_fini
     text = plain_report(report, width=120, verbose=True) if form == "text" else render(report, form)
     for part in ("30 of 31", "broken and 29 more", "container does not start"):
         assert part in text
-    assert ("Those that got ready" in text) == has_finished_starts
+    assert ("RayClusters that got ready waited" in text) == has_finished_starts
     assert form == "text" or "/<b>broken" not in text

@@ -1,8 +1,8 @@
 """The operational laws, for every load that the simulator cannot reproduce.
 
-Throughput is that of the tightest of three limits: workers / time of a reconcile, QPS / requests to the busiest bucket,
-CPU limit / CPU time. A backlog waits in inverse proportion to the throughput. The API server is a fourth limit, which
-no figure shows until it is reached. So the far end of each prediction is no gain.
+Throughput is that of the tightest of three limits: workers / time of a reconcile, QPS / API requests to the busiest
+bucket, CPU limit / CPU time. A backlog waits in inverse proportion to the throughput. The API server is a fourth limit,
+which no figure shows until it is reached. So the far end of each prediction is no gain.
 """
 
 import math
@@ -33,7 +33,7 @@ _OVERLOAD_FACTOR = 1.1
 _SLOWEST_OF_MEAN = 2.0
 """The last request of a burst waits twice as long as the mean."""
 _WORKERS_METHOD = "the tightest of concurrency, QPS and CPU, if the API server keeps up; the far end is no gain"
-_LIMITER_METHOD = "closed loop: mean wait = max(0, workers / QPS - time per request); the far end is no gain"
+_LIMITER_METHOD = "closed loop: mean wait = max(0, workers / QPS - time per API request); the far end is no gain"
 
 
 def offered_workers(controller: ControllerSignals, profile: Profile = KUBERAY) -> float | None:
@@ -57,10 +57,10 @@ def offered_workers(controller: ControllerSignals, profile: Profile = KUBERAY) -
 
 
 def bucket_demand_per_second(signals: OperatorSignals) -> float | None:
-    """Return the highest request rate of the present workers to one bucket; None if unknown.
+    """Return the highest API request rate of the present workers to one bucket; None if unknown.
 
     The client has a token bucket for each kind (controller-runtime, pkg/client/client_rest_resources.go), and a worker
-    sends one request after the other.
+    sends one API request after the other.
     """
     seconds = signals.client.write_api_seconds_mean.value
     workers = signals.settings.concurrency.value
@@ -258,7 +258,7 @@ def _estimate_stretch(case: Case, workers: float) -> float:
     # The estimate of the share leaves room for CPU time where that is unknown.
     limited = signals.budget.client_limiter.value if signals.budget.cpu.known else signals.budget.client_limiter.high
     if limited is None and causes.limiter_bound(case):
-        # Each of the workers that share a full bucket sends QPS / workers requests a second.
+        # Each of the workers that share a full bucket sends QPS / workers API requests a second.
         write_seconds = signals.client.write_api_seconds_mean.or_else(case.thresholds.usual_write_seconds)
         limited = max(_MIN_BINDING_SHARE, 1.0 - write_seconds * Sizing.from_settings(signals.settings).qps / workers)
     free_share = 1.0 - min(_MAX_LIMITER_SHARE, limited or 0.0)
@@ -266,20 +266,20 @@ def _estimate_stretch(case: Case, workers: float) -> float:
 
 
 def _measure_qps(case: Case, policy: Policy) -> float | None:
-    """Return the QPS that the requests to the busiest bucket used."""
+    """Return the QPS that the API requests to the busiest bucket used."""
     signals, client = case.signals, case.signals.client
     qps = Sizing.from_settings(signals.settings).qps
     pods = signals.demand.sustained_pods_per_second.or_else(0.0)
     if causes.limiter_bound(case) or pods >= policy.bucket_full_ratio * qps:
         return None if qps == math.inf else qps
     if (posts := client.post_requests_per_second.value) is None:
-        requests = client.requests_per_second.or_else(0.0)
+        rate = client.requests_per_second.or_else(0.0)
     else:
-        requests = max(pods or posts, client.write_requests_per_second.or_else(0.0) - posts)
+        rate = max(pods or posts, client.write_requests_per_second.or_else(0.0) - posts)
     if case.scrapes is not None:
-        # A full bucket lets the first requests of an episode pass, however quickly they come.
-        requests -= (signals.settings.burst.value or 0.0) / signals.window.seconds
-    return min(qps, max(0.0, requests))
+        # A full bucket lets the first API requests of an episode pass, however quickly they come.
+        rate -= (signals.settings.burst.value or 0.0) / signals.window.seconds
+    return min(qps, max(0.0, rate))
 
 
 def _measure_cores(case: Case) -> float | None:
@@ -297,7 +297,7 @@ def _measure_cores(case: Case) -> float | None:
 def _estimate_server_speedup(case: Case) -> float | None:
     """Return the factor by which the API server can do more: its utilisation is the queue's share of a write."""
     queueing_seconds, write_seconds = case.queueing_seconds.or_else(0.0), causes.write_seconds(case)
-    # The requests of a single worker do not queue behind each other.
+    # The API requests of a single worker do not queue behind each other.
     if causes.is_congested(case) is None or causes.one_at_a_time(case) or not write_seconds:
         return None
     return (
@@ -383,9 +383,10 @@ class CalculatedLoad:
         return waits.pop("raycluster", 0.0) + max(waits.values(), default=0.0)
 
     def _predict_limiter_wait(self, sizing: Sizing, rates: Rates) -> Iterator[Prediction]:
-        """Yield the limiter wait at a higher QPS: workers that share one full bucket together send QPS requests."""
+        """Yield the limiter wait at a higher QPS: workers that share one full bucket together send at that rate."""
         now, write_seconds = rates.limiter_wait_seconds_mean, rates.write_seconds_mean
-        if sizing.qps <= self.measured.qps or sizing.concurrency == math.inf or not now or write_seconds is None:
+        is_known_raise = sizing.qps > self.measured.qps and sizing.concurrency < math.inf
+        if not is_known_raise or not now or write_seconds is None:
             return
         yield Prediction(
             quantity="limiter_wait_seconds_mean",

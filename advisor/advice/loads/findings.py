@@ -69,14 +69,14 @@ def read_findings(
     episode, findings = make_load(decisive, policy, points=points), present.findings
     if present.overrules:
         episode = replace(
-            episode, rulings=keep_everything("it would not help what is held up now"), is_at_server_capacity=False
+            episode, rulings=keep_everything("a change would not fix this failure"), is_at_server_capacity=False
         )
         findings = tuple(finding for finding in findings if finding.until is None)
     is_killed = present.reason is not None and present.reason.kind is ReasonKind.OPERATOR_OOM_KILLED
     return Findings(
         window=decisive.case.whole.window,
         episode=episode,
-        actions=tuple(dict.fromkeys(step for finding in findings for step in finding.next_steps))[:_MAX_ACTIONS],
+        actions=tuple(dict.fromkeys(text for finding in findings for text in finding.next_steps))[:_MAX_ACTIONS],
         is_killed_for_memory=present.overrules and is_killed,
         allows_offer=allows_offer(decisive, present),
     )
@@ -89,23 +89,23 @@ def allows_offer(decisive: Diagnosis, present: Present) -> bool:
     return not is_failing and (has_queued(decisive) or is_calm(decisive) or is_no_obstacle)
 
 
-def find_decisive(diagnoses: Sequence[Diagnosis], verdict: Diagnosis, present: Present) -> Diagnosis:
-    """Return the verdict's diagnosis, unless it needs no change of settings and that of another episode does."""
+def find_decisive(diagnoses: Sequence[Diagnosis], leading: Diagnosis, present: Present) -> Diagnosis:
+    """Return the leading diagnosis, unless it needs no change of settings and that of another episode does."""
     if present.overrules:
-        return verdict
+        return leading
     # What a setting can fix now comes before a worse load that is over.
     if rule_for(present.findings[0].code).fixed_by is not None:
-        verdict = present.basis
-    if verdict.refuses or not rule_for(verdict.primary.code).yields_to_bottleneck:
-        return verdict
+        leading = present.basis
+    if leading.refuses or not rule_for(leading.primary.code).yields_to_bottleneck:
+        return leading
     asking = [
         diagnosis
         for diagnosis in diagnoses
         if lacks_capacity(diagnosis) and diagnosis.case.episode.kind is EpisodeKind.LOAD
     ]
-    if not asking and verdict.primary.severity is Severity.INFO and not is_short_of_something(verdict):
+    if not asking and leading.primary.severity is Severity.INFO and not is_short_of_something(leading):
         asking = list(filter(has_queued_calmly, diagnoses))
-    return max(asking, key=lambda diagnosis: diagnosis.case.lost_seconds, default=verdict)
+    return max(asking, key=lambda diagnosis: diagnosis.case.lost_seconds, default=leading)
 
 
 def settle_findings(findings: Sequence[Finding], advice: Advice) -> tuple[Finding, ...]:

@@ -1,4 +1,9 @@
-"""A load that is kept, and what its occurrences say about some settings."""
+"""A load that is kept, and what its occurrences say about some settings.
+
+A nightly sweep is gone from the samples long before it comes again. So one occurrence of it is kept as a model, and the
+others with their settings and results. These results decide whether settings suffice; the model is asked about settings
+that the load has never met.
+"""
 
 from collections.abc import Iterable, Mapping
 

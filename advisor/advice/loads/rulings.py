@@ -117,7 +117,8 @@ def has_queued_calmly(diagnosis: Diagnosis) -> bool:
     simulation shows whether other settings would save these.
     """
     clusters = diagnosis.case.signals.controller("raycluster")
-    if clusters is None or not is_calm(diagnosis) or is_resync(diagnosis) or diagnosis.case.scrapes is None:
+    is_calm_load = is_calm(diagnosis) and not is_resync(diagnosis)
+    if clusters is None or not is_calm_load or diagnosis.case.scrapes is None:
         return False
     is_long = clusters.queue_wait_seconds_mean.at_least(_QUEUED_MEAN_SECONDS)
     is_long |= clusters.oldest_wait_seconds_peak.at_least(_QUEUED_PEAK_SECONDS)
@@ -214,7 +215,7 @@ def _rule_on_workers(diagnosis: Diagnosis, policy: Policy, *, is_simulated: bool
     if harm is not None:
         return harm
     if causes.is_congested(case) and not is_simulated:
-        reason = "requests already queue at the API server; more reconcile workers would queue there as well"
+        reason = "API requests already queue at the API server; more reconcile workers would queue there as well"
         return Ruling(Effect.HARMFUL if loads_server_fully(case) else Effect.USELESS, reason)
     if rule.fixed_by in ("limiter", "cpu"):
         return Ruling(Effect.POSSIBLE, rule.keep_workers)
@@ -263,14 +264,14 @@ def _rule_on_qps(diagnosis: Diagnosis, policy: Policy) -> Ruling:
             Effect.USELESS, "the client limiter is off; the API server's own priority and fairness is the limit"
         )
     if causes.requests_refused(case, policy.refused_ratio):
-        refused = f"the API server answers {client.too_many_requests_ratio.or_else(0.0):.1%} of the requests with 429"
+        refused = f"{client.too_many_requests_ratio.or_else(0.0):.1%} of the API requests are answered with 429"
         return Ruling(Effect.HARMFUL, f"{refused} already and would refuse additional ones as well")
     if causes.writes_mostly_fail(case):
-        return Ruling(Effect.USELESS, "the requests are retries of failing writes, which would only fail faster")
+        return Ruling(Effect.USELESS, "the API requests are retries of failing writes, which would only fail faster")
     if _limiter_binds(diagnosis):
         return Ruling(Effect.NEEDED, "the client limiter takes the time")
     if client.limiter_wait_seconds_mean.known:
-        return Ruling(Effect.POSSIBLE, "requests do not wait in the client limiter")
+        return Ruling(Effect.POSSIBLE, "API requests do not wait in the client limiter")
     version = lookup(settings.version)
     lacks_series = version is not None and not version.has_client_histograms
     unknown = "this release does not expose its wait" if lacks_series else "the data lacks its wait"

@@ -267,7 +267,7 @@ class SimulatedLoad:
         yield from self._predict_rates(made.result)
 
     def _predict_rates(self, then: RunResult) -> Iterator[Prediction]:
-        """Yield rates of requests and CPU, which rise as the same work takes less time."""
+        """Yield rates of API requests and CPU, which rise as the same work takes less time."""
         now, cpu_seconds = self._reproduction, self.point.measured.cpu_seconds
         requests_per_second = then.request_count / then.run_seconds
         yield _between("api_requests_per_second", "per_second", now.requests_per_second, requests_per_second)
@@ -278,7 +278,7 @@ class SimulatedLoad:
     def _run(self, sizing: Sizing) -> RunResult:
         """Run the reduced load with other settings."""
         for other, result in self._runs.items():
-            # A run in which no request waited for the limiter is the same with a higher QPS.
+            # A run in which no API request waited for the limiter is the same with a higher QPS.
             is_unlimited = other.qps < sizing.qps and result.limiter_wait_seconds_mean == 0.0
             if is_unlimited and other.with_value("qps", sizing.qps) == sizing:
                 return result

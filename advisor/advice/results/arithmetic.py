@@ -29,9 +29,11 @@ def explain_value(model: LoadModel, current: Sizing, chosen: Sizing) -> str:
     name = min(raised, key=queue.list_speedups(current).__getitem__)
     if model.kept is None or not model.kept.load.is_burst or queue.waits_for_calls:
         return _explain_rate(queue, name, chosen)
-    load = f"{name_load(model.kept.load)} {'has so far needed' if model.load.has_just_begun else 'needs'}"
+    load, seconds = f"{name_load(model.kept.load)} needs", model.load.window.seconds
+    if model.load.has_just_begun:  # most of its work is still in the queue, and more may come
+        load, seconds = f"with what is queued now, {load}", seconds + (queue.left_seconds or 0.0)
     busy_share = (queue.utilisation or 1.0) if name == "concurrency" else 1.0
-    work = (queue.usage[name] or 0.0) * busy_share * model.load.window.seconds
+    work = (queue.usage[name] or 0.0) * busy_share * seconds
     unit = {"concurrency": "worker-seconds", "qps": "tokens of the client limiter", "cpu_cores": "CPU-seconds"}[name]
     now, then = (_format_seconds(work / sizing.get(name)) for sizing in (current, chosen))
     times = f"{now} with {_name(name, current)}, {then} with {chosen.get(name):g}"
@@ -52,7 +54,7 @@ def _explain_rate(queue: Queue, name: str, chosen: Sizing) -> str:
     if queue.polled_count and queue.poll_seconds:
         workers = queue.polled_count * queue.work_seconds / (queue.poll_seconds + queue.work_seconds)
         polled = f"On average, {queue.polled_count:,.0f} starting and running {format_kind(queue.controller)}s"
-        poll = f"a step or poll takes {work}, after a pause of {queue.poll_seconds:g} s"
+        poll = f"a reconcile takes {work}, after a pause of {queue.poll_seconds:g} s"
         return f"{polled} need {_format_number(workers)} reconcile workers in all: {poll}."
     now, then = (_format_number(60.0 * workers / queue.work_seconds) for workers in (queue.workers, chosen.concurrency))
     workers_now = _name(name, chosen.with_value(name, queue.workers))
@@ -62,8 +64,11 @@ def _explain_rate(queue: Queue, name: str, chosen: Sizing) -> str:
 def explain_step_back(capacity: Capacity) -> str:
     """Return the calculation for the workers that reach a capacity."""
     text, parallel = describe_capacity(capacity), capacity.after.parallel
-    quotient = f"{parallel:.3g} / {parallel / capacity.served_writes:.2g} = {capacity.served_writes:.2g}"
-    return f"{text[0].upper()}{text[1:]}. So {quotient} writes are served at a time, and the others only wait."
+    slowdown = parallel / capacity.served_writes
+    return (
+        f"{text[0].upper()}{text[1:]}. Writes were {slowdown:.2g} times slower, so "
+        f"{parallel:.3g} / {slowdown:.2g} = {capacity.served_writes:.2g} are served at a time. The others only queue."
+    )
 
 
 def advise_timing(chosen: Sizing, inputs: AdviceInputs) -> str:
@@ -73,7 +78,7 @@ def advise_timing(chosen: Sizing, inputs: AdviceInputs) -> str:
     if queue is None or queue.left_seconds is None or (speedup := model.calculated.get_speedup(queue, chosen)) <= 1.0:
         return ""
     if queue.polled_count and queue.steady_speedup:
-        return "Restart now: polls come back, so this backlog does not end by itself."
+        return "Restart now: polling goes on, so this backlog does not end by itself."
     restarted_seconds = _RESTART_SECONDS + queue.left_seconds / speedup
     left, restarted = (_format_seconds(round(seconds)) for seconds in (queue.left_seconds, restarted_seconds))
     if restarted_seconds < queue.left_seconds:

@@ -145,11 +145,12 @@ def _make_knobs(load: Load, chosen: Sizing, ceilings: Mapping[str, Ceiling], inp
     for name in SETTINGS:
         now, ruling = inputs.current.get(name), load.rulings.get(name)
         knobs[name] = knob = make_knob(name, ruling, load, chosen, inputs.target)
+        was_raised = ruling.effect is Effect.NEEDED and measured.get(name) < now
         if name in ceilings and chosen.get(name) < now < math.inf:
             knobs[name] = replace(knob, direction=Direction.LOWER, reason=ceilings[name].reason)
         elif not knob.moves and name in ceilings:
             knobs[name] = keep_setting(knob.current, ceilings[name].reason)
-        elif not knob.moves and ruling.effect is Effect.NEEDED and measured.get(name) < now and knob.current:
+        elif not knob.moves and was_raised and knob.current:
             knobs[name] = keep_setting(knob.current, f"it has been raised from {measured.get(name):g} since that load")
     fanout_pods = max((known.model.largest_fanout_pods for known in inputs.loads), default=0.0)
     cpu = knobs["cpu_cores"]
@@ -220,7 +221,9 @@ def _explain(advice: Advice, predictions: Sequence[Prediction], leading: LoadMod
     is_open = any(knob.should_change and knob.value is None for _, knob in advice.knobs())
     if leading.is_late_now:
         queue = queue or next(iter(leading.queues), None)
-    if queue is None or not (queue.is_short or leading.is_late_now) or is_open or chosen.concurrency == math.inf:
+    has_values = not is_open and chosen.concurrency < math.inf
+    needs_more = leading.is_late_now or (queue is not None and queue.is_short)
+    if queue is None or not (needs_more and has_values):
         return advice
     if not (advice.changes_settings or leading.load.rulings.concurrency.may_help):
         return advice

@@ -23,7 +23,7 @@ from advisor.model.advice import (
 )
 from advisor.model.formatting import describe_quantity, format_kind, format_value
 
-API_SERVER_IS_LIMIT = "The API server is the limit: requests take longer the more of them are in flight."
+API_SERVER_IS_LIMIT = "The API server is the limit: API requests take longer the more of them are in flight."
 _NO_LIMIT = -1.0
 """The value of a limit that is turned off, as in KubeRay's `--qps`. Only stated candidates include it."""
 _NEARLY_REACHED = 1.5
@@ -46,8 +46,8 @@ def make_knob(name: str, ruling: Ruling, load: Load, chosen: Sizing, target: Tar
     elif ruling.effect is not Effect.NEEDED:
         return keep_setting(current, ruling.reason)
     elif current is None:
-        step = "add the operator's arguments (--args)" if target.profile.qps.flag else "state it as a fact"
-        return raise_setting(None, None, f"{ruling.reason}, but QPS is in no metric; {step}")
+        remedy = "add the operator's arguments (--args)" if target.profile.qps.flag else "state it as a fact"
+        return raise_setting(None, None, f"{ruling.reason}, but QPS is in no metric; {remedy}")
     if name == "concurrency":
         return keep_setting(current, "more reconcile workers would hardly shorten the wait")
     return keep_setting(current, f"a higher value would gain little with {count_workers(chosen)}")
@@ -64,7 +64,7 @@ def _explain_increase(name: str, ruling: Ruling, load: Load, chosen: Sizing, cur
         return f"{format_kind(main.controller)}s wait {format_value(main.wait_seconds_mean, 'seconds')} on average"
     if name == "qps":
         at_present = "" if current is None else f" at {current:g}"
-        return f"{'requests' if is_short else f'{workers} would'} wait in the client limiter{at_present}"
+        return f"{'API requests' if is_short else f'{workers} would'} wait in the client limiter{at_present}"
     if is_short:
         return f"{ruling.reason}; sized for {workers}"
     need = f"{workers} need{'s' if chosen.concurrency == 1 else ''}"
@@ -129,24 +129,24 @@ def describe_next_limit(
 ) -> str:
     """Say what limits a load with the chosen settings; the writes are given if the API server is then fully used."""
     if server_writes_per_second is not None:
-        return f"The API server limits next, at about {server_writes_per_second:,.0f} writes a second of all clients."
+        return f"The next bottleneck is the API server, at about {server_writes_per_second:,.0f} writes/s in all."
     speedups, release = queue.list_speedups(chosen), find_qps_release(target.settings)
     is_fixed = chosen.qps == target.settings.qps.value and (release is not None or not load.rulings.qps.may_help)
     if is_fixed and speedups["qps"] < _NEARLY_REACHED * speedups["concurrency"]:
         until = "" if release is None else f" until you upgrade to KubeRay {release.series} or later"
-        return f"QPS limits next: it stays at {chosen.qps:g}{until}."
+        return f"The next bottleneck is QPS: it stays at {chosen.qps:g}{until}."
     if queue.waits_for_calls:
-        return "The time of calls to other services limits next: each one occupies a reconcile worker."
+        return "The next bottleneck is the latency of other services: each call occupies a reconcile worker."
     if chosen.concurrency >= (queue.keys or math.inf):
-        return "The time of one reconcile limits next: all objects are reconciled at the same time."
-    return "The API server or the number of reconcile workers limits next; only a measurement can show which."
+        return "The next bottleneck is the duration of one reconcile: every object has a worker."
+    return "The next bottleneck is the API server or the reconcile workers; only a measurement can show which."
 
 
 def describe_full_server(capacity: Capacity) -> str:
     """Say that a measured capacity limits a load, and what would raise it."""
     return (
         f"The limit is the API server's capacity of about {capacity.after.per_second:,.0f} creations a second. "
-        "To go faster, give its admission webhooks, the operator's priority level or the server more room first."
+        "To go faster, give its admission webhooks, the operator's priority level or the server more capacity first."
     )
 
 
@@ -158,7 +158,7 @@ def describe_risk(advice: Advice, load: Load, predictions: Sequence[Prediction])
     dangers = ["the API server or an admission webhook is close to its capacity"]
     if "concurrency" in raised and any(queue.waits_for_calls for queue in load.queues):
         dangers.append("the services that reconciles call cannot answer several calls at the same time")
-    summary = f"It may get worse if {', or if '.join(dangers)}."
+    summary = f"Delays may grow if {', or if '.join(dangers)}."
     if "cpu_cores" in raised and advice.cpu_cores.current is None:
         summary += " The present CPU limit is not known: leave it if it is higher."
     elif "cpu_cores" in raised:

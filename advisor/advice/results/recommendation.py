@@ -38,8 +38,8 @@ def make_recommendation(
 ) -> Recommendation:
     """Return the recommendation of the values that the loads need."""
     loads = tuple(_list_loads(choice, inputs))
-    verdicts = {load.meets_objective for load in loads}
-    is_met = False if False in verdicts else True if verdicts == {True} else None
+    results = {load.meets_objective for load in loads}
+    is_met = False if False in results else True if results == {True} else None
     status = _get_status(advice, inputs, is_met=is_met)
     since, why = _explain(advice, inputs)
     unproven = (
@@ -94,7 +94,9 @@ def number_recommendation(new: Recommendation, previous: Recommendation | None, 
     is_withdrawn = not asks and bool(select_open(list_moves(previous.advice), inputs.present))
     turns_back = lowers_workers(new.advice) and not lowers_workers(previous.advice)
     asks_the_same = asks and bool(previous.needed) and list_moves(new.advice) == list_moves(previous.advice)
-    if asks_the_same or (new.needed == previous.needed and not turns_back) or not (asks or is_withdrawn):
+    needs_the_same = new.needed == previous.needed and not turns_back
+    concerns_user = asks or is_withdrawn
+    if asks_the_same or needs_the_same or not concerns_user:
         is_first_miss = previous.why == _NEVER_MISSED != new.why
         dated = new if is_first_miss or (previous.is_provisional and not new.is_provisional) else previous
         return replace(new, revision=previous.revision, since=dated.since, why=dated.why)
@@ -141,7 +143,7 @@ def _explain(advice: Advice, inputs: AdviceInputs) -> tuple[float, str]:
         return inputs.capacity.time, f"A load has met the API server's capacity: {describe_capacity(inputs.capacity)}."
     late = [known for known in inputs.loads if known.load.worst.is_late]
     if cause := max(late, key=lambda known: known.modelled.until, default=None):
-        if cause.model.has_just_begun and not cause.load.is_burst:  # it may still turn out to be one
+        if cause.model.has_just_begun:  # its kind, size and delay are not known yet
             return cause.modelled.until, f"A backlog from {format_time(cause.modelled.since)} misses the objective."
         return cause.modelled.until, f"A load missed the objective: {describe_occurrence(cause.load, cause.modelled)}."
     if list_moves(advice) and not all(is_served_with(known.load, inputs.present) for known in inputs.loads):

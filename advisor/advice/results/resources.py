@@ -9,7 +9,7 @@ from advisor.knowledge.defaults import CHART_MEMORY_LIMIT_BYTES
 from advisor.model.advice import Direction, KnobAdvice, keep_setting, raise_setting
 from advisor.model.inputs.policy import Policy
 
-_MEMORY_STEP_BYTES = 64.0 * 1024.0**2
+_MEMORY_UNIT_BYTES = 64.0 * 1024.0**2
 
 
 def advise_burst(current: float | None, qps: KnobAdvice, fanout_pods: float, policy: Policy) -> KnobAdvice:
@@ -66,5 +66,5 @@ def advise_memory_after_kill(current: float | None, policy: Policy, *, is_kubera
 
 
 def _raise_memory(current: float, needed: float, policy: Policy, reason: str) -> KnobAdvice:
-    value = math.ceil(needed * policy.memory_factor / _MEMORY_STEP_BYTES) * _MEMORY_STEP_BYTES
+    value = math.ceil(needed * policy.memory_factor / _MEMORY_UNIT_BYTES) * _MEMORY_UNIT_BYTES
     return raise_setting(current, value, reason)

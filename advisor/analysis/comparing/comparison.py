@@ -43,7 +43,18 @@ def compare_reports(before: Report, after: Report, rules: ComparisonRules) -> Co
     if not have_delays or any(list_refusals(pair)):
         return _compare_figures(pair, rules)
     verdict = judge_delays(earlier, later, rules)
+    if _overlooks_incident(verdict.deciding, after):
+        return _compare_figures(pair, rules)
     return compare_by_delay(before, after, verdict, rules, busiest_after=find_busiest(later))
+
+
+def _overlooks_incident(deciding: DelayChange | None, after: Report) -> bool:
+    """Whether an unchanged delay is only that of the calm time before the second report's ongoing incident."""
+    incident = after.ongoing_incident
+    if deciding is None or incident is None:
+        return False
+    is_calm = deciding.after.since < incident.since and deciding.after.delay_seconds < incident.delay_seconds / 2.0
+    return is_calm and deciding.trend is Trend.SAME
 
 
 def list_own_loads(report: Report) -> list[LoadDelay]:

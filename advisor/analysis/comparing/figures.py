@@ -65,14 +65,14 @@ def _find_unrelated_waits(pair: ReportPair) -> Iterator[Obstacle]:
         finding = view.report.findings[0]
         dominates = finding.severity is not Severity.INFO or view.kind is EpisodeKind.STARTUP
         if dominates and rule_for(finding.code).has_unrelated_waits:
-            text = f"{finding.code.value} dominates {name} only, so waiting does not mean the same on both sides"
+            text = f"{finding.code.value} was found only {name}, so the waits have different causes"
             yield Obstacle(text, _BY_LOAD)
 
 
 def _describe_other_load(pair: ReportPair, load: LoadComparison, rules: ComparisonRules) -> str:
     differing = [measure for measure in load.measures if measure.alike is False]
     factor = rules.reconciles_factor if differing[0].name == "reconciles" else rules.load_factor
-    text = f"the loads differ by more than a factor {factor:g}: {', '.join(map(describe_load, differing))}"
+    text = f"the loads differ by more than a factor of {factor:g}: {', '.join(map(describe_load, differing))}"
     quiet = [name for name, view in pair.sides if view.kind is EpisodeKind.QUIET]
     if len(quiet) == 1:
         return f"{text} (the verdict {quiet[0]} is about a quiet period)"

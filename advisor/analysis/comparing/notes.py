@@ -111,5 +111,5 @@ def _note_load(load: LoadComparison) -> Iterator[str]:
     if load.reconciles_only and load.known:
         yield (
             "the load is known by reconciles alone, which are partly a result: a change counts only if it holds with "
-            "and without their number taken out"
+            "and without a correction for their number"
         )

@@ -139,7 +139,7 @@ def _costs(pair: ReportPair, rules: ComparisonRules) -> Iterator[_Measure]:
         write = "client.inferred_write_seconds_mean"
         name, title = "write_seconds_mean", "time per write, limiter included"
     yield _Measure(name, title, (write,), rules.tolerance, floor)
-    yield _Measure(limiter, "client limiter wait per request", (f"client.{limiter}",), rules.tolerance, floor)
+    yield _Measure(limiter, "client limiter wait per API request", (f"client.{limiter}",), rules.tolerance, floor)
     yield _Measure(
         "cpu_seconds_per_reconcile",
         "CPU per reconcile",

@@ -304,7 +304,7 @@ def _list_omissions(observed: "Observations", origin: str) -> Iterator[ReadNote]
         # Without metrics the usual pause is zero, and the two times are only those of the observation.
         if 0.0 < longest < (pause := end - start):
             when = format_clock(format_instant(start), observed.scrapes[-1])
-            yield ReadNote(where=origin, message=f"no samples for {pause:.0f} s after {when}; nothing is assumed there")
+            yield ReadNote(where=origin, message=f"no samples for {pause:.0f} s after {when}; that time is left out")
 
 
 def _list_losses(measured: Measurements, whole: Window) -> Iterator[ReadNote]:

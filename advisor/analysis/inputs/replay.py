@@ -7,8 +7,8 @@ runs, so the analysis gets `Measurements` from every source.
 from collections.abc import Iterable
 from functools import partial
 
-from advisor.delay.blame import Evidence
-from advisor.delay.evidence import ReconcileLog
+from advisor.delay.blame import OperatorActivity
+from advisor.delay.reconcile_log import ReconcileLog
 from advisor.delay.recorded import RecordedRequests
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, SeriesStore, Setup
 from advisor.model.measurements import Measurements
@@ -32,7 +32,7 @@ class Replay:
         self._measured = measured
         self._unwatched = setup.unwatched
         self._reconciles = ReconcileLog()
-        self._requests = RecordedRequests(Evidence(find_fault, self._reconciles), store, setup)
+        self._requests = RecordedRequests(OperatorActivity(find_fault, self._reconciles), store, setup)
         self._meter = WorkMeter(partial(may_have_backlog, store))
         self._work = None if measured is None else measured.work
         self.digest = LogDigest(self._work or self._meter)

@@ -91,7 +91,7 @@ def scenario_from_inputs(
     calibration = _calibrate(points, progress)
     first, notes = points[0], (*calibration.notes, *noted)
     name, file = load
-    note = f"the load is that of {name}; settings, request and start-up times are those observed"
+    note = f"the load is that of {name}; settings, API request and start-up times are those observed"
     return Scenario(name, file.workload, first.settings, calibration, points, (), (*notes, note))
 
 
@@ -113,7 +113,7 @@ def _calibrate(points: Sequence[OperatingPoint], progress: Progress) -> Calibrat
 
 def scenario_from_workload(name: str, file: WorkloadFile) -> Scenario:
     """Build a scenario from a workload file, with the times it states."""
-    note = "request and start-up times are those of the workload file, not measured"
+    note = "API request and start-up times are those of the workload file, not measured"
     return Scenario(name, file.workload, file.settings, _list_stated(name, file.world), notes=(note,))
 
 

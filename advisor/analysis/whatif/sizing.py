@@ -145,7 +145,7 @@ def estimate_cpu(settings: SizedSettings) -> Range:
     return Range(
         low=requests * request_low + calls * call_low,
         high=requests * request_high + calls * call_high,
-        origin=f"mean over the load: {1e3 * request_low:g} to {1e3 * request_high:g} ms for each request{for_calls}, "
+        origin=f"mean over the load: {1e3 * request_low:g} to {1e3 * request_high:g} ms of API latency{for_calls}, "
         "measured on KubeRay 1.6 to 1.8",
     )
 

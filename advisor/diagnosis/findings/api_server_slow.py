@@ -106,11 +106,11 @@ def _examine(case: Case) -> Finding | None:
             *server_causes,
             evidence("time of a write at the API server, mean", signals.client.write_api_seconds_mean),
             evidence("API server's share of reconcile time", signals.budget.api_server),
-            evidence("time of a write by the time of reconciles", signals.client.inferred_write_seconds_mean),
+            evidence("write latency, estimated from reconcile times", signals.client.inferred_write_seconds_mean),
             evidence("answers 429", signals.client.too_many_requests_ratio),
-            evidence("requests in flight, mean", signals.client.in_flight),
+            evidence("API requests in flight, mean", signals.client.in_flight),
             *_list_known(
-                ("more time of a request with many in flight", case.queueing_seconds),
+                ("added API latency when many are in flight", case.queueing_seconds),
                 ("time of an update", case.update_seconds),
             ),
             *server_figures,
@@ -140,7 +140,7 @@ def _list_next_steps(case: Case) -> tuple[str, ...]:
     if server is not None and server.fairness_share.known and not causes.server_sheds_load(case):
         return (f"{_CHECK_CONTROL_PLANE}; no single admission webhook or priority level accounts for the time",)
     return (
-        "look for an admission webhook or a priority level (flow control) whose seconds grow quickly",
+        "look for an admission webhook or a priority level (flow control) whose total time rises quickly",
         _SHOW_PARTS,
         "set the chart's watcher.apiServerMetrics.enabled=true, so that reports name it",
         f"if there is none, {_CHECK_CONTROL_PLANE}",
@@ -154,13 +154,13 @@ def _summarise(case: Case) -> str:
 
 def _describe_answers(case: Case) -> str:
     if causes.server_sheds_load(case):
-        return "The API server refuses part of the requests (429) and reconciles sleep until it lets them through."
+        return "Some API requests are refused with 429, and reconciles wait to retry them."
     summary = "Reconciles wait for the API server's answers, and the average write takes unusually long."
     is_congested = causes.is_congested(case)
     if is_congested:
-        summary += " Requests queue at the server."
+        summary += " API requests queue at the server."
     elif is_congested is False and case.queueing_seconds.known:
-        summary += " Most of that time does not grow with the requests in flight."
+        summary += " Most of that time does not grow with the API requests in flight."
     elif is_congested is False and case.update_seconds.known:
         seconds = format_signal(case.update_seconds)
         summary += f" Updates take only {seconds}, so most of that time is not a queue at the server."
@@ -204,17 +204,17 @@ def _suspect(case: Case) -> Candidate | None:
         return None
     client = case.signals.client
     deep_queues = sum(controller.depth_mean.at_least(_DEEP_KEYS) for controller in case.served)
-    weight, reason = SLIGHT, "how long the API server takes for a request is not known"
+    weight, reason = SLIGHT, "the API server's latency is not known"
     if causes.one_at_a_time(case):
         weight = REMOTE  # a single worker waits for latency, and another one would help
     elif client.request_seconds_mean.at_least(case.thresholds.slow_write_seconds):
-        weight, reason = LIKELY, "requests take long, at the API server or in the client's limiter"
+        weight, reason = LIKELY, "API requests take long, at the API server or in the client's limiter"
     elif client.request_seconds_p99.at_least(case.thresholds.wait_warning_seconds):
-        weight, reason = LIKELY, "some requests take seconds"
+        weight, reason = LIKELY, "some API requests take seconds"
     elif deep_queues >= _MANY_CONTROLLERS:
         weight, reason = LIKELY, "the queues of several controllers are deep, and all of them use the API server"
     elif estimate_request_seconds(case) >= case.thresholds.slow_write_seconds and not case.seems_idle:
-        weight, reason = EVEN, "each request takes long, and the API server may be why"
+        weight, reason = EVEN, "each API request takes long, and the API server may be why"
     figures = ("client.request_seconds_mean", "client.limiter_wait_seconds_mean")
     return Candidate(_PAGE.code, weight, reason, figures, get_support(weight))
 
@@ -230,7 +230,7 @@ RULE = Rule(
     forbids_more_workers=True,
     is_latency=causes.is_latency,
     is_about_capacity=True,
-    keep_workers="the API server takes the time, and nothing shows that it could answer more requests in parallel",
+    keep_workers="the time goes to the API server, and nothing shows that it could serve more in parallel",
     as_new_limit="the API server is now the limit",
     is_about_waits=True,
 )

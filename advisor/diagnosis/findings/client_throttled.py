@@ -11,8 +11,8 @@ from advisor.model.signal import Unit
 
 _PAGE = Page(
     code=FindingCode.CLIENT_THROTTLED,
-    title="The operator's own rate limit (QPS) delays its requests",
-    decisions=(Decision("Requests wait in the client limiter", limiter="raise"),),
+    title="The operator's own rate limit (QPS) delays its API requests",
+    decisions=(Decision("API requests wait in the client limiter", limiter="raise"),),
     meaning=(
         "Requests wait in the operator's own token bucket (`--qps`, `--burst`) before they are sent. There is one "
         "bucket for each kind of object, so Pods can wait while the total rate looks harmless. A worker that waits "
@@ -60,7 +60,7 @@ _MEASURED = (
     "Reconciles wait for the client's own rate limiter, not for the API server: more reconcile workers alone "
     "would only wait longer each."
 )
-_BATCH = "The batch needs more requests than QPS lets through in reasonable time."
+_BATCH = "The batch needs more API requests than QPS lets through in reasonable time."
 _INFERRED = "The wait itself is not in the data."
 _MAX_WEIGHT = 0.9
 """Weight of the candidate if workers can send far more than QPS. Assumed: a setting alone is never certain."""
@@ -104,7 +104,7 @@ def _examine(case: Case) -> Finding | None:
         checks=(
             check(
                 "Is the API server slow instead?",
-                evidence("mean time of a request at the API server", signals.client.api_seconds_mean),
+                evidence("API server latency, mean", signals.client.api_seconds_mean),
                 refuted=False if _is_wait_measured(case) else None,
                 cause=FindingCode.API_SERVER_SLOW,
             ),
@@ -134,22 +134,22 @@ def _list_evidence(case: Case) -> tuple[Evidence, ...]:
     signals = case.signals
     shown = []
     if (batch_seconds := causes.batch_seconds_at_qps(case)) is not None:
-        text = f"requests of the batch at QPS: {format_value(batch_seconds, Unit.SECONDS)} at least"
+        text = f"API requests of the batch at QPS: {format_value(batch_seconds, Unit.SECONDS)} at least"
         origin = "items x calls per item / QPS"
         shown.append(Evidence(text=text, value=batch_seconds, unit=Unit.SECONDS.value, origin=origin))
 
     if _is_wait_measured(case):
         shown += [
             evidence("limiter share of reconcile time", signals.budget.client_limiter),
-            evidence("limiter wait of a request, mean", signals.client.limiter_wait_seconds_mean),
-            evidence("requests that waited", signals.client.limited_share),
+            evidence("limiter wait of an API request, mean", signals.client.limiter_wait_seconds_mean),
+            evidence("API requests that waited", signals.client.limited_share),
         ]
     else:
         shown += [
             evidence("Pods created, sustained", signals.demand.sustained_pods_per_second),
             evidence("POST requests", signals.client.post_requests_per_second),
-            evidence("time of a write by the time of reconciles", signals.client.inferred_write_seconds_mean),
-            evidence("limiter wait of a request, 0.99 quantile", signals.client.limiter_wait_seconds_p99),
+            evidence("write latency, estimated from reconcile times", signals.client.inferred_write_seconds_mean),
+            evidence("limiter wait of an API request, 0.99 quantile", signals.client.limiter_wait_seconds_p99),
             evidence("longest limiter wait in the log", signals.log.throttle_wait_seconds_peak),
             evidence(f"throttling lines {'in the log' if case.scrapes else 'per hour'}", signals.log.throttle_lines),
         ]
@@ -175,12 +175,14 @@ def _describe_signs(case: Case) -> str:
     qps, pods = signals.settings.qps.value, signals.demand.sustained_pods_per_second.value
     requests, tolerance = signals.client.requests_per_second.value, case.thresholds.plateau_tolerance
     if slowest := signals.client.limiter_wait_seconds_p99.value:
-        return f"The slowest 1% of its requests waited {format_value(slowest, Unit.SECONDS)} or more in the limiter."
+        return (
+            f"The slowest 1% of its API requests waited {format_value(slowest, Unit.SECONDS)} or more in the limiter."
+        )
     if peak := signals.log.throttle_wait_seconds_peak.value:
-        return f"By its log, a request waited {format_value(peak, Unit.SECONDS)} in the client's own limiter."
+        return f"By its log, an API request waited {format_value(peak, Unit.SECONDS)} in the client's own limiter."
     if signals.log.throttle_lines.value:
-        return "By its log, the client's own limiter has held up or refused requests."
-    for subject, rate in (("Pods are created", pods), ("Requests go out", requests)):
+        return "By its log, the client's own limiter has held up or refused API requests."
+    for subject, rate in (("Pods are created", pods), ("API requests go out", requests)):
         if qps and rate and abs(rate - qps) <= tolerance * qps:
             return f"{subject} at {rate:.3g} a second while objects wait, and QPS allows {qps:g}. {_INFERRED}"
     return f"Writes take long while objects wait, and there are enough of them to exhaust QPS. {_INFERRED}"
@@ -204,7 +206,9 @@ def _suspect(case: Case) -> Candidate | None:
         workers = sum(controller.max_concurrent_reconciles.or_else(1.0) for controller in case.signals.controllers)
         max_rate = max(1.0, workers) / case.thresholds.usual_write_seconds
         weight = _MAX_WEIGHT * max_rate / (max_rate + qps)
-        reason = f"{workers:.0f} reconcile workers can send some {max_rate:.0f} requests a second, and QPS is {qps:g}"
+        reason = (
+            f"{workers:.0f} reconcile workers can send some {max_rate:.0f} API requests a second, and QPS is {qps:g}"
+        )
     else:
         are_requests_quick = request_seconds > 0.0 and not are_requests_slow
         weight = SLIGHT if are_requests_quick else EVEN
@@ -227,7 +231,7 @@ def _suspect(case: Case) -> Candidate | None:
 RULE = Rule(
     _PAGE,
     _examine,
-    past_title="the operator's own rate limit (QPS) delayed its requests",
+    past_title="the operator's own rate limit (QPS) delayed its API requests",
     charted=("limiter_wait_seconds_mean", "queue_wait_seconds_mean"),
     excludes=(FindingCode.WORKERS_SATURATED,),
     suspect=_suspect,

@@ -108,7 +108,7 @@ def _examine(case: Case) -> Finding | None:
 
 
 def _check_harmless_errors(case: Case) -> Check:
-    question, cause = "Are the errors conflicts or control flow?", FindingCode.WRITE_CONFLICTS
+    question, cause = "Are the errors only conflicts or requeues?", FindingCode.WRITE_CONFLICTS
     control_flow_errors = case.signals.log.control_flow_errors.value
     if control_flow_errors is None:
         answer = f"{case.conflicts_text}, control flow is not known without the log"
@@ -159,7 +159,7 @@ def _list_evidence(case: Case, worst: ControllerSignals, ratio: float, whose: st
     source = "operator log" if signals.log.control_flow_errors.known else "client series"
     shown = [
         Evidence(
-            text=f"reconciles{whose} that failed, without known conflicts and control flow: {ratio:.0%}{total}",
+            text=f"reconciles{whose} that failed, apart from conflicts and requeues: {ratio:.0%}{total}",
             value=ratio,
             unit="ratio",
             origin=f"{worst.error_ratio.origin}, {source}",
@@ -195,5 +195,5 @@ RULE = Rule(
     has_unrelated_waits=True,
     is_about_stuck_objects=True,
     dated_by=ReasonKind.OTHER,  # the errors may have begun late in an episode that they did not dominate
-    keep_workers="failures dominate; more reconcile workers would only fail faster",
+    keep_workers="reconciles fail; more reconcile workers would only fail faster",
 )

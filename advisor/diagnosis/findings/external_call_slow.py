@@ -89,7 +89,7 @@ def _examine(case: Case) -> Finding | None:
             evidence(f"reconcile workers of {worst.controller} busy", worst.utilisation),
             evidence("queue wait, mean", worst.queue_wait_seconds_mean),
             evidence("longest reconcile", worst.longest_running_seconds),
-            evidence("time of a request at the API server, mean", signals.client.api_seconds_mean),
+            evidence("API server latency, mean", signals.client.api_seconds_mean),
         ),
         checks=(
             check(
@@ -116,7 +116,7 @@ def _suspect(case: Case) -> Candidate | None:
     if signals.external.call_seconds_mean.known:
         weight, reason = LIKELY, "reconciles call something outside the cluster's API"
     elif any(map(_has_long_reconciles, outside)):
-        weight, reason = EVEN, "reconciles run for longer than requests and CPU usually explain"
+        weight, reason = EVEN, "reconciles run for longer than API requests and CPU usually explain"
     figures = ("external.call_seconds_mean", *name_figures(case, "reconcile_seconds_mean"))
     return Candidate(_PAGE.code, weight, reason, figures, get_support(weight))
 

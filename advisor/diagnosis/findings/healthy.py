@@ -97,7 +97,7 @@ def _list_unseen_controllers(case: Case) -> list[str]:
 def _explain_errors(case: Case, controller: ControllerSignals) -> str:
     """Say why the errors of a controller are no finding."""
     errors, real = case.errors or 0.0, case.true_errors or 0.0
-    why = "mostly conflicts or requests to run again" if real < errors / 2.0 else "too few to hold it back"
+    why = "mostly conflicts or requeues" if real < errors / 2.0 else "too few to hold it back"
     share = format_signal(controller.error_ratio)
     return f"The errors of {controller.controller} ({share} of its reconciles) are {why}."
 

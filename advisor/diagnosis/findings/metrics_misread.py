@@ -37,8 +37,8 @@ def _misreadings(case: Case) -> Iterator[tuple[str, Evidence]]:
     idle = case.busy_workers < limits.idle_workers and not case.backlogged
     if idle and client.limited_share.at_least(limits.limited_requests_share):
         yield (
-            "requests wait in the limiter, but reconcile workers are idle: other callers sent them",
-            evidence("requests that waited", client.limited_share),
+            "API requests wait in the limiter, but reconcile workers are idle: other callers sent them",
+            evidence("API requests that waited", client.limited_share),
         )
     for controller in case.signals.controllers:
         quantile, mean = controller.queue_wait_seconds_p99.value, controller.queue_wait_seconds_mean.value

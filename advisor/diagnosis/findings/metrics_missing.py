@@ -51,7 +51,7 @@ def _examine(case: Case) -> Finding | None:
         return None
     shown = [Evidence(text=f"absent: {name}") for name in absent]
     if lacks_request_times:
-        shown.append(evidence("request duration", signals.client.request_seconds_mean))
+        shown.append(evidence("API request duration", signals.client.request_seconds_mean))
         if not signals.settings.limiter_off:
             shown.append(evidence("limiter wait", signals.client.limiter_wait_seconds_mean))
     return finding(
@@ -61,7 +61,7 @@ def _examine(case: Case) -> Finding | None:
         summary=(
             "Core series of the operator are missing, so part of the diagnosis is not possible."
             if absent
-            else "How long this operator's requests take or wait is not in the data; both are inferred where possible."
+            else "The data lacks this operator's API latency and limiter wait; both are inferred where possible."
         ),
         shown=tuple(shown),
         refuses=_blind(case),

@@ -86,7 +86,7 @@ def _losing_the_lease(case: Case) -> Finding:
             evidence("lease errors an hour", process.lease_errors_per_hour),
             evidence("lease losses in the log", case.signals.log.lease_losses),
             evidence("restarts", process.restarts),
-            evidence("time of a request, 0.99 quantile", case.signals.client.request_seconds_p99),
+            evidence("time of an API request, 0.99 quantile", case.signals.client.request_seconds_p99),
             evidence("out-of-memory kills", process.oom_kills),
         ),
         checks=(

@@ -125,6 +125,7 @@ RULE = Rule(
     _PAGE,
     _examine,
     past_title="the operator was down",
+    keep_workers="the operator does not work at all, however many workers it has",
     has_unrelated_waits=True,
     charted=("reconciles_per_second",),
     excludes=(FindingCode.HEALTHY,),

@@ -45,7 +45,7 @@ def _examine(case: Case) -> Finding | None:
             case,
             _PAGE,
             severity=warning_at_least(case.harm_of(controller)),
-            summary=f"Objects of {controller.controller} at priority -100 wait while changes at 0 take all the time.",
+            summary=f"Objects of {controller.controller} at priority -100 wait while priority 0 occupies all workers.",
             shown=(
                 evidence("objects waiting at priority -100, mean", low.mean),
                 evidence("objects waiting at priority 0, mean", high.mean),

@@ -65,7 +65,7 @@ def _checks(case: Case) -> tuple[Check, ...]:
             cause=FindingCode.API_SERVER_SLOW,
         ),
         check(
-            "Does one object carry the backlog?",
+            "Does one object cause the backlog?",
             _describe_busiest_object(case),
             refuted=_one_key_refutes(case),
             cause=FindingCode.HOT_KEY,
@@ -99,10 +99,10 @@ def _limiter_answer(case: Case) -> str | Evidence:
     """Return the limiter's share of the time, or why it is excluded."""
     share = case.signals.budget.client_limiter
     if share.is_rough:
-        return evidence("limiter wait of a request, mean", case.signals.client.limiter_wait_seconds_mean)
+        return evidence("limiter wait of an API request, mean", case.signals.client.limiter_wait_seconds_mean)
     if share.known or causes.limiter_bound(case) is not False:
         return evidence("limiter share of busy time", share)
-    return "it is off" if case.signals.settings.limiter_off else "fewer requests are made than QPS allows"
+    return "it is off" if case.signals.settings.limiter_off else "fewer API requests are made than QPS allows"
 
 
 def _slow_api_refutes(case: Case) -> bool | None:
@@ -117,7 +117,7 @@ def _slow_api_refutes(case: Case) -> bool | None:
 def _write_time(client: ClientSignals) -> Evidence:
     if client.write_api_seconds_mean.known or not client.inferred_write_seconds_mean.known:
         return evidence("mean time of a write at the API server", client.write_api_seconds_mean)
-    return evidence("mean time of a write, by the time of reconciles", client.inferred_write_seconds_mean)
+    return evidence("write latency, estimated from reconcile times", client.inferred_write_seconds_mean)
 
 
 def _lasting_backlog(case: Case, controller: ControllerSignals) -> bool:

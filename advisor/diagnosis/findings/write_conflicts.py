@@ -38,12 +38,12 @@ _PAGE = Page(
 )
 _MAX_NAMED = 3
 _BY_OTHER_WRITER = (
-    "A material part of the operator's updates is refused because another client writes to the same objects, "
+    "Many of the operator's updates are refused because another client writes to the same objects, "
     "and the work is done again."
 )
 _BY_STALE_CACHE = (
-    "A material part of the operator's updates is refused: under load its next pass reads the cache "
-    "before its own last write has come back."
+    "Many of the operator's updates are refused: under load its next reconcile reads the cache "
+    "before its own last write has arrived there."
 )
 
 

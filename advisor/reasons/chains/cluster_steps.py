@@ -76,7 +76,7 @@ def list_cluster_steps(snapshot: Snapshot, cluster: ObjectChange) -> Iterator[St
 def _make_status_step(snapshot: Snapshot, cluster: ObjectChange, pods: Sequence[ObjectChange]) -> Step:
     """Return the step of a RayCluster whose Pods are ready while its state is not."""
     if owed := snapshot.find_owed(cluster, Action.REPORT_READY):
-        return make_owed_step(snapshot, owed, "all Pods are ready, but it has not written the state ready", *pods)
+        return make_owed_step(snapshot, owed, "all Pods are ready, but the status does not say so yet", *pods)
     if (owed := snapshot.find_owed(cluster, Action.DELETE_PODS, Action.DELETE_FAILED_PODS)) and owed.is_certain:
         return make_owed_step(snapshot, owed)
     if owed := snapshot.find_owed(cluster, Action.CREATE_PODS):

@@ -193,7 +193,7 @@ def _make_submitter_step(snapshot: Snapshot, job: ObjectChange) -> Step:
     if owed or mode == "HTTPMode":  # in that mode, only Ray's answer shows the submission
         if holds:
             return Step(LinkKind.SUBMITTER, LinkState.WAITING, "the operator cannot submit the job", job.id, holds)
-        detail = "the RayCluster is ready, but it has not submitted the job"
+        detail = "the RayCluster is ready, but the job is not submitted yet"
         return make_operator_step(snapshot, detail, *earlier, since=owed.due_at if owed else None)
     step = Step(
         LinkKind.SUBMITTER,

@@ -52,7 +52,7 @@ _DELETED: Final = r"Deleted (?:head|worker) Pod [^\s/]+/(?P<lost_pod>[^\s;]+); P
 
 _KINDS: Final = {
     Kind.CLUSTER_NOT_READY: KindPage(
-        "not ready, and what was read does not say why",
+        "not ready, and no status, Event or log line that was read says why",
         "Look at the Pods of its RayCluster and at their Events.",
         Stage.WAIT,
         Owner.WORKLOAD,

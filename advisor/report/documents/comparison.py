@@ -27,7 +27,7 @@ def make_comparison_document(comparison: Comparison, *, verbose: bool = False) -
     predicted = Table("What was predicted before", wording.CHECK_HEADS, rows, (1, 2, 3))
     sections = [
         Section("Why", why, "why"),
-        Section("Settings", [changes if settings else Paragraph("None that is known changed.")], "settings"),
+        Section("Settings", [changes if settings else Paragraph("No known setting changed.")], "settings"),
         Section("Load", [make_load_table(comparison)], "load"),
         Section(
             ("Figures", Span(" (* decides)", views=~View.HTML)),
@@ -66,5 +66,5 @@ def _make_figures(quantities: Sequence[Quantity], *, verbose: bool) -> Iterator[
         words = (Span(cell, "word" if cell.isalpha() else "", _TREND_TONES.get(cell, "")) for cell in cells)
         rows.append((name, Chart(partial(draw_before_after, quantity.before, quantity.after)), *words))
     yield Table("Figures", (first, "", *heads), rows, range(2, len(heads) + (0 if verbose else 1)))
-    note = "Those with * decide. Of two bars the upper one is before, the lower one after."
+    note = "Figures marked * decide the verdict. The upper bar is before, the lower one after."
     yield Paragraph(note, is_note=True, views=View.HTML)

@@ -34,7 +34,7 @@ def make_report_document(report: Report) -> model.Document:
     notes: list[model.Line] = [(Span(note.where, "code"), f": {note.message}") for note in report.source.notes]
     details: list[tuple[str, str, str, Iterable[Block]]] = [
         ("incidents", "Incidents", "When requests missed the objective", [make_incident_table(report.incidents)]),
-        ("reasons", "Reasons", "What Kubernetes and the operator state", _make_reasons(report)),
+        ("reasons", "Reasons", "Errors from Kubernetes and the operator", _make_reasons(report)),
         ("findings", "Findings", "Each with its evidence", findings),
         ("checks", "Checks", "What was ruled out, and why", _make_checks(report)),
         ("settings", "Advice", "Every setting, forecast and patch", _make_advice(report)),

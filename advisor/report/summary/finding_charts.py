@@ -24,7 +24,9 @@ def make_chart_blocks(report: Report) -> Iterator[Block]:
         yield from _make_busy_objects(report)
     yield Chart(lambda: draw_charts([*make_delay_charts(report), *make_finding_charts(report)], "finding"))
     if report.timeline is not None and report.timeline.series:
-        yield Chart(lambda: draw_charts(make_charts(report), "chart"), detail="Queue, reconcile workers and requests")
+        yield Chart(
+            lambda: draw_charts(make_charts(report), "chart"), detail="Queue, reconcile workers and API requests"
+        )
 
 
 def _make_held_objects(report: Report) -> Iterator[Block]:

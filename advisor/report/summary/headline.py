@@ -52,8 +52,8 @@ def _describe_problem(report: Report) -> str:
         return capitalise(text)
     since = datetime.fromisoformat(state.since).timestamp()
     if state.until is None:
-        return f"Since {format_clock(state.since, end)} ({format_age(end - since)}, ongoing), {_continue(text)}"
-    return f"{describe_past(since, datetime.fromisoformat(state.until).timestamp(), end)} (over), {_continue(text)}"
+        return f"Since {format_clock(state.since, end)} ({format_age(end - since)}, ongoing), {uncapitalise(text)}"
+    return f"{describe_past(since, datetime.fromisoformat(state.until).timestamp(), end)} (over), {uncapitalise(text)}"
 
 
 def describe_past(start: float, end: float, now: float) -> str:
@@ -63,7 +63,7 @@ def describe_past(start: float, end: float, now: float) -> str:
 
 def describe_cause(finding: Finding) -> str:
     """Return a finding's title as a part of a sentence, in the past tense if it is over."""
-    return (finding.until is not None and rule_for(finding.code).past_title) or _continue(finding.title)
+    return (finding.until is not None and rule_for(finding.code).past_title) or uncapitalise(finding.title)
 
 
 def capitalise(text: str) -> str:
@@ -71,7 +71,7 @@ def capitalise(text: str) -> str:
     return text[0].upper() + text[1:] if text.partition(" ")[0].isalpha() else text
 
 
-def _continue(text: str) -> str:
+def uncapitalise(text: str) -> str:
     """Lower the first letter to continue a sentence; RayCluster, Pod and CPU keep their capitals."""
     word = text.partition(" ")[0]
     return text[0].lower() + text[1:] if word.istitle() and not word.startswith(("Pod", "Workload")) else text

@@ -68,7 +68,7 @@ def describe_cost(incident: Incident) -> str:
     longest = format_age(incident.longest_seconds)
     if incident.total_seconds is None or incident.is_lower_bound:
         return f"The longest wait was at least {longest}."
-    return f"They waited {format_age(incident.total_seconds)} in all, the longest {longest}."
+    return f"The longest wait was {longest}, and all waits add up to {format_age(incident.total_seconds)}."
 
 
 def name_late_requests(incident: Incident) -> str:

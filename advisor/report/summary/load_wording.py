@@ -40,17 +40,17 @@ def describe_status(recommendation: Recommendation) -> str:
         case Status.NEAREST:
             limit = advice.next_limit or f"The reconcile workers stay: {advice.concurrency.reason}."
             reachable = _describe_reachable(recommendation)
-            return f"The present settings miss the objective, but no others come nearer on {loads}{reachable}. {limit}"
+            return f"The present settings miss the objective, but no others do better on {loads}{reachable}. {limit}"
         case Status.PENDING:
             reason = next((knob.reason for _, knob in advice.knobs() if knob.should_change), "a load goes on")
-            return f"A setting is too low, and has no value: {reason}."
+            return f"A setting is too low, but no value can be recommended yet: {reason}."
         case Status.UNKNOWN if recommendation.loads:
             return (
                 "Change nothing: the metrics prove no late request, but a burst came close to the objective's limit. "
                 "The sidecar measures each request."
             )
         case Status.UNKNOWN:
-            return "Change nothing: no load that settings decide has been seen so far."
+            return "Change nothing: so far, the data shows no load by which the settings could be judged."
 
 
 def _describe_effect(recommendation: Recommendation, loads: str) -> str:
@@ -93,10 +93,10 @@ def describe_headroom(recommendation: Recommendation) -> str:
         return ""
     settings = "These settings" if recommendation.status is Status.CHANGE else "The present settings"
     if factor <= 1.0:
-        return f"{settings} may leave no room for larger loads, by the slow end of the forecast."
-    return f"{settings} will bear about {factor:.2g} times these loads{describe_assumed(recommendation)}."
+        return f"{settings} may leave no room for larger loads, if the forecast's worst case holds."
+    return f"{settings} can handle about {factor:.2g} times these loads{describe_assumed(recommendation)}."
 
 
 def describe_standing(recommendation: Recommendation) -> str:
     """Say since when a recommendation stands, and why it last changed."""
-    return f"It has stood since {format_time(recommendation.since)}. {recommendation.why}"
+    return f"Unchanged since {format_time(recommendation.since)}. {recommendation.why}"

@@ -21,6 +21,7 @@ from advisor.report.summary.headline import (
     get_leading_reason,
     get_measured_period,
     has_only_bug,
+    uncapitalise,
 )
 from advisor.report.summary.incident_wording import name_holders
 
@@ -60,7 +61,7 @@ def make_next_step(report: Report) -> NextStep:
     if not (sure and step.changes_settings) or report.change is not None:
         return step
     upgrade = f"Upgrade KubeRay to {max(sure, key=RELEASES.index)} or newer, which fixes the known bug."
-    return step._replace(text=f"{upgrade} Until then, {step.text[0].lower()}{step.text[1:]}")
+    return step._replace(text=f"{upgrade} Until then, {uncapitalise(step.text)}")
 
 
 def _put_holders_first(report: Report, step: NextStep) -> NextStep:
@@ -92,7 +93,7 @@ def _make_own_step(report: Report) -> NextStep:
         return NextStep(describe_going_back(report, report.change.settings), changes_settings=True)
     if _is_about_overload(report):
         return NextStep(
-            make_sentence(f"{describe_changes(report)}: more only overload the API server or a webhook"),
+            make_sentence(f"{describe_changes(report)}: more workers only overload the API server or a webhook"),
             changes_settings=True,
         )
     if (changes := describe_changes(report)) and _is_advice_for_first_finding(report):
@@ -112,13 +113,20 @@ def _make_own_step(report: Report) -> NextStep:
         return NextStep(f"Find out {what} before you change a setting: {question.how}")
     if first.severity is Severity.INFO and not first.refuses:
         return _NOTHING
+    return _make_finding_step(report)
+
+
+def _make_finding_step(report: Report) -> NextStep:
+    """Return the first finding's own step, and why no setting is advised."""
+    first = report.findings[0]
     steps = list_steps(first.next_steps)
     if first.until is None and rule_for(first.code).is_about_stuck_objects:
         steps += [reason.next_step for reason in report.reasons if reason.is_ongoing]
     command = next(filter(is_command, steps), "")
     step = next((step for step in steps if not is_command(step)), command and "run this command to see why")
-    lead = "" if first.until is None else "before the next such load, "
-    parts = (step and make_sentence(lead + step), _explain_unchanged(report) if is_cause(first) else "")
+    if step and first.until is not None:
+        step = f"it is over. If it happens again, {uncapitalise(step)}"
+    parts = (step and make_sentence(step), _explain_unchanged(report) if is_cause(first) else "")
     return NextStep(" ".join(filter(None, parts)) or "Collect more data.", command)
 
 

@@ -1,4 +1,9 @@
-"""What a recorded incident keeps of the reports of its time: cause, advice and charts."""
+"""What a recorded incident keeps of the reports of its time: cause, advice and charts.
+
+The record finds incidents, and an analysis their causes. Many analyses see the same incident, and the later ones advise
+on an operator that has recovered or has other settings. So they may correct the cause, but the advice stays as it was
+given during the incident.
+"""
 
 from collections.abc import Iterable, Mapping
 from itertools import pairwise
@@ -39,8 +44,10 @@ def explain_incident(recorded: RecordedIncident, report: Report, rolled_out_at: 
         return recorded.fix_if_explained()
     has_same_settings = rolled_out_at is None or rolled_out_at <= known.since
     new = _describe(found, report, has_same_settings=has_same_settings)
-    shows_cause = new.finding is not None and new.finding.code is found.cause and bool(new.quote or not found.reason)
-    if known.cause is None or (known.until is None and has_same_settings and shows_cause):
+    lacks_quote = bool(found.reason) and not new.quote
+    shows_cause = new.finding is not None and new.finding.code is found.cause and not lacks_quote
+    is_in_time = known.until is None and has_same_settings
+    if known.cause is None or (is_in_time and shows_cause):
         explanation = new
     elif (found.cause, found.reason) != (known.cause, known.reason):
         explanation = new if known.until is None else replace(explanation, finding=new.finding, quote=new.quote)
@@ -50,7 +57,8 @@ def explain_incident(recorded: RecordedIncident, report: Report, rolled_out_at: 
 def _describe(incident: Incident, report: Report, *, has_same_settings: bool) -> Explanation:
     reason = next((reason for reason in report.reasons if reason.meaning == incident.reason), None)
     quote = "" if reason is None else reason.message
-    if get_leading_incident(report) is incident and (has_same_settings or incident.reason or report.change):
+    does_advice_apply = has_same_settings or incident.reason or report.change
+    if get_leading_incident(report) is incident and does_advice_apply:
         summary = make_summary(report)
         return Explanation(
             finding=report.findings[0], quote=quote, next_step=summary.next_step, command=summary.command

@@ -1,4 +1,9 @@
-"""The operator delay by interval: counts that can be added up, at several resolutions."""
+"""The operator delay by interval: counts that can be added up, at several resolutions.
+
+A page may show two weeks, which hold too many requests to read. Percentiles cannot be added up, but counts in
+logarithmic buckets can. Each request is therefore counted in one interval of each resolution, and a reader takes the
+finest resolution at which its range has few enough rows.
+"""
 
 import math
 from collections import Counter, defaultdict
@@ -14,7 +19,7 @@ from advisor.model.signal import Window
 from advisor.service.record.values import DelayChart, DelayHistory
 from advisor.signals.requests.estimate import sum_late_seconds
 
-STEPS_SECONDS: Final = (15, 120, 600, 3600)
+RESOLUTIONS_SECONDS: Final = (15, 120, 600, 3600)
 """Each delay is counted at all of these resolutions, so that no reader has to add up many rows."""
 MAX_INTERVALS: Final = 480
 """Intervals that a chart may have, and that are kept of each resolution but the coarsest."""
@@ -77,7 +82,7 @@ class Interval(msgspec.Struct, omit_defaults=True):
 class IntervalRow(NamedTuple):
     """An interval with its length, and its start as a Unix time."""
 
-    step_seconds: int
+    resolution_seconds: int
     start: int
     interval: Interval
 
@@ -100,8 +105,8 @@ class IntervalCounter:
         seconds, one = request.get_delay_seconds(now), {request.category: 1}
         late = one if objective.is_late(request, now) else {}
         counted = Interval(one, late, {_get_bucket(seconds): 1}, longest_seconds=round(seconds, 3))
-        for step in STEPS_SECONDS:
-            self._intervals[step, (math.ceil(end / step) - 1) * step].add(counted)
+        for resolution in RESOLUTIONS_SECONDS:
+            self._intervals[resolution, (math.ceil(end / resolution) - 1) * resolution].add(counted)
 
     def add_waiting(self, request: Request, window: Window) -> None:
         """Count a request at each end of an interval, within a window, at which it waited."""
@@ -109,10 +114,10 @@ class IntervalCounter:
             return
         earlier_seconds, longest = 0.0, request.get_longest_turn(window.end)
         for start, end in turns:
-            for step in STEPS_SECONDS:
-                first = math.ceil(max(start, window.start, end - MAX_INTERVALS * step) / step) * step
-                for bound in range(first, math.ceil(min(end, window.end)), step):
-                    seconds, interval = earlier_seconds + bound - start, self._intervals[step, bound - step]
+            for resolution in RESOLUTIONS_SECONDS:
+                first = math.ceil(max(start, window.start, end - MAX_INTERVALS * resolution) / resolution) * resolution
+                for bound in range(first, math.ceil(min(end, window.end)), resolution):
+                    seconds, interval = earlier_seconds + bound - start, self._intervals[resolution, bound - resolution]
                     _add_counts(interval.waiting, {_get_bucket(seconds): 1})
                     interval.longest_seconds = max(interval.longest_seconds, round(seconds, 3))
             # Its whole delay shows where the longest wait ends, and must not show again with a short one after that.
@@ -131,19 +136,27 @@ class IntervalCounter:
                 interval.add(Interval(low_seconds=round(low_seconds, 3), high_seconds=round(high_seconds, 3)))
 
     def _cut(self, window: Window) -> Iterator[tuple[Interval, Window]]:
-        for step in STEPS_SECONDS if window.seconds > 0.0 else ():
-            for start in list_starts(window, step):
-                yield self._intervals[step, start], Window(max(start, window.start), min(start + step, window.end))
+        for resolution in RESOLUTIONS_SECONDS if window.seconds > 0.0 else ():
+            for start in list_starts(window, resolution):
+                yield (
+                    self._intervals[resolution, start],
+                    Window(max(start, window.start), min(start + resolution, window.end)),
+                )
 
 
-def list_starts(window: Window, step_seconds: int) -> range:
+def list_starts(window: Window, resolution_seconds: int) -> range:
     """Return the starts of the intervals that a window touches."""
-    return range(math.floor(window.start / step_seconds) * step_seconds, math.ceil(window.end), step_seconds)
+    return range(
+        math.floor(window.start / resolution_seconds) * resolution_seconds, math.ceil(window.end), resolution_seconds
+    )
 
 
-def choose_step_seconds(seconds: float) -> int:
+def choose_resolution_seconds(seconds: float) -> int:
     """Return the finest resolution that shows, and is kept for, a time of this length."""
-    return next((step for step in STEPS_SECONDS if seconds <= MAX_INTERVALS * step), STEPS_SECONDS[-1])
+    return next(
+        (resolution for resolution in RESOLUTIONS_SECONDS if seconds <= MAX_INTERVALS * resolution),
+        RESOLUTIONS_SECONDS[-1],
+    )
 
 
 def sum_intervals(intervals: Iterable[Interval]) -> Interval:

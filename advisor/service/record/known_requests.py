@@ -1,4 +1,9 @@
-"""The recent requests of one operator, joined from a sidecar's answers and across its restarts."""
+"""The recent requests of one operator, joined from a sidecar's answers and across its restarts.
+
+A sidecar keeps its requests in memory. After a restart it finds the open ones again, but not how long they have waited
+or why. An outage would then seem to end and begin anew. So the service keeps each request's earlier turns and its
+blame, and joins them to what the new process reports.
+"""
 
 from collections.abc import Iterable, Mapping
 from itertools import count, starmap
@@ -45,7 +50,8 @@ class KnownRequest(msgspec.Struct, frozen=True, omit_defaults=True):
         if is_restart:
             return self.reported.waiting_since is not None or request.identity == self.reported.identity
         turns, known = request.list_turns(0.0), self.reported.turns
-        return request.identity == self.reported.identity and (not known or not turns or turns[0][0] <= known[-1][1])
+        begins_afterwards = bool(known and turns) and turns[0][0] > known[-1][1]
+        return request.identity == self.reported.identity and not begins_afterwards
 
     def update(self, found: Request, seen_at: float, now: float, *, is_restart: bool) -> "KnownRequest":
         """Take the next report. One that is at the same step after a restart has waited all the time."""

@@ -20,13 +20,14 @@ from advisor.report.summary.incident_wording import (
     name_late_requests,
 )
 from advisor.report.summary.load_wording import describe_status
+from advisor.report.summary.next_step import make_next_step
 from advisor.service.record.values import RecordedIncident
 from advisor.service.state.change_wording import format_patches
 from advisor.service.state.notice_wording import describe_end, join_lines
 from advisor.service.state.notices import Notice, NoticeKind
 
 _OPEN_TITLE: Final = "Requests wait for the operator"
-_REFINING: Final = "The whole load is now analysed. If that changes the recommended settings, a notice follows."
+_REFINING: Final = "The recommendation is being checked against the whole load. If it changes, a notice follows."
 
 
 def describe_turn(recorded: RecordedIncident, time: float, report: Report | None = None) -> Notice:
@@ -56,7 +57,9 @@ def describe_turn(recorded: RecordedIncident, time: float, report: Report | None
             return replace(notice, summary=join_lines(text, describe_end(report).summary), next_step="")
         if standing is not None and standing.is_provisional:
             return replace(notice, summary=text, next_step=_REFINING)
-        return replace(notice, summary=text, next_step="" if summary is None else summary.next_step)
+        # Nothing is left to do about an outage that is over, but a load comes again.
+        step = None if report is None or summary is None else make_next_step(report)
+        return replace(notice, summary=text, next_step=step.text if step and step.changes_settings else "")
     if not notice.next_step and standing is not None and standing.needed and standing.status is Status.CHANGE:
         notice = replace(notice, next_step=f"The recommendation stands: {describe_status(standing)}")
     if report is None or summary is None:

@@ -126,6 +126,7 @@ def decide_notices(
     problems = _by_key(report)
     after, notices = dict[str, SentNotice](), list[Notice]()
     known = {_get_present_key(key, sent, problems): sent for key, sent in known.items()}
+    problems = {key: problem for key, problem in problems.items() if key in known or not _is_echo(problem, report)}
     present = (finding for finding in report.findings if finding.until is None)
     lacks_data = any(finding.refuses or finding.code is FindingCode.INSUFFICIENT_DATA for finding in present)
     for key in {**problems, **known}:
@@ -154,6 +155,13 @@ def decide_notices(
             text = describe_end(report) if problem is None or is_displaced else describe_problem(report, problem)
             notices.append(replace(_make_notice(operator, kind, code, sent, text, time, report.verdict), owner=owner))
     return after, tuple(notices)
+
+
+def _is_echo(problem: Problem, report: Report) -> bool:
+    """Whether objects only show a failure that the operator itself has, and that gets its own notice."""
+    own = {reason.kind for reason in report.reasons if reason.is_operator and reason.is_ongoing}
+    repeats = [reason.kind in own and not reason.is_operator for reason in problem.reasons]
+    return problem.owner is Owner.PLATFORM and bool(repeats) and all(repeats)
 
 
 def _is_new_outage(sent: SentNotice | None, problem: Problem) -> bool:

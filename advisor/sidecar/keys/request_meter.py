@@ -7,7 +7,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
-from advisor.delay.blame import Evidence
+from advisor.delay.blame import OperatorActivity
 from advisor.delay.health import SCRAPED_SERIES, Scrape
 from advisor.delay.ledger import Ledger
 from advisor.delay.steps import Behaviour, Step
@@ -76,8 +76,8 @@ class RequestMeter:
         self._clear()
 
     def _clear(self) -> None:
-        self._evidence = Evidence(find_fault)
-        self._ledger = Ledger(self._evidence, self._behaviour)
+        self._activity = OperatorActivity(find_fault)
+        self._ledger = Ledger(self._activity, self._behaviour)
         self._ledger.pause()
         self._counted: set[str] = set()  # identities of the open requests that are in `_late`
         self._finished: deque[tuple[float, Request]] = deque()
@@ -96,7 +96,7 @@ class RequestMeter:
     def add_records(self, records: Sequence[LogRecord]) -> None:
         """Add records of the operator's log."""
         with self._lock:
-            log = self._evidence.log
+            log = self._activity.log
             for record in records:
                 log.add(record)
             self._ledger.downtimes.add_work(log.until)

@@ -494,7 +494,7 @@ groups:
           severity: warning
         annotations:
           summary: Workers wait for the operator's own rate limiter.
-          description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanizePercentage }} of busy worker time is spent waiting for --qps and --burst. Finding client-throttled: The operator''s own rate limit (QPS) delays its requests. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
+          description: '{{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanizePercentage }} of busy worker time is spent waiting for --qps and --burst. Finding client-throttled: The operator''s own rate limit (QPS) delays its API requests. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
           runbook: Check whether a rollout has changed these flags; the advisor's web page Changes lists them. The dashboard Client and API shows which requests wait.
           runbook_url: '@RUNBOOKS@/alerts.md#kuberayclientthrottled'
       - alert: KubeRaySlowWritesOfUnknownCause
@@ -825,7 +825,7 @@ groups:
             {{- else if eq $labels.reason "serve-deploy-failed" }}A Serve application fails to deploy. Correct the application's code, import path or runtime environment as the message says.
             {{- else if eq $labels.reason "unschedulable" }}No node fits a Pod. Add nodes that fit, or wait if their pool is only full; otherwise change the requests, node selector or tolerations in the Pod template.
             {{- else if eq $labels.reason "finalizer-stays" }}A finalizer delays the deletion. Find out why the finalizer's controller does not finish; remove the finalizer by hand only if its clean-up is not needed.
-            {{- else if eq $labels.reason "cluster-not-ready" }}Not ready, and what was read does not say why. Look at the Pods of its RayCluster and at their Events.
+            {{- else if eq $labels.reason "cluster-not-ready" }}Not ready, and no status, Event or log line that was read says why. Look at the Pods of its RayCluster and at their Events.
             {{- else if eq $labels.reason "image-pull-failed" }}An image cannot be pulled. Correct the image; if it is right, add an imagePullSecret or let the node reach the registry.
             {{- else if eq $labels.reason "container-config" }}A container cannot be started as it is configured. Check what the message names against the Pod template and the image.
             {{- else if eq $labels.reason "volume-failed" }}A volume is missing or cannot be mounted. Check the volume that the message names, and its storage driver if it has one.

@@ -36,7 +36,7 @@ def test_half_of_reconciles_failing_is_critical() -> None:
     assert "operator log" in finding.evidence[0].origin
     assert finding.evidence[-1].text == Mentions("exceeded quota")
     assert finding.subject == "raycluster"
-    assert list(get_check_results(finding).items()) == [(Mentions("control flow"), False)]
+    assert list(get_check_results(finding).items()) == [(Mentions("requeues"), False)]
 
 
 @pytest.mark.parametrize(
@@ -67,8 +67,8 @@ def test_without_a_log_conflicts_come_from_the_client() -> None:
 def test_missing_log_lowers_confidence() -> None:
     finding = must_find(CODE, case(failing(0.5)))
     assert finding.confidence is Confidence.MEDIUM
-    assert list(get_check_results(finding).items()) == [(Mentions("control flow"), None)]
-    assert finding.checks[0].answer == Mentions("control flow ... not known")
+    assert list(get_check_results(finding).items()) == [(Mentions("requeues"), None)]
+    assert finding.checks[0].answer == Mentions("requeues ... not known")
     assert must_find(CODE, case(failing(1.2))).confidence is Confidence.HIGH
     assert not [evidence for evidence in finding.evidence if evidence.text.startswith("most frequent error")]
 

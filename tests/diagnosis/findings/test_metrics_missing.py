@@ -33,14 +33,14 @@ def test_absent_core_series_are_named() -> None:
 def test_release_without_durations_is_info() -> None:
     finding = must_find(CODE, case(classic_client()))
     assert finding.severity is Severity.INFO
-    assert [evidence.text for evidence in finding.evidence] == ["request duration: unknown", "limiter wait: unknown"]
+    assert [evidence.text for evidence in finding.evidence] == ["API request duration: unknown", "limiter wait: unknown"]
     assert "is not known here" in finding.evidence[0].origin
     assert not finding.next_steps
 
 
 def test_disabled_limiter_is_not_reported_missing() -> None:
     finding = must_find(CODE, case(classic_client(), settings(qps=-1.0, burst=0.0)))
-    assert [evidence.text for evidence in finding.evidence] == ["request duration: unknown"]
+    assert [evidence.text for evidence in finding.evidence] == ["API request duration: unknown"]
 
 
 def test_missing_series_and_durations_share_one_finding() -> None:

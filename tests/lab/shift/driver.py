@@ -90,7 +90,7 @@ def run_shift(plan: Plan, seed: int, folder: Path, say: Callable[[str], None], *
         except KeyboardInterrupt:
             shift.end = time.time()
         shift.write(folder)
-    inputs.compress(folder / "inputs")
+    inputs.compress(folder / "inputs", operator.log)
     shutil.rmtree(folder / "lab" / "etcd")
 
 

@@ -158,11 +158,18 @@ class InputRecorder:
                 self._server_scrapes.append(Scrape(began, "apiserver", "".join(lines)))
 
 
-def compress(folder: Path) -> None:
+def _list_rotated(log: Path) -> list[Path]:
+    """Return all parts of the operator's log in order. At 500 MiB, KubeRay adds the time to the file's name."""
+    return [*sorted(log.parent.glob(f"{log.stem}-*{log.suffix}")), log]
+
+
+def compress(folder: Path, log: Path) -> None:
     """Replace the files by compressed ones; xz also finds what repeats from one scrape to the next."""
     for name in (WATCHES, SCRAPES, SERVER_SCRAPES, LOG):
-        with (folder / name).open("rb") as source, lzma.open(folder / f"{name}.xz", "wb", preset=2) as target:
-            shutil.copyfileobj(source, target)
+        with lzma.open(folder / f"{name}.xz", "wb", preset=2) as target:
+            for part in _list_rotated(log) if name == LOG else [folder / name]:
+                with part.open("rb") as source:
+                    shutil.copyfileobj(source, target)
         (folder / name).unlink()
 
 

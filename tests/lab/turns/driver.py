@@ -83,7 +83,7 @@ def run_trial(trial: Trial, folder: Path, say: Callable[[str], None]) -> None:
             say(f"round {number + 1} of {len(trial.holds)}: {hold}")
             actions = [(case, case.rounds[number]) for case in trial.cases if number < len(case.rounds)]
             run.rounds.append(driver.take_round(hold, actions))
-    inputs.compress(folder / "inputs")
+    inputs.compress(folder / "inputs", operator.log)
     shutil.rmtree(folder / "lab" / "etcd")
     run.write(folder)
 

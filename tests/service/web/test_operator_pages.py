@@ -2,6 +2,7 @@
 
 import json
 import re
+from itertools import accumulate
 
 import pytest
 from msgspec.structs import replace
@@ -9,6 +10,7 @@ from msgspec.structs import replace
 from advisor.model.advice import Status, Upgrade, raise_setting
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.incident import Blame, Category, Incident, Objective, Request, RequestKind
+from advisor.model.report import Timeline, TimelineSeries
 from advisor.model.signal import Window
 from advisor.model.worker_time import TimeShare, WorkerTime
 from advisor.report.documents.recommendation import make_day_table
@@ -19,7 +21,14 @@ from advisor.service.web.pages.components import resample
 from advisor.service.web.security import AccessPolicy
 from advisor.sources.recordings.sidecar import RecentRequests
 from tests.messages import Mentions
-from tests.service.web.drawn_history import QUOTE, STEP, add_recommendation, add_requests, explain_incidents
+from tests.service.web.drawn_history import (
+    QUOTE,
+    STEP,
+    add_recommendation,
+    add_requests,
+    add_samples,
+    explain_incidents,
+)
 from tests.service.web.running_service import NOW, World, make_app, report, target
 from tests.service.web.test_exports import export_page
 from tests.service.web.test_pages import HOSTILE, ParsedPage, page
@@ -124,7 +133,7 @@ class TestOverview:
 
     def test_incident_that_waits_for_its_calm_does_not_grow(self) -> None:
         seen = page(make_world(Window(NOW - 140.0, NOW - 50.0)), "/operators/one")
-        assert "No late request waits at the moment" in seen.text
+        assert "No request is late now" in seen.text
         assert int(seen.rows[1][2].removesuffix(" s so far")) == pytest.approx(90, abs=3)
 
     def test_time_that_was_not_observed_is_marked(self) -> None:
@@ -158,6 +167,24 @@ class TestIncidents:
         charts = read_charts(page(make_world(PAST), "/incidents/1"))
         assert [chart["title"] for chart in charts] == ["Operator delay", "Busy workers: rayjob", "Backlog: rayjob"]
         assert len({tuple(chart["times"]) for chart in charts}) == 1
+
+    def test_stored_samples_continue_the_charts_after_the_last_report(self) -> None:
+        world = make_world(ONGOING)
+        series = TimelineSeries(controller="raycluster", quantity="depth_peak", unit="count", values=(3.0,))
+        (recorded,) = world.store.record.list_incidents("one")
+        world.store.record.put_incident(recorded, Timeline(bounds=(NOW - 300.0, NOW - 200.0), series=(series,)))
+        add_samples(world.store, "one", Window(NOW - 600.0, NOW))
+        backlog = read_charts(page(world, "/incidents/1"))[-1]
+        reported, sampled = (
+            [
+                time
+                for time, value in zip(accumulate(backlog["times"]), line["values"], strict=False)
+                if value is not None
+            ]
+            for line in backlog["lines"]
+        )
+        assert sampled[0] == pytest.approx(reported[-1], abs=30.0)
+        assert sampled[-1] >= NOW - 30.0
 
     def test_resampling_keeps_peaks_and_invents_nothing_outside_of_the_data(self) -> None:
         assert resample([10, 20, 30, 40], [1.0, 5.0, None], [0, 10, 15, 30, 40, 50]) == [None, 1.0, 5.0, None, None]
@@ -252,4 +279,4 @@ class TestAdvisory:
 
     @pytest.mark.parametrize("status", [Status.SUFFICES, Status.NEAREST, Status.UNKNOWN])
     def test_no_change_has_no_cost_and_no_load_no_chart(self, status: Status) -> None:
-        assert self.show(status=status, loads=(), curve=None).text == Mentions("nothing is to be changed ... no chart")
+        assert self.show(status=status, loads=(), curve=None).text == Mentions("nothing to change ... no chart")

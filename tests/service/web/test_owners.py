@@ -14,7 +14,7 @@ from advisor.analysis import Options, load_source, make_report
 from advisor.analysis.inputs.loading import LoadedInput
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.formatting import format_instant
-from advisor.model.reason import Owner, Reason
+from advisor.model.reason import Owner, Reason, ReasonKind
 from advisor.model.report import Report
 from advisor.reasons.ranking import rank_reason, rate_blocked
 from advisor.report.summary import make_summary
@@ -109,6 +109,19 @@ def test_cooldown_hides_no_new_outage(case: str) -> None:
     notifier = Notifier(NotifyRules())
     notices = [notifier.report("one", 60.0 * minute, report) for minute, report in enumerate((outage, calm, outage))]
     assert [notice.kind for (notice,) in notices] == ["new", "resolved", "new"]
+
+
+def test_objects_that_show_the_operators_own_failure_add_no_notice() -> None:
+    refused = replace(blocked("wrong-image", 30), kind=ReasonKind.RBAC_DENIED, owner=Owner.PLATFORM)
+    own = replace(refused, is_operator=True, objects=("the operator",), object_count=1)
+    assert [notice.code for notice in Service(analyse("wrong-image", refused)).notices] == ["error-retries"]
+    assert [notice.code for notice in Service(analyse("wrong-image", refused, own)).notices] == ["operator-fails"]
+
+
+def test_history_names_no_reason_of_an_earlier_incident() -> None:
+    earlier = replace(example().incidents[0], cause=FindingCode.ERROR_RETRIES, reason="a webhook does not answer")
+    report = replace(analyse("unschedulable", missing_nodes(1)), incidents=(earlier,))
+    assert page(Service(report, report).world, "/reports/latest/one").text.count("No node fits a Pod") == 2
 
 
 def test_history_names_the_reason() -> None:

@@ -19,10 +19,10 @@ from advisor.service.record.explaining import explain_incident, get_chart_window
 from advisor.service.record.follower import Entry, Follower, MeasuredIncident, Progress
 from advisor.service.record.intervals import (
     MAX_INTERVALS,
-    STEPS_SECONDS,
+    RESOLUTIONS_SECONDS,
     Interval,
     IntervalRow,
-    choose_step_seconds,
+    choose_resolution_seconds,
     list_starts,
     make_chart,
     make_history,
@@ -108,7 +108,7 @@ class Record:
         observed = self.list_observed(operator, Window(window.start, math.inf))
         # Fine intervals are not kept for long, so the age of the window matters as well as its length.
         newest = max((window.end, *(part.end for part in observed)))
-        starts = list_starts(window, choose_step_seconds(newest - window.start))
+        starts = list_starts(window, choose_resolution_seconds(newest - window.start))
         by_start = self._read_intervals(operator, starts)
         gaps = list_gaps(observed, window)
         if observed and gaps and gaps[-1].end == newest and gaps[-1].seconds < _PENDING_SECONDS:
@@ -117,13 +117,13 @@ class Record:
 
     def read_share(self, operator: str, window: Window, objective: Objective) -> Delay | None:
         """Return the ``delay`` of `read_delay` alone, for a window that ends now."""
-        starts = list_starts(window, choose_step_seconds(window.seconds))
+        starts = list_starts(window, choose_resolution_seconds(window.seconds))
         return sum_intervals(self._read_intervals(operator, starts).values()).make_delay(objective)
 
     def list_days(self, operator: str, now: float) -> tuple[Day, ...]:
         """Return the share in time of each of the last days in UTC."""
         first = math.floor((now - KEPT_SECONDS) / DAY_SECONDS) * DAY_SECONDS
-        hours = self._read_intervals(operator, list_starts(Window(first, now), STEPS_SECONDS[-1]))
+        hours = self._read_intervals(operator, list_starts(Window(first, now), RESOLUTIONS_SECONDS[-1]))
         days: dict[str, Interval] = {}
         for start, hour in sorted(hours.items()):
             days.setdefault(format_instant(start).partition("T")[0], Interval()).add(hour)
@@ -201,8 +201,8 @@ class Record:
         """Delete what is older than it is kept."""
         oldest = now - kept_seconds
         with self._connections.write(durable=False) as connection:
-            for step in STEPS_SECONDS:
-                border = oldest if step == STEPS_SECONDS[-1] else max(oldest, now - MAX_INTERVALS * step)
+            for step in RESOLUTIONS_SECONDS:
+                border = oldest if step == RESOLUTIONS_SECONDS[-1] else max(oldest, now - MAX_INTERVALS * step)
                 connection.execute("DELETE FROM delays WHERE step = ? AND start < ?", (step, border - step))
             connection.execute("DELETE FROM observed WHERE until < ?", (oldest,))
             connection.execute("DELETE FROM incidents WHERE until < ?", (oldest,))
@@ -237,7 +237,11 @@ class Record:
         observed = self.list_observed(recorded.operator, window)
         window = Window(window.start, max((last_late, *(part.end for part in observed))))
         # After a gap of hours, the finest intervals of its time may be gone.
-        choices = [list_starts(window, step) for step in STEPS_SECONDS if step >= choose_step_seconds(window.seconds)]
+        choices = [
+            list_starts(window, step)
+            for step in RESOLUTIONS_SECONDS
+            if step >= choose_resolution_seconds(window.seconds)
+        ]
         starts = next((starts for starts in choices if self._read_intervals(recorded.operator, starts)), choices[0])
         return make_chart(starts, self._read_intervals(recorded.operator, starts), list_gaps(observed, window))
 
@@ -265,7 +269,7 @@ class Record:
         return by_start
 
     def _add_interval(self, connection: sqlite3.Connection, operator: str, row: IntervalRow) -> None:
-        key = (operator, row.step_seconds, row.start)
+        key = (operator, row.resolution_seconds, row.start)
         stored = connection.execute("SELECT rowid, data FROM delays WHERE operator = ? AND step = ? AND start = ?", key)
         total = self._decode("delays", stored.fetchone(), Interval) or Interval()
         total.add(row.interval)

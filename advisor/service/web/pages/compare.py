@@ -32,7 +32,7 @@ from advisor.service.web.request_args import find_report_before, get_report_or_a
 _SPANS: Final = ((HOUR, "an hour ago"), (DAY, "a day ago"), (7 * DAY, "a week ago"))
 _NEWEST_REPORTS: Final = 12
 """The list has all of the newest reports, and one per hour or day of the older ones."""
-_ABOUT: Final = "Better means that the report after does better than the one before, in proportion to its load."
+_ABOUT: Final = "Better means that the second report has better figures than the first, allowing for its load."
 
 
 def earlier_links(service: Service, newest: ReportRow) -> list[Span]:

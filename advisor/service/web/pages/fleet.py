@@ -138,7 +138,7 @@ _ROWS: Final = 100
 _FILTERS: Final = {state: Severity.INFO.value if state is Health.OK else state.value for state in Health}
 """Values of the URL parameter ``severity``."""
 _MEANING: Final = (
-    "Platform is the present state without what the workloads' teams must fix; unknown means that there are no current "
+    "Platform is the present state, leaving out problems that teams must fix; unknown means that there are no current "
     "data. In time is the share of requests that met the objective in the day before the last report. "
     "Queue wait is the mean time that an object waits before the operator works on it, and the trend shows "
     "it for the last reports."

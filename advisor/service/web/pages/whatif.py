@@ -48,7 +48,7 @@ _SKIP: Final = "Skip to the settings"
 _LABELS: Final = {
     "concurrency": ("Concurrency", "workers per controller", "numeric"),
     "qps": ("QPS", "API requests per second, or off for no rate limiter", "decimal"),
-    "burst": ("Burst", "requests above the QPS limit; no effect without it", "numeric"),
+    "burst": ("Burst", "API requests above the QPS limit; no effect without it", "numeric"),
     "cpu": ("CPU limit", "cores, or off for no limit", "decimal"),
 }
 _OVER: Final = {

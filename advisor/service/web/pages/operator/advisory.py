@@ -29,13 +29,13 @@ _BADGES: Final = {
     Status.SUFFICES: ("info", "keep"),
     Status.NEAREST: ("warning", "keep"),
     Status.PENDING: ("unknown", "pending"),
-    Status.UNKNOWN: ("", "keep"),
+    Status.UNKNOWN: ("", "none"),
 }
 _SUMMARIES: Final = {
     Status.SUFFICES: "Keep the settings",
     Status.NEAREST: "Keep the settings: nothing shows that others do better",
     Status.PENDING: "A setting is too low; the data gives no value",
-    Status.UNKNOWN: "Keep the settings: no load calls for others",
+    Status.UNKNOWN: "None: the data does not show whether the settings suffice",
 }
 
 
@@ -98,7 +98,7 @@ def _list_tiles(recommendation: Recommendation) -> Iterator[Section]:
     yield make_tile("effect", "Delay of the hardest load", *_describe_effect(recommendation))
     if recommendation.status is not Status.CHANGE:
         is_pending = recommendation.status is Status.PENDING
-        cost = (UNKNOWN, "there are no values") if is_pending else ("None", "nothing is to be changed")
+        cost = (UNKNOWN, "there are no values") if is_pending else ("None", "nothing to change")
         yield make_tile("cost", "Cost", *cost)
         yield make_tile("risk", "Risk", "Larger loads", "the recommendation covers only the loads that were seen")
         return
@@ -112,7 +112,7 @@ def _describe_effect(recommendation: Recommendation) -> tuple[str, str]:
     """Return the delay of the charted load, and where that figure comes from."""
     curve = recommendation.curve
     if not recommendation.loads:
-        return UNKNOWN, "no load has been sized"
+        return UNKNOWN, "no load to judge yet"
     load = recommendation.loads[0 if curve is None else curve.load]
     seen = get_last_with(load, get_present_values(recommendation.advice))
     if seen is not None and seen.delay_seconds is not None and recommendation.status is not Status.CHANGE:

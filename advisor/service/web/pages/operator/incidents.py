@@ -1,5 +1,6 @@
 """The list of incidents, and the page of one: what happened, to whom, and why."""
 
+from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from http import HTTPStatus
@@ -11,6 +12,7 @@ from flask import abort, request, url_for
 from advisor.model.formatting import format_age
 from advisor.model.incident import Incident, Request
 from advisor.model.report import Timeline
+from advisor.model.results.load_history import PriorityHistory
 from advisor.model.signal import Unit, Window
 from advisor.report.charts import Chart, Line, Mark
 from advisor.report.document_model import (
@@ -64,6 +66,8 @@ _QUEUE_CHARTS: Final = {
     "Backlog": (("depth_peak", "objects in the queue", "first"),),
 }
 """Quantity, name and style of each chart's lines."""
+_SAMPLED_SECONDS: Final = 900.0
+"""Stored samples continue the charts of an ongoing incident; this covers the time between two analyses."""
 
 
 def make_list_view(service: Service) -> View:
@@ -213,23 +217,29 @@ def _draw(service: Service, recorded: RecordedIncident, details: IncidentDetails
     delay = delay_chart.make_delay_chart(details.delay, service.options().objective, marks)
     charts = [replace(delay, width=_CHART_WIDTH, height=_DELAY_HEIGHT, is_logarithmic=False)]
     if details.timeline is not None:
-        charts += _list_queue_charts(details.timeline, bounds, [mark._replace(label="") for mark in marks])
+        is_ongoing = recorded.ending is Ending.ONGOING
+        sampled = service.loads.priorities(recorded.operator, _SAMPLED_SECONDS) if is_ongoing else None
+        charts += _list_queue_charts(details.timeline, sampled, bounds, [mark._replace(label="") for mark in marks])
     return layout_charts(charts, "incident")
 
 
-def _list_queue_charts(timeline: Timeline, bounds: Sequence[float], marks: Sequence[Mark]) -> Iterator[Chart]:
+def _list_queue_charts(
+    timeline: Timeline, sampled: PriorityHistory | None, bounds: Sequence[float], marks: Sequence[Mark]
+) -> Iterator[Chart]:
     """Yield the charts of the controller that had the most objects in its queue or at work."""
     loads = dict.fromkeys((series.controller for series in timeline.series), 0.0)
     for series in timeline.series:
         if series.quantity in ("depth_peak", "busy_workers_mean"):
             loads[series.controller] += sum(filter(None, series.values))
     controller = max(loads, key=loads.__getitem__, default="")
+    latest = {} if sampled is None else _read_latest(sampled, controller, timeline.bounds[-1], bounds)
     for title, wanted in _QUEUE_CHARTS.items():
         lines = [
             Line(name, style, resample(timeline.bounds, found.values, bounds))
             for quantity, name, style in wanted
             if (found := timeline.find(quantity, controller)) is not None
         ]
+        lines.append(Line("since the last report", "second", latest.get(wanted[0][0], ())))
         if lines := [line for line in lines if has_values(line.values)]:
             yield Chart(
                 f"{title}: {controller}",
@@ -240,6 +250,20 @@ def _list_queue_charts(timeline: Timeline, bounds: Sequence[float], marks: Seque
                 width=_CHART_WIDTH,
                 height=_QUEUE_HEIGHT,
             )
+
+
+def _read_latest(
+    sampled: PriorityHistory, controller: str, since: float, bounds: Sequence[float]
+) -> dict[str, list[float | None]]:
+    """Return a controller's stored samples after a Unix time, by the quantities of a timeline."""
+    queue = next((queue for queue in sampled.controllers if queue.controller == controller), None)
+    if queue is None:
+        return {}
+    first = max(0, bisect_right(sampled.bounds, since) - 1)
+    series = {"depth_peak": queue.depths}
+    if queue.origin == "operator":  # a sidecar's figure is a lower bound, and would look like a recovery
+        series["busy_workers_mean"] = queue.work.actives
+    return {name: resample(sampled.bounds[first:], values[first:], bounds) for name, values in series.items()}
 
 
 def _explain_cause(recorded: RecordedIncident) -> Iterator[Block]:
@@ -267,7 +291,7 @@ def _advise(recorded: RecordedIncident, changes: Sequence[Change]) -> Iterator[B
         is_past = step and recorded.ending is not Ending.ONGOING
         yield Paragraph("The advice at that time was:" if is_past else "", is_note=True)
         yield from step
-    yield Paragraph((Span("Advisory", href=url_for("pages.advisory", name=name)), " has the settings to run now."))
+    yield Paragraph((Span("Advisory", href=url_for("pages.advisory", name=name)), " has the current recommendation."))
 
 
 def _describe_change(change: Change, operator: str) -> tuple[str | Span, ...]:

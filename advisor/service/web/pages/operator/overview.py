@@ -115,9 +115,7 @@ def _make_headline(
         link = Span(f"Incident {ongoing.id}", href=url_for("pages.incident", number=ongoing.id))
         about = (link, ", since ", make_minute_span(ongoing.incident.since), about[0] and " \N{MIDDLE DOT} ", *about)
         if outdated is None and ongoing.incident.request_count and not ongoing.incident.waiting_count:
-            blocks.append(
-                Paragraph("No late request waits at the moment. The incident ends if that lasts.", is_note=True)
-            )
+            blocks.append(Paragraph("No request is late now. The incident ends if it stays that way.", is_note=True))
     return Headline(state.headline, badge.tone, badge.text, [about], blocks=blocks)
 
 
@@ -191,5 +189,9 @@ def _list_problems(
     elif row is None:
         yield Paragraph("Blocked objects are not known without a current report.", style="empty")
     elif not blocked and not keys:
-        text = "No object is known to be blocked." if has_objects else "Metrics show no objects. A watcher names them."
+        text = (
+            "Nothing is known that a team has to fix."
+            if has_objects
+            else "Metrics show no objects. A watcher names them."
+        )
         yield Paragraph(text, style="empty")

@@ -66,7 +66,9 @@ def list_charts(
 
     if actives := select(list_actives):
         limit = [Line("limit", "limit", limits)] if has_values(limits) else []
-        yield Chart("Active workers", Unit.COUNT, bounds, [*actives, *limit])
+        # The sidecar times a reconcile by its log lines, which at info level end before its last write.
+        title = "Active workers, at least" if queue.origin == "sidecar" else "Active workers"
+        yield Chart(title, Unit.COUNT, bounds, [*actives, *limit])
     if depths := select(lambda past: past.depths):
         yield Chart("Queue depth", Unit.COUNT, bounds, depths)
     if waits := select(list_p95_waits):
@@ -113,7 +115,7 @@ def list_remarks(queue: ControllerPriorities) -> Iterator[Block]:
     """Yield which priorities starved, and why figures are missing."""
     for past in queue.priorities:
         if past.starved_seconds or past.is_starving:
-            text = f"Priority {past.priority} {'starves now' if past.is_starving else 'starved, but not now'}"
+            text = f"Priority {past.priority} {'starves now' if past.is_starving else 'starved earlier'}"
             if past.starved_seconds:
                 text += f", {format_seconds(past.starved_seconds)} in total"
             if past.oldest_peak_seconds is not None:

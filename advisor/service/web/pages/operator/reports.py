@@ -135,7 +135,7 @@ def _earlier_reports(service: Service, row: ReportRow | None) -> Iterator[Sectio
 
 def _describe_finding(verdict: FleetVerdict) -> str:
     """Name a report's finding, with its stated reason."""
-    reason = next((period.reason for period in verdict.periods if period.reason), "")
+    reason = next((period.reason for period in reversed(verdict.periods) if period.code == verdict.finding), "")
     return f"{verdict.finding}{' (over)' if verdict.is_over else ''}{reason and ': '}{reason}"
 
 

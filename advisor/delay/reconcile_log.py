@@ -1,4 +1,9 @@
-"""What the operator's log shows of its work; times are Unix seconds."""
+"""What the operator's log shows of its work; times are Unix seconds.
+
+Objects show that a step is missing, but not why. The log tells an object that was never reconciled from one whose
+reconcile failed or did nothing. That takes only begin, end and outcome of a key's last reconciles, so the lines
+themselves are not kept.
+"""
 
 import math
 from array import array
@@ -11,7 +16,7 @@ from advisor.model.inputs.source_data import LogRecord, Subject
 from advisor.model.reason import ObjectId
 
 _KEPT_RECONCILES: Final = 3
-"""Two that have finished, which a verdict may need, and one that runs."""
+"""Two that have finished, which an attribution may need, and one that runs."""
 
 
 class Reconcile(NamedTuple):
