@@ -111,9 +111,9 @@ def _check_harmless_errors(case: Case) -> Check:
     question, cause = "Are the errors only conflicts or requeues?", FindingCode.WRITE_CONFLICTS
     control_flow_errors = case.signals.log.control_flow_errors.value
     if control_flow_errors is None:
-        answer = f"{case.conflicts_text}, control flow is not known without the log"
+        answer = f"{case.conflicts_text}, requeues are not known without the log"
         return check(question, answer, refuted=None, cause=cause)
-    return check(question, f"{case.conflicts_text}, {control_flow_errors:.0f} control flow", cause=cause)
+    return check(question, f"{case.conflicts_text}, {control_flow_errors:.0f} requeues", cause=cause)
 
 
 def _get_failed_ratio(case: Case, controller: ControllerSignals) -> float:

@@ -1,6 +1,6 @@
 """The advisory report: the standing recommendation with the days and the loads behind it."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from typing import Final
 
@@ -21,6 +21,7 @@ from advisor.report.summary.incident_wording import format_share, name_counted
 
 TITLE: Final = "Advisory report"
 SECTION: Final = "recommendation"
+_MIN_NAMED_SHARE: Final = 0.05
 _LOAD_HEADS: Final = ("load", "seen", "measured", "predicted now", "with the advice", "objective")
 _ABOUT_LOADS: Final = (
     "Times are operator delays: the median where measured, and the mean where predicted. "
@@ -134,9 +135,14 @@ def _format_seconds(seconds: float | None) -> str:
 
 
 def _make_busiest_row(load: HardLoad) -> Row:
-    namespaces = (f"{part.namespace} {part.busy_share:.0%}" for part in load.namespaces)
-    keys = (f"{format_kind(key.controller)} {key.namespace}/{key.name} {key.busy_share:.0%}" for key in load.keys)
-    return capitalise(naming.name_load(load)), ", ".join(namespaces), ", ".join(keys)
+    namespaces = {part.namespace: part.busy_share for part in load.namespaces}
+    keys = {f"{format_kind(key.controller)} {key.namespace}/{key.name}": key.busy_share for key in load.keys}
+    return capitalise(naming.name_load(load)), _name_busiest(namespaces), _name_busiest(keys)
+
+
+def _name_busiest(shares: Mapping[str, float]) -> str:
+    named = (f"{name} {share:.0%}" for name, share in shares.items() if share >= _MIN_NAMED_SHARE)
+    return ", ".join(named) or "none stands out"
 
 
 def make_day_table(days: Sequence[Day], objective: Objective) -> Table:

@@ -33,7 +33,10 @@ def test_absent_core_series_are_named() -> None:
 def test_release_without_durations_is_info() -> None:
     finding = must_find(CODE, case(classic_client()))
     assert finding.severity is Severity.INFO
-    assert [evidence.text for evidence in finding.evidence] == ["API request duration: unknown", "limiter wait: unknown"]
+    assert [evidence.text for evidence in finding.evidence] == [
+        "API request duration: unknown",
+        "limiter wait: unknown",
+    ]
     assert "is not known here" in finding.evidence[0].origin
     assert not finding.next_steps
 
