@@ -24,28 +24,20 @@ _MIN_USED_SHARE: Final = 0.1
 """Of the workers. Fewer polls say too little about the number that would fill them."""
 
 
-def describe_time(time: WorkerTime, slow_part: str) -> str:
-    """Say what most of the time was certainly for and in; "" if nothing had most of it.
-
-    ``slow_part`` is the webhook or priority level in which API requests spend much of their time.
-    """
+def describe_time(time: WorkerTime) -> str:
+    """Say what most of the time was certainly for and in; "" if nothing had most of it."""
     # Starts are what a reader expects, and the headline names them.
     unusual = (share for share in time.purposes if share.part != "changes")
     leaders = (("on", _find_leader(unusual)), ("in", _find_leader(time.places)))
     clauses = [(_format_least(share), f"{word} {PART_NAMES[share.part]}") for word, share in leaders if share]
-    sentences = []
-    if clauses:
-        workers, whose = (
-            ("only reconcile worker", "its")
-            if time.workers == 1.0
-            else (f"{time.workers:g} reconcile workers", "their")
-        )
-        (share, part), *others = clauses
-        spent = ", and ".join((f"{share} of {whose} busy time {part}", *map(" ".join, others)))
-        sentences.append(f"The {format_kind(time.controller)} controller's {workers} spent {spent}.")
-    if slow_part and time.get("api_server").high >= _MOST:
-        sentences.append(f"API requests were held up by {slow_part}.")
-    return " ".join(sentences)
+    if not clauses:
+        return ""
+    workers, whose = (
+        ("only reconcile worker", "its") if time.workers == 1.0 else (f"{time.workers:g} reconcile workers", "their")
+    )
+    (share, part), *others = clauses
+    spent = ", and ".join((f"{share} of {whose} busy time {part}", *map(" ".join, others)))
+    return f"The {format_kind(time.controller)} controller's {workers} spent {spent}."
 
 
 def _find_leader(shares: Iterable[TimeShare]) -> TimeShare | None:

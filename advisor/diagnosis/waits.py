@@ -73,10 +73,10 @@ def explain_wait(incident: Incident, during: Diagnosis, before: Case | None, cau
     finding = _choose_for_queue(time, during, before, causes)
     if finding is not None and finding.code is FindingCode.WORKERS_SATURATED and finding.subject != late.controller:
         finding = workers_saturated.describe_shortage(case, late) if case.has_backlog(late) else None
-    if time.polls is not None and _do_polls_fill(time, case):
-        return WaitCause(finding, describe_polls(time.polls), time)
-    part = find_slow_part(case)
-    return WaitCause(finding, describe_time(time, "" if part is None else part.subject), time)
+    account = describe_polls(time.polls) if time.polls and _do_polls_fill(time, case) else describe_time(time)
+    if (part := find_slow_part(case)) is not None and time.get("api_server").high >= _MOST:
+        account = f"{account} API requests were held up by {part.subject}.".lstrip()
+    return WaitCause(finding, account, time)
 
 
 def _find_late_controller(incident: Incident, case: Case) -> ControllerSignals | None:

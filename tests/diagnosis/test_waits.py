@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from advisor.diagnosis.time_wording import describe_room, describe_time
 from advisor.model.incident import RequestCount, RequestKind
 from advisor.model.inputs.work import Purpose
-from advisor.model.signals import VerbSignals
+from advisor.model.signals import ApiServerSignals, VerbSignals
 from advisor.model.worker_time import TimeShare, WorkerTime
 from advisor.report.summary.incident_wording import describe_incident
 from advisor.signals.metrics.time_budget import bound_places
@@ -105,14 +105,24 @@ def test_ranges_contain_the_true_shares_whatever_other_callers_add(seed):
         assert share.low - 0.001 <= own[share.part] / total <= share.high + 0.001
 
 
-@pytest.mark.parametrize(
-    ("low", "high", "has_share", "has_name"),
-    [(0.9, 1.0, True, True), (0.16, 0.79, False, True), (0.1, 0.2, False, False)],
-)
-def test_sentence_has_only_certain_shares_and_a_webhook_that_can_matter(low, high, has_share, has_name):
+@pytest.mark.parametrize(("low", "high", "has_share"), [(0.9, 1.0, True), (0.16, 0.79, False), (0.1, 0.2, False)])
+def test_sentence_has_only_certain_shares(low, high, has_share):
     time = WorkerTime(controller="rayjob", workers=1.0, busy_workers=1.0, places=(TimeShare("api_server", low, high),))
-    sentence = describe_time(time, "the admission webhook verify")
-    assert ("%" in sentence, "webhook verify" in sentence) == (has_share, has_name)
+    assert ("%" in describe_time(time)) == has_share
+
+
+@pytest.mark.parametrize("count", [5, 600], ids=["few polls", "polls fill the workers"])
+@pytest.mark.parametrize(("api_seconds", "is_named"), [(70.0, True), (10.0, False)])
+def test_webhook_is_named_if_it_can_matter_to_the_late_controller(count, api_seconds, is_named):
+    server = ApiServerSignals(
+        write_seconds_mean=builders.signal("write_seconds_mean", 0.5),
+        rejected_per_second=builders.signal("rejected_per_second", 0.0),
+        slowest_webhook="verify",
+        webhook_seconds_mean=builders.signal("call_seconds", 0.5),
+        webhook_share=builders.signal("share", 0.9),
+    )
+    case = polling(builders.loaded_client(api_seconds=api_seconds, write_api_seconds_mean=0.5), count=count)
+    assert ("webhook verify" in explain(with_signals(case, api_server=server)).account) == is_named
 
 
 @pytest.mark.parametrize(

@@ -135,7 +135,7 @@ def _with_each_period(case: Case) -> Finding | None:
         ),
         checks=(_check_changes(case, worst, "objects / period explains the load"),),
         next_steps=(
-            "set a longer resync period, or use a release with the priority queue, which takes real changes first",
+            "set a longer resync period, or, if your release has no priority queue, upgrade to one that has",
             "if the period has to stay, more reconcile workers shorten each backlog",
         ),
         subject=worst.controller,
