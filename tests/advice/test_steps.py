@@ -123,6 +123,13 @@ def test_capacity_stays_with_its_load_until_more_gets_through():
     assert keep(*history, occur(16, 0.25, 11)).load.capacity is None
 
 
+def test_quick_writes_of_a_much_smaller_burst_refute_no_capacity():
+    kept = keep(occur(1, 0.25), occur(32, 2.0, 1))
+    tail = HardLoad(kind=LoadKind.RAYCLUSTERS, size=150, occurrences=(replace(occur(4, 0.05, 2), is_late=False),))
+    (pick,) = hardest.pick_hardest([kept], [Sighting(tail, None)])
+    assert pick.load.capacity.served_writes == 4
+
+
 @pytest.mark.parametrize(("seconds", "workers"), [(0.02, 10), (0.3, 6), (0.45, 4), (3.0, 2)])
 def test_slower_writes_get_a_smaller_first_step(seconds, workers):
     few = {"requests_per_second": 1.0, "write_requests_per_second": 1.0, "post_requests_per_second": 0.5}

@@ -46,7 +46,8 @@ def pick_hardest(kept: Iterable[KeptLoad], sightings: Iterable[Sighting]) -> lis
         if is_overload or not sighting.has_failed:
             picks = _add(picks, Pick(sighting.load, seen, sighting))
             picks = [
-                _learn(pick, capacity, seen) if _has_alike_writes(pick.load, sighting.load) else pick for pick in picks
+                _learn(pick, capacity, sighting.load) if _has_alike_writes(pick.load, sighting.load) else pick
+                for pick in picks
             ]
     return picks
 
@@ -68,10 +69,13 @@ def _find_capacity(sighting: Sighting, picks: Iterable[Pick]) -> Capacity | None
     return measure_capacity(load.occurrences[0], earlier, sighting.around) if load.is_burst else None
 
 
-def _learn(pick: Pick, capacity: Capacity | None, seen: Occurrence) -> Pick:
+def _learn(pick: Pick, capacity: Capacity | None, burst: HardLoad) -> Pick:
     """Return a load with the capacity that a burst of its kind has met, or without one that it has exceeded."""
     known = pick.load.capacity
-    if capacity is None and known is not None and not is_exceeded(known, seen):
+    # A much smaller burst may be the load's own tail, whose writes are not Pods and pass no webhook.
+    is_comparable = _SAME_FACTOR * burst.size >= pick.load.size
+    is_refuted = known is not None and is_comparable and is_exceeded(known, burst.occurrences[0])
+    if capacity is None and not is_refuted:
         return pick
     return pick._replace(load=replace(pick.load, capacity=capacity))
 
