@@ -82,7 +82,7 @@ class Interval(msgspec.Struct, omit_defaults=True):
 class IntervalRow(NamedTuple):
     """An interval with its length, and its start as a Unix time."""
 
-    resolution_seconds: int
+    step_seconds: int  # its resolution; the name is part of the stored format
     start: int
     interval: Interval
 

@@ -94,9 +94,7 @@ def _save(
             _LOG.debug("%s: its missed incidents were not analysed: %s", target.name, error)
     rows = (row for entry in entries for row in entry.intervals)
     # Fine intervals of long ago are needed only for the charts of incidents.
-    intervals = [
-        row for row in rows if incidents or row.resolution_seconds >= choose_resolution_seconds(now - row.start)
-    ]
+    intervals = [row for row in rows if incidents or row.step_seconds >= choose_resolution_seconds(now - row.start)]
     observed = [window for entry in entries for window in entry.observed]
     if not stop.is_set():
         sink.add_entry(Entry(target.name, None, incidents, observed, intervals), now, report)

@@ -269,7 +269,7 @@ class Record:
         return by_start
 
     def _add_interval(self, connection: sqlite3.Connection, operator: str, row: IntervalRow) -> None:
-        key = (operator, row.resolution_seconds, row.start)
+        key = (operator, row.step_seconds, row.start)
         stored = connection.execute("SELECT rowid, data FROM delays WHERE operator = ? AND step = ? AND start = ?", key)
         total = self._decode("delays", stored.fetchone(), Interval) or Interval()
         total.add(row.interval)
