@@ -83,7 +83,7 @@ def advise(inputs: AdviceInputs, previous: Previous | None = None) -> Decision:
     """Decide which settings an operator should run with."""
     previous = _add_published(previous or Previous(), inputs)
     standing = select_open(previous.needed, inputs.present)
-    inputs = dataclasses.replace(inputs, is_applied=bool(previous.needed) and not standing)
+    inputs = dataclasses.replace(inputs, applied_settings=() if standing else tuple(previous.needed))
     choice = _reuse_or_choose(inputs, standing, previous.choice)
     applied = {name: knob for name, knob in previous.needed.items() if name not in standing}
     steps_back = lowers_workers(choice.advice)
@@ -203,11 +203,11 @@ def _find_values(
         # Values that have been advised stay until the whole load is known.
         return stays if stays != inputs.current else step_within(backlog, ceilings, inputs)
     sized = [model for model in sized if not model.needs_first_step]
-    # Once a step is taken, only its result calls for another.
-    is_untried = all(
-        model.was_late and not model.is_late_now and inputs.current.is_at_least(model.measured) for model in sized
-    )
-    if inputs.is_quick or (inputs.is_applied and is_untried):
+    # Once a step is taken, only its result calls for another. An advised CPU limit is no cut of an unknown one.
+    has_advised_cpu = "cpu_cores" in inputs.applied_settings
+    taken = inputs.current.with_value("cpu_cores", math.inf) if has_advised_cpu else inputs.current
+    is_untried = all(model.was_late and not model.is_late_now and taken.is_at_least(model.measured) for model in sized)
+    if inputs.is_quick or (inputs.applied_settings and is_untried):
         return stays
     if inputs.planned is not None or any(model.misses_objective or not model.was_late for model in sized):
         # Each load costs its own runs, and what serves the major ones mostly serves the minor ones too.

@@ -39,7 +39,7 @@ class AdviceInputs:
     changes: Sequence[MeasuredChange] = ()  # the newest first
     harmful: HarmfulChange | None = None
     days: tuple[Day, ...] = ()
-    is_applied: bool = False  # whether the values of the last decision run now; `advise` sets it
+    applied_settings: tuple[str, ...] = ()  # those of the last advice, once all of it has been applied
     is_quick: bool = False  # simulate and search nothing, so that nothing slow holds up the report of an incident
 
     @classmethod

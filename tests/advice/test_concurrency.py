@@ -155,7 +155,7 @@ def test_unknown_busy_time_gives_no_number() -> None:
 @pytest.mark.parametrize(
     ("code", "reason"),
     [
-        (FindingCode.API_SERVER_SLOW, "API server takes the time"),
+        (FindingCode.API_SERVER_SLOW, "time goes to the API server"),
         (FindingCode.HOT_KEY, "one object"),
         (FindingCode.ERROR_RETRIES, "only fail faster"),
         (FindingCode.WRITE_CONFLICTS, "conflicts are not caused"),

@@ -1,7 +1,7 @@
 """Properties of the one decision, over drawn loads and drawn sequences of loads and changes."""
 
 import pytest
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
@@ -47,7 +47,7 @@ def test_late_load_with_busy_workers_gets_a_change_or_a_stated_limit(shape, work
     assert standing.status in (Status.CHANGE, Status.NEAREST)
     if standing.status is Status.NEAREST:
         assert standing.meets_objective is False
-        assert "limit" in describe_status(standing)
+        assert any(word in describe_status(standing) for word in ("limit", "bottleneck"))
 
 
 @given(SHAPES, WORKERS, QPS, st.booleans())
@@ -58,6 +58,7 @@ def test_applied_advice_is_not_advised_again(shape, workers, qps, remembers):
     assert get_changes(decide(loads, values | get_changes(first.advice), first if remembers else None).advice) == {}
 
 
+@example([(85.0, 20.0), 32.0, 1.0, "apply"], (6.0, 2.0))
 @given(st.lists(st.one_of(SHAPES, WORKERS, st.just("apply")), max_size=6), SHAPES)
 def test_any_sequence_starts_from_the_present_settings_and_rests_without_news(steps, first):
     values, loads, last = {"concurrency": 1.0, "qps": 100.0}, [], None

@@ -170,7 +170,7 @@ def test_quantities_are_normalised_by_load() -> None:
 def test_loads_that_differ_too_much_are_not_comparable(change: dict[str, float | None], words: str) -> None:
     result = compare(make_example(), make_example(change))
     assert result.outcome is Outcome.NOT_COMPARABLE
-    assert "factor 1.5" in result.reasons[0]
+    assert "factor of 1.5" in result.reasons[0]
     assert words in result.reasons[0]
     assert get_quantity(result, "ready_seconds_mean").trend is Trend.UNKNOWN
     assert get_quantity(result, "write_api_seconds_mean").trend is Trend.SAME
@@ -207,7 +207,7 @@ def test_five_times_the_reconciles_without_objects_is_not_comparable() -> None:
     lean: dict[str, float | None] = dict.fromkeys(DEMAND)
     result = compare(make_example(lean), make_example({**lean, **scaled(reconciles=5.0)}))
     assert result.outcome is Outcome.NOT_COMPARABLE
-    assert "factor 4: reconciles 300 -> 1,500" in result.reasons[0]
+    assert "factor of 4: reconciles 300 -> 1,500" in result.reasons[0]
     assert compare(make_example(), make_example(scaled(reconciles=5.0))).outcome is not Outcome.NOT_COMPARABLE
 
 
@@ -252,7 +252,7 @@ def test_a_refusal_is_not_comparable() -> None:
 def test_errors_that_dominate_one_side_are_not_comparable() -> None:
     """Keys in backoff do not wait for a worker."""
     result = compare(make_example(), make_example(scaled(write_api_seconds_mean=4.0), code=FindingCode.ERROR_RETRIES))
-    assert result.reasons == (Mentions("error-retries ... after only"),)
+    assert result.reasons == (Mentions("error-retries ... only after"),)
     assert Mentions("still comparable ... API server time ... 30 ms ... 120 ms (x 4)") in result.notes
 
 

@@ -78,7 +78,7 @@ class TestMeasure:
         )
         found = compare_with_example(quiet, has_loads=False)
         assert found.outcome is Outcome.NOT_COMPARABLE
-        assert found.summary == Mentions("factor 1.5 ... clusters created 100 -> 10")
+        assert found.summary == Mentions("factor of 1.5 ... clusters created 100 -> 10")
         assert {prediction.result.value for prediction in found.predictions} == {"not checked"}
         assert not is_settled(found)
 

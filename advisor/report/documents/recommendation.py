@@ -21,7 +21,7 @@ from advisor.report.summary.incident_wording import format_share, name_counted
 
 TITLE: Final = "Advisory report"
 SECTION: Final = "recommendation"
-_MIN_NAMED_SHARE: Final = 0.05
+_MIN_NAMED_SHARE: Final = 0.01
 _LOAD_HEADS: Final = ("load", "seen", "measured", "predicted now", "with the advice", "objective")
 _ABOUT_LOADS: Final = (
     "Times are operator delays: the median where measured, and the mean where predicted. "

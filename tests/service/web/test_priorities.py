@@ -107,7 +107,7 @@ class TestSidecar:
         world = World(kind=SIDECAR)
         over = [queue_view(("0", 0, 0.0, 40), ("-100", 0, 0.0, 12))] * 2
         store_views(world, [*STARVED, *over])
-        assert "not now, 45 s" in page(world, "/queues/one").text
+        assert "earlier, 45 s" in page(world, "/queues/one").text
 
     def test_classic_queue_from_sidecar_has_one_priority(self) -> None:
         world = World(kind=SIDECAR)
