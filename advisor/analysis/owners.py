@@ -52,6 +52,13 @@ def _divide(finding: Finding, reasons: tuple[Reason, ...]) -> Iterator[Problem]:
         yield Problem(rate(part, Grounds(stated=own)), owner, own)
 
 
+def is_echo(problem: Problem, report: Report) -> bool:
+    """Whether objects only show a failure that the operator itself has, and that is a problem of its own."""
+    own = {reason.kind for reason in report.reasons if reason.is_operator and reason.is_ongoing}
+    repeats = [reason.kind in own and not reason.is_operator for reason in problem.reasons]
+    return problem.owner is Owner.PLATFORM and bool(repeats) and all(repeats)
+
+
 def get_platform_problem(report: Report) -> Problem | None:
     """Return the platform's most severe ongoing problem; None if it has none."""
     problems = (

@@ -5,9 +5,8 @@ from collections import deque
 from typing import Final
 
 from advisor.delay.health import SETTLE_SECONDS
+from advisor.knowledge.defaults import USUAL_HANDOVER_SECONDS
 
-_HANDOVER_SECONDS: Final = 60.0
-"""In a rollout or restart, the next process starts and gets the lease within this time."""
 _MAX_DOWNTIMES: Final = 100
 
 
@@ -32,7 +31,7 @@ class Downtimes:
         if self._is_working and has_no_pod:
             self._since, self._is_working = time, False
         self._since = min(self._since, time)
-        if time - self._since >= _HANDOVER_SECONDS and not self._is_working:
+        if time - self._since >= USUAL_HANDOVER_SECONDS and not self._is_working:
             if self._times and self._times[-1][0] == self._since:
                 self._times.pop()
             self._times.append((self._since, time))

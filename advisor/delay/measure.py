@@ -83,6 +83,7 @@ class Measure:
     observed: Sequence[Window] = ()  # the times that have data, in order; none if there is no gap
     vanished_at: float | None = None  # the last trace of an operator that counts as down only because it is missing
     downtimes: Sequence[Window] = ()  # in which the operator answered no scrape
+    idle_starts: Sequence[Window] = ()  # in which a new process had not reconciled anything yet
     begins: Mapping[Category, Sequence[float]] = field(default_factory=dict)  # of the requests, in order
 
     def find_incidents(self) -> tuple[Incident, ...]:
@@ -107,6 +108,15 @@ class Measure:
         if self.observed and seconds < MAX_BLIND_SECONDS:
             seconds = sum(window.overlap(last_late, time) for window in self.observed)
         return seconds >= self.calm_seconds
+
+    def find_delaying_start(self, incident: Incident) -> Window | None:
+        """Return the idle start without which most late requests of an incident would have been in time."""
+        waits = [wait for wait in self.late if wait.request and incident.since <= wait.late_at <= incident.last_late]
+        for idle in self.idle_starts:
+            timely = sum(wait.seconds - idle.overlap(wait.since, wait.until) <= wait.allowed_seconds for wait in waits)
+            if 2 * timely > len(waits):
+                return idle
+        return None
 
     def select_counting(self) -> list[LateWait]:
         """Return the waits that became late while more were late than the objective allows, or shortly before."""

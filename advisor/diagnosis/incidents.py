@@ -6,17 +6,17 @@ from typing import Final
 
 import msgspec
 
+from advisor.delay.measure import CALM_SECONDS, LateWait, Measure
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.causes.loops import LOOP_TITLE, find_delaying_loop
 from advisor.diagnosis.engine import Diagnosis, is_cause, rule_for
-from advisor.diagnosis.findings import insufficient_data, operator_fails
+from advisor.diagnosis.findings import insufficient_data, operator_fails, resync_load
 from advisor.diagnosis.waits import CIRCUMSTANCES, WaitCause, covers_most, explain_wait
 from advisor.knowledge.logs import is_server_error
 from advisor.model.finding import Confidence, Finding, FindingCode
 from advisor.model.formatting import format_instant, format_kind
 from advisor.model.incident import Incident
 from advisor.model.reason import Owner, Reason, ReasonKind, Statement, StatementSource
-from advisor.model.signal import Window
 from advisor.model.signals import EpisodeKind
 from advisor.model.worker_time import WorkerTime
 from advisor.reasons.component import Stage
@@ -47,14 +47,26 @@ def explain_incidents(
     incidents: Sequence[Incident],
     diagnoses: Sequence[Diagnosis],
     reasons: Sequence[Reason],
-    downtimes: Sequence[Window] = (),
+    measure: Measure | None = None,
 ) -> tuple[list[Explained], list[Reason]]:
     """Return the incidents with their causes, and the reasons, of which a cause becomes the platform's."""
     explained, reasons = list[Explained](), list(reasons)
     for incident in incidents:
         reasons = [_give_to_platform(reason) if _is_quoted(reason, incident) else reason for reason in reasons]
-        explained.append(_explain(_close_if_idle(incident, diagnoses), diagnoses, reasons, downtimes))
+        explained.append(_explain(_close_if_idle(incident, diagnoses), diagnoses, reasons, measure))
     return explained, reasons
+
+
+def drop_operator_waits(reasons: Iterable[Reason], late: Sequence[LateWait]) -> list[Reason]:
+    """Drop the reasons that only say "not ready" of objects which were measured to wait for the operator."""
+
+    def is_operator_wait(reason: Reason) -> bool:
+        if reason.kind is not ReasonKind.CLUSTER_NOT_READY or not reason.is_vague:
+            return False
+        recent = (wait for wait in late if format_instant(wait.until + CALM_SECONDS) >= reason.last_seen)
+        return {wait.request.subject for wait in recent if wait.request}.issuperset(reason.objects)
+
+    return [reason for reason in reasons if not is_operator_wait(reason)]
 
 
 def end_operator_failures(reasons: Sequence[Reason], incidents: Iterable[Incident], last: Case) -> list[Reason]:
@@ -114,9 +126,9 @@ def _close_if_idle(incident: Incident, diagnoses: Sequence[Diagnosis]) -> Incide
 
 
 def _explain(
-    incident: Incident, diagnoses: Sequence[Diagnosis], reasons: Sequence[Reason], downtimes: Sequence[Window]
+    incident: Incident, diagnoses: Sequence[Diagnosis], reasons: Sequence[Reason], measure: Measure | None
 ) -> Explained:
-    """Find the one cause of an incident: a stated failure, an operator that was down, or what its wait shows."""
+    """Find the one cause of an incident: a stated failure, a downtime, a restart, or what its wait shows."""
     diagnosis = _choose_diagnosis(incident, diagnoses)
     causes = sorted(filter(_can_delay_requests, diagnosis.findings), key=lambda found: found.code in CIRCUMSTANCES)
     earlier = [other for other in diagnoses if other.case.episode.window.end <= diagnosis.case.episode.window.start]
@@ -124,12 +136,18 @@ def _explain(
     reasons = [reason for reason in reasons if not _is_earlier_exit(reason, incident, diagnosis.case)]
     reason = next((reason for reason in reasons if _stops_requests(reason, incident)), None)
     reason = reason or find_delaying_loop(incident, wait.finding, reasons, diagnosis.case.thresholds.hot_key_share)
+    downtimes = () if measure is None else measure.downtimes
     down_seconds = sum(window.overlap(incident.since, incident.last_late) for window in downtimes)
     if reason is not None:
         code, wait = get_finding_code(reason), WaitCause(None, worker_time=wait.worker_time if reason.loops else None)
         finding = make_stated_finding(reason, next((found for found in causes if found.code is code), None))
     elif covers_most(downtimes, incident) and not diagnosis.case.episode.is_outage:
         finding, causes, wait = operator_fails.describe_silence(diagnosis.case, down_seconds), [], WaitCause(None)
+    elif (
+        measure is not None and not diagnosis.case.episode.is_outage and (idle := measure.find_delaying_start(incident))
+    ):
+        finding = resync_load.describe_idle_start(diagnosis.case, idle.seconds)
+        wait = WaitCause(finding, finding.summary)
     elif wait.finding is not None:
         finding = wait.finding
     else:

@@ -22,6 +22,7 @@ from advisor.diagnosis.engine import (
 from advisor.diagnosis.episode_findings import rate_episode
 from advisor.diagnosis.incidents import (
     Explained,
+    drop_operator_waits,
     end_operator_failures,
     explain_incidents,
     get_finding_code,
@@ -74,8 +75,9 @@ def diagnose_observation(
     The objective decides the severities of what holds. The diagnoses keep their own, since other settings can also
     shorten waits that meet it. ``recorded`` are those of the incidents that a service knows.
     """
+    reasons = drop_operator_waits(reasons, () if measure is None else measure.late)
     diagnoses = [_name_drivers(diagnose(case), reasons) for case in cases]
-    explained, reasons = explain_incidents(incidents, diagnoses, reasons, () if measure is None else measure.downtimes)
+    explained, reasons = explain_incidents(incidents, diagnoses, reasons, measure)
     by_since, sampled_since = {known.incident.since: known for known in recorded}, _find_settings_begin(cases)
     explained = [choose_cause(found, by_since.get(found.incident.since), sampled_since) for found in explained]
     # The measure also has the incidents before a rollout, with which the cases may begin.

@@ -14,6 +14,17 @@ _LAST_INSTANT = 253402300799.0  # the end of the year 9999
 _BYTE_STEPS = ((1024.0**3, "GiB"), (1024.0**2, "MiB"), (1024.0, "KiB"))
 
 
+def capitalise(text: str) -> str:
+    """Begin a sentence with a capital letter, unless it begins with a name or a flag."""
+    return text[0].upper() + text[1:] if text.partition(" ")[0].rstrip(",:").isalpha() else text
+
+
+def uncapitalise(text: str) -> str:
+    """Lower the first letter to continue a sentence; RayCluster, Pod and CPU keep their capitals."""
+    word = text.partition(" ")[0]
+    return text[0].lower() + text[1:] if word.istitle() and not word.startswith(("Pod", "Workload")) else text
+
+
 def format_value(value: float, unit: Unit | str) -> str:
     """Format ``0.0284`` seconds as ``28.4 ms``, a ratio of ``0.961`` as ``96%`` and so on."""
     formatter = _FORMATTERS.get(unit)

@@ -210,6 +210,7 @@ class Reason(msgspec.Struct, frozen=True, kw_only=True):
     is_operator: bool = False  # whether the operator itself is held up, and with it every object
     when: str = ""  # its time in words, if it was pasted: then the two times may be estimates
     is_recognised: bool = False  # whether its message has a meaning of its own, although its kind is vague
+    is_unexplained: bool = False  # whether only our model of KubeRay says that the objects wait
     has_failed: bool = False  # whether the objects have failed for good; it is then not ongoing, but not over either
     is_usual: bool = False  # whether the objects wait for a node no longer than one takes to come; it is no finding
     retry_by: str | None = None

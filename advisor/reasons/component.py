@@ -109,6 +109,7 @@ class Pattern:
     is_routine: bool = False  # means nothing before it has lasted longer than usual, even if it was pasted
     is_last_word: bool = False  # supersedes its object's other statements of the same kind
     is_node_loss: bool = False  # the Pod went with its node, which is no loop however often it happens
+    is_unexplained: bool = False  # only our model of KubeRay says that the object waits
     ended_by: frozenset[str] | None = None
     meaning: str = ""
     fix: str = ""

@@ -8,7 +8,7 @@ from typing import Final, Self
 
 from msgspec import structs
 
-from advisor.model.formatting import format_instant
+from advisor.model.formatting import capitalise, format_instant
 from advisor.model.reason import OPERATOR_KIND, Loop, ObjectId, Reason, ReasonKind, StatementSource
 from advisor.reasons.component import Stage
 from advisor.reasons.explanation import explain
@@ -123,10 +123,11 @@ def _make_reason(group: Sequence[Blocked]) -> Reason:
         last_seen=format_instant(max(blocked.last for blocked in group)),
         next_step=explanation.command,
         fix=explanation.fix,
-        summary=summary[0].upper() + summary[1:],
+        summary=capitalise(summary),
         is_ongoing=first.is_ongoing,
         is_operator=is_operator,
         is_recognised=match.kind.is_vague and not match.is_vague,
+        is_unexplained=match.pattern.is_unexplained,
         has_failed=match.has_failed,
         retry_by=None if shown.retry_by is None else format_instant(shown.retry_by),
         is_usual=all(blocked.is_usual for blocked in group),

@@ -9,7 +9,6 @@ from advisor.model.reason import Owner, Reason, ReasonKind
 from advisor.reasons.holds import Hold
 from advisor.reasons.kinds import OUTAGES, PAGES, get_owner, is_queueing
 
-UNEXPLAINED_WAIT: Final = "the operator has no backlog but does not act, and the wait is unexplained"
 _CRITICAL_OBJECT_SECONDS: Final = 1500.0
 _MAX_COUNTED_SECONDS: Final = 300.0
 """Five objects for five minutes are critical, or 25 for one. Fewer than five never are: time alone makes no outage."""
@@ -48,7 +47,7 @@ def rate_reason(reason: Reason) -> Severity:
         return Severity.INFO
     if reason.kind is ReasonKind.QUEUED or is_queueing(reason.kind, reason.owner):
         return Severity.WARNING
-    if reason.meaning == UNEXPLAINED_WAIT:  # it may be an error of our model
+    if reason.is_unexplained:  # it may be an error of our model
         return Severity.WARNING
     seconds = (datetime.fromisoformat(reason.last_seen) - datetime.fromisoformat(reason.first_seen)).total_seconds()
     return rate_blocked(reason.object_count, seconds)

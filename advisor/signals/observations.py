@@ -42,7 +42,7 @@ from advisor.signals.requests.combining import add_downtimes, add_estimate
 from advisor.signals.requests.estimate import OperatorSeries, estimate_delay, list_delay_ranges, list_failing_waits
 from advisor.signals.requests.estimated_loads import estimate_loads, list_late_bursts
 from advisor.signals.requests.loads import list_request_loads
-from advisor.signals.requests.periods import skip_handover
+from advisor.signals.requests.periods import find_idle_starts, skip_handover
 from advisor.signals.requests.stops import find_downtimes, find_failing_writes
 from advisor.signals.samples.curves import Gauge, merge_times
 from advisor.signals.samples.instances import LEASE, Instances, is_foreign
@@ -149,8 +149,11 @@ class Observations:
             estimated = self._estimate_delay(series, now, objective) if self._unwatched else None
             failing = list_failing_waits(series, objective)
             measured = add_estimate(measured, scrapes[0], failing, estimated, self._unwatched)
+        if measured is None:
+            return None
         downtimes = [stop.window for stop in find_downtimes(self._up, self._answered)]
-        return None if measured is None else add_downtimes(measured, downtimes, self.downtimes)
+        idle_starts = tuple(find_idle_starts(series, (start for start in self.starts if start > scrapes[0])))
+        return replace(add_downtimes(measured, downtimes, self.downtimes), idle_starts=idle_starts)
 
     def _estimate_delay(self, series: OperatorSeries, now: float, objective: Objective) -> Measure | None:
         scrapes = self._all_scrapes

@@ -11,7 +11,7 @@ from advisor.advice.loads.server_capacity import describe_capacity
 from advisor.advice.results.explanation import count_workers
 from advisor.advice.search import Sizing
 from advisor.model.advice import Capacity
-from advisor.model.formatting import format_kind, format_setting, format_value
+from advisor.model.formatting import capitalise, format_kind, format_setting, format_value
 from advisor.model.signal import Unit
 
 _RESTART_SECONDS: Final = 30.0
@@ -37,7 +37,7 @@ def explain_value(model: LoadModel, current: Sizing, chosen: Sizing) -> str:
     unit = {"concurrency": "worker-seconds", "qps": "tokens of the client limiter", "cpu_cores": "CPU-seconds"}[name]
     now, then = (_format_seconds(work / sizing.get(name)) for sizing in (current, chosen))
     times = f"{now} with {_name(name, current)}, {then} with {chosen.get(name):g}"
-    return f"{load[0].upper()}{load[1:]} {_format_number(work)} {unit}: {times}."
+    return f"{capitalise(load)} {_format_number(work)} {unit}: {times}."
 
 
 def _explain_rate(queue: Queue, name: str, chosen: Sizing) -> str:
@@ -66,7 +66,7 @@ def explain_step_back(capacity: Capacity) -> str:
     text, parallel = describe_capacity(capacity), capacity.after.parallel
     slowdown = parallel / capacity.served_writes
     return (
-        f"{text[0].upper()}{text[1:]}. Writes were {slowdown:.2g} times slower, so "
+        f"{capitalise(text)}. Writes were {slowdown:.2g} times slower, so "
         f"{parallel:.3g} / {slowdown:.2g} = {capacity.served_writes:.2g} are served at a time. The others only queue."
     )
 

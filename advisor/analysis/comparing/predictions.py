@@ -101,7 +101,7 @@ def list_deviations(advice: Advice, settings: Settings, *, is_exact: bool = Fals
     after = get_known_values(settings)
     advised = [(knob, after.get(name)) for name, knob in advice.knobs() if knob.should_change]
     if advised and all(value is not None and value == knob.current for knob, value in advised):
-        yield "nothing of what was advised was set"
+        yield "none of the advised values was set"
     for name, knob in advice.knobs():
         text = _describe_deviation(knob, after.get(name), is_exact=is_exact)
         if text:
@@ -114,11 +114,10 @@ def _describe_deviation(knob: KnobAdvice, actual: float | None, *, is_exact: boo
     if actual is None:
         # A limit that was not known before is no part of the forecast either.
         is_forecast = knob.should_change and knob.current is not None
-        return f"was to become {knob.value:g} and is not known after" if is_forecast else ""
+        return f"is not known after the change (advised: {knob.value:g})" if is_forecast else ""
     accepted = [rank_value(knob.value)]
     if not is_exact and knob.current is not None:
         accepted.append(rank_value(knob.current))
     if min(accepted) <= rank_value(actual) <= max(accepted):
         return ""
-    verb = "become" if knob.should_change else "stay"
-    return f"was to {verb} {knob.value:g} and is {actual:g}"
+    return f"is {actual:g} instead of the advised {knob.value:g}"

@@ -10,7 +10,7 @@ from advisor.diagnosis.candidates import LIKELY, REMOTE, Candidate, get_support,
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.model.finding import Confidence, Evidence, Finding, FindingCode, Severity
-from advisor.model.formatting import format_value
+from advisor.model.formatting import capitalise, format_value
 from advisor.model.signals import ControllerSignals, KeyLoad
 
 _PAGE = Page(
@@ -242,7 +242,7 @@ def _summary(case: Case, key: KeyLoad | None, name: str) -> str:
         return "Objects wait although reconcile workers are idle, so they wait for their own running reconcile."
     rate = causes.get_key_rate(case, key)
     if not key.name:  # a description begins the sentence, and not an object's name
-        name = name[0].upper() + name[1:]
+        name = capitalise(name)
     if rate >= case.thresholds.hot_key_per_second:
         return f"{name} is reconciled {format_value(rate, 'per_second')}, far more often than any timer causes."
     return f"{name} takes most of the time by itself, and its reconciles cannot run in parallel."

@@ -4,6 +4,7 @@ from advisor.diagnosis.candidates import EVEN, LIKELY, Candidate
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.findings.operator_fails import READ_PREVIOUS_LOG
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
+from advisor.knowledge.defaults import USUAL_HANDOVER_SECONDS
 from advisor.model.finding import Finding, FindingCode, Severity
 
 _PAGE = Page(
@@ -33,8 +34,6 @@ _PAGE = Page(
 )
 
 _HOUR_SECONDS = 3600.0
-_HANDOVER_SECONDS = 60.0
-"""A lease lasts 15 s (controller-runtime, pkg/manager/internal.go), and a scrape on each side may show no leader."""
 
 
 def _examine(case: Case) -> Finding | None:
@@ -55,7 +54,7 @@ def _examine(case: Case) -> Finding | None:
 def _standby(case: Case) -> Finding:
     # In a rollout, the new process waits until the lease of the old one has expired.
     follows_leader = case.episode.is_rollout or case.whole.process.leader.at_least(0.5)
-    is_handover = case.signals.window.seconds <= _HANDOVER_SECONDS and follows_leader
+    is_handover = case.signals.window.seconds <= USUAL_HANDOVER_SECONDS and follows_leader
     return finding(
         case,
         _PAGE,

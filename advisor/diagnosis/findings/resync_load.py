@@ -9,12 +9,12 @@ from advisor.diagnosis.findings.operator_fails import READ_PREVIOUS_LOG
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.knowledge.defaults import PRIORITY_INITIAL_LIST
 from advisor.model.finding import Check, Confidence, Finding, FindingCode
-from advisor.model.formatting import format_value
+from advisor.model.formatting import format_age, format_value
 from advisor.model.signals import ControllerSignals, EpisodeKind
 
 _PAGE = Page(
     code=FindingCode.RESYNC_LOAD,
-    title="The initial list is being processed",
+    title="A restart or resync has queued every object",
     decisions=(Decision("All keys queued after a start", "find out why it restarted"),),
     meaning=(
         "After a start or a change of leader every object enters the queue immediately (at priority -100 from KubeRay "
@@ -62,6 +62,23 @@ def _examine(case: Case) -> Finding | None:
         title="New settings were rolled out",
         summary="The operator started with changed settings and reconciles every object once, as after every start.",
         next_steps=(),
+    )
+
+
+def describe_idle_start(case: Case, seconds: float) -> Finding:
+    """Return the finding for requests that were late only because a new process had not begun to reconcile."""
+    return finding(
+        case,
+        _PAGE,
+        summary=(
+            f"After its restart, the operator reconciled nothing for at least {format_age(seconds)}: "
+            "a new process first waits for the leader lease, and lists all objects."
+        ),
+        shown=(),
+        next_steps=(
+            "this passes by itself. If it was no planned rollout, find out why it restarted",
+            READ_PREVIOUS_LOG,
+        ),
     )
 
 
@@ -254,7 +271,7 @@ def _suspect_backlog(case: Case, controller: ControllerSignals) -> Candidate:
 RULE = Rule(
     _PAGE,
     _examine,
-    past_title="the operator had just started and reconciled every object",
+    past_title="a restart or resync had queued every object",
     excludes=(FindingCode.HEALTHY,),
     suspect=_suspect,
     causal_order=110,

@@ -46,7 +46,7 @@ from advisor.reasons.grouping import Blocked
 from advisor.reasons.holds import Hold
 from advisor.reasons.judge import Judge
 from advisor.reasons.matching import Match
-from advisor.reasons.ranking import UNEXPLAINED_WAIT, find_best_hold
+from advisor.reasons.ranking import find_best_hold
 
 MAX_REPORT_CHAINS: Final = 20
 _TIMED_LINKS: Final = (LinkKind.OPERATOR, LinkKind.DEMAND, LinkKind.AUTOSCALER, LinkKind.CLEANUP)
@@ -67,7 +67,8 @@ _TERMINATING: Final = Pattern(
 )
 _UNEXPLAINED: Final = Pattern(
     ReasonKind.OTHER,
-    meaning=UNEXPLAINED_WAIT,
+    is_unexplained=True,
+    meaning="the operator has no backlog but does not act, and the wait is unexplained",
     fix="Read the object's Events and the operator's log, and look for fields that are new in your KubeRay.",
     owner=Owner.WORKLOAD,
 )

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from advisor.advice.loads import naming
 from advisor.model.advice import Advice, Day, HardLoad, Occurrence, Recommendation, Status
-from advisor.model.formatting import UNKNOWN, format_kind, format_value
+from advisor.model.formatting import UNKNOWN, capitalise, format_kind, format_value
 from advisor.model.incident import Objective
 from advisor.model.signal import Unit
 from advisor.report import report_wording as wording
@@ -16,7 +16,6 @@ from advisor.report.document_model import Block, Chart, Code, Heading, Line, Par
 from advisor.report.summary import load_wording
 from advisor.report.summary.delay_curve import draw_delay_curve
 from advisor.report.summary.entries import choose_patches, make_patch_code
-from advisor.report.summary.headline import capitalise
 from advisor.report.summary.incident_wording import format_share, name_counted
 
 TITLE: Final = "Advisory report"

@@ -8,7 +8,7 @@ from advisor.diagnosis.engine import is_cause, rule_for
 from advisor.diagnosis.time_wording import describe_room
 from advisor.model.advice import Patch, Prediction
 from advisor.model.finding import FindingCode, Severity
-from advisor.model.formatting import describe_quantity, format_instant, format_value
+from advisor.model.formatting import capitalise, describe_quantity, format_instant, format_value
 from advisor.model.reason import Reason, ReasonKind
 from advisor.model.report import EpisodeReport, Report
 from advisor.model.signal import Unit
@@ -205,9 +205,7 @@ def _describe_gain(report: Report) -> str:
     effect = f"{then} (simulated, 80 % interval {low} to {high})"
     effect = effect if gain.simulated else f"between {low} and {high} (a range from formulas)"
     effect = f"{effect} {gain.condition}".strip()
-    return headline.capitalise(
-        f"{describe_quantity(gain.quantity)} {now} -> {effect}{describe_assumed(report.recommendation)}."
-    )
+    return capitalise(f"{describe_quantity(gain.quantity)} {now} -> {effect}{describe_assumed(report.recommendation)}.")
 
 
 def _make_others(report: Report) -> Iterator[Block]:
@@ -218,7 +216,7 @@ def _make_others(report: Report) -> Iterator[Block]:
         blocks = _quote_reason(reason, describe_time(reason, report))
         yield Entry("Also", blocks, rank=_USEFUL if place else _IMPORTANT)
     lines: list[Line] = [
-        (f"{headline.capitalise(headline.describe_cause(finding))} (", Span(finding.code.value, "code"), ").")
+        (f"{capitalise(headline.describe_cause(finding))} (", Span(finding.code.value, "code"), ").")
         for finding in report.findings[1:]
         if finding.severity is not Severity.INFO and not finding.is_stated and finding.until in (None, first.until)
     ]

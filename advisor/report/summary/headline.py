@@ -5,7 +5,15 @@ from typing import Final
 
 from advisor.diagnosis.engine import is_cause, rule_for
 from advisor.model.finding import Finding, Severity
-from advisor.model.formatting import format_age, format_clock, format_instant, format_kind, format_value
+from advisor.model.formatting import (
+    capitalise,
+    format_age,
+    format_clock,
+    format_instant,
+    format_kind,
+    format_value,
+    uncapitalise,
+)
 from advisor.model.incident import Incident
 from advisor.model.reason import Reason
 from advisor.model.report import EpisodeReport, Report
@@ -64,17 +72,6 @@ def describe_past(start: float, end: float, now: float) -> str:
 def describe_cause(finding: Finding) -> str:
     """Return a finding's title as a part of a sentence, in the past tense if it is over."""
     return (finding.until is not None and rule_for(finding.code).past_title) or uncapitalise(finding.title)
-
-
-def capitalise(text: str) -> str:
-    """Begin a sentence with a capital letter, unless it begins with a name or a flag."""
-    return text[0].upper() + text[1:] if text.partition(" ")[0].isalpha() else text
-
-
-def uncapitalise(text: str) -> str:
-    """Lower the first letter to continue a sentence; RayCluster, Pod and CPU keep their capitals."""
-    word = text.partition(" ")[0]
-    return text[0].lower() + text[1:] if word.istitle() and not word.startswith(("Pod", "Workload")) else text
 
 
 def get_leading_reason(report: Report) -> Reason | None:

@@ -3,7 +3,7 @@
 from typing import Final
 
 from advisor.diagnosis.engine import rule_for
-from advisor.model.formatting import format_age, format_clock, format_instant, format_value
+from advisor.model.formatting import format_age, format_clock, format_instant, format_value, uncapitalise
 from advisor.model.incident import Category, CategoryShare, Delay, DelayOrigin, Incident, RequestKind
 from advisor.model.signal import Unit
 
@@ -59,8 +59,7 @@ def describe_cause(incident: Incident) -> str:
     if incident.cause is None:
         return "the cause is not proven"
     rule = rule_for(incident.cause)
-    text = incident.reason or (incident.until is not None and rule.past_title) or rule.title
-    return text[0].lower() + text[1:] if text.partition(" ")[0].istitle() else text
+    return uncapitalise(incident.reason or (incident.until is not None and rule.past_title) or rule.title)
 
 
 def describe_cost(incident: Incident) -> str:

@@ -6,7 +6,7 @@ from advisor.advice.loads.kept import is_late_with, is_served_with
 from advisor.advice.loads.naming import format_time
 from advisor.advice.values import get_present_values
 from advisor.model.advice import Recommendation, Status
-from advisor.model.formatting import format_value
+from advisor.model.formatting import capitalise, format_value
 from advisor.model.signal import Unit
 from advisor.report.report_wording import format_setting_changes
 
@@ -27,7 +27,7 @@ def describe_status(recommendation: Recommendation) -> str:
             step = ", and ".join(steps) or "go back to the earlier release"
             if is_offer(recommendation):
                 return f"No load has missed the objective. You may {step}."
-            return f"{step[0].upper()}{step[1:]}. {_describe_effect(recommendation, loads + condition)}".strip()
+            return f"{capitalise(step)}. {_describe_effect(recommendation, loads + condition)}".strip()
         case Status.SUFFICES:
             is_measured = all(is_served_with(load, present) for load in recommendation.loads)
             verdict = f"suffice for {loads}" if is_measured else f"are expected to suffice for {loads}{condition}"

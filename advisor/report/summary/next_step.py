@@ -11,17 +11,15 @@ from advisor.knowledge.defaults import FLAGS
 from advisor.knowledge.known_bugs import RELEASES
 from advisor.model.advice import Direction, HardLoad, KnobAdvice, Status
 from advisor.model.finding import Question, Severity
-from advisor.model.formatting import format_setting
+from advisor.model.formatting import capitalise, format_setting, uncapitalise
 from advisor.model.inputs.change import ChangedSetting
 from advisor.model.reason import ReasonKind
 from advisor.model.report import Report
 from advisor.report.summary.headline import (
-    capitalise,
     get_leading_incident,
     get_leading_reason,
     get_measured_period,
     has_only_bug,
-    uncapitalise,
 )
 from advisor.report.summary.incident_wording import name_holders
 

@@ -6,7 +6,7 @@ from typing import Final, NamedTuple
 from advisor.analysis.comparing.comparison import DELAY
 from advisor.analysis.comparing.predictions import MEAN_DELAY
 from advisor.model.advice import Patch, Prediction
-from advisor.model.formatting import describe_quantity, format_value
+from advisor.model.formatting import capitalise, describe_quantity, format_value
 from advisor.model.results.comparison import ChangePrediction, ChangeState, Outcome, PredictionResult
 from advisor.model.signal import Unit
 from advisor.report.documents.comparison_wording import format_load_delay, name_load
@@ -89,7 +89,7 @@ def explain_verdict(change: Change) -> str:
     comparison, wait = change.measured.comparison, get_wait(change)
     # The summary's lead repeats the verdict.
     reason = comparison.summary.partition(": ")[2] or comparison.summary
-    reason = f"{reason[:1].upper()}{reason[1:]}"
+    reason = capitalise(reason)
     if change.state is ChangeState.NOT_COMPARABLE:
         return f"{reason} A comparable load within a week of the change will decide."
     if change.state is ChangeState.OVERTAKEN:

@@ -10,6 +10,7 @@ from advisor.diagnosis.engine import rule_for
 from advisor.model.advice import Status
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.formatting import format_age, format_clock, format_instant
+from advisor.model.incident import Incident
 from advisor.model.report import Report
 from advisor.report.summary import make_summary
 from advisor.report.summary.headline import get_leading_incident
@@ -48,25 +49,38 @@ def describe_turn(recorded: RecordedIncident, time: float, report: Report | None
         incident=incident,
         incident_id=recorded.id,
     )
-    leading = None if report is None else get_leading_incident(report)
-    summary = make_summary(report) if report and leading and leading.since == incident.since else None
-    standing = None if report is None else report.recommendation
     if incident.until is not None:
-        text = f"{headline} {describe_cost(incident)}"
-        if report is not None and report.ongoing_incident is None and get_platform_problem(report) is not None:
-            return replace(notice, summary=join_lines(text, describe_end(report).summary), next_step="")
-        if standing is not None and standing.is_provisional:
-            return replace(notice, summary=text, next_step=_REFINING)
-        # Nothing is left to do about an outage that is over, but a load comes again.
-        step = None if report is None or summary is None else make_next_step(report)
-        return replace(notice, summary=text, next_step=step.text if step and step.changes_settings else "")
+        return _add_end(notice, incident, report)
+    return notice if report is None else _add_begin(notice, recorded, report)
+
+
+def _add_begin(notice: Notice, recorded: RecordedIncident, report: Report) -> Notice:
+    standing = report.recommendation
     if not notice.next_step and standing is not None and standing.needed and standing.status is Status.CHANGE:
         notice = replace(notice, next_step=f"The recommendation stands: {describe_status(standing)}")
-    if report is None or summary is None:
+    if not _is_leading(recorded.incident, report):
         return notice
-    patch = format_patches(report.advice.patches if report.change else ())
-    text = join_lines(summary.headline, recorded.quote)
-    return replace(notice, summary=text, affected=summary.affected, patch=patch)
+    summary, patch = make_summary(report), format_patches(report.advice.patches if report.change else ())
+    return replace(notice, summary=join_lines(summary.headline, recorded.quote), affected=summary.affected, patch=patch)
+
+
+def _add_end(notice: Notice, incident: Incident, report: Report | None) -> Notice:
+    """Nothing is left to do about an outage that is over, but a load comes again."""
+    notice = replace(notice, summary=f"{notice.verdict} {describe_cost(incident)}", next_step="")
+    if report is None:
+        return notice
+    if report.ongoing_incident is None and get_platform_problem(report) is not None:
+        return replace(notice, summary=join_lines(notice.summary, describe_end(report).summary))
+    if report.recommendation is not None and report.recommendation.is_provisional:
+        return replace(notice, next_step=_REFINING)
+    if _is_leading(incident, report) and (step := make_next_step(report)).changes_settings:
+        return replace(notice, next_step=step.text)
+    return notice
+
+
+def _is_leading(incident: Incident, report: Report) -> bool:
+    leading = get_leading_incident(report)
+    return leading is not None and leading.since == incident.since
 
 
 def summarise_missed(missed: Sequence[RecordedIncident], time: float) -> Notice:

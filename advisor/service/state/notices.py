@@ -15,7 +15,7 @@ from urllib.parse import quote
 import msgspec
 from msgspec.structs import replace
 
-from advisor.analysis.owners import Problem, count_by_namespace, list_problems
+from advisor.analysis.owners import Problem, count_by_namespace, is_echo, list_problems
 from advisor.diagnosis.engine import rule_for
 from advisor.diagnosis.rating import is_during_incident
 from advisor.model.advice import Status
@@ -126,7 +126,7 @@ def decide_notices(
     problems = _by_key(report)
     after, notices = dict[str, SentNotice](), list[Notice]()
     known = {_get_present_key(key, sent, problems): sent for key, sent in known.items()}
-    problems = {key: problem for key, problem in problems.items() if key in known or not _is_echo(problem, report)}
+    problems = {key: problem for key, problem in problems.items() if key in known or not is_echo(problem, report)}
     present = (finding for finding in report.findings if finding.until is None)
     lacks_data = any(finding.refuses or finding.code is FindingCode.INSUFFICIENT_DATA for finding in present)
     for key in {**problems, **known}:
@@ -155,13 +155,6 @@ def decide_notices(
             text = describe_end(report) if problem is None or is_displaced else describe_problem(report, problem)
             notices.append(replace(_make_notice(operator, kind, code, sent, text, time, report.verdict), owner=owner))
     return after, tuple(notices)
-
-
-def _is_echo(problem: Problem, report: Report) -> bool:
-    """Whether objects only show a failure that the operator itself has, and that gets its own notice."""
-    own = {reason.kind for reason in report.reasons if reason.is_operator and reason.is_ongoing}
-    repeats = [reason.kind in own and not reason.is_operator for reason in problem.reasons]
-    return problem.owner is Owner.PLATFORM and bool(repeats) and all(repeats)
 
 
 def _is_new_outage(sent: SentNotice | None, problem: Problem) -> bool:

@@ -13,7 +13,7 @@ from urllib.parse import quote, urlencode
 import msgspec
 from flask import Response, abort, current_app, request, url_for
 
-from advisor.model.formatting import format_instant
+from advisor.model.formatting import capitalise, format_instant
 from advisor.report.document_model import Block, Document, Headline, Html, Paragraph, Section, Span
 from advisor.report.rendering import html_document
 from advisor.report.rendering.html_document import page, served_page, style_text
@@ -299,6 +299,6 @@ def make_error_response(status: HTTPStatus, detail: str) -> Response:
     if request.path.startswith(_API) or request.path == "/mcp":
         body = {"type": "about:blank", "title": status.phrase, "status": int(status), "detail": detail}
         return Response(msgspec.json.encode(body), status=status, content_type=PROBLEM_TYPE)
-    sentence = f"{detail[:1].upper()}{detail[1:]}."
+    sentence = f"{capitalise(detail)}."
     section = Section("What is wrong", [Paragraph(sentence)], "detail")
     return render_view(View(title=status.phrase, headline=Headline(status.phrase), sections=[section], status=status))

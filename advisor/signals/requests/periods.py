@@ -1,8 +1,10 @@
 """The times in which an operator served requests with the same settings."""
 
 from bisect import bisect_left
+from collections.abc import Iterable, Iterator
 from typing import Final
 
+from advisor.knowledge.defaults import USUAL_HANDOVER_SECONDS
 from advisor.model.signal import Window
 from advisor.signals.requests.estimate import OperatorSeries
 
@@ -25,6 +27,15 @@ def skip_handover(series: OperatorSeries, lifetime: Window) -> Window:
         if _count_reconciles(series, lifetime.start, time) > listed:
             return Window(time, lifetime.end)
     return Window(latest, lifetime.end)
+
+
+def find_idle_starts(series: OperatorSeries, starts: Iterable[float]) -> Iterator[Window]:
+    """Yield the times from a process start to the last scrape before its first reconcile, as far as that is usual."""
+    scrapes = series.scrapes
+    for start in starts:
+        early = scrapes[bisect_left(scrapes, start) : bisect_left(scrapes, start + USUAL_HANDOVER_SECONDS)]
+        if idle := [time for time in early if not _count_reconciles(series, start, time)]:
+            yield Window(start, idle[-1])
 
 
 def _count_reconciles(series: OperatorSeries, start: float, end: float) -> float:

@@ -116,7 +116,7 @@ def _describe(change: Change, now: float) -> Iterator[Block]:
         legend = "" if result is None else f" Bracket: the forecast. The result is {_RESULTS[result]}."
         yield Paragraph(f"Upper bar: before. Lower bar: after.{legend}", is_note=True)
     if change.predicted is not None and change.predicted.reason:
-        yield Paragraph(f"Not predicted: {change.predicted.reason}.", is_note=True)
+        yield Paragraph(f"No forecast applies: {change.predicted.reason}.", is_note=True)
     if change.measured is not None and change.outcome is Outcome.WORSE and change.following is None:
         for patch in choose_patches(change.measured.patches_back):
             yield Paragraph("To go back:" if patch.command else f"To go back ({patch.title}):")

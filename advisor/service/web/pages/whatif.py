@@ -16,7 +16,7 @@ from advisor.analysis.whatif.candidate_settings import (
 from advisor.analysis.whatif.job_queue import Phase
 from advisor.analysis.whatif.runner import BusyError, WhatIfRun
 from advisor.errors import NothingToAnalyseError
-from advisor.model.formatting import format_age
+from advisor.model.formatting import capitalise, format_age
 from advisor.model.report import Report
 from advisor.report.document_model import (
     Block,
@@ -274,7 +274,7 @@ def _progress(run: WhatIfRun) -> Iterator[Block]:
     elif run.phase is Phase.RUNNING:
         yield Paragraph(f"Simulating: {run.step or 'starting'}.", role="status")
     else:
-        why = f" {run.error[:1].upper()}{run.error[1:]}." if run.error else ""
+        why = f" {capitalise(run.error)}." if run.error else ""
         yield Paragraph(f"{_OVER[run.phase]}{why}", style="stale", role="status")
     if run.phase.is_active:
         yield Paragraph("This page updates itself. Closing it stops the simulation.", is_note=True)

@@ -8,12 +8,11 @@ from flask import url_for
 from advisor.advice.loads.kept import get_last_with
 from advisor.advice.values import get_present_values
 from advisor.model.advice import Advice, Knob, Recommendation, Status
-from advisor.model.formatting import UNKNOWN, format_setting
+from advisor.model.formatting import UNKNOWN, capitalise, format_setting
 from advisor.report.document_model import Block, Bullets, Fold, Headline, Paragraph, Row, Section, Span, Table
 from advisor.report.documents import recommendation as document
 from advisor.report.summary import load_wording
 from advisor.report.summary.delay_curve import SETTING_TITLES
-from advisor.report.summary.headline import capitalise
 from advisor.service.state.change_log import list_changes
 from advisor.service.state.freshness import explain_outdated
 from advisor.service.state.service_state import Service

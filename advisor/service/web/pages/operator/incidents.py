@@ -9,7 +9,7 @@ from urllib.parse import urlencode
 
 from flask import abort, request, url_for
 
-from advisor.model.formatting import format_age
+from advisor.model.formatting import capitalise, format_age
 from advisor.model.incident import Incident, Request
 from advisor.model.report import Timeline
 from advisor.model.results.load_history import PriorityHistory
@@ -31,7 +31,6 @@ from advisor.report.document_model import (
 from advisor.report.report_wording import select_evidence
 from advisor.report.summary import incident_wording as wording
 from advisor.report.summary.entries import make_step_blocks
-from advisor.report.summary.headline import capitalise
 from advisor.report.summary.next_step import NextStep
 from advisor.service.record.values import Delivery, DeliveryState, Ending, IncidentDetails, RecordedIncident
 from advisor.service.state.change_log import Change, list_changes

@@ -5,11 +5,11 @@ from typing import Final
 
 from flask import url_for
 
+from advisor.model.formatting import capitalise
 from advisor.model.reason import Owner
 from advisor.model.results.fleet import FleetVerdict
 from advisor.reasons.kinds import PAGES
 from advisor.report.document_model import Row, Span
-from advisor.report.summary.headline import capitalise
 from advisor.service.web.pages.components import link_team
 
 _MAX_NAMESPACES: Final = 3

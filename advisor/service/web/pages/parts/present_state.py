@@ -4,13 +4,12 @@ from collections.abc import Callable, Iterator
 from typing import Final, NamedTuple
 
 from advisor.analysis.owners import get_platform_problem
-from advisor.model.formatting import format_age
+from advisor.model.formatting import capitalise, format_age
 from advisor.model.incident import Incident
 from advisor.model.report import Report
 from advisor.model.results.checks import Link, Outcome
 from advisor.report.document_model import Block, Paragraph
 from advisor.report.summary import make_summary
-from advisor.report.summary.headline import capitalise
 from advisor.report.summary.incident_wording import describe_cause, describe_impact
 from advisor.report.summary.next_step import NextStep, is_command
 from advisor.service.state.freshness import Health, Outdated, get_data_age_seconds, get_platform_health

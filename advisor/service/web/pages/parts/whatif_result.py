@@ -20,7 +20,7 @@ from advisor.analysis.whatif.wording import (
 from advisor.diagnosis.engine import rule_for
 from advisor.model.advice import Direction
 from advisor.model.finding import Severity
-from advisor.model.formatting import UNKNOWN, describe_quantity, format_value
+from advisor.model.formatting import UNKNOWN, capitalise, describe_quantity, format_value
 from advisor.model.report import Report
 from advisor.model.results.whatif import Interval, SettingsCell, WhatIf
 from advisor.model.signal import Unit
@@ -223,7 +223,7 @@ def _curves(around: WhatIf, now: SettingsCell, then: SettingsCell) -> Iterator[M
     rates = list(dict.fromkeys((then.qps, now.qps)))
     places = [_place(count, then, now) for count in workers]
     for index, (quantity, unit) in enumerate(_CURVES):
-        title = f"{describe_quantity(quantity)[0].upper()}{describe_quantity(quantity)[1:]}"
+        title = capitalise(describe_quantity(quantity))
         curves = [
             Curve(
                 f"{format_qps(qps)}{' (now)' if qps == now.qps else ''}", style, _values(around, workers, qps, quantity)
