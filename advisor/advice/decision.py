@@ -231,10 +231,20 @@ def _is_worth_restart(choice: Choice, sized: Sequence[LoadModel], inputs: Advice
 
     The search compares single runs. The slow end of the forecast also allows for what the data leaves open.
     """
+    if sized and all(_stays_as_late(model, choice) for model in sized):
+        return False
     if not sized or any(map(_calls_for_change, sized)):
         return True
     gains = (delay.now_seconds - delay.high_seconds for delay in choice.delays.values())
     return max(gains, default=0.0) >= inputs.policy.noticed_gain_seconds
+
+
+def _stays_as_late(model: LoadModel, choice: Choice) -> bool:
+    """Whether a load is late, and its simulated forecast is no better than what was measured."""
+    delay = None if model.kept is None else choice.delays.get(model.kept.name)
+    if delay is None or not (delay.is_simulated and model.is_late_now):
+        return False
+    return not delay.meets_objective and delay.seconds >= delay.now_seconds
 
 
 def _calls_for_change(model: LoadModel) -> bool:

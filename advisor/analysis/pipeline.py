@@ -71,8 +71,9 @@ def follow_operator(loaded: LoadedInput, options: Options, past: Past | None) ->
 
     report, inputs = _add_changes(report, inputs, loaded, options, past)
     standing, inputs = _add_loads(inputs, loaded, diagnosed, options, past)
-    published = (standing.recommendation, None if past is None else past.changes.recommendation)
-    last = max(filter(None, published), key=lambda recommendation: recommendation.revision, default=None)
+    # Of two with one revision the published one counts: the other's report was overtaken by a quick analysis.
+    earlier = (None if past is None else past.changes.recommendation, standing.recommendation)
+    last = max(filter(None, earlier), key=lambda recommendation: recommendation.revision, default=None)
     decision = advise(inputs, Previous(last, standing.needed, standing.forecast))
     last = replace(decision.recommendation, loads=(), days=(), curve=None)
     standing = replace(standing, needed=decision.needed, forecast=decision.choice, recommendation=last)

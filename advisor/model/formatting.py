@@ -110,7 +110,7 @@ def _seconds(value: float) -> str:
         return f"{value / 60.0:.1f} min"
     if size >= 1.0 or value == 0.0:
         return f"{_number(value)} s"
-    if size >= _MILLI:
+    if round(size, 6) >= _MILLI:
         return f"{_number(round(value / _MILLI, 1))} ms"
     return f"{value / _MICRO:.0f} us"
 

@@ -111,7 +111,8 @@ def _make_reason(group: Sequence[Blocked]) -> Reason:
     # An error that was pasted alone does not show that anything waits.
     is_alone = who == UNNAMED and (match.stage in _OF_ERRORS or source is StatementSource.CONTAINER_LOG)
     names_itself = is_operator and who in explanation.meaning
-    summary = explanation.meaning if is_alone or names_itself else f"{who}{predicate}: {explanation.meaning}"
+    lead = f"{who}{predicate} because" if is_operator and predicate else f"{who}{predicate}:"
+    summary = explanation.meaning if is_alone or names_itself else f"{lead} {explanation.meaning}"
     namespaces = Counter(blocked.top.namespace for blocked in group if blocked.top.namespace)
     reason = Reason(
         kind=match.kind,

@@ -253,7 +253,7 @@ def test_errors_that_dominate_one_side_are_not_comparable() -> None:
     """Keys in backoff do not wait for a worker."""
     result = compare(make_example(), make_example(scaled(write_api_seconds_mean=4.0), code=FindingCode.ERROR_RETRIES))
     assert result.reasons == (Mentions("error-retries ... only after"),)
-    assert Mentions("still comparable ... API server time ... 30 ms ... 120 ms (x 4)") in result.notes
+    assert Mentions("still be compared ... API server time ... 30 ms ... 120 ms (x 4)") in result.notes
 
 
 def test_hot_key_on_both_sides_or_as_info_is_comparable() -> None:
@@ -310,7 +310,7 @@ def test_without_wait_and_ready_time_there_is_no_verdict() -> None:
     result = compare(make_example(lean), make_example(lean))
     assert result.outcome is Outcome.NOT_COMPARABLE
     assert result.reasons == (Mentions("neither queue wait ... ready time"),)
-    assert Mentions("still comparable ... the same") in result.notes
+    assert Mentions("still be compared ... the same") in result.notes
 
 
 def test_an_empty_report_is_not_comparable() -> None:

@@ -116,6 +116,14 @@ def test_follower_remembers_loads_and_the_verdict_on_a_change(tmp_path, level):
     assert [change.comparison.outcome for change in past.changes.measured] == [Verdict.BETTER]
 
 
+@pytest.mark.slow
+def test_no_rollout_is_advised_whose_forecast_is_no_better(tmp_path):
+    """The load is throttled by its QPS, which 429s forbid to raise."""
+    with closing(Follower()) as follower:
+        ((question, answer),) = follow_advice(World(draw_trial(985576)), tmp_path, LEVELS[0], follower.ask)
+    assert (answer.settings, answer.status) == (question.settings, "nearest")
+
+
 def test_earlier_advisor_runs_the_extracted_package(tmp_path, capfd):
     package = tmp_path / EARLIER / "advisor"
     package.mkdir(parents=True)

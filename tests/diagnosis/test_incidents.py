@@ -7,7 +7,7 @@ from advisor.delay.measure import LateWait, Measure
 from advisor.diagnosis.present import diagnose_observation
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.formatting import format_instant
-from advisor.model.incident import Delay, DelayOrigin, Incident, Objective
+from advisor.model.incident import Delay, DelayOrigin, Incident, Objective, Request, RequestKind
 from advisor.model.reason import Reason, ReasonKind
 from advisor.model.signal import Window
 from tests.diagnosis import builders
@@ -43,9 +43,9 @@ def stated(kind, since=105.0, **changed):
     return replace(reason, **changed)
 
 
-def judge(cases, *incidents, reasons=(), has_enough_data=True, late=(), downtimes=()):
+def judge(cases, *incidents, reasons=(), has_enough_data=True, late=(), **times):
     delay = Delay(objective=Objective(), origin=DelayOrigin.REQUESTS, met_ratio=0.5 if late else 1.0)
-    measure = Measure(delay, cases[-1].episode.window.end, late, lambda *_: 0.0, has_enough_data, downtimes=downtimes)
+    measure = Measure(delay, cases[-1].episode.window.end, late, lambda *_: 0.0, has_enough_data, **times)
     return diagnose_observation(cases, None, reasons, measure=measure, incidents=incidents)[2]
 
 
@@ -184,3 +184,29 @@ def test_few_objects_that_occupy_the_workers_are_named(controller, seconds, hold
     keys = [builders.key(f"c{place}", busy / 100, 5, busy_seconds=busy) for place, busy in enumerate(seconds)]
     keys = [replace(key, controller=controller) for key in keys]
     assert judge([calm(BEFORE), busy(*keys, name=controller)], ONGOING).incidents[0].holders == holders
+
+
+def late_start(since, until, name="a"):
+    request = Request(kind=RequestKind.RAYCLUSTER, subject=f"RayCluster team/{name}")
+    return LateWait(since, until, until - since, 10.0, is_waiting=False, request=request)
+
+
+@pytest.mark.parametrize(("served_at", "cause"), [(130.0, "resync-load"), (190.0, "workers-saturated")])
+def test_restart_is_the_cause_only_if_most_requests_had_been_in_time_without_it(served_at, cause):
+    late = [late_start(110.0, served_at), late_start(112.0, served_at), late_start(111.0, 128.0)]
+    present = judge([calm(BEFORE), busy()], ONGOING, late=late, idle_starts=[Window(110.0, 127.0)])
+    assert present.incidents[0].cause == present.findings[0].code == cause
+
+
+@pytest.mark.parametrize(
+    ("kind", "wait", "is_shown"),
+    [
+        (ReasonKind.CLUSTER_NOT_READY, late_start(110.0, 300.0), False),
+        (ReasonKind.CLUSTER_NOT_READY, late_start(110.0, 130.0), True),
+        (ReasonKind.CLUSTER_NOT_READY, late_start(110.0, 300.0, "other"), True),
+        (ReasonKind.ADMISSION_DENIED, late_start(110.0, 300.0), True),
+    ],
+    ids=["waits for the operator", "served long ago", "another object waits", "has a stated cause"],
+)
+def test_object_that_only_waits_for_the_operator_is_no_problem_of_its_team(kind, wait, is_shown):
+    assert bool(judge([calm(BEFORE), busy()], ONGOING, reasons=[stated(kind)], late=[wait]).reasons) is is_shown

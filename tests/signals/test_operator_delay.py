@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 from advisor.delay.measure import CALM_SECONDS, measure_requests
 from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
 from advisor.model.incident import DelayOrigin, Objective, Request, RequestKind
+from advisor.model.signal import Window
 from advisor.signals.requests.estimate import list_observed
 from tests.signals.builders import controller, observations, requests, series
 
@@ -206,3 +207,15 @@ def test_pause_of_the_backoff_ends_no_outage():
 def test_operator_that_answers_no_scrape_for_longer_than_a_restart_is_an_incident(last, count):
     up = series("up", {}, dict(zip(TIMES, during(10, last, 0, usual=1), strict=True)))
     assert len(estimate(up).find_incidents()) == count
+
+
+@pytest.mark.parametrize(
+    ("last_idle", "expected"),
+    [(9, ()), (10, (Window(285, 300),)), (20, (Window(285, 330),))],
+    ids=["no pause", "usual", "long"],
+)
+def test_idle_start_lasts_only_as_long_as_scrapes_prove_and_as_is_usual(last_idle, expected):
+    starts = series("process_start_time_seconds", {}, dict(zip(TIMES, during(0, 9, -600, usual=285), strict=True)))
+    done = controller("raycluster", TIMES, done=list(accumulate(during(0, last_idle, 0, usual=30))))
+    assert estimate(starts, *done).idle_starts == expected
+    assert estimate(starts).idle_starts == ()

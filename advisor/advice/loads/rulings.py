@@ -265,7 +265,7 @@ def _rule_on_qps(diagnosis: Diagnosis, policy: Policy) -> Ruling:
         )
     if causes.requests_refused(case, policy.refused_ratio):
         refused = f"{client.too_many_requests_ratio.or_else(0.0):.1%} of the API requests are answered with 429"
-        return Ruling(Effect.HARMFUL, f"{refused} already and would refuse additional ones as well")
+        return Ruling(Effect.HARMFUL, f"{refused} already, so the server would refuse further ones too")
     if causes.writes_mostly_fail(case):
         return Ruling(Effect.USELESS, "the API requests are retries of failing writes, which would only fail faster")
     if _limiter_binds(diagnosis):

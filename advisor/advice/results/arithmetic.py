@@ -11,7 +11,7 @@ from advisor.advice.loads.server_capacity import describe_capacity
 from advisor.advice.results.explanation import count_workers
 from advisor.advice.search import Sizing
 from advisor.model.advice import Capacity
-from advisor.model.formatting import capitalise, format_kind, format_setting, format_value
+from advisor.model.formatting import capitalise, format_clock, format_instant, format_kind, format_setting, format_value
 from advisor.model.signal import Unit
 
 _RESTART_SECONDS: Final = 30.0
@@ -31,7 +31,7 @@ def explain_value(model: LoadModel, current: Sizing, chosen: Sizing) -> str:
         return _explain_rate(queue, name, chosen)
     load, seconds = f"{name_load(model.kept.load)} needs", model.load.window.seconds
     if model.load.has_just_begun:  # most of its work is still in the queue, and more may come
-        load, seconds = f"with what is queued now, {load}", seconds + (queue.left_seconds or 0.0)
+        load, seconds = f"judging by the present queue, {load}", seconds + (queue.left_seconds or 0.0)
     busy_share = (queue.utilisation or 1.0) if name == "concurrency" else 1.0
     work = (queue.usage[name] or 0.0) * busy_share * seconds
     unit = {"concurrency": "worker-seconds", "qps": "tokens of the client limiter", "cpu_cores": "CPU-seconds"}[name]
@@ -81,9 +81,14 @@ def advise_timing(chosen: Sizing, inputs: AdviceInputs) -> str:
         return "Restart now: polling goes on, so this backlog does not end by itself."
     restarted_seconds = _RESTART_SECONDS + queue.left_seconds / speedup
     left, restarted = (_format_seconds(round(seconds)) for seconds in (queue.left_seconds, restarted_seconds))
+    # An incident's page shows the sentence until the next analysis, while the queue drains.
+    end = inputs.findings.window.end
+    lead = f"For the queue at {format_clock(format_instant(end), end)},"
     if restarted_seconds < queue.left_seconds:
-        return f"A restart now is quicker than waiting: about {restarted} instead of {left}, if writes get no slower."
-    return f"Waiting is quicker than a restart, which would take about {restarted}, unless more work arrives."
+        return (
+            f"{lead} a restart is quicker than waiting: about {restarted} instead of {left}, if writes get no slower."
+        )
+    return f"{lead} waiting is quicker than a restart, which would take about {restarted}, unless more work arrives."
 
 
 def _name(name: str, sizing: Sizing) -> str:

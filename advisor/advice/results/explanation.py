@@ -133,8 +133,10 @@ def describe_next_limit(
     speedups, release = queue.list_speedups(chosen), find_qps_release(target.settings)
     is_fixed = chosen.qps == target.settings.qps.value and (release is not None or not load.rulings.qps.may_help)
     if is_fixed and speedups["qps"] < _NEARLY_REACHED * speedups["concurrency"]:
-        until = "" if release is None else f" until you upgrade to KubeRay {release.series} or later"
-        return f"The next bottleneck is QPS: it stays at {chosen.qps:g}{until}."
+        stays = f"The next bottleneck is QPS, which stays at {chosen.qps:g}"
+        if release is None:
+            return f"{stays}: {load.rulings.qps.reason}."
+        return f"{stays} until you upgrade to KubeRay {release.series} or later."
     if queue.waits_for_calls:
         return "The next bottleneck is the latency of other services: each call occupies a reconcile worker."
     if chosen.concurrency >= (queue.keys or math.inf):

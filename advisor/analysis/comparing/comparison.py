@@ -167,7 +167,7 @@ def _compare_figures(pair: ReportPair, rules: ComparisonRules, verdict: DelayVer
     notes = tuple(list_notes(pair, load, settings, quantities, rules, comparable=is_comparable))
     if verdict is not None:
         quantities = tuple(replace(quantity, decides=False) for quantity in quantities)
-        notes += tuple(f"not all other figures are judged: {obstacle.text}" for obstacle in obstacles[:1])
+        notes += tuple(f"some figures cannot be compared: {obstacle.text}" for obstacle in obstacles[:1])
     unchecked_reason = "" if is_comparable else "the figures of the two cannot be compared"
     is_same_load = deciding is not None and is_similar(deciding.before, deciding.after, rules)
     checks = check_predictions(pair, unchecked_reason, is_paced=load.paced, loads=deciding if is_same_load else None)

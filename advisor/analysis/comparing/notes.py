@@ -97,9 +97,9 @@ def _note_still_comparable(quantities: Sequence[Quantity]) -> Iterator[str]:
     judged = [quantity for quantity in quantities if quantity.trend is not Trend.UNKNOWN]
     moved = [describe_quantity(quantity) for quantity in judged if quantity.trend is not Trend.SAME]
     if moved:
-        yield f"still comparable: {'; '.join(moved)}"
+        yield f"figures that can still be compared: {'; '.join(moved)}"
     elif judged:
-        yield f"still comparable, and the same: {', '.join(quantity.title for quantity in judged)}"
+        yield f"figures that can still be compared are the same: {', '.join(quantity.title for quantity in judged)}"
 
 
 def _note_load(load: LoadComparison) -> Iterator[str]:

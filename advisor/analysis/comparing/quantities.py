@@ -273,4 +273,4 @@ def _explain_missing(measure: _Measure, pair: ReportPair, before: float | None, 
     for name, view, value in (("before", pair.before, before), ("after", pair.after, after)):
         if value is None:
             absent = next((source for source in measure.sources if view.figure(source) is None), None)
-            yield f"{name}: {'nothing to divide by' if absent is None else view.get_missing_reason(absent)}"
+            yield f"{name}: {'none was counted' if absent is None else view.get_missing_reason(absent)}"

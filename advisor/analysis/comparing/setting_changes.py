@@ -79,7 +79,7 @@ def make_change_baseline(before: Report, report: int, time: float, settings: Set
         is_exact = any(prediction.simulated for prediction in before.predictions)
         reason = "; ".join(list_deviations(before.advice, settings, is_exact=is_exact))
     else:
-        reason = "the advice had no forecast" if before.advice.changes_settings else "no change was advised"
+        reason = "the advice came without one" if before.advice.changes_settings else "no change was advised"
     return ChangeBasis(
         report=report,
         time=time,

@@ -76,7 +76,7 @@ def describe_idle_start(case: Case, seconds: float) -> Finding:
         ),
         shown=(),
         next_steps=(
-            "this passes by itself. If it was no planned rollout, find out why it restarted",
+            "unless it was a planned rollout, find out why the operator restarted",
             READ_PREVIOUS_LOG,
         ),
     )

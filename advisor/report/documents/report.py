@@ -15,7 +15,7 @@ from advisor.report.reason_wording import describe_time, list_other_actions, nam
 from advisor.report.summary import make_summary
 from advisor.report.summary.entries import make_entries, make_patch_code, make_step_blocks
 from advisor.report.summary.finding_charts import make_chart_blocks
-from advisor.report.summary.next_step import is_command, make_next_step
+from advisor.report.summary.next_step import is_command, list_steps, make_next_step
 
 MAX_BRIEF_LINES = 25
 _MAX_REASONS = 5
@@ -89,7 +89,7 @@ def _make_advice(report: Report) -> Iterator[Block]:
     ]
     yield Table("Advice on each setting", ("setting", "now", "set", "do", "why"), rows, (1, 2))
     yield Paragraph("" if rows else f"No number: {report.advice.concurrency.reason}")
-    actions = list_other_actions(report, report.reasons[:_MAX_REASONS])
+    actions = list_steps(list_other_actions(report, report.reasons[:_MAX_REASONS]))
     yield Bullets([Span(action, "command") if is_command(action) else action for action in actions])
     if report.predictions:
         yield model.Heading("Expected effect")

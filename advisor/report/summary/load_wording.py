@@ -38,7 +38,7 @@ def describe_status(recommendation: Recommendation) -> str:
                 "The next such load will show whether a further step is safe."
             )
         case Status.NEAREST:
-            limit = advice.next_limit or f"The reconcile workers stay: {advice.concurrency.reason}."
+            limit = advice.next_limit or f"Keep the concurrency: {advice.concurrency.reason}."
             reachable = _describe_reachable(recommendation)
             return f"The present settings miss the objective, but no others do better on {loads}{reachable}. {limit}"
         case Status.PENDING:
@@ -69,7 +69,7 @@ def _describe_reachable(recommendation: Recommendation) -> str:
     """Give the delay of the loads that stay late, as the end of a sentence."""
     late = (load for load in recommendation.loads if load.meets_objective is False)
     seconds = max((load.then_seconds or 0.0 for load in late), default=0.0)
-    return f": at best, the mean operator delay is about {format_value(seconds, Unit.SECONDS)}" if seconds else ""
+    return f": the mean operator delay would still be about {format_value(seconds, Unit.SECONDS)}" if seconds else ""
 
 
 def is_offer(recommendation: Recommendation) -> bool:

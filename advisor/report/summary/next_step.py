@@ -263,4 +263,5 @@ def _explain_unchanged(report: Report) -> str:
     name = _SETTINGS[resource]
     knob: KnobAdvice = getattr(report.advice, name)
     verb = "Do not change" if knob.direction is Direction.KEEP else "No value can be given for"
-    return f"{make_sentence(f'{verb} {name_setting(report, name)}: {knob.reason}')} {report.advice.next_limit}".strip()
+    limit = "" if knob.reason in report.advice.next_limit else report.advice.next_limit
+    return f"{make_sentence(f'{verb} {name_setting(report, name)}: {knob.reason}')} {limit}".strip()

@@ -31,6 +31,8 @@ def skip_handover(series: OperatorSeries, lifetime: Window) -> Window:
 
 def find_idle_starts(series: OperatorSeries, starts: Iterable[float]) -> Iterator[Window]:
     """Yield the times from a process start to the last scrape before its first reconcile, as far as that is usual."""
+    if not any(controller.done for controller in series.controllers):
+        return
     scrapes = series.scrapes
     for start in starts:
         early = scrapes[bisect_left(scrapes, start) : bisect_left(scrapes, start + USUAL_HANDOVER_SECONDS)]

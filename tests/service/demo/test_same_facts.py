@@ -23,7 +23,7 @@ from tests.support import HANG_SECONDS, until
 pytestmark = pytest.mark.slow
 _TITLES: Final = {"concurrency": "concurrency", "qps": "QPS", "burst": "burst"}
 _FLAGS: Final = {"concurrency": "--reconcile-concurrency", "qps": "--qps", "burst": "--burst"}
-_EFFECTS: Final = {"better": "helped", "worse": "made it worse", None: "awaits"}
+_EFFECTS: Final = {"better": "helped", "worse": "did harm", None: "awaits"}
 
 
 @dataclass(frozen=True)

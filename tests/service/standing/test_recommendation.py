@@ -8,7 +8,11 @@ import msgspec
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
+from advisor import RecordingSource
 from advisor.advice import decision
+from advisor.analysis import load_source
+from advisor.analysis.comparing.change_history import ChangeHistory
+from advisor.analysis.pipeline import Past, follow_operator
 from advisor.model.advice import LoadKind, Recommendation, Status
 from advisor.model.incident import Objective
 from advisor.model.report import Report
@@ -19,7 +23,7 @@ from advisor.simulator.workload import Restart
 from tests.service.mcp.test_stored_operators import call
 from tests.service.standing.watching import NAME, ONE_WORKER, make_sweep, open_platform
 from tests.service.web.running_service import World
-from tests.support import UNSIMULATED
+from tests.support import ROOT, UNSIMULATED
 
 
 def list_recommended(notices: list[Notice]) -> list[Notice]:
@@ -243,3 +247,18 @@ def test_operator_without_a_recommendation_says_so() -> None:
     assert world.client().get("/api/v1/operators/old/recommendation").status_code == 404
     assert world.client().get("/advisory/old").status_code == 200
     assert world.client().get("/advisory/other").status_code == 404
+
+
+def test_values_of_an_overtaken_analysis_are_announced_when_they_replace_the_published_ones() -> None:
+    loaded = load_source(RecordingSource(ROOT / "advisor" / "examples" / "saturated-one-worker"))
+    few_workers = msgspec.structs.replace(
+        UNSIMULATED, policy=msgspec.structs.replace(UNSIMULATED.policy, cautious=True)
+    )
+    last, _ = follow_operator(loaded, few_workers, None)
+    published = last.recommendation
+    overtaken, standing = follow_operator(loaded, UNSIMULATED, None)
+    assert overtaken.recommendation.revision == published.revision
+
+    later, _ = follow_operator(loaded, UNSIMULATED, Past(loaded, standing, ChangeHistory(last=last)))
+    assert later.recommendation.needed != published.needed
+    assert later.recommendation.revision == published.revision + 1

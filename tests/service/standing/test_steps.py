@@ -10,7 +10,8 @@ from advisor.service.state.notices import NoticeKind
 from advisor.simulator.parameters import Faults
 from benchmarks.regret.admission import AdmissionQueue, Webhook
 from tests.service.standing.test_recommendation import list_recommended, roll_out
-from tests.service.standing.watching import ONE_WORKER, make_sweep, open_platform
+from tests.service.standing.watching import NAME, ONE_WORKER, make_sweep, open_platform
+from tests.service.web.running_service import World
 
 QUICK = dict.fromkeys(("POST", "PUT", "PATCH", "DELETE"), 0.02)
 
@@ -30,6 +31,9 @@ def test_overload_is_the_harm_of_its_change_and_the_step_back_stands(has_sidecar
         begun = [notice for notice in platform.watcher.notices if notice.kind is NoticeKind.NEW and notice.incident]
         assert "--reconcile-concurrency from 36 to" in begun[-1].next_step
         assert [notice.outcome for notice in platform.watcher.notices if notice.outcome] == [Outcome.WORSE]
+        page = World(store=platform.watcher.store, now=platform.watcher.clock.now).client().get(f"/changes/{NAME}").text
+        assert f"from 36 to {workers}" in page
+        assert "reconcileConcurrency: 1" not in page
 
         assert platform.run(5, restarts=roll_out(1270, concurrency=1)).advice.concurrency.value == workers
         assert platform.run(5, restarts=roll_out(1570, concurrency=workers)).status is Status.NEAREST
@@ -47,7 +51,7 @@ def test_first_notice_of_a_long_backlog_has_values_that_change_at_most_once():
         assert (begun.kind, first.time) == (NoticeKind.NEW, begun.time)
         assert f"from 1 to {first.recommended['concurrency']:g}" in begun.next_step
         assert first.recommended["qps"] > 10.0
-        assert "restart now" in begun.next_step
+        assert "a restart is quicker" in begun.next_step
         assert len(list_recommended(notices)) <= 2
         assert not platform.recommendation.is_provisional
 

@@ -1,11 +1,12 @@
 """Page of an operator's changes of settings: verdict, and predicted and measured effect."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import Final
 
 from flask import url_for
 
+from advisor.model.advice import Patch
 from advisor.model.formatting import UNKNOWN, describe_quantity, format_age
 from advisor.model.results.comparison import Outcome, PredictionResult
 from advisor.report.charts import Interval, draw_before_after
@@ -26,6 +27,7 @@ from advisor.report.documents.comparison import make_load_table, make_outcome_ba
 from advisor.report.documents.comparison_wording import format_figure, make_lists, unchecked_lines
 from advisor.report.report_wording import format_utc
 from advisor.report.summary.entries import choose_patches, make_patch_code
+from advisor.report.summary.next_step import describe_changes, is_step_back
 from advisor.service.state.change_log import Change, list_changes
 from advisor.service.state.change_wording import VERDICTS, describe_forecast, explain_verdict, get_wait, judge_forecast
 from advisor.service.state.service_state import Service
@@ -44,7 +46,7 @@ _NOTHING: Final = (
 _EFFECTS: Final = {
     Outcome.BETTER: "helped",
     Outcome.NO_CLEAR_CHANGE: "made no clear difference",
-    Outcome.WORSE: "made it worse",
+    Outcome.WORSE: "did harm",
     Outcome.NOT_COMPARABLE: "has had no comparable load",
     None: "awaits a similar load",
 }
@@ -70,6 +72,8 @@ def summarise_change(change: Change) -> str:
         return verdict
     pairs = () if change.measured is None else change.measured.comparison.delays
     about = "about " if pairs and pairs[0].before.high_seconds is not None else ""  # the middle of a range
+    is_harm_elsewhere = change.outcome is Outcome.WORSE and wait.measured < wait.before
+    verdict += ", although the wait fell" if is_harm_elsewhere else ""
     return use_arrows(f"{verdict}: {about}{format_seconds(wait.before)} -> {format_seconds(wait.measured)}")
 
 
@@ -85,7 +89,7 @@ def make_view(service: Service, name: str) -> View:
     sections = [Section("All changes", [overview], "changes")]
     for change in changes[:_MAX_DETAILED]:
         title = f"{change.description}, {format_utc(change.since, '%Y-%m-%d %H:%M')}"
-        sections.append(Section(title, list(_describe(change, now)), f"change-{change.id}"))
+        sections.append(Section(title, list(_describe(service, name, change, now)), f"change-{change.id}"))
     data = {"operator": name, "changes": [make_change_values(change) for change in changes]}
     headline = Headline("Changes of settings", context=[name], blocks=[about])
     return View(title=f"Changes of {name}", headline=headline, sections=sections, data=data, operator=name)
@@ -104,7 +108,7 @@ def _make_row(change: Change, *, is_linked: bool) -> Row:
     )
 
 
-def _describe(change: Change, now: float) -> Iterator[Block]:
+def _describe(service: Service, name: str, change: Change, now: float) -> Iterator[Block]:
     """Yield the verdict with its one figure and the way back; everything else is folded."""
     yield Paragraph((make_verdict_span(change), " ", explain_verdict(change)))
     wait, result = get_wait(change), judge_forecast(change)
@@ -118,11 +122,20 @@ def _describe(change: Change, now: float) -> Iterator[Block]:
     if change.predicted is not None and change.predicted.reason:
         yield Paragraph(f"No forecast applies: {change.predicted.reason}.", is_note=True)
     if change.measured is not None and change.outcome is Outcome.WORSE and change.following is None:
-        for patch in choose_patches(change.measured.patches_back):
-            yield Paragraph("To go back:" if patch.command else f"To go back ({patch.title}):")
-            yield Code(patch.command, "sh") if patch.command else make_patch_code(patch)
+        yield from _describe_way_back(service, name, change.measured.patches_back)
     seen = Paragraph(("Seen at ", make_time_span(change.time), f", {format_age(now - change.time)} ago."), is_note=True)
     yield Fold("Other figures, and the load", [seen, _make_forecasts(change), *_list_details(change)])
+
+
+def _describe_way_back(service: Service, name: str, patches_back: Sequence[Patch]) -> Iterator[Block]:
+    """Yield the patches that undo a change, unless a learnt capacity calls for values in between."""
+    if (latest := service.latest_report(name)) is not None and is_step_back(latest[1]):
+        advisory = Span("Advisory", href=url_for("pages.advisory", name=name))
+        yield Paragraph((f"To step back, {describe_changes(latest[1])}. ", advisory, " has the patch."))
+        return
+    for patch in choose_patches(patches_back):
+        yield Paragraph("To go back:" if patch.command else f"To go back ({patch.title}):")
+        yield Code(patch.command, "sh") if patch.command else make_patch_code(patch)
 
 
 def _make_forecasts(change: Change) -> Table:
