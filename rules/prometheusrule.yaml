@@ -444,7 +444,7 @@ spec:
             severity: warning
           annotations:
             summary: Keys of low priority are never reconciled.
-            description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanize }} keys of low priority stay ready, because keys of priority 0 keep arriving. Finding priority-starvation: Low-priority objects are never reconciled. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
+            description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanize }} keys of low priority stay ready, because keys of priority 0 keep arriving. Finding priority-starvation: Low-priority objects get no reconcile worker. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
             runbook: The advisor's web page Queues shows when this began. Do not trust the wait histogram, which counts these keys only after they leave the queue.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
     - name: kuberay-advisor.alerts.client
@@ -649,7 +649,7 @@ spec:
             severity: info
           annotations:
             summary: The operator restarted.
-            description: '{{ $labels.job }} in {{ $labels.namespace }}: its process started within the last 15 minutes. Finding resync-load: The initial list is being processed. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
+            description: '{{ $labels.job }} in {{ $labels.namespace }}: its process started within the last 15 minutes. Finding resync-load: A restart or resync has queued every object. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
             runbook: A long but shrinking queue is normal now. If this was no rollout, `kubectl --namespace {{ $labels.namespace }} describe pods` shows why the container exited.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayOperatorRestartsOften
@@ -759,7 +759,7 @@ spec:
             severity: warning
           annotations:
             summary: A key of low priority has waited for more than a resync period.
-            description: '{{ $labels.controller }}: the oldest key of priority {{ $labels.priority }} has been ready for {{ $value | humanizeDuration }}. Finding priority-starvation: Low-priority objects are never reconciled. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
+            description: '{{ $labels.controller }}: the oldest key of priority {{ $labels.priority }} has been ready for {{ $value | humanizeDuration }}. Finding priority-starvation: Low-priority objects get no reconcile worker. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
             runbook: The advisor's web page Queues shows how many keys wait, and what overtakes them.
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayExpectationBlocked

@@ -58,7 +58,10 @@ def choose_cause(found: Explained, known: KnownIncident | None, sampled_since: f
     if not known.is_fixed and _has_better_evidence(found, known.incident, sampled_since):
         return dataclasses.replace(found, incident=copy_cause(found.incident, known.incident))
     # While an incident lasts, the present finding has the next step, such as a restart to end a back-off.
-    if known.incident.until is None or known.finding is None or found.incident.cause is known.incident.cause:
+    # But the few samples after a rollout only ask for more data.
+    has_lost_figures = found.incident.cause is None and not known.incident.reason
+    is_present_better = known.incident.until is None and not has_lost_figures
+    if is_present_better or known.finding is None or found.incident.cause is known.incident.cause:
         return dataclasses.replace(found, incident=known.incident)
     return dataclasses.replace(found, incident=known.incident, finding=known.finding, reason=None)
 

@@ -26,7 +26,7 @@ from advisor.model.start import START_PHASES, StartPhase
 _TIMES: Final = "scrape all of the operator's port 8080; KubeRay exposes times of API requests from 1.7 on"
 _REMEDIES: Final = (
     ("operator log", "give the operator's log: run the sidecar beside it, or put operator.log.gz into the recording"),
-    ("object timeline", "let objects be watched: run the sidecar, or put objects.jsonl.gz into the recording"),
+    ("object timeline", "to see the objects, install the watcher, or put objects.jsonl.gz into the recording"),
     ("kube_pod_container_resource_limits", "let Prometheus scrape kube-state-metrics, or state the limits as facts"),
     ("container_", "let Prometheus scrape the kubelet's cAdvisor"),
     ("arguments are not known", "state the operator's arguments with --args, or in the recording's setup.json"),

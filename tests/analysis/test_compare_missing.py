@@ -35,8 +35,8 @@ def test_figure_missing_on_one_side_is_unknown_with_reason() -> None:
 
 def test_object_counts_on_one_side_only_are_noted() -> None:
     result = compare(make_example(), make_example(dict.fromkeys(DEMAND)))
-    assert Mentions("Pods created ... before only") in result.notes
-    assert Mentions("clusters created ... before only") in result.notes
+    assert Mentions("Pods created ... only before") in result.notes
+    assert Mentions("clusters created ... only before") in result.notes
 
 
 def test_a_missing_sum_falls_back_to_the_mean_wait() -> None:
@@ -50,7 +50,7 @@ def test_a_missing_sum_falls_back_to_the_mean_wait() -> None:
 def test_zero_divisor_makes_the_quantity_missing() -> None:
     none = {"demand.clusters_created": 0.0}
     assert get_quantity(compare(make_example(none), make_example(none)), "ready_seconds_per_pod").missing == Mentions(
-        "before ... divide ... after ... divide"
+        "before ... none ... after ... none"
     )
 
 

@@ -43,7 +43,7 @@ def test_ten_workers_are_better_than_one_with_costs() -> None:
         Mentions("10 times ... 1.6 times"),
     )
     assert list({prediction.reason for prediction in result.predictions}) == [
-        Mentions("concurrency ... become 4 ... 10")
+        Mentions("concurrency ... is 10 ... advised 4")
     ]
 
 
@@ -117,7 +117,7 @@ def test_predictions_for_four_workers_hold(shared: Path) -> None:
 @pytest.mark.parametrize(
     ("before", "after", "words"),
     [
-        ("standby-replica", "after-ten-workers", "refuses a verdict (not-leader)"),
+        ("standby-replica", "after-ten-workers", "allows no diagnosis (not-leader)"),
         ("errors-quota-refused", "after-ten-workers", "no similar load"),
         ("paced-c2-1-per-s", "paced-c4-3-per-s", "no similar load"),
     ],

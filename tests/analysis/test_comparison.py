@@ -244,7 +244,7 @@ def test_paced_ready_times_are_normalised_by_pods_per_cluster() -> None:
 def test_a_refusal_is_not_comparable() -> None:
     result = compare(make_example(code=FindingCode.NOT_LEADER, refuses=True), make_example())
     assert result.outcome is Outcome.NOT_COMPARABLE
-    assert result.reasons == (Mentions("before ... refuses ... not-leader"),)
+    assert result.reasons == (Mentions("before ... no diagnosis ... not-leader"),)
     assert {compared.trend for compared in result.quantities} == {Trend.UNKNOWN}
     assert result.costs == ()
 

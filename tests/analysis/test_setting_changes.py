@@ -31,14 +31,14 @@ class TestBasis:
     def test_baseline_keeps_predictions_when_advice_was_followed(self) -> None:
         partly = make_change_baseline(example(), 6, 3000.0, make_example(known={"concurrency": 2.0}).settings)
         basis = make_change_baseline(example(), 7, 4000.0, make_example(known={"concurrency": 4.0}).settings)
-        assert (partly.reason, basis.reason) == (Mentions("become 4 ... 2"), "")
+        assert (partly.reason, basis.reason) == (Mentions("is 2 ... advised 4"), "")
         assert (basis.report, basis.time, basis.predictions) == (7, 4000.0, example().predictions)
         assert basis.before.timeline is None
         assert basis.before.figures == example().figures
 
     def test_baseline_names_the_deviation_from_the_advice(self) -> None:
         basis = make_change_baseline(example(), 7, 4000.0, after_ten().settings)
-        assert basis.reason == Mentions("concurrency ... become 4 ... 10")
+        assert basis.reason == Mentions("concurrency ... is 10 ... advised 4")
 
     def test_baseline_notes_a_report_without_predictions(self) -> None:
         basis = make_change_baseline(make_example(), 7, 4000.0, after_ten().settings)

@@ -82,3 +82,9 @@ def test_stated_cause_gives_way_to_another_but_not_to_the_back_off_after_it(retr
     known = KnownIncident(replace(ONGOING, cause=FindingCode.ERROR_RETRIES, reason="first"))
     reason = stated(ReasonKind.API_UNREACHABLE, is_operator=True, summary="second", retry_by=retry_by)
     assert judge([calm(BEFORE), busy()], known, [reason]).incidents[0].reason == kept
+
+
+def test_ongoing_incident_keeps_its_finding_when_the_samples_no_longer_show_a_cause():
+    before = judge([calm(BEFORE), busy()], KnownIncident(ONGOING))
+    after = judge([calm(AFTER)], KnownIncident(before.incidents[0], before.findings[0]))
+    assert (after.findings[0].code, after.findings[0].severity) == (SATURATED, Severity.CRITICAL)

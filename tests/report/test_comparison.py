@@ -80,7 +80,7 @@ def test_html_matches_golden(worked: Comparison, golden: Golden) -> None:
 
 def test_refusal_html_gives_reasons_and_verbose_details(refused: Comparison) -> None:
     plain, verbose = (render_comparison_html(refused, verbose=verbose) for verbose in (False, True))
-    assert plain == Mentions("before refuses ... (not-leader)")
+    assert plain == Mentions("before ... no diagnosis (not-leader)")
     assert 'id="unknown"' in plain
     assert "chance up to" in verbose
     assert "cpu_limit_cores" in verbose

@@ -126,7 +126,7 @@ def _find_other_times(pair: ReportPair, deciding: DelayChange) -> Iterator[Obsta
         period = get_measured_period(view.report)
         served = load.until + load.typical_seconds
         if period is None or period.episode.window.end < load.since or period.episode.window.start > served:
-            yield Obstacle(f"the figures {name} are about another time than the compared load", EVERYTHING)
+            yield Obstacle(f"the figures {name} the change do not cover the compared load", EVERYTHING)
 
 
 def _make_delay_quantity(change: DelayChange, rules: ComparisonRules) -> Quantity:

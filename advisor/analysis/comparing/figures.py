@@ -40,7 +40,7 @@ def list_refusals(pair: ReportPair) -> Iterator[Obstacle]:
     for name, view in pair.sides:
         refusal = next((finding for finding in view.report.findings if finding.refuses), None)
         if refusal is not None:
-            yield Obstacle(f"the analysis {name} refuses a verdict ({refusal.code.value})", EVERYTHING)
+            yield Obstacle(f"the data {name} the change allows no diagnosis ({refusal.code.value})", EVERYTHING)
 
 
 def list_obstacles(pair: ReportPair, load: LoadComparison, rules: ComparisonRules) -> Iterator[Obstacle]:

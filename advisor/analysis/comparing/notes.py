@@ -107,7 +107,7 @@ def _note_load(load: LoadComparison) -> Iterator[str]:
         is_one_sided = (measure.before is None) != (measure.after is None)
         is_derived = measure.name == "pods_per_cluster"
         if is_one_sided and not is_derived:
-            yield f"{measure.title} are known {'after' if measure.before is None else 'before'} only"
+            yield f"{measure.title} were counted only {'after' if measure.before is None else 'before'} the change"
     if load.reconciles_only and load.known:
         yield (
             "the load is known by reconciles alone, which are partly a result: a change counts only if it holds with "

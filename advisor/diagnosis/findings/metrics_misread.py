@@ -6,6 +6,7 @@ from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, evidence, finding
 from advisor.knowledge.metrics.controller import QUEUE_BUCKETS_SECONDS
 from advisor.model.finding import Evidence, Finding, FindingCode, Severity
+from advisor.model.formatting import capitalise
 
 _PAGE = Page(
     code=FindingCode.METRICS_MISREAD,
@@ -59,7 +60,7 @@ def _examine(case: Case) -> Finding | None:
         case,
         _PAGE,
         severity=Severity.INFO,
-        summary=f"{'; '.join(text for text, _ in found)}.".capitalize(),
+        summary=capitalise(f"{'; '.join(text for text, _ in found)}."),
         shown=tuple(figure for _, figure in found),
     )
 

@@ -8,7 +8,7 @@ from advisor.model.signals import EpisodeKind
 
 _PAGE = Page(
     code=FindingCode.PRIORITY_STARVATION,
-    title="Low-priority objects are never reconciled",
+    title="Low-priority objects get no reconcile worker",
     decisions=(Decision("Only priority -100 waits", "size workers for the changes"),),
     meaning=(
         "The priority queue (KubeRay 1.7) hands out priority 0 before -100 without ageing. While changes keep the "

@@ -5,6 +5,7 @@ from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from typing import cast
 
+from advisor.model.formatting import capitalise
 from advisor.report import document_model as model
 from advisor.report.document_model import Block, Document, Line, Span, View
 from advisor.report.rendering.html_document import Section, page, style_text, wide_table
@@ -59,7 +60,7 @@ def _blocks(content: Iterable[Block]) -> Iterator[Markup]:
                 yield _group(block)
             case model.Heading():
                 yield element("h3", block.text)
-                yield element("p", f"{block.note.capitalize()}.", class_="about") if block.note else Markup()
+                yield element("p", f"{capitalise(block.note)}.", class_="about") if block.note else Markup()
             case model.Paragraph():
                 style = "about" if block.is_note else block.style
                 yield element("p", render_line(block.text), class_=style or None, role=block.role or None)

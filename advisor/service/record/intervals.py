@@ -170,7 +170,10 @@ def sum_intervals(intervals: Iterable[Interval]) -> Interval:
 def make_chart(starts: range, by_start: Mapping[int, Interval], gaps: Iterable[Window]) -> DelayChart:
     """Return the chart of some intervals."""
     intervals = [by_start.get(start) or Interval() for start in starts]
-    shown = [(Counter(part.delays) + Counter(part.waiting), part.longest_seconds) for part in intervals]
+    shown = [
+        (Counter(part.delays) + Counter(part.waiting) if part.waiting else part.delays, part.longest_seconds)
+        for part in intervals
+    ]
     return DelayChart(
         bounds=tuple(float(starts.start + index * starts.step) for index in range(len(starts) + 1)),
         median_seconds=tuple(_find_percentile(counts, 0.5, longest) for counts, longest in shown),

@@ -163,7 +163,9 @@ class _Reader:
             parts += self.list_parts(length, since, window.end)
             since = min(window.end, self.span.end) // length * length
         parts.append(self._compute(Window(since, window.end), _LOOK_BACK_SECONDS, has_queues=has_queues))
-        return _join(parts if has_queues else [_Load(part.keys) for part in parts], MAX_LISTED_KEYS)
+        if has_queues:
+            return _join(parts, MAX_LISTED_KEYS)
+        return _join([_Load(part.keys) for part in parts], max_keys=0)  # only the hot ones are needed
 
     def list_parts(self, length: int, since: float, until: float) -> list[_Load]:
         """Return the whole parts between two Unix times; those that are not stored yet are computed."""

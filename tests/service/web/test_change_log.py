@@ -72,7 +72,7 @@ class TestFollowing:
         (change,) = watched.changes()
         assert [setting.setting for setting in change.settings] == ["concurrency", "qps"]
         assert change.predicted is not None
-        assert change.predicted.reason == Mentions("qps ... stay 100 ... 50")
+        assert change.predicted.reason == Mentions("qps ... is 50 ... advised 100")
 
     def test_cpu_limit_change_is_logged(self) -> None:
         watched = Watched()
@@ -214,7 +214,7 @@ class TestPage:
         watched = Watched()
         watched.sees(BEGIN, before())
         watched.sees(SEEN, shift_report(after_ten(), SEEN))
-        reason = "become 4 and is 10"
+        reason = "is 10 instead of the advised 4"
         assert reason in page(watched.world(), "/changes/one").text
         watched.sees(LATER, shift_report(after_ten(), LATER))
         text = page(watched.world(), "/changes/one").text
