@@ -88,6 +88,7 @@ def diagnose_observation(
         incidents=[known.incident for known in explained],
         reasons=reasons,
         last_episode_start=cases[-1].episode.window.start,
+        end=math.inf if measure is None else measure.now,
     )
     rate_diagnosis = partial(rate_episode, measure=measure, incidents=explained, grounds=grounds)
     rated = list(map(rate_diagnosis, diagnoses))

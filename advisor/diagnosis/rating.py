@@ -5,6 +5,7 @@ the operator delay and the reasons. `rate` is the only function that overrules a
 as `Grounds`, and the report's state, notices, pages and MCP only read the result, so they cannot disagree.
 """
 
+import math
 from collections.abc import Sequence
 from dataclasses import dataclass
 
@@ -31,6 +32,7 @@ class Grounds:
     incidents: Sequence[Incident] = ()
     reasons: Sequence[Reason] = ()
     last_episode_start: float = 0.0
+    end: float = math.inf
     # Of the finding's episode:
     incident: Incident | None = None
     late: Sequence[LateWait] = ()  # waits that miss the objective without making an incident
@@ -79,7 +81,10 @@ def _find_incident(finding: Finding, grounds: Grounds) -> Incident | None:
 
 
 def _find_end(finding: Finding, grounds: Grounds) -> float | None:
-    are_served = bool(grounds.late) and not any(wait.is_waiting for wait in grounds.late)
+    # Those that queue behind a late request may only become late after it was served.
+    are_served = bool(grounds.late) and not any(
+        wait.is_waiting or grounds.end < wait.until + wait.allowed_seconds for wait in grounds.late
+    )
     is_open_warning = finding.code is FindingCode.INSUFFICIENT_DATA and finding.severity is not Severity.INFO
     if are_served and (grounds.explains_delay or is_open_warning or is_about_waits(finding)):
         return round(max(wait.until for wait in grounds.late), 3)

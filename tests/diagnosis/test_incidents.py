@@ -186,6 +186,10 @@ def test_few_objects_that_occupy_the_workers_are_named(controller, seconds, hold
     assert judge([calm(BEFORE), busy(*keys, name=controller)], ONGOING).incidents[0].holders == holders
 
 
+def test_backlog_is_not_over_in_the_moment_between_two_late_requests():
+    assert judge([busy()], late=[LateWait(185.0, 199.5, 14.5, 10.0, is_waiting=False)]).state.is_ongoing
+
+
 def late_start(since, until, name="a"):
     request = Request(kind=RequestKind.RAYCLUSTER, subject=f"RayCluster team/{name}")
     return LateWait(since, until, until - since, 10.0, is_waiting=False, request=request)

@@ -60,10 +60,7 @@ class PhaseObserver:
             is_simulated=lambda operator: STORY.precedes_advice(operator.seconds),
             standings=StandingStore(store),
         )
-        self._beside = {
-            phase: PastService(store, self._nowhere(), INTERVALS, lambda *args, phase=phase: self._see(phase, *args))
-            for phase in PHASES[1:]
-        }
+        self._beside = {phase: self._make_beside(phase) for phase in PHASES[1:]}
         self.actor: DemoOperator | None = None
 
     def keep(self, operator: DemoOperator, time: float, exposition: Exposition) -> None:
@@ -78,8 +75,11 @@ class PhaseObserver:
     def analyse(self, actor: DemoOperator, time: float) -> None:
         self._service.analyse(actor, time)
 
-    def _nowhere(self) -> StoreSink:
-        return StoreSink(Store.open(None, now=BEGIN), Notifier(NotifyRules()), lambda _: None)
+    def _make_beside(self, phase: float) -> PastService:
+        """It has its own history, since the demo's record ends an incident only at the demo's phase."""
+        store = Store.open(None, now=BEGIN)
+        sink = StoreSink(store, Notifier(NotifyRules()), lambda _: None)
+        return PastService(store, sink, INTERVALS, lambda *args: self._see(phase, *args))
 
     def _see(self, phase: float, _operator: str, time: float, report: Report) -> None:
         self.seen[phase].append(SeenFinding.from_report(time - BEGIN, report))
