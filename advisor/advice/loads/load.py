@@ -108,14 +108,7 @@ def make_load(
     delays = [request.get_delay_seconds(case.whole.window.end) for request in own]
     points, again = tee(points)
     queueing = (point.measured.queueing_seconds for point in islice(again, 1))
-    reproduction, hides_request_time = "", False
-    if random is not None and case.scrapes is not None and policy.most_simulated_pods:
-        # Imported here: most reports simulate nothing, and are faster without.
-        from advisor.advice.loads.simulated_predictions import reproduce_load
-
-        if (found := reproduce_load(points, delays, policy, random)) is not None:
-            hides_request_time = not found.can_forecast
-            reproduction = "" if hides_request_time else found.encode()
+    reproduction, hides_request_time = _reproduce(case, points, delays, policy, random)
     queues = measure_queues(
         case, policy, lacks_capacity=lacks_capacity(diagnosis), is_late=is_late and is_calm(diagnosis)
     )
@@ -145,6 +138,24 @@ def make_load(
         is_at_server_capacity=may_fill_server(diagnosis, policy) and (causes.is_congested(case) or any(queueing)),
         pod_count=median_low([request.pod_count for request in own] or [0]),
     )
+
+
+def _reproduce(
+    case: Case,
+    points: Iterable["OperatingPoint"],
+    delays: Sequence[float],
+    policy: Policy,
+    random: "RandomSource | None",
+) -> tuple[str, bool]:
+    """Return the encoded reproduction, or ""; and whether it is missing only for lack of the API request time."""
+    if random is None or case.scrapes is None or not policy.most_simulated_pods:
+        return "", False
+    # Imported here: most reports simulate nothing, and are faster without.
+    from advisor.advice.loads.simulated_predictions import reproduce_load
+
+    if (found := reproduce_load(points, delays, policy, random)) is None:
+        return "", False
+    return (found.encode(), False) if found.can_forecast else ("", True)
 
 
 def _ends_with_backlog(case: Case, queues: Sequence[Queue]) -> bool:

@@ -17,7 +17,7 @@ from tests.lab.scenario import (
     Webhook,
 )
 
-PUBLISHED_SEEDS: Final = range(211212, 211218)
+PUBLISHED_SEEDS: Final = range(868272, 868278)
 """Six seeds from a multiple of six have each obstacle and each evidence twice, and one start with 32 workers."""
 Evidence = Literal["everything", "metrics alone", "Prometheus"]
 _POD_COUNTS: Final = {"burst": (2, 3, 4), "stream": (2, 3, 4), "large": (8, 10), "scale-ups": (4, 6)}
