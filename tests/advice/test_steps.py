@@ -142,7 +142,7 @@ def test_slower_writes_get_a_smaller_first_step(seconds, workers):
 def test_restart_is_advised_only_if_the_backlog_outlasts_it(depth, is_restart_quicker):
     whole = signals(saturated(), window=replace(WINDOW, start=WINDOW.start - 600.0))
     timing = choose_for([load_of(saturated(depth_end=depth), loaded_client(), whole=whole)]).advice.timing
-    assert timing.startswith("A restart" if is_restart_quicker else "Waiting")
+    assert ("restart is quicker" if is_restart_quicker else "waiting is quicker") in timing
 
 
 def test_applied_step_is_followed_by_no_other_until_the_load_has_come_again():

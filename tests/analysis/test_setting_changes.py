@@ -42,7 +42,7 @@ class TestBasis:
 
     def test_baseline_notes_a_report_without_predictions(self) -> None:
         basis = make_change_baseline(make_example(), 7, 4000.0, after_ten().settings)
-        assert basis.reason == Mentions("no forecast")
+        assert (basis.predictions, basis.reason) == ((), Mentions("came without"))
 
     def test_baseline_round_trips_through_json(self) -> None:
         basis = make_change_baseline(example(), 7, 4000.0, after_ten().settings)

@@ -1,5 +1,6 @@
 """A running watcher and service work together if either is of the earlier release."""
 
+import os
 import subprocess
 import threading
 from contextlib import ExitStack, suppress
@@ -33,9 +34,11 @@ def test_service_has_the_incident_a_report_and_the_checks(earlier, tmp_path):
     (tmp_path / "advisor.toml").write_text(f'[[operators]]\nname = "one"\nsidecar.url = "{watcher}"\n')
 
     def start(command, *options):
-        # The working directory comes first in the program's import path.
         folder = extract_earlier(tmp_path) if command == earlier else ROOT
-        stack.callback(stack.enter_context(subprocess.Popen([*PROGRAM, command, *options], cwd=folder)).terminate)
+        process = subprocess.Popen(
+            [*PROGRAM, command, *options], cwd=folder, env=os.environ | {"PYTHONPATH": str(folder)}
+        )
+        stack.callback(stack.enter_context(process).terminate)
 
     def respond(handler):
         answer(operator.format_metrics())(handler)
