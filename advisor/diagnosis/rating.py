@@ -32,7 +32,7 @@ class Grounds:
     incidents: Sequence[Incident] = ()
     reasons: Sequence[Reason] = ()
     last_episode_start: float = 0.0
-    end: float = math.inf
+    end: float = math.inf  # of the data
     # Of the finding's episode:
     incident: Incident | None = None
     late: Sequence[LateWait] = ()  # waits that miss the objective without making an incident
