@@ -267,7 +267,7 @@ class Samples:
                 yield shapes[columns_id], block, places[columns_id]
         for columns_id, scrapes in single.items():
             times, *columns = zip(*scrapes, strict=True)
-            yield shapes[columns_id], Block(times, columns, {}), places[columns_id]
+            yield shapes[columns_id], Block(array("d", times), columns, {}), places[columns_id]
 
     def _columns_id(self, connection: sqlite3.Connection, identities: tuple[Identity, ...]) -> int:
         known = self._ids.get(identities)
@@ -345,7 +345,7 @@ class _Assembly:
         elif times[low] <= series.times[-1]:
             self._unordered.add(identity)
         series.times.extend(times[low:high])
-        series.values.extend(values[low:high])
+        series.values.extend(array("d", values[low:high]))  # a tuple would be appended value by value
 
     def result(self) -> list[Series]:
         """Return all series in order; of duplicate times the last added sample counts."""

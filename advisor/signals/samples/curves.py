@@ -38,7 +38,7 @@ class Curve:
         self.times.extend(series.times)
         at, total = 0, -initial
         for begin in (*_beginnings(series, restarts), len(series)):
-            self.totals.extend([value + total for value in series.values[at:begin]])
+            self.totals.fromlist([value + total for value in series.values[at:begin]])
             at, total = begin, self.totals[-1]
 
     @classmethod
@@ -150,10 +150,10 @@ def increases(curves: Sequence[Curve], times: Sequence[float]) -> list[float | N
     """Return the total increase in each interval between consecutive times."""
     totals: list[float | None] = [None] * (len(times) - 1)
     for curve in curves:
-        indices = _indices(curve.times, times)
+        indices = [max(0, index) for index in _indices(curve.times, times)]
         for index, (first, last) in enumerate(pairwise(indices)):
-            if last > max(0, first):
-                totals[index] = (totals[index] or 0.0) + curve.totals[last] - curve.totals[max(0, first)]
+            if last > first:
+                totals[index] = (totals[index] or 0.0) + curve.totals[last] - curve.totals[first]
     return totals
 
 
