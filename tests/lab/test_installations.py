@@ -169,12 +169,17 @@ def test_hidden_operator_has_a_delay_and_is_reported_as_not_found(platform: Plat
     with platform.watch() as watcher:
         platform.create("team-a", 3)
         wait_for(f"{watcher}/v1/checks", "finds no operator")
+        wait_until(
+            "a report of three requests in time",
+            lambda: "of 3 requests were in time" in run(capsys, "analyze", "--sidecar", watcher),
+            _WAIT_SECONDS,
+            pause=1.0,
+        )
         report = run(capsys, "analyze", "--sidecar", watcher)
         with platform.serve(watcher) as service:
             wait_for(f"{service}/operators/kuberay", "only its delay is measured")
             wait_for(f"{service}/operators/kuberay", "finds no operator")
     assert "finds no operator" in (platform.lab.folder / "watcher.log").read_text()
-    assert "of 3 requests were in time" in report
     assert "cannot be known" in report
 
 
@@ -186,6 +191,8 @@ def test_raycluster_outside_the_watched_namespaces_is_told_so(platform: Platform
         # A report ends with its last scrape, some seconds before the present.
         wait_until("the report", lambda: "team-c" in run(capsys, "analyze", "--sidecar", watcher), 30.0, pause=3.0)
         report = run(capsys, "analyze", "--sidecar", watcher)
+    # Beside a hidden operator, it would count as a request that waits.
+    platform.lab.cluster.delete("/apis/ray.io/v1/namespaces/team-c/rayclusters")
     assert "Add team-c to the operator's --watch-namespace" in report
     assert "No operator setting helps" not in report
 

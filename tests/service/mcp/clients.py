@@ -23,8 +23,7 @@ from advisor.service.mcp.server import create_server
 from advisor.service.server import Advisor
 from advisor.service.store.store import Store
 from advisor.sources.fleet_file import FleetEntry
-from advisor.sources.metrics.scraping import Clock
-from tests.service.web.running_service import NOW
+from tests.service.web.running_service import NOW, StoppedCalendar
 from tests.service.web.whatif_requests import TINY, WhatIfWorld
 from tests.support import PATIENT_MAIN, ROOT, run
 
@@ -98,14 +97,9 @@ def run_service(folder: Path, settings: dict[str, object]) -> Iterator[Advisor]:
     flags = {"listen.port": 0, "store.path": str(folder / "history.db"), **settings}
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("advisor.service.server.RunLimits", lambda **_: TINY)
-        advisor = Advisor(load_config(None, {}, flags), _StoppedCalendar())
+        advisor = Advisor(load_config(None, {}, flags), StoppedCalendar())
     advisor.start()
     try:
         yield advisor
     finally:
         advisor.stop()
-
-
-class _StoppedCalendar(Clock):
-    def wall(self) -> float:
-        return NOW

@@ -19,6 +19,7 @@ from advisor.service.state.paste_runner import PasteRunner
 from advisor.service.state.service_state import HealthIssue, RunState, ScrapeState, Service
 from advisor.service.store.store import Store
 from advisor.service.web.security import AccessPolicy
+from advisor.sources.metrics.scraping import Clock
 from tests.analysis.report_examples import example
 
 NOW = 1_796_000_000.0
@@ -113,3 +114,10 @@ class World:
         client = app.test_client()
         client.environ_base["HTTP_HOST"] = "127.0.0.1:8091"
         return client
+
+
+class StoppedCalendar(Clock):
+    """Keeps a real service at `NOW`; by today's date, it would delete the stored reports as too old."""
+
+    def wall(self) -> float:
+        return NOW

@@ -13,7 +13,7 @@ from advisor.errors import AdvisorError
 from advisor.service.configuration.settings import load_config
 from advisor.service.server import Advisor
 from advisor.service.store.store import Store
-from tests.service.web.running_service import NOW
+from tests.service.web.running_service import NOW, StoppedCalendar
 from tests.service.web.whatif_requests import WhatIfWorld, children
 from tests.support import HANG_SECONDS, until
 
@@ -29,7 +29,7 @@ def path(tmp_path: Path) -> Path:
 @contextmanager
 def run_service(path: Path, **flags: object) -> Iterator[Advisor]:
     named = {name.replace("__", "."): value for name, value in flags.items()}
-    advisor = Advisor(load_config(None, {}, {"listen.port": 0, "store.path": str(path), **named}))
+    advisor = Advisor(load_config(None, {}, {"listen.port": 0, "store.path": str(path), **named}), StoppedCalendar())
     advisor.start()
     try:
         yield advisor
