@@ -89,11 +89,16 @@ class _Load(msgspec.Struct, frozen=True):
     priorities: PriorityHistory | None = None
 
 
+class _KeysOfLoad(msgspec.Struct):
+    keys: KeyHistory | None = None
+
+
 class _ReportTimeline(msgspec.Struct):
     timeline: Timeline | None = None
 
 
 _PART: Final = msgspec.json.Decoder(_Load)
+_PART_WITHOUT_QUEUES: Final = msgspec.json.Decoder(_KeysOfLoad)
 
 
 class LoadHistory:
@@ -160,19 +165,19 @@ class _Reader:
             return self._compute(window, 0.0, has_queues=has_queues)
         parts, since = list[_Load](), window.start
         for length in (_LONG_PART_SECONDS, _SHORT_PART_SECONDS) if seconds > DAY else (_SHORT_PART_SECONDS,):
-            parts += self.list_parts(length, since, window.end)
+            parts += self.list_parts(length, since, window.end, has_queues=has_queues)
             since = min(window.end, self.span.end) // length * length
         parts.append(self._compute(Window(since, window.end), _LOOK_BACK_SECONDS, has_queues=has_queues))
         if has_queues:
             return _join(parts, MAX_LISTED_KEYS)
         return _join([_Load(part.keys) for part in parts], max_keys=0)  # only the hot ones are needed
 
-    def list_parts(self, length: int, since: float, until: float) -> list[_Load]:
+    def list_parts(self, length: int, since: float, until: float, *, has_queues: bool = True) -> list[_Load]:
         """Return the whole parts between two Unix times; those that are not stored yet are computed."""
         first = max(math.ceil(since / length), math.floor(self.span.start / length)) * length
         starts = range(first, math.floor(min(until, self.span.end)) - length + 1, length)
         stored = self._store.load_parts.read(self._operator, length, first)
-        return [_decode_part(stored.get(start)) or self._add_part(length, start) for start in starts]
+        return [_decode_part(stored.get(start), has_queues=has_queues) or self._add_part(length, start) for start in starts]
 
     def _add_part(self, length: int, start: int) -> _Load:
         part = _join([self._compute(Window(start, start + length), _LOOK_BACK_SECONDS)], _KEYS_OF_A_PART)
@@ -211,9 +216,11 @@ class _Reader:
             return None
 
 
-def _decode_part(document: bytes | None) -> _Load | None:
+def _decode_part(document: bytes | None, *, has_queues: bool) -> _Load | None:
+    if document is None:
+        return None
     try:
-        return None if document is None else _PART.decode(document)
+        return _PART.decode(document) if has_queues else _Load(_PART_WITHOUT_QUEUES.decode(document).keys)
     except msgspec.DecodeError:
         return None
 

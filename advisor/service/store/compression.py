@@ -15,7 +15,9 @@ little-endian.
 """
 
 import struct
+import sys
 import zlib
+from array import array
 from collections.abc import Container, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import accumulate, chain, pairwise
@@ -58,22 +60,25 @@ def encode(block: Block) -> bytes:
     return head + zlib.compress(flags + places + planes, _LEVEL)
 
 
-def decode_scrape(data: bytes) -> tuple[float, ...] | None:
+def decode_scrape(data: bytes) -> "array[float] | None":
     """Return the time and then the values of a single scrape; None for any other block, and for a damaged one."""
     try:
         form, _, columns, _ = _HEAD.unpack_from(data)
-        return (
-            struct.unpack(f"<{1 + columns}d", zlib.decompress(data[_HEAD.size :])) if form == _SINGLE_SCRAPE else None
-        )
-    except (struct.error, zlib.error):
+        if form != _SINGLE_SCRAPE:
+            return None
+        scrape = array("d", zlib.decompress(data[_HEAD.size :]))
+    except (ValueError, struct.error, zlib.error):
         return None
+    if sys.byteorder == "big":
+        scrape.byteswap()
+    return scrape if len(scrape) == 1 + columns else None
 
 
 def decode(data: bytes, places: Container[int] | None = None) -> Block:
     """Decode a block, with `places` only those columns; a ValueError if it is damaged."""
     if (scrape := decode_scrape(data)) is not None:
         wanted = [(value,) if places is None or index in places else () for index, value in enumerate(scrape[1:])]
-        return Block(scrape[:1], wanted, {})
+        return Block((scrape[0],), wanted, {})
     try:
         form, rows, columns, peaks = _HEAD.unpack_from(data)
         if form == _COLUMNS:

@@ -257,17 +257,17 @@ class Samples:
         stored_blocks, shapes = self._select(within, operator_id, len(TIERS) - 1, window.start, window.end)
         places = {columns_id: wanted(shape) for columns_id, shape in shapes.items()}
         requested = {columns_id: frozenset(indices) for columns_id, indices in places.items()}
-        single: dict[int, list[tuple[float, ...]]] = {}
+        single: dict[tuple[int, int], array[float]] = {}  # one scrape after the other, by shape and width
         for row, columns_id, data in stored_blocks:
             if not requested.get(columns_id):
                 continue
             if (scrape := decode_scrape(data)) is not None:
-                single.setdefault(columns_id, []).append(scrape)
+                single.setdefault((columns_id, len(scrape)), array("d")).extend(scrape)
             elif (block := self._decoded(row, data, requested[columns_id])) is not None:
                 yield shapes[columns_id], block, places[columns_id]
-        for columns_id, scrapes in single.items():
-            times, *columns = zip(*scrapes, strict=True)
-            yield shapes[columns_id], Block(array("d", times), columns, {}), places[columns_id]
+        for (columns_id, width), scrapes in single.items():
+            times, *columns = (scrapes[index::width] for index in range(width))
+            yield shapes[columns_id], Block(times, columns, {}), places[columns_id]
 
     def _columns_id(self, connection: sqlite3.Connection, identities: tuple[Identity, ...]) -> int:
         known = self._ids.get(identities)
@@ -345,7 +345,7 @@ class _Assembly:
         elif times[low] <= series.times[-1]:
             self._unordered.add(identity)
         series.times.extend(times[low:high])
-        series.values.extend(array("d", values[low:high]))  # a tuple would be appended value by value
+        series.values.extend(values[low:high])
 
     def result(self) -> list[Series]:
         """Return all series in order; of duplicate times the last added sample counts."""
