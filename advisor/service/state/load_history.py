@@ -177,7 +177,9 @@ class _Reader:
         first = max(math.ceil(since / length), math.floor(self.span.start / length)) * length
         starts = range(first, math.floor(min(until, self.span.end)) - length + 1, length)
         stored = self._store.load_parts.read(self._operator, length, first)
-        return [_decode_part(stored.get(start), has_queues=has_queues) or self._add_part(length, start) for start in starts]
+        return [
+            _decode_part(stored.get(start), has_queues=has_queues) or self._add_part(length, start) for start in starts
+        ]
 
     def _add_part(self, length: int, start: int) -> _Load:
         part = _join([self._compute(Window(start, start + length), _LOOK_BACK_SECONDS)], _KEYS_OF_A_PART)

@@ -185,7 +185,7 @@ class TestPage:
         (change,) = watched.changes()
         assert f"#change-{change.id}" in seen.hrefs()
         assert f"change-{change.id}" in {found.get("id") for _, found in seen.elements}
-        assert "concurrency 1 -> 4" in seen.text
+        assert "concurrency 1 → 4" in seen.text
         wait = next(found for found in change.predicted.predictions if found.quantity == "queue_wait_seconds_mean")
         assert f"{format_value(wait.low, 'seconds')} to {format_value(wait.high, 'seconds')}" in seen.text
         assert "as predicted" in seen.text

@@ -77,7 +77,7 @@ def test_bad_change_and_going_back_each_end_in_their_notice(queue: QueueKind) ->
         'timestamp_seconds{after="8",before="1",operator="prod",setting="concurrency"}'
         in run.world.client().get("/metrics").text
     )
-    assert page(run.world, f"/changes/{NAME}").text == Mentions("1 -> 8 ... better ... 8 -> 1 ... worse")
+    assert page(run.world, f"/changes/{NAME}").text == Mentions("1 → 8 ... better ... 8 → 1 ... worse")
 
 
 class Operator(Watched):

@@ -88,7 +88,7 @@ def make_view(service: Service, name: str) -> View:
     overview = Table("All changes", heads, rows, (4, 6)) if changes else Paragraph(_NOTHING, style="empty")
     sections = [Section("All changes", [overview], "changes")]
     for change in changes[:_MAX_DETAILED]:
-        title = f"{change.description}, {format_utc(change.since, '%Y-%m-%d %H:%M')}"
+        title = f"{use_arrows(change.description)}, {format_utc(change.since, '%Y-%m-%d %H:%M')}"
         sections.append(Section(title, list(_describe(service, name, change, now)), f"change-{change.id}"))
     data = {"operator": name, "changes": [make_change_values(change) for change in changes]}
     headline = Headline("Changes of settings", context=[name], blocks=[about])
@@ -99,7 +99,7 @@ def _make_row(change: Change, *, is_linked: bool) -> Row:
     wait = get_wait(change)
     return (
         make_time_span(change.since),
-        Span(change.description, link=f"change-{change.id}" if is_linked else ""),
+        Span(use_arrows(change.description), link=f"change-{change.id}" if is_linked else ""),
         make_verdict_span(change),
         wait.title,
         format_seconds(wait.before),
