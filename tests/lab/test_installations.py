@@ -142,10 +142,18 @@ def wait_for(url: str, text: str) -> str:
     return pages[-1]
 
 
-def run(capsys: pytest.CaptureFixture[str], *words: str) -> str:
-    with pytest.raises(SystemExit):
-        main(list(words))
-    return " ".join("".join(capsys.readouterr()).split())
+def wait_for_output(capsys: pytest.CaptureFixture[str], text: str, *words: str) -> str:
+    """Return the output of a command once it has a text."""
+    outputs = []
+
+    def has_text() -> bool:
+        with pytest.raises(SystemExit):
+            main(list(words))
+        outputs.append(" ".join("".join(capsys.readouterr()).split()))
+        return text in outputs[-1]
+
+    wait_until(f"{text!r} from {words[0]}", has_text, _WAIT_SECONDS, pause=3.0)
+    return outputs[-1]
 
 
 @pytest.fixture(scope="module")
@@ -169,13 +177,7 @@ def test_hidden_operator_has_a_delay_and_is_reported_as_not_found(platform: Plat
     with platform.watch() as watcher:
         platform.create("team-a", 3)
         wait_for(f"{watcher}/v1/checks", "finds no operator")
-        wait_until(
-            "a report of three requests in time",
-            lambda: "of 3 requests were in time" in run(capsys, "analyze", "--sidecar", watcher),
-            _WAIT_SECONDS,
-            pause=1.0,
-        )
-        report = run(capsys, "analyze", "--sidecar", watcher)
+        report = wait_for_output(capsys, "of 3 requests were in time", "analyze", "--sidecar", watcher)
         with platform.serve(watcher) as service:
             wait_for(f"{service}/operators/kuberay", "only its delay is measured")
             wait_for(f"{service}/operators/kuberay", "finds no operator")
@@ -187,10 +189,9 @@ def test_raycluster_outside_the_watched_namespaces_is_told_so(platform: Platform
     why = ("why", "--namespace=team-c", f"--kubeconfig={platform.lab.plane.kubeconfig}")
     with platform.show_operator("chart"), platform.watch() as watcher:
         platform.create("team-c", 1)
-        wait_until("the reason", lambda: "watches only team-a, team-b" in run(capsys, *why), _WAIT_SECONDS, pause=5.0)
+        wait_for_output(capsys, "watches only team-a, team-b", *why)
         # A report ends with its last scrape, some seconds before the present.
-        wait_until("the report", lambda: "team-c" in run(capsys, "analyze", "--sidecar", watcher), 30.0, pause=3.0)
-        report = run(capsys, "analyze", "--sidecar", watcher)
+        report = wait_for_output(capsys, "team-c", "analyze", "--sidecar", watcher)
     # Beside a hidden operator, it would count as a request that waits.
     platform.lab.cluster.delete("/apis/ray.io/v1/namespaces/team-c/rayclusters")
     assert "Add team-c to the operator's --watch-namespace" in report
