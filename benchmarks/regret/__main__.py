@@ -16,7 +16,7 @@ from benchmarks.regret.scoring import Outcome
 from benchmarks.regret.table import format_tables
 from benchmarks.regret.trial import ADVICE, describe_outcome, run_trial
 
-PUBLISHED_SEEDS: Final = range(333327, 333417)
+PUBLISHED_SEEDS: Final = range(799047, 799137)
 """The first was drawn at random. docs/validation/regret.md lists the seeds with which the advice was developed."""
 _ROOT: Final = Path(__file__).parents[2]
 _DOCUMENT: Final = _ROOT / "docs" / "validation" / "regret.md"

@@ -192,3 +192,18 @@ def test_advice_for_small_loads_has_only_the_known_misses(tmp_path):
     advised = [outcome for load in loads for outcome in run_trial(load, tmp_path) if outcome.column == ADVICE]
     assert {outcome.load: misses for outcome in advised if (misses := outcome.list_misses())} == KNOWN_MISSES
     assert any(outcome.can_be_mended and outcome.last_applied.is_good for outcome in advised)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "seed",
+    [
+        pytest.param(333354, id="the burst comes together with a restart"),
+        pytest.param(333416, id="the burst is over within a minute of the rollout"),
+        pytest.param(333365, id="the scrapes miss the running reconciles"),
+    ],
+)
+def test_sparse_metrics_do_not_vouch_for_a_late_burst(seed, tmp_path):
+    (outcome,) = (outcome for outcome in run_trial(draw_trial(seed), tmp_path) if outcome.column == ADVICE)
+    assert outcome.was_late
+    assert "false suffices" not in outcome.list_misses()

@@ -111,8 +111,8 @@ class LoadFinder:
 
     def list_sightings(self, seen: Seen) -> tuple[list[Sighting], Seen]:
         """Return the loads that are new, in order of time, and up to when all are seen now."""
-        runs = [run for run in self._runs if self._can_size(run) and not _is_seen(run, seen)]
-        bursts = [burst for burst in self._bursts.windows if burst.start >= seen.bursts and self._stands_alone(burst)]
+        runs = [run for run in self._runs if self._can_size(run) and not self._is_seen(run, seen)]
+        bursts = [burst for burst in self._own_bursts if burst.start >= seen.bursts]
         episodes = self._find_queued(max(seen.incidents, seen.bursts, seen.episodes))
         ordinary = self._find_ordinary(seen.ordinary)
         loads = [
@@ -130,7 +130,7 @@ class LoadFinder:
 
     def list_provisional(self, seen: Seen) -> list[Sighting]:
         """Return the late loads that no analysis has taken yet, as far as they have come."""
-        sightings = (self._sight_late(run) for run in self._runs if not _is_seen(run, seen))
+        sightings = (self._sight_late(run) for run in self._runs if not self._is_seen(run, seen))
         return [dataclasses.replace(sighting, is_provisional=True) for sighting in sightings if sighting]
 
     def _sight(self, load: HardLoad) -> Sighting:
@@ -172,14 +172,41 @@ class LoadFinder:
         signals = self._diagnose(window).case.signals
         return replace(load, keys=signals.keys[:_MAX_NAMED], namespaces=signals.namespaces[:_MAX_NAMED])
 
+    def _is_seen(self, run: Incident, seen: Seen) -> bool:
+        """Whether an earlier analysis has taken a late run, and it has not gone on since."""
+        is_of_new_process = any(seen.incidents <= start < run.since for start in self._observed.starts)
+        return not is_of_new_process and run.last_late < seen.incidents + CALM_SECONDS
+
     def _can_size(self, run: Incident) -> bool:
         """Whether a run of late requests is over or has lasted, or no more of it will be seen."""
         is_over = run.until is not None
         return is_over or self.is_last or self._whole.overlap(run.since, run.last_late) >= LASTING_SECONDS
 
+    @cached_property
+    def _own_bursts(self) -> list[Window]:
+        """The bursts that are loads although no late run stands for them."""
+        whole = filter(self._is_whole, self._bursts.windows)
+        return [burst for burst in whole if self._stands_alone(burst) or self._is_hidden_by_restart(burst)]
+
+    def _is_whole(self, burst: Window) -> bool:
+        return self._whole.start < burst.start and (self.is_last or burst.end + CALM_SECONDS <= self._whole.end)
+
     def _stands_alone(self, burst: Window) -> bool:
-        is_whole = self._whole.start < burst.start and (self.is_last or burst.end + CALM_SECONDS <= self._whole.end)
-        return is_whole and not any(burst.overlap(*bounds) for bounds in self._troubles)
+        return not any(burst.overlap(*bounds) for bounds in self._troubles)
+
+    def _is_hidden_by_restart(self, burst: Window) -> bool:
+        """Whether a burst may have been late, and nothing troubled it but a restart.
+
+        Metrics mix the waits of its objects with those of the initial list, and so prove neither answer. What piles up
+        during an outage is no such burst.
+        """
+        runs = ((run.since, run.last_late) for run in self._runs)
+        outages = (episode.window for episode in self._episodes if episode.is_outage)
+        recoveries = ((outage.start, outage.end + CALM_SECONDS) for outage in outages)
+        if any(burst.overlap(*bounds) for bounds in (*runs, *recoveries)):
+            return False
+        load = self._describe(burst)
+        return load is not None and load.worst.is_doubtful
 
     @cached_property
     def _troubles(self) -> list[tuple[float, float]]:
@@ -191,7 +218,7 @@ class LoadFinder:
     def _find_queued(self, since: float) -> list[Window]:
         """Return the episodes from a time on in which keys queued, although they have no burst and no late run."""
         taken = [Window(run.since, run.last_late) for run in self._runs]
-        taken += filter(self._stands_alone, self._bursts.windows)
+        taken += self._own_bursts
         windows = []
         for diagnosis in filter(has_queued, self._diagnosed.diagnoses):
             whole = diagnosis.case.episode.window
@@ -389,13 +416,10 @@ def _estimate_longest_delay(case: Case) -> float:
         wait_seconds = max(
             queue.oldest_wait_seconds_peak.or_else(0.0), 2.0 * queue.queue_wait_seconds_mean.or_else(0.0)
         )
-        seconds += _MIN_PASSES * wait_seconds + queue.longest_running_seconds.or_else(0.0)
+        # They can also miss every running reconcile.
+        work_seconds = max(queue.longest_running_seconds.or_else(0.0), queue.reconcile_seconds_mean.or_else(0.0))
+        seconds += _MIN_PASSES * wait_seconds + work_seconds
     return seconds
-
-
-def _is_seen(run: Incident, seen: Seen) -> bool:
-    """Whether an earlier analysis has taken a late run, and it has not gone on since."""
-    return run.last_late < seen.incidents + CALM_SECONDS
 
 
 def _count_in_work(case: Case) -> float:
