@@ -175,7 +175,10 @@ class LoadFinder:
     def _is_seen(self, run: Incident, seen: Seen) -> bool:
         """Whether an earlier analysis has taken a late run, and it has not gone on since."""
         is_of_new_process = any(seen.incidents <= start < run.since for start in self._observed.starts)
-        return not is_of_new_process and run.last_late < seen.incidents + CALM_SECONDS
+        # While it goes on, its first minute is left to the verdict on the change, which may be to go back.
+        if is_of_new_process and run.until is not None:
+            return False
+        return run.last_late < seen.incidents + CALM_SECONDS
 
     def _can_size(self, run: Incident) -> bool:
         """Whether a run of late requests is over or has lasted, or no more of it will be seen."""
