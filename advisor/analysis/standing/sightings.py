@@ -187,7 +187,7 @@ class LoadFinder:
 
     @cached_property
     def _own_bursts(self) -> list[Window]:
-        """The bursts that are loads although no late run stands for them."""
+        """The complete bursts that count as loads without a run of late requests."""
         whole = filter(self._is_whole, self._bursts.windows)
         return [burst for burst in whole if self._stands_alone(burst) or self._is_hidden_by_restart(burst)]
 
