@@ -1,7 +1,6 @@
 """Creates and connects the sidecar's components."""
 
 import logging
-import math
 import threading
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterable
@@ -78,7 +77,8 @@ class Sidecar:
             self._pod_log = OperatorLog(settings, settings.log_pod, self._data.pods, self._data.add_previous_log)
         self._reason_watcher = _make_reason_watcher(settings, self._data, self._pod_log)
         self._object_watcher = _make_object_watcher(settings, self._data, self._add_change)
-        self._overload, self._lag_checked_at, self._lag_lock = Overload(), -math.inf, threading.Lock()
+        self._overload, self._lag_lock = Overload(), threading.Lock()
+        self._lag_checked_at: float | None = None
         self._server_scraper = ServerScraper(
             partial(make_client, settings), self._data.server_samples.take, self._data.requests.list_waiting, life.clock
         )
@@ -129,13 +129,21 @@ class Sidecar:
         return self._data.requests.list_recent(self._life.clock.wall(), since)
 
     def _note_blindness(self) -> None:
-        """Check the watches. Whatever judges requests calls it first, since the main loop lacks CPU when they do."""
+        """Check the watches. Whatever judges requests calls it first, since the main loop lacks CPU when they do.
+
+        The time since the last check counts as lag. It is only long if the whole process had no CPU, and after that a
+        watch may seem idle although its reader has just taken old events from the socket.
+        """
         watcher, clock = self._object_watcher, self._life.clock
+        if watcher is None:
+            return
         with self._lag_lock:
-            if watcher is None or clock.monotonic() - self._lag_checked_at < _LAG_CHECK_SECONDS:
+            previous_at, checked_at = self._lag_checked_at, clock.monotonic()
+            if previous_at is not None and checked_at - previous_at < _LAG_CHECK_SECONDS:
                 return
-            now, self._lag_checked_at = clock.wall(), clock.monotonic()
-            self._overload.update(now, watcher.measure_lag_seconds())
+            now, self._lag_checked_at = clock.wall(), checked_at
+            unchecked_seconds = 0.0 if previous_at is None else checked_at - previous_at
+            self._overload.update(now, max(unchecked_seconds, watcher.measure_lag_seconds()))
             times = (watcher.stale_since, self._overload.since, self._scraper.standby_since)
             self._data.blind_times.update(now, min(filter(None, times), default=None))
 

@@ -1,5 +1,6 @@
 """The sidecar knows when it is behind or short of memory, says what to raise, and does not blame the operator."""
 
+import os
 import signal
 import threading
 import time
@@ -98,7 +99,8 @@ def test_memory_limit_leaves_samples_and_requests():
 
 
 @pytest.mark.process_coverage
-def test_time_without_cpu_is_reported_and_not_charged_to_the_operator(tmp_path):
+@pytest.mark.parametrize("is_still_owed", [True, False])
+def test_time_without_cpu_is_reported_and_only_charged_if_the_step_is_still_owed(tmp_path, is_still_owed):
     api = ApiServer()
     with operator() as metrics, served(api) as server:
         kubeconfig = str(write_kubeconfig(tmp_path / "kubeconfig", server))
@@ -109,9 +111,11 @@ def test_time_without_cpu_is_reported_and_not_charged_to_the_operator(tmp_path):
             api.put(raw("RayCluster", "one", generation=1, creationTimestamp=f"{datetime.now(UTC):%FT%TZ}"))
             until(lambda: value(url, "kuberay_advisor_waiting_requests", kind="raycluster"))
             process.send_signal(signal.SIGSTOP)
+            os.waitpid(process.pid, os.WUNTRACED)  # its threads run on until one of them takes the signal
             stopped_at = time.time()
-            api.put(raw("Pod", "head", ownerReferences=owned_by("RayCluster", "one")))
-            api.delete("RayCluster", "team-a/one")
+            if not is_still_owed:
+                api.put(raw("Pod", "head", ownerReferences=owned_by("RayCluster", "one")))
+                api.delete("RayCluster", "team-a/one")
             time.sleep(6.0)
             process.send_signal(signal.SIGCONT)
 
@@ -120,6 +124,7 @@ def test_time_without_cpu_is_reported_and_not_charged_to_the_operator(tmp_path):
             recent = read_requests(endpoint, ScrapeAccess())
             assert recent.observed_since >= stopped_at + 6.0
             own = (request for request in recent.requests if request.subject == "RayCluster team-a/one")
-            assert all(end <= stopped_at for request in own for _, end in request.list_turns(recent.time))
+            is_charged = any(end > stopped_at for request in own for _, end in request.list_turns(recent.time))
+            assert is_charged == is_still_owed
             check = read_checks(endpoint, ScrapeAccess())[-1]
             assert (check.outcome, "watcher.resources.requests.cpu" in check.fix) == (Outcome.FAILED, True)
