@@ -100,6 +100,8 @@ def advise(inputs: AdviceInputs, previous: Previous | None = None) -> Decision:
     ):
         advice = advise_going_back(inputs.present, change.settings, inputs.target, inputs.findings.episode.subject)
         recommendation = recommend_going_back(advice, change, get_values(applied), inputs)
+        if choice.is_provisional:  # going back takes the place of a first step, which no search has confirmed
+            needed = applied
         return Decision(number_recommendation(recommendation, previous.recommendation, inputs), (), {}, needed, choice)
     values = get_values(needed if is_offer else needed | list_moves(advice))
     recommendation = make_recommendation(advice, choice, values, inputs)

@@ -137,7 +137,9 @@ def _add_loads(
         loaded, diagnosed = past.whole, diagnose_input(past.whole, _accept_recommended(options, past))
     finder = LoadFinder(loaded, diagnosed, options, is_last=past is None or kept is None or past.is_last)
     if not is_quick:
-        standing = collect_loads(standing, finder, loaded, options)
+        # Where no loads are kept, passing over those before a change would also drop the advice for them.
+        change = None if past is None or kept is None else past.changes.newest
+        standing = collect_loads(standing, finder, loaded, options, change)
     days = () if past is None else past.days
     if not days and diagnosed.measure is not None:
         days = list_days(diagnosed.measure, loaded.info.window.start)

@@ -104,7 +104,7 @@ def number_recommendation(new: Recommendation, previous: Recommendation | None, 
     if new.objective != previous.objective:
         return replace(new, revision=revision, since=now, why="The objective has changed.")
     if is_withdrawn:
-        return replace(new, revision=revision, since=now, why=_explain_withdrawal(inputs))
+        return replace(new, revision=revision, since=now, why=_explain_withdrawal(previous, inputs))
     is_harm = inputs.harmful is not None or lowers_workers(new.advice)
     is_predicted = not is_harm and not any(is_late_with(load, inputs.present) for load in new.loads)
     return replace(new, revision=revision, since=now, why=_WOULD_MISS if is_predicted else new.why)
@@ -154,8 +154,10 @@ def _explain(advice: Advice, inputs: AdviceInputs) -> tuple[float, str]:
     return inputs.findings.window.start, _NEVER_MISSED
 
 
-def _explain_withdrawal(inputs: AdviceInputs) -> str:
+def _explain_withdrawal(previous: Recommendation, inputs: AdviceInputs) -> str:
     late = next((known.load for known in inputs.loads if known.load.worst.is_late), None)
+    if late is None and previous.is_provisional:
+        return "The last backlog does not show that the present settings are too low."
     if late is None:
         return f"No load has missed the objective for {KEPT_DAYS} days."
     if not is_served_with(late, inputs.present):

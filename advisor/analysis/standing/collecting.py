@@ -1,13 +1,14 @@
 """Collects the loads that the advice is for: those that earlier analyses have kept, and the new ones."""
 
 from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING
 
 import msgspec
 from msgspec.structs import replace
 
 from advisor.advice.loads.kept import KeptLoad, is_minor
 from advisor.advice.results.choice import Choice
-from advisor.advice.values import is_at_least
+from advisor.advice.values import is_at_least, list_numbers
 from advisor.analysis.inputs.loading import LoadedInput
 from advisor.analysis.options import Options
 from advisor.analysis.standing import hardest
@@ -17,6 +18,9 @@ from advisor.model.incident import Objective
 from advisor.model.inputs.settings import Settings
 from advisor.signals.observations import Observations
 from advisor.signals.settings import get_known_values, get_measured_values
+
+if TYPE_CHECKING:
+    from advisor.analysis.comparing.change_history import LastChange
 
 
 class Standing(msgspec.Struct, frozen=True, kw_only=True):
@@ -31,12 +35,14 @@ class Standing(msgspec.Struct, frozen=True, kw_only=True):
     recommendation: Recommendation | None = None  # the last one, without its loads, days and curve
 
 
-def collect_loads(standing: Standing, finder: LoadFinder, loaded: LoadedInput, options: Options) -> Standing:
-    """Add the loads that earlier analyses have not seen, and forget the old ones."""
+def collect_loads(
+    standing: Standing, finder: LoadFinder, loaded: LoadedInput, options: Options, change: "LastChange | None" = None
+) -> Standing:
+    """Add the loads that earlier analyses have not seen, and forget the old ones; ``change`` is the newest recorded."""
     observed, whole = loaded.observed, loaded.info.window
     assert isinstance(observed, Observations)
     settings = observed.settings(whole)
-    standing = _follow_stated(_follow_objective(standing, options.objective), settings, observed.starts)
+    standing = _follow_stated(_follow_objective(standing, options.objective), settings, observed.starts, change)
     sightings, seen = finder.list_sightings(standing.seen)
     kept = hardest.forget_old(standing.loads, whole.end)
     picks = hardest.pick_hardest(kept, sightings)
@@ -79,10 +85,19 @@ def _follow_objective(standing: Standing, objective: Objective) -> Standing:
     return replace(standing, objective=objective, loads=loads, needed={})
 
 
-def _follow_stated(standing: Standing, settings: Settings, starts: Sequence[float]) -> Standing:
-    """Pass over the loads before the last restart if a stated setting has changed: they would get its new value."""
+def _follow_stated(
+    standing: Standing, settings: Settings, starts: Sequence[float], change: "LastChange | None"
+) -> Standing:
+    """Pass over the loads from before a stated setting changed: they would get its new value.
+
+    Only the recorded ``change`` shows a value that has come and gone since the last regular analysis.
+    """
     measured = get_measured_values(settings)
     stated = {name: value for name, value in get_known_values(settings).items() if name not in measured}
-    has_changed = any(standing.stated.get(name, value) != value for name, value in stated.items())
-    seen = standing.seen.skip_to(starts[-1]) if has_changed and starts else standing.seen
+    recorded = {} if change is None else {name: after for name, _, after in list_numbers(change.settings)}
+    seen = standing.seen
+    if any(stated.get(name, value) != value for name, value in (*standing.stated.items(), *recorded.items())):
+        seen = seen.skip_to(max(starts, default=0.0))
+    elif change is not None and recorded.keys() & stated:
+        seen = seen.skip_to(max((start for start in starts if start <= change.time), default=0.0))
     return replace(standing, stated=standing.stated | stated, seen=seen)

@@ -4,10 +4,12 @@ from dataclasses import replace
 
 import pytest
 
+from advisor.analysis.inputs.simulated_operator import DEFAULT_START
 from advisor.model.advice import Status
 from advisor.model.results.comparison import Outcome
 from advisor.service.state.notices import NoticeKind
 from advisor.simulator.parameters import Faults
+from advisor.simulator.workload import Arrival
 from benchmarks.regret.admission import AdmissionQueue, Webhook
 from tests.service.standing.test_recommendation import list_recommended, roll_out
 from tests.service.standing.watching import NAME, ONE_WORKER, make_sweep, open_platform
@@ -54,6 +56,33 @@ def test_first_notice_of_a_long_backlog_has_values_that_change_at_most_once():
         assert "a restart is quicker" in begun.next_step
         assert len(list_recommended(notices)) <= 2
         assert not platform.recommendation.is_provisional
+
+
+def make_stream(since: int, until: int) -> tuple[Arrival, ...]:
+    """Return RayClusters that come at a rate that four workers serve in time, and one does not."""
+    return tuple(Arrival(tenth / 10.0, f"team-c/class-{tenth}", 2) for tenth in range(10 * since, 10 * until, 6))
+
+
+@pytest.mark.parametrize(
+    ("bad_settings", "undone_at"),
+    [
+        pytest.param({"concurrency": 1}, 1080, id="after the advice to go back"),
+        pytest.param({"concurrency": 4, "qps": 2.0, "burst": 10}, 900, id="stated, between two regular analyses"),
+    ],
+)
+def test_rollback_of_a_bad_change_needs_no_further_rollout(bad_settings, undone_at):
+    good, request_seconds = replace(ONE_WORKER, concurrency=4), dict.fromkeys(QUICK, 0.15)
+    with open_platform(settings=good, rates=None, request_seconds=request_seconds) as platform:
+        platform.run(
+            21,
+            arrivals=make_stream(100, 250) + make_stream(720, undone_at),
+            restarts=roll_out(700, **bad_settings) + roll_out(undone_at, concurrency=4),
+        )
+        reports = platform.watcher.list_reports()
+    asks = [(report.data_until > DEFAULT_START + undone_at, report.advice.changes_settings) for report in reports]
+    assert any(has_values for is_undone, has_values in asks if not is_undone)
+    assert {has_values for is_undone, has_values in asks if is_undone} == {False}
+    assert "No load has missed" not in reports[-1].recommendation.why
 
 
 def test_backlog_of_failing_writes_gets_no_values():
