@@ -85,6 +85,11 @@ def get_old_values(settings: Iterable[ChangedSetting]) -> dict[str, float]:
     return {name: before for name, before, _ in list_numbers(settings)}
 
 
+def get_new_values(settings: Iterable[ChangedSetting]) -> dict[str, float]:
+    """Return the values after a change."""
+    return {name: after for name, _, after in list_numbers(settings)}
+
+
 def advise_going_back(
     present: Mapping[str, float], settings: Sequence[ChangedSetting], target: Target, subject: str
 ) -> Advice:
@@ -117,12 +122,8 @@ def _list_worse(changes: Sequence[MeasuredChange]) -> Iterator[MeasuredChange]:
         if change.comparison.outcome is not Outcome.WORSE:
             continue
         later_gains = (later for later in changes[:place] if later.comparison.outcome is Outcome.BETTER)
-        if not any(_repeats(_get_new_values(later), change) for later in later_gains):
+        if not any(_repeats(get_new_values(later.settings), change) for later in later_gains):
             yield change
-
-
-def _get_new_values(change: MeasuredChange) -> dict[str, float]:
-    return {name: after for name, _, after in list_numbers(change.settings)}
 
 
 def _repeats(values: Mapping[str, float | None], change: MeasuredChange) -> bool:

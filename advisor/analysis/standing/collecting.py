@@ -6,9 +6,10 @@ from typing import TYPE_CHECKING
 import msgspec
 from msgspec.structs import replace
 
+from advisor.advice.changes import get_new_values
 from advisor.advice.loads.kept import KeptLoad, is_minor
 from advisor.advice.results.choice import Choice
-from advisor.advice.values import is_at_least, list_numbers
+from advisor.advice.values import is_at_least
 from advisor.analysis.inputs.loading import LoadedInput
 from advisor.analysis.options import Options
 from advisor.analysis.standing import hardest
@@ -94,7 +95,7 @@ def _follow_stated(
     """
     measured = get_measured_values(settings)
     stated = {name: value for name, value in get_known_values(settings).items() if name not in measured}
-    recorded = {} if change is None else {name: after for name, _, after in list_numbers(change.settings)}
+    recorded = {} if change is None else get_new_values(change.settings)
     seen = standing.seen
     if any(stated.get(name, value) != value for name, value in (*standing.stated.items(), *recorded.items())):
         seen = seen.skip_to(max(starts, default=0.0))
