@@ -133,6 +133,11 @@ unit: ## test the installed wheel, with branch coverage
 	$(TEST)/coverage combine --quiet
 	$(TEST)/coverage report
 
+.PHONY: test-shared
+test-shared: wheel ## repeat the scoring tests with further data (ADVISOR_SHARED=FOLDER)
+	@test -d "$${ADVISOR_SHARED:-}" || { echo "test-shared: ADVISOR_SHARED must name a folder; see tests/shared/README.md" >&2; exit 1; }
+	PYTHONSAFEPATH=1 $(TEST)/python -m pytest --quiet -m "external_data and not release" $(PYTEST_ARGS)
+
 .PHONY: fuzz
 fuzz: ## give damaged input to every reader (FUZZ_ROUNDS=100000 for more), and new examples to property tests
 	$(MAKE) --jobs=2 fuzz-readers fuzz-properties

@@ -78,6 +78,12 @@ def pytest_ignore_collect(collection_path: Path) -> bool | None:
     return None
 
 
+def pytest_itemcollected(item: pytest.Item) -> None:
+    """Mark the tests that also read the folder `ADVISOR_SHARED`."""
+    if {"all_shared", "all_keyed"}.intersection(getattr(item, "fixturenames", ())):
+        item.add_marker("external_data")
+
+
 @pytest.hookimpl(wrapper=True)
 def pytest_collection() -> Generator[None, object, object]:
     """Keep the garbage collector from repeatedly scanning all modules and tests."""
@@ -160,13 +166,13 @@ def shared() -> Path:
 @pytest.fixture(scope="session")
 def all_shared(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The repository's recordings and cases, and those outside it if there are any."""
-    return link_entries([SHARED, EXTERNAL], tmp_path_factory.mktemp("shared"))
+    return link_entries([SHARED, *EXTERNAL], tmp_path_factory.mktemp("shared"))
 
 
 @pytest.fixture(scope="session")
 def all_keyed(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """As `all_shared`, but where both have a recording or case, the repository's: its keys are the corrected ones."""
-    return link_entries([EXTERNAL, SHARED], tmp_path_factory.mktemp("keyed"))
+    return link_entries([*EXTERNAL, SHARED], tmp_path_factory.mktemp("keyed"))
 
 
 @pytest.fixture(

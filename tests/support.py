@@ -21,8 +21,8 @@ from advisor.model.inputs.policy import Policy
 
 ROOT: Final = Path(__file__).resolve().parent.parent
 SHARED: Final = ROOT / "tests" / "shared"
-EXTERNAL: Final = Path(os.environ.get("ADVISOR_SHARED") or ROOT.parent / "shared")
-"""Optional data outside the repository; see tests/shared/README.md."""
+EXTERNAL: Final = [Path(folder)] if (folder := os.environ.get("ADVISOR_SHARED")) else []
+"""The folder with further data that the caller names, if any; see tests/shared/README.md."""
 MISSING_PROGRAM: Final = "missing program"
 HANG_SECONDS: Final = 240.0
 """Limit of every wait that should succeed. It only ends a hang, so it allows for a very busy machine."""

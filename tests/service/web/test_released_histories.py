@@ -45,25 +45,32 @@ def select_known(value, known):
     return value
 
 
+def unpack_history(name: str, target: Path) -> tuple[Path, dict]:
+    """Return a history that an earlier release wrote, and that release's answers by route."""
+    folder, path = ROOT / "tests" / "data" / name, target / "history.db"
+    path.write_bytes(lzma.decompress((folder / "history.db.xz").read_bytes()))
+    return path, json.loads(lzma.decompress((folder / "answers.json.xz").read_bytes()))
+
+
 def test_history_of_a_shift_keeps_its_incidents_recommendation_and_verdict(tmp_path: Path) -> None:
     """The last release without a record wrote both files."""
-    folder, path = ROOT / "tests" / "data" / "shift-history", tmp_path / "history.db"
-    path.write_bytes(lzma.decompress((folder / "history.db.xz").read_bytes()))
+    path, answers = unpack_history("shift-history", tmp_path)
     for _ in range(2):
         with Store.open(path, now=NOW) as store:
             client = World(store=store, now=store.latest("sidecar").time).client()
-            for route, answer in json.loads(lzma.decompress((folder / "answers.json.xz").read_bytes())).items():
+            for route, answer in answers.items():
                 assert select_known(client.get(route).json, answer) == answer, route
             days = json.loads(client.get("/api/v1/operators/sidecar/recommendation").text)["days"]
             kept = StandingStore(store).list_days("sidecar", store.latest("sidecar").time)
             assert [day.request_count for day in kept] == [day["request_count"] for day in days] != []
 
 
-def test_history_with_a_record_keeps_what_its_release_answered(all_shared: Path, tmp_path: Path) -> None:
-    folder = all_shared / "released" / "41a8d26"
-    with Store.open(shutil.copyfile(folder / "shift-history.db", tmp_path / "history.db"), now=NOW) as store:
+def test_history_with_a_record_keeps_what_its_release_answered(tmp_path: Path) -> None:
+    """41a8d26 wrote both files."""
+    path, answers = unpack_history("record-history", tmp_path)
+    with Store.open(path, now=NOW) as store:
         client = World(store=store, now=store.latest("sidecar").time).client()
-        for route, answer in json.loads((folder / "shift-history.json").read_bytes()).items():
+        for route, answer in answers.items():
             assert select_known(client.get(route).json, answer) == answer, route
 
 
