@@ -11,22 +11,19 @@ from advisor.diagnosis.case import Case
 from advisor.diagnosis.causes.loops import LOOP_TITLE, find_delaying_loop
 from advisor.diagnosis.engine import Diagnosis, is_cause, rule_for
 from advisor.diagnosis.findings import insufficient_data, operator_fails, resync_load
+from advisor.diagnosis.holders import list_holders
 from advisor.diagnosis.waits import CIRCUMSTANCES, WaitCause, covers_most, explain_wait
 from advisor.knowledge.logs import is_server_error
 from advisor.model.finding import Confidence, Finding, FindingCode
-from advisor.model.formatting import format_instant, format_kind
+from advisor.model.formatting import format_instant
 from advisor.model.incident import Incident
 from advisor.model.reason import Owner, Reason, ReasonKind, Statement, StatementSource
 from advisor.model.signals import EpisodeKind
-from advisor.model.worker_time import WorkerTime
 from advisor.reasons.component import Stage
 from advisor.reasons.kinds import PAGES, get_owner
 from advisor.reasons.matching import find_fault
 from advisor.reasons.ranking import rate_reason
 
-_MAX_HOLDERS: Final = 8
-_HOLDER_FACTOR: Final = 4.0
-"""Each object that holds up the others takes this many times as long as the next busiest one."""
 _EXITS: Final = (ReasonKind.OPERATOR_OOM_KILLED, ReasonKind.OPERATOR_CRASHES)
 _RECOVERY_SECONDS: Final = 60.0
 """After an exit, a new process takes the lease and lists all objects within this time, and its Pod becomes ready.
@@ -158,7 +155,7 @@ def _explain(
         cause=None if is_open else finding.code,
         reason="" if reason is None else reason.meaning,
         findings=tuple(dict.fromkeys(other.code for other in causes if other.code is not finding.code)),
-        holders=() if reason is not None else _list_holders(diagnosis, finding, wait.worker_time),
+        holders=() if reason is not None else list_holders(diagnosis, finding, wait.worker_time),
         account=wait.account,
         worker_time=wait.worker_time,
     )
@@ -200,23 +197,6 @@ def _is_quoted(reason: Reason, incident: Incident) -> bool:
 def _covers(reason: Reason, incident: Incident) -> bool:
     middle = format_instant((incident.since + incident.last_late) / 2.0)
     return reason.first_seen <= middle and (reason.is_ongoing or reason.last_seen >= middle)
-
-
-def _list_holders(diagnosis: Diagnosis, cause: Finding, time: WorkerTime | None) -> tuple[str, ...]:
-    """Return the few objects that take most of the time of the workers that the others wait for, if there are such."""
-    signals = diagnosis.case.signals
-    controller = None if time is None else signals.controller(time.controller)
-    if controller is None or not rule_for(cause.code).is_about_waits:
-        return ()
-    keys = [key for key in signals.keys if key.controller == controller.controller]
-    needed_seconds = diagnosis.case.thresholds.hot_key_share * controller.busy_worker_seconds.or_else(0.0)
-    # Several RayClusters with long reconciles are only those of a burst that were served first.
-    is_burst = controller.controller == "raycluster" and cause.code is not FindingCode.HOT_KEY
-    for count in range(1, min(1 if is_burst else _MAX_HOLDERS, len(keys) - 1) + 1):
-        stand_out = keys[count - 1].busy_seconds >= _HOLDER_FACTOR * keys[count].busy_seconds
-        if stand_out and sum(key.busy_seconds for key in keys[:count]) >= needed_seconds:
-            return tuple(f"{format_kind(key.controller)} {key.namespace}/{key.name}" for key in keys[:count])
-    return ()
 
 
 def get_finding_code(reason: Reason) -> FindingCode:
