@@ -194,6 +194,8 @@ class ControlPlane:
             f"--etcd-servers=http://127.0.0.1:{self._ports.etcd}",
             f"--secure-port={self._ports.api}",
             "--bind-address=127.0.0.1",
+            # Otherwise it looks for a default route, which a network namespace with only loopback lacks.
+            "--advertise-address=127.0.0.1",
             f"--cert-dir={self._folder / 'certificates'}",
             f"--token-auth-file={self._folder / 'tokens.csv'}",
             "--authorization-mode=RBAC",

@@ -27,6 +27,7 @@ from tests.lab.shift.recurring.rounds import SWEEP, UNCHANGED_ROUNDS, Story, dra
 from tests.lab.shift.recurring.scores import format_scores
 from tests.lab.shift.replay import replay
 from tests.lab.shift.score import Score, score_source
+from tests.lab.shift.sequences import draw_sequence
 from tests.lab.shift.stories import STORIES, draw_story
 from tests.lab.shift.table import format_details, format_table
 from tests.lab.shift.timeline import format_timeline
@@ -58,6 +59,7 @@ def main() -> None:
     help="Rounds of the same sweep instead of faults; they decide the minutes.",
 )
 @click.option("--unchanged-rounds", type=click.IntRange(1), help="Rounds of --recurring before the settings change.")
+@click.option("--sequence", "has_sequence", is_flag=True, help="Begin with one incident that has several faults.")
 @click.option("--loops", "has_loops", is_flag=True, help="Loops instead of faults; they decide the minutes.")
 @click.option("--inputs-only", is_flag=True, help="Run no monitoring; the shift can still be replayed.")
 def run(
@@ -73,6 +75,7 @@ def run(
     faults: tuple[str, ...],
     story: Story | None,
     unchanged_rounds: int | None,
+    has_sequence: bool,
     has_loops: bool,
     inputs_only: bool,
 ) -> None:
@@ -86,6 +89,8 @@ def run(
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     if has_loops:
         plan = draw_loops(seed, release)
+    elif has_sequence:
+        plan = draw_sequence(seed, 60.0 * minutes, release)
     elif large_story is not None:
         plan = draw_story(large_story, seed, release)
     elif story is None:

@@ -1,10 +1,12 @@
 """Runs a drawn shift in the lab in real time, and writes its folder."""
 
+import heapq
 import shutil
 import time
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from functools import partial
+from operator import attrgetter
 from pathlib import Path
 from typing import Final
 
@@ -20,11 +22,13 @@ from tests.lab.shift import inputs
 from tests.lab.shift.infrastructure import Infrastructure
 from tests.lab.shift.monitoring import Monitoring
 from tests.lab.shift.ordinary_life import add_finished_jobs, add_standing_objects
-from tests.lab.shift.plan import Happening, Plan, Platform, Stock
+from tests.lab.shift.plan import RESTART, Happening, Plan, Platform, Step, Stock
 from tests.lab.shift.users import Users
 
 _POD_START_SECONDS: Final = (10, 70)
 _SETTLE_SECONDS: Final = 20.0
+_RESTART_SECONDS: Final = 10
+"""How often the driver looks for an operator that has exited; a kubelet's first back-off is as long."""
 _SHIFT: Final = "shift.json"
 
 
@@ -126,8 +130,15 @@ def _note_rollout(shift: Shift, folder: Path, settings: OperatorSettings) -> Non
     shift.write(folder)
 
 
+def _restart_exited_operator(shift: Shift, platform: Platform) -> None:
+    if platform.infrastructure.restart_exited_operator():
+        shift.happenings.append(Happening(RESTART, now := time.time(), now))
+
+
 def _take_steps(plan: Plan, platform: Platform, shift: Shift) -> None:
-    for step in plan.steps:
+    restart = partial(_restart_exited_operator, shift)
+    restarts = (Step(seconds, restart) for seconds in range(0, round(plan.seconds), _RESTART_SECONDS))
+    for step in heapq.merge(plan.steps, restarts, key=attrgetter("seconds")):
         if step.seconds >= plan.seconds:
             break
         time.sleep(max(0.0, shift.start + step.seconds - time.time()))

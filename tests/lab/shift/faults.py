@@ -15,8 +15,8 @@ from tests.lab.shift.plan import LARGE_STOCK, SHARED_CLUSTER, Action, Happening,
 from tests.lab.shift.users import Job
 from tests.lab.workload import Workload
 
-_FIRST_FAULT_SECONDS: Final = 200.0
-_RECOVERY_SECONDS: Final = 270.0
+FIRST_FAULT_SECONDS: Final = 200.0
+RECOVERY_SECONDS: Final = 270.0
 """Between two faults: longer than the four minutes in which the end of an incident has to be noticed."""
 _LONGEST_FAULT_SECONDS: Final = 210.0
 _OVERLAP_SHARE: Final = 0.3
@@ -30,6 +30,7 @@ _WAKE_SECONDS: Final = 60.0
 """After a long outage, objects are woken: their back-off of up to 1,000 s would reach into the next fault."""
 _SPOT_WAVE_SECONDS: Final = 90.0
 _SCARCE_SEATS_SECONDS: Final = 270.0
+_THROTTLED_SECONDS: Final = 450.0
 _POLLED_JOBS_PER_WORKER: Final = 60
 """Their polls keep a worker about half busy."""
 HOT_KEY: Final = "hot-key"
@@ -48,7 +49,7 @@ class Fault(NamedTuple):
 
 
 def _draw_end(plan: Plan, since: float) -> float:
-    return since + plan.dice.uniform(150.0, _LONGEST_FAULT_SECONDS)
+    return since + plan.dice.uniform(*plan.fault_seconds)
 
 
 def _hang_dashboards(plan: Plan, since: float) -> float:
@@ -95,8 +96,8 @@ def _throttle_client(plan: Plan, since: float) -> float:
     # A rollout delays a request or two itself. Both are far enough from the sweep not to be part of its incident.
     plan.roll_out(since, replace(plan.settings, concurrency=8, qps=qps, burst=2 * qps))
     plan.sweep(since + 150.0, 20 * qps, 4)
-    plan.roll_out(since + 450.0, plan.settings)
-    return since + _LONGEST_FAULT_SECONDS
+    plan.roll_out(since + _THROTTLED_SECONDS, plan.settings)
+    return since + _THROTTLED_SECONDS
 
 
 def _limit_cpu(plan: Plan, since: float) -> float:
@@ -119,7 +120,7 @@ def _slow_down_writes(plan: Plan, since: float) -> float:
     return _apply_rule(plan, since, Rule(methods=WRITES, delay_ms=delay_ms, jitter_ms=500.0))
 
 
-def _limit_admission(
+def limit_admission(
     plan: Plan, since: float, until: float, seconds_per_pod: float, level: PriorityLevel | None = None
 ) -> float:
     webhook = Webhook(seconds_per_pod=seconds_per_pod, at_a_time=64)
@@ -130,12 +131,12 @@ def _limit_admission(
 
 def _slow_down_webhook(plan: Plan, since: float) -> float:
     plan.sweep(since + 10.0, plan.dice.randint(20, 30), 4 * plan.settings.concurrency)
-    return _limit_admission(plan, since, _draw_end(plan, since), plan.dice.uniform(0.3, 1.0))
+    return limit_admission(plan, since, _draw_end(plan, since), plan.dice.uniform(0.3, 1.0))
 
 
 def _slow_down_writes_beside_webhook(plan: Plan, since: float) -> float:
     """The webhook is slow enough to be noticed, but is not where the time goes."""
-    return _limit_admission(plan, since, _slow_down_writes(plan, since), plan.dice.uniform(0.1, 0.4))
+    return limit_admission(plan, since, _slow_down_writes(plan, since), plan.dice.uniform(0.1, 0.4))
 
 
 def _take_seats_away(plan: Plan, since: float) -> float:
@@ -145,7 +146,7 @@ def _take_seats_away(plan: Plan, since: float) -> float:
     plan.roll_out(since, replace(plan.settings, concurrency=16))
     plan.sweep(since + 150.0, 25 * level.seats, 7)
     plan.roll_out(since + 480.0, plan.settings)
-    return _limit_admission(plan, since + 90.0, since + _SCARCE_SEATS_SECONDS, plan.dice.uniform(0.2, 0.3), level)
+    return limit_admission(plan, since + 90.0, since + _SCARCE_SEATS_SECONDS, plan.dice.uniform(0.2, 0.3), level)
 
 
 def _shed_writes(plan: Plan, since: float) -> float:
@@ -165,6 +166,14 @@ def _kill_operator(plan: Plan, since: float) -> float:
     return until
 
 
+def _fail_leases(plan: Plan, since: float) -> float:
+    """The operator exits after 10 s without a renewal. Its next process runs, but cannot become the leader."""
+    until = _draw_end(plan, since)
+    plan.at(since, lambda platform: platform.infrastructure.fail_leases(is_failing=True))
+    plan.at(until, lambda platform: platform.infrastructure.fail_leases(is_failing=False))
+    return until
+
+
 def _reclaim_spot_nodes(plan: Plan, since: float) -> float:
     """Twenty clusters lose all workers together, while a webhook makes each creation take a third of a second."""
     until, keys = since + _SPOT_WAVE_SECONDS, [plan.draw_key("RayCluster", "spot") for _ in range(20)]
@@ -180,7 +189,7 @@ def _reclaim_spot_nodes(plan: Plan, since: float) -> float:
 
 def _end_outage(plan: Plan, until: float, repair: Action) -> float:
     plan.at(until, repair)
-    plan.at(until + _WAKE_SECONDS, lambda platform: platform.users.wake_all())
+    plan.wake_all(until + _WAKE_SECONDS)
     return until
 
 
@@ -220,7 +229,7 @@ FAULTS: Final = {
     "dead-webhook": Fault(_kill_webhook, ("error-retries",), _AFTERMATH_SECONDS),
     "large-sweep": Fault(_submit_large_sweep, ("workers-saturated",)),
     "large-scale-up": Fault(_scale_up_far, ("hot-key", "workers-saturated"), undoing_seconds=_SCALE_DOWN_SECONDS),
-    "throttled-client": Fault(_throttle_client, ("client-throttled",), _AFTERMATH_SECONDS),
+    "throttled-client": Fault(_throttle_client, ("client-throttled",), longest_seconds=_THROTTLED_SECONDS),
     "cpu-limit": Fault(_limit_cpu, ("cpu-limited",)),
     "slow-api-server": Fault(_slow_down_writes, ("api-server-slow",)),
     "slow-webhook": Fault(_slow_down_webhook, ("api-server-slow", "workers-saturated")),
@@ -250,6 +259,7 @@ FAULTS: Final = {
         longest_seconds=_FAILING_DELETIONS_SECONDS + _WAKE_SECONDS,
     ),
     "operator-without-pod": Fault(_evict_operator, ("operator-fails",), 60.0, longest_seconds=_OUTAGE_SECONDS),
+    "lost-lease": Fault(_fail_leases, ("not-leader", "operator-fails")),
     HOT_KEY: Fault(_write_often, ("hot-key",)),
 }
 _OVERLAPPING: Final = (HOT_KEY, HOT_KEY, "slow-api-server", "hanging-dashboards")
@@ -280,7 +290,7 @@ def draw_plan(
     draw_ordinary_life(plan)
     if has_incidents:
         names = [name for name in FAULTS if name != HOT_KEY]
-        _draw_faults(plan, faults or dice.sample(names, len(names)))
+        draw_faults(plan, faults or dice.sample(names, len(names)), FIRST_FAULT_SECONDS)
     else:
         for _ in range(max(1, round(seconds / _ROLLOUT_EVERY_SECONDS))):
             plan.roll_out(dice.uniform(0.2, 0.9) * seconds, settings)
@@ -288,21 +298,21 @@ def draw_plan(
     return plan
 
 
-def _draw_faults(plan: Plan, names: Sequence[str]) -> None:
-    since = _FIRST_FAULT_SECONDS
+def draw_faults(plan: Plan, names: Sequence[str], since: float, overlap_share: float = _OVERLAP_SHARE) -> None:
+    """Fill the rest of a shift with these faults, each with time to recover."""
     for name in itertools.cycle(names):
-        if since + FAULTS[name].longest_seconds + _RECOVERY_SECONDS > plan.seconds:
+        if since + FAULTS[name].longest_seconds + RECOVERY_SECONDS > plan.seconds:
             return
-        over = _inject(plan, name, since)
+        over = inject(plan, name, since) + FAULTS[name].aftermath_seconds
         second = plan.dice.choice(_OVERLAPPING)
-        if plan.dice.random() < _OVERLAP_SHARE and second != name:
-            over = max(over, _inject(plan, second, since + plan.dice.uniform(20.0, 50.0)))
-        since = over + _RECOVERY_SECONDS + plan.dice.uniform(0.0, 30.0)
+        if plan.dice.random() < overlap_share and second != name:
+            over = max(over, inject(plan, second, since + plan.dice.uniform(20.0, 50.0)))
+        since = over + RECOVERY_SECONDS + plan.dice.uniform(0.0, 30.0)
 
 
-def _inject(plan: Plan, name: str, since: float) -> float:
-    """Plan a fault, and return when its effects are expected to be over."""
+def inject(plan: Plan, name: str, since: float) -> float:
+    """Plan a fault, and return when it ends."""
     fault = FAULTS[name]
     until = fault.inject(plan, since)
     plan.happenings.append(Happening(name, since, until, fault.causes))
-    return until + fault.aftermath_seconds
+    return until

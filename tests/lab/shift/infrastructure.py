@@ -23,7 +23,8 @@ _ADMISSION: Final = "/apis/admissionregistration.k8s.io/v1"
 _WEBHOOKS: Final = f"{_ADMISSION}/mutatingwebhookconfigurations"
 _NEW_PODS: Final = {"operations": ["CREATE"], "apiGroups": [""], "apiVersions": ["v1"], "resources": ["pods"]}
 _LEASES: Final = Rule(path="/leases", delay_ms=8.0)
-"""No fault reaches leader election, which has a priority level of its own in the API server."""
+"""No other fault reaches leader election, which has a priority level of its own in the API server."""
+_FAILING_LEASES: Final = Rule(path="/leases", delay_ms=8.0, status=500)
 _USUAL_RULES: Final = (
     Rule(methods=("GET",), delay_ms=4.0, jitter_ms=2.0),
     Rule(methods=("POST",), path="/pods$", delay_ms=40.0, jitter_ms=20.0),
@@ -43,6 +44,7 @@ class Infrastructure:
     def __init__(self, lab: Laboratory, settings: OperatorSettings) -> None:
         self._lab = lab
         self._rules: list[Rule] = []
+        self._leases = _LEASES
         self._hanging: Rule | None = None
         self._revisions = itertools.count()
         self._pod = ""
@@ -100,6 +102,21 @@ class Infrastructure:
     def revive_operator(self) -> None:
         self.operator.process.start()
         self._write_status({"running": {"startedAt": format_now()}})
+
+    def restart_exited_operator(self) -> bool:
+        """Start the operator again if it has exited by itself, as a kubelet does; return whether it had."""
+        running = self.operator.process.running
+        if running is None or (exit_code := running.poll()) is None:
+            return False
+        self._restarts += 1
+        self._last_state = {"terminated": {"reason": "Error", "exitCode": exit_code, "finishedAt": format_now()}}
+        self.revive_operator()
+        return True
+
+    def fail_leases(self, *, is_failing: bool) -> None:
+        """Answer each request for the operator's lease with 500, or end that."""
+        self._leases = _FAILING_LEASES if is_failing else _LEASES
+        self._set_faults()
 
     def evict_operator(self) -> None:
         """Stop the operator and remove its Pod, until `roll_out`."""
@@ -159,7 +176,7 @@ class Infrastructure:
         dashboard = Dashboard(
             delay_ms=_DASHBOARD_MS, serve_applications=_SERVE, hanging=self._hanging, answers_for_pods=True
         )
-        self._lab.plane.set_faults(Faults(rules=(_LEASES, *self._rules, *_USUAL_RULES), dashboard=dashboard))
+        self._lab.plane.set_faults(Faults(rules=(self._leases, *self._rules, *_USUAL_RULES), dashboard=dashboard))
 
     def _create_pod(self, settings: OperatorSettings) -> None:
         name = f"kuberay-operator-{next(self._revisions)}"

@@ -131,8 +131,10 @@ class InputRecorder:
                         if self._stop.is_set():
                             return
                         if event.type == "ERROR":
-                            self.problems.append(f"the watch of {kind} ended early: {line}")
-                            return
+                            # After minutes without a change, etcd has dropped the version that the watch names.
+                            self.problems.append(f"the watch of {kind} began anew: {line}")
+                            version = self._cluster.get(_PATHS[kind], limit="1")["metadata"]["resourceVersion"]
+                            break
                         self._watches.append(Watched(time.time(), kind, event.type, event.object))
                         version = msgspec.json.decode(event.object, type=_Versioned).metadata.resource_version
             except (LabError, httpx.HTTPError):

@@ -22,6 +22,10 @@ _RUN_LOG_MEAN: Final = 5.3
 _MAX_RUN_SECONDS: Final = 1800
 SHARED_CLUSTER: Final = ("team-b", "shared")
 ROLLOUT: Final = "rollout"
+RESTART: Final = "restart"
+"""The operator had exited by itself, and was started again."""
+WAKE: Final = "wake"
+"""An annotation has ended the back-off of all objects."""
 _Arguments = ParamSpec("_Arguments")
 
 
@@ -109,6 +113,8 @@ class Plan:
     steps: list[Step] = field(default_factory=list)
     happenings: list[Happening] = field(default_factory=list)
     story: str = ""
+    fault_seconds: tuple[float, float] = (150.0, 210.0)
+    """The range from which the length of a fault is drawn."""
     _numbers: Iterator[int] = field(default_factory=itertools.count)
 
     def at(self, seconds: float, action: Action) -> None:
@@ -160,3 +166,7 @@ class Plan:
     def roll_out(self, seconds: float, settings: OperatorSettings) -> None:
         self.at(seconds, lambda platform: platform.infrastructure.roll_out(settings))
         self.happenings.append(Happening(ROLLOUT, seconds, seconds))
+
+    def wake_all(self, seconds: float) -> None:
+        self.at(seconds, lambda platform: platform.users.wake_all())
+        self.happenings.append(Happening(WAKE, seconds, seconds))

@@ -3,13 +3,14 @@
 import itertools
 import math
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
-from typing import Any, Final, Literal
+from dataclasses import dataclass, field
+from typing import Any, Final
 
 from tests.lab.shift.channels import Said
 from tests.lab.shift.driver import Shift
 from tests.lab.shift.faults import FAULTS
 from tests.lab.shift.loops.scores import list_false_loops
+from tests.lab.shift.phase_score import Cause, PhaseScore, list_phase_notices, list_readings, score_phases
 from tests.lab.shift.truth import TrueIncident, Truth
 
 _SIDECAR_LIMIT_SECONDS: Final = 120.0
@@ -21,7 +22,6 @@ _DELAY_SHARE: Final = 0.2
 _DELAY_SECONDS: Final = 1.0
 _BEGIN_KINDS: Final = ("new", "worse", "past", "lost")
 _END_KINDS: Final = ("resolved", "past")
-Cause = Literal["right", "open", "false", "missed"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,22 +88,36 @@ class Score:
     false_loops: list[str] | None = None
     """The objects that it showed in a loop, although the driver provoked none; None if it cannot see loops."""
     is_story: bool = False
+    phases: list[PhaseScore] = field(default_factory=list)
+    """One for each true incident, also for one that lasts to the end of the shift."""
 
 
 def score_source(shift: Shift, truth: Truth, source: str, statements: Iterable[Said]) -> Score:
     """Score a source; an incident that ends too late for its end to be noticed is left out."""
     limit = _SIDECAR_LIMIT_SECONDS if source == "sidecar" else _METRICS_LIMIT_SECONDS
     said = [one for one in statements if one.source == source]
-    notices = [one for one in said if _is_platform_notice(one) and one.time >= shift.start + _WARM_UP_SECONDS]
+    notices = [one for one in said if _is_platform_notice(one)]
+    of_phases, readings = list(list_phase_notices(notices)), list_readings(said)
     by_incident = [(notice, _find_subject(notice, truth.incidents, limit)) for notice in notices]
+
+    def list_notices(incident: TrueIncident, *, is_phase: bool) -> list[Said]:
+        return [notice for notice, about in by_incident if about is incident and (notice in of_phases) == is_phase]
+
+    phases = []
+    for incident in truth.incidents:
+        begins = [notice for notice in list_notices(incident, is_phase=False) if notice.body["kind"] in _BEGIN_KINDS]
+        alarms = begins, list_notices(incident, is_phase=True)
+        requests = truth.requests if incident.until < shift.end else None
+        phases.append(score_phases(incident, limit, readings, alarms, requests))
     listings = [one.body["incidents"] for one in said if one.channel == "incidents"]
     listed = listings[-1] if listings else []
     incidents = [
-        _score_incident(incident, limit, [notice for notice, about in by_incident if about is incident], listed)
+        _score_incident(incident, limit, list_notices(incident, is_phase=False), listed)
         for incident in truth.incidents
         if incident.until + limit <= shift.end
     ]
-    false = [notice for notice, about in by_incident if about is None and notice.body["kind"] in _BEGIN_KINDS]
+    stray = (notice for notice, about in by_incident if about is None and notice.time >= shift.start + _WARM_UP_SECONDS)
+    false = [notice for notice in stray if notice.body["kind"] in _BEGIN_KINDS]
     healthy, ok = _measure_healthy_time(shift, truth, limit, [one for one in said if one.channel == "state"])
     counts = [one for one in said if one.channel == "reconciles" and one.body]
     footprints = [one for one in said if one.channel == "footprint"]
@@ -116,6 +130,7 @@ def score_source(shift: Shift, truth: Truth, source: str, statements: Iterable[S
         _measure_footprint(footprints),
         list_false_loops(shift, said),
         bool(shift.story),
+        phases,
     )
 
 

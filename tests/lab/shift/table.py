@@ -1,14 +1,17 @@
 """The bars that shifts have to meet, and the scores as Markdown."""
 
+import itertools
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, get_args
 
 from tests.lab.shift.driver import Shift
+from tests.lab.shift.phase_score import Cause, Estimate, JudgedCause, PhaseScore
 from tests.lab.shift.score import IncidentScore, Score
 
 _OK_SHARE: Final = 0.99
 _RIGHT_SHARE: Final = 0.9
+_ESTIMATE_SHARE: Final = 0.8
 _LARGE_PART_SHARE: Final = 0.5
 _SMALL_PART_SHARE: Final = 0.2
 _RECONCILE_ERROR: Final = 0.02
@@ -62,10 +65,64 @@ def _judge_causes(source: str, scores: Sequence[Score]) -> Result:
     causes = Counter(incident.cause for score in scores for incident in score.incidents if incident.truth.causes)
     if not causes:
         return _NOTHING
-    text = ", ".join(f"{causes[cause]} {cause}" for cause in ("right", "open", "false", "missed") if causes[cause])
+    text = _format_causes(causes)
     if source == "sidecar":
         return Result(text, causes["right"] >= _RIGHT_SHARE * causes.total())
     return Result(text, not causes["false"] and not causes["missed"])
+
+
+def _format_causes(causes: Counter[Cause]) -> str:
+    return ", ".join(f"{causes[cause]} {cause}" for cause in get_args(Cause) if causes[cause])
+
+
+def _list_phase_scores(scores: Sequence[Score]) -> list[PhaseScore]:
+    return [own for score in scores for own in score.phases]
+
+
+def _judge_present_causes(source: str, scores: Sequence[Score]) -> Result:
+    causes = Counter(judged.cause for own in _list_phase_scores(scores) for judged in own.causes)
+    if not causes:
+        return _NOTHING
+    share = (causes["right"] + causes["open"] * (source != "sidecar")) / causes.total()
+    return Result(f"{share:.1%}: {_format_causes(causes)}", share >= _RIGHT_SHARE)
+
+
+def _judge_blaming_the_workers(_source: str, scores: Sequence[Score]) -> Result:
+    right = [judged.is_baseline_right for own in _list_phase_scores(scores) for judged in own.causes]
+    return Result(f"{sum(right) / len(right):.1%}", None) if right else _NOTHING
+
+
+def _judge_announcements(_source: str, scores: Sequence[Score]) -> Result:
+    sent = [seconds is not None for own in _list_phase_scores(scores) for seconds in own.announcements.values()]
+    return Result(f"{sum(sent)} of {len(sent)}", all(sent)) if sent else _NOTHING
+
+
+def _judge_needless_notices(_source: str, scores: Sequence[Score]) -> Result:
+    count = sum(len(own.needless_notices) for own in _list_phase_scores(scores))
+    return Result(str(count), count == 0)
+
+
+def _require_most(results: Sequence[bool]) -> Result:
+    is_met = sum(results) >= _ESTIMATE_SHARE * len(results)
+    return Result(f"{sum(results)} of {len(results)}", is_met) if results else _NOTHING
+
+
+def _require_estimates(estimates: Sequence[Estimate]) -> Result:
+    return _require_most([estimate.seconds is not None for estimate in estimates])
+
+
+def _require_close_estimates(estimates: Sequence[Estimate]) -> Result:
+    return _require_most([estimate.is_close for estimate in estimates if estimate.seconds is not None])
+
+
+def _judge_estimates(require: Callable[[Sequence[Estimate]], Result]) -> Callable[[str, Sequence[Score]], Result]:
+    return lambda _source, scores: require([one for own in _list_phase_scores(scores) for one in own.estimates])
+
+
+def _judge_extrapolation(_source: str, scores: Sequence[Score]) -> Result:
+    estimates = [one for own in _list_phase_scores(scores) for one in own.baseline_estimates]
+    text = f"{_require_estimates(estimates).text}; close {_require_close_estimates(estimates).text}"
+    return Result(text, None) if estimates else _NOTHING
 
 
 def _list_namings(source: str, scores: Sequence[Score]) -> Iterator[tuple[float, bool]]:
@@ -109,6 +166,13 @@ BARS: Final = (
     Bar("one notice of the begin", "in 2 min (4 from metrics)", _require_of_all(lambda one: one.is_begin_noticed)),
     Bar("one notice of the end", "in 2 min (4 from metrics)", _require_of_all(lambda one: one.is_end_noticed)),
     Bar("cause", "9 of 10 right; from metrics right or open", _judge_causes),
+    Bar("present cause, by reading", "90 % right; from metrics right or open", _judge_present_causes),
+    Bar("its baseline: always the workers", "", _judge_blaming_the_workers),
+    Bar("further faults with a notice", "all", _judge_announcements),
+    Bar("needless notices of a phase", "none", _judge_needless_notices),
+    Bar("readings of a drain with an estimate of its end", "4 of 5", _judge_estimates(_require_estimates)),
+    Bar("estimates within a factor of 1.5 or 1 min", "4 of 5", _judge_estimates(_require_close_estimates)),
+    Bar("their baseline: the backlog, extrapolated", "", _judge_extrapolation),
     Bar("webhook or level with half of the time", "9 of 10 named", _judge_large_parts),
     Bar("webhook or level with less than a fifth", "none named", _judge_small_parts),
     Bar("late requests of a story", "exact", _judge_counts),
@@ -147,11 +211,35 @@ def format_details(shift: Shift, source: str, score: Score) -> Iterator[str]:
             said += f"; {part} took {share:.0%}{', named' if incident.is_named(part) else ''}"
         faults = " and ".join(truth.faults) or "no fault"
         yield f"{source}: minute {(truth.since - shift.start) / 60:.1f}, {faults}: begin {begins}; end {ends}; {said}"
+    for own in score.phases:
+        yield from (f"{source}: {line}" for line in _format_phase_details(shift.start, own))
     for path in score.false_loops or ():
         yield f"{source}: false loop: {path}"
     for notice in score.false_notices:
         minute = (notice.time - shift.start) / 60
         yield f"{source}: minute {minute:.1f}, false notice: {notice.body['kind']} {notice.body.get('summary', '')}"
+
+
+def _format_phase_details(start: float, score: PhaseScore) -> Iterator[str]:
+    """Yield a line for each run of readings without the right cause, each notice of a phase, and the estimates."""
+
+    def describe(judged: JudgedCause) -> str:
+        code = (judged.reading.incident or {}).get("cause")
+        return "" if judged.cause == "right" else f"{code} ({judged.cause}) during {' and '.join(judged.phase.causes)}"
+
+    for text, run in itertools.groupby(score.causes, describe):
+        minutes = [(judged.reading.time - start) / 60 for judged in run]
+        if text:
+            yield f"minute {minutes[0]:.1f} to {minutes[-1]:.1f}: {text}"
+    for name, seconds in score.announcements.items():
+        yield f"the further fault {name}: {_format_offsets(() if seconds is None else (seconds,))}"
+    for notice in score.needless_notices:
+        yield f"minute {(notice.time - start) / 60:.1f}, needless notice of a phase: {notice.body['code']}"
+    if score.estimates:
+        pairs = (
+            f"{'-' if one.seconds is None else round(one.seconds)}/{one.true_seconds:.0f}" for one in score.estimates
+        )
+        yield f"from minute {(score.estimates[0].time - start) / 60:.1f}, seconds left, said/true: {' '.join(pairs)}"
 
 
 def _format_offsets(offsets: Sequence[float]) -> str:

@@ -1,8 +1,11 @@
 """A shift follows from its seed."""
 
-from tests.lab.shift.faults import FAULTS, draw_plan
+import itertools
+
+from tests.lab.shift.faults import FAULTS, RECOVERY_SECONDS, draw_plan
 from tests.lab.shift.mistakes import MISTAKES
-from tests.lab.shift.plan import Plan
+from tests.lab.shift.plan import ROLLOUT, Plan
+from tests.lab.shift.sequences import draw_sequence
 from tests.lab.shift.stories import STORIES, draw_story
 
 
@@ -25,7 +28,7 @@ def test_healthy_shift_has_a_rollout_and_all_mistakes_but_no_fault() -> None:
 
 
 def test_every_fault_is_drawn_and_ends_within_its_shift() -> None:
-    faults = [happening for seed in range(16) for happening in _draw(seed).happenings if happening.causes]
+    faults = [happening for seed in range(32) for happening in _draw(seed).happenings if happening.causes]
     assert {fault.name for fault in faults} == set(FAULTS)
     assert all(0.0 < fault.since < fault.until < 3600.0 for fault in faults)
 
@@ -38,6 +41,22 @@ def test_platforms_differ_and_have_workers_for_their_running_jobs() -> None:
         (True, True),
         (False, False),
     }
+
+
+def test_sequence_has_faults_in_a_row_with_a_rollout_and_later_a_fault_by_itself() -> None:
+    orders = set()
+    for seed in range(16):
+        plan = draw_sequence(seed, 2700.0, "1.8.0")
+        faults = sorted((happening for happening in plan.happenings if happening.causes), key=lambda one: one.since)
+        gaps = [following.since - fault.until for fault, following in itertools.pairwise(faults)]
+        in_a_row = faults[: 1 + len(list(itertools.takewhile(lambda gap: gap < 60.0, gaps)))]
+        rollouts = [happening.since for happening in plan.happenings if happening.name == ROLLOUT]
+        assert 3 <= len(in_a_row) < len(faults)
+        assert all(gap >= RECOVERY_SECONDS / 2.0 for gap in gaps[len(in_a_row) - 1 :])
+        assert in_a_row[0].since < min(rollouts) < in_a_row[-1].until
+        assert plan.settings.concurrency == 1
+        orders.add(tuple(fault.name for fault in in_a_row))
+    assert len(orders) > 10
 
 
 def test_each_story_follows_the_recommendation_between_two_troubles() -> None:

@@ -43,7 +43,8 @@ def _list_missed_bars(
         Said(3500.0, source, "footprint", {"peak_mib": peak_mib, "cpu_seconds": 30.0 + cpu_seconds}),
     ]
     results = {bar.measure: bar.judge(source, [score_source(_SHIFT, _TRUTH, source, said)]) for bar in BARS}
-    assert sum(result.is_met is None for result in results.values()) == (0 if source == "sidecar" else 3)
+    # The incident has no phases; test_phase_score.py has those bars.
+    assert sum(result.is_met is None for result in results.values()) == (6 if source == "sidecar" else 9)
     return [measure for measure, result in results.items() if result.is_met is False]
 
 

@@ -1,8 +1,11 @@
 """The driver's record of incidents."""
 
+from pathlib import Path
+
 import pytest
 
-from tests.lab.shift.plan import Happening
+from tests.lab.shift.phases import BACKLOG, read_stated_phases
+from tests.lab.shift.plan import RESTART, ROLLOUT, WAKE, Happening
 from tests.lab.shift.truth import find_incidents
 from tests.lab.shift.waits import Request, Turn
 
@@ -57,3 +60,52 @@ def test_clean_ups_may_wait_for_two_minutes(seconds: float, noticeable: list[flo
 def test_rollout_is_an_incident_only_if_it_outlasts_the_handover(seconds: float, count: int) -> None:
     requests = _make_requests(*[(1001.0, seconds)] * 5)
     assert len(find_incidents(requests, [Happening("rollout", 1000, 1000)])) == count
+
+
+_SWEEP = Happening("large-sweep", 1000, 1060, ("workers-saturated",))
+_DEAD_WEBHOOK = Happening("dead-webhook", 1200, 1500, ("error-retries",))
+_OPERATOR_DOWN = Happening("operator-down", 1450, 1800, ("operator-fails",))
+
+
+def _list_phases(*happenings: Happening) -> list[tuple[float, set[str]]]:
+    """Return the begin and the right codes of each phase of an incident from 1,000 to 2,000 s."""
+    (incident,) = find_incidents(_make_requests(*[(1000, 1000)] * 20), happenings)
+    return [(phase.since, {code for codes in phase.causes.values() for code in codes}) for phase in incident.phases]
+
+
+def test_backlog_is_right_only_while_no_fault_is_active() -> None:
+    assert _list_phases(_SWEEP, _DEAD_WEBHOOK, _OPERATOR_DOWN) == [
+        (1000, {"workers-saturated"}),
+        (1200, {"error-retries"}),
+        (1450, {"error-retries", "operator-fails"}),
+        (1500, {"operator-fails"}),
+        (1800, {"workers-saturated", "resync-load"}),
+    ]
+
+
+@pytest.mark.parametrize(("name", "more"), [(WAKE, set()), (ROLLOUT, {"resync-load"}), (RESTART, {"resync-load"})])
+def test_retries_stay_right_until_something_ends_the_back_offs(name: str, more: set[str]) -> None:
+    assert _list_phases(_DEAD_WEBHOOK, Happening(name, 1700, 1700))[-2:] == [
+        (1500, {"workers-saturated", "error-retries"}),
+        (1700, {"workers-saturated", *more}),
+    ]
+
+
+@pytest.mark.parametrize(("name", "begins"), [(ROLLOUT, [1000, 1300]), (WAKE, [1000])])
+def test_rollout_begins_a_phase_although_the_fault_stays(name: str, begins: list[float]) -> None:
+    fault = Happening("dead-webhook", 900, 2100, ("error-retries",))
+    assert [since for since, _ in _list_phases(fault, Happening(name, 1300, 1300))] == begins
+
+
+def test_incident_with_several_faults_has_the_cause_with_the_most_waiting() -> None:
+    requests = _make_requests(*[(1190, 620)] * 5, *[(1520, 290)] * 20)
+    (incident,) = find_incidents(requests, [_DEAD_WEBHOOK, _OPERATOR_DOWN])
+    assert incident.causes == ["operator-fails"]
+
+
+def test_stated_phases_are_judged_by_their_headline(tmp_path: Path) -> None:
+    (tmp_path / "phases.json").write_text('[[1, 7, "lease|leader"], [7, 9.5, "busy|backlog"]]')
+    first, second = read_stated_phases(tmp_path, 1000.0)
+    assert (first.since, first.until, second.until) == (1060, 1420, 1570)
+    assert first.find_fault("not-leader", "all workers are busy") is None
+    assert second.find_fault("not-leader", "all workers are busy") == BACKLOG

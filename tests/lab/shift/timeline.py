@@ -27,6 +27,8 @@ def _list_facts(shift: Shift, truth: Truth) -> Iterator[_Line]:
             "TRUTH",
             f"an incident begins: {late}; right is {' or '.join(incident.causes) or 'unknown'}",
         )
+        for phase in incident.phases[1:]:
+            yield phase.since, "TRUTH", f"a phase begins: {' and '.join(phase.causes)}"
         yield incident.until, "TRUTH", "the incident ends"
     for request in truth.requests:
         longest = max(request.turns, key=lambda turn: turn.until - turn.since)

@@ -15,6 +15,7 @@ import msgspec
 from tests.lab.shift.driver import Shift
 from tests.lab.shift.faults import HOT_KEY
 from tests.lab.shift.inputs import read_log, read_scrapes, read_watches
+from tests.lab.shift.phases import TruePhase, divide_into_phases, has_one_cause, list_main_causes, read_stated_phases
 from tests.lab.shift.plan import ROLLOUT, Happening
 from tests.lab.shift.server_parts import measure_shares
 from tests.lab.shift.waits import OBJECTIVE_SECONDS, Request, Turn, list_requests
@@ -41,11 +42,13 @@ class TrueIncident(msgspec.Struct):
     delay_seconds: float
     faults: list[str]
     causes: list[str]
-    """The right finding codes; none if no fault was injected, so that any cause may be right."""
+    """The right finding codes once it is over; none if no fault was injected, so that any cause may be right."""
     grace_seconds: float = 0.0
     """How much later than usual it can be noticed, because it began with clean-ups, which may wait longer."""
     part_shares: dict[str, float] = {}
     """The share of the operator's time in each webhook and priority level."""
+    phases: list[TruePhase] = []
+    """None without a fault."""
 
     @property
     def noticeable_since(self) -> float:
@@ -80,13 +83,13 @@ def find_incidents(requests: Sequence[Request], happenings: Sequence[Happening])
         # Beside another fault, the hot key is not what delays the requests.
         decisive = [fault for fault in faults if fault.name != HOT_KEY] or faults
         causes = sorted({cause for fault in decisive for cause in fault.causes})
+        phases = divide_into_phases(period.since, period.until, decisive, happenings) if faults else []
+        if not has_one_cause(phases):
+            causes = list_main_causes(phases, late)
         median = statistics.median(_sum_delay_seconds(request, period) for request in late)
         names = [fault.name for fault in faults]
-        incidents.append(
-            TrueIncident(
-                period.since, period.until, len(late), median, names, causes, _find_grace_seconds(late, period)
-            )
-        )
+        grace = _find_grace_seconds(late, period)
+        incidents.append(TrueIncident(period.since, period.until, len(late), median, names, causes, grace, {}, phases))
     return incidents
 
 
@@ -144,7 +147,14 @@ def find_truth(shift: Shift, inputs: Path) -> Truth:
     mistaken = {path for happening in shift.happenings for path in happening.mistaken}
     found = list_requests(read_watches(inputs), read_log(inputs), shift.end)
     requests = [request for request in found if request.subject.split()[1] not in mistaken]
-    incidents = find_incidents(requests, shift.happenings)
+    # A rollout that follows the recommendation is not planned, but each one changes the settings.
+    planned = [happening.since for happening in shift.happenings if happening.name == ROLLOUT]
+    times = (time for time, _ in shift.settings[1:] if all(abs(time - one) > _HANDOVER_SECONDS for one in planned))
+    rollouts = [Happening(ROLLOUT, time, time) for time in times]
+    incidents = find_incidents(requests, [*shift.happenings, *rollouts])
+    stated = read_stated_phases(inputs.parent, shift.start)
     for incident in incidents:
+        if own := [phase for phase in stated if phase.since < incident.until and incident.since < phase.until]:
+            incident.phases = own
         incident.part_shares = measure_shares(inputs, incident.since, incident.until)
     return Truth(incidents, requests, list(count_reconciles(inputs)))
