@@ -8,9 +8,10 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.causes import find_slow_part, write_seconds
+from advisor.diagnosis.causes import are_workers_held, find_slow_part, write_seconds
 from advisor.diagnosis.engine import Diagnosis, rule_for
 from advisor.diagnosis.findings import error_retries, workers_saturated
+from advisor.diagnosis.holders import describe_work, find_holders
 from advisor.diagnosis.time_wording import describe_polls, describe_time
 from advisor.model.finding import Finding, FindingCode
 from advisor.model.incident import Incident, RequestKind
@@ -70,12 +71,18 @@ def explain_wait(incident: Incident, during: Diagnosis, before: Case | None, cau
         return WaitCause(first)
     if _bound_seconds(late) < _MIN_QUEUE_SHARE * incident.delay_seconds:
         return WaitCause(next((found for found in causes if not _is_about_busy_workers(found)), None))
+    if are_workers_held(case, late):
+        # Slow writes prolong those reconciles, but the others wait because no worker is left for them.
+        causes = sorted(causes, key=lambda found: found.code is FindingCode.API_SERVER_SLOW)
     finding = _choose_for_queue(time, during, before, causes)
     if finding is not None and finding.code is FindingCode.WORKERS_SATURATED and finding.subject != late.controller:
         finding = workers_saturated.describe_shortage(case, late) if case.has_backlog(late) else None
     account = describe_polls(time.polls) if time.polls and _do_polls_fill(time, case) else describe_time(time)
     if (part := find_slow_part(case)) is not None and time.get("api_server").high >= _MOST:
         account = f"{account} API requests were held up by {part.subject}.".lstrip()
+    if finding is not None and rule_for(finding.code).is_about_waits:
+        work = describe_work(find_holders(case, late.controller), case, is_over=incident.until is not None)
+        account = f"{work} {account}".strip()
     return WaitCause(finding, account, time)
 
 

@@ -352,6 +352,7 @@ class Observations:
             profile=self._profile,
             work=self._digest.work.sum_by_purpose(window, self.activity.list_running(window)),
             failing_writes=self._failing_writes,
+            lacking_workers=self._objects.find_lacking_workers(window.end),
             restart_times=tuple(time for time in self._instances.list_restarts(self.all_rollouts) if time in window),
         )
         return measured if self.stated is None else fill_gaps(measured, self.stated, "", [])

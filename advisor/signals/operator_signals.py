@@ -28,6 +28,13 @@ class ControllerWork(msgspec.Struct, frozen=True, kw_only=True):
     running_peak: int = 0
 
 
+class LackingWorkers(msgspec.Struct, frozen=True):
+    """The worker Pods that a RayCluster has yet to get, of all that its spec asks for."""
+
+    missing_count: int
+    wanted_count: int
+
+
 class OperatorSignals(Figures, frozen=True, kw_only=True, omit_defaults=True):
     """All signals of one operator in one window."""
 
@@ -43,6 +50,8 @@ class OperatorSignals(Figures, frozen=True, kw_only=True, omit_defaults=True):
     restart_times: tuple[float, ...] = ()  # without rollouts
     work: dict[str, ControllerWork] = msgspec.field(default_factory=dict)
     failing_writes: tuple[Window, ...] = ()  # times of the whole observation in which many got 5xx or no answer
+    # By namespace and name, at the window's end.
+    lacking_workers: dict[tuple[str, str], LackingWorkers] = msgspec.field(default_factory=dict)
 
     def controller(self, name: str) -> ControllerSignals | None:
         """Return the controller with this label, or None."""

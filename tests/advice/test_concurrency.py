@@ -4,7 +4,7 @@ import msgspec
 import pytest
 
 from advisor.advice.loads.capacity import offered_workers
-from advisor.diagnosis.causes import flag_reaches, stuck_workers
+from advisor.diagnosis.causes import count_unfinished_workers, flag_reaches
 from advisor.diagnosis.engine import diagnose
 from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode, Severity
@@ -284,9 +284,9 @@ def test_stuck_reconciles_forbid_a_raise(rate: float, longest: float, direction:
         ({"reconciles_per_second": 0.0}, 3.0),
     ],
 )
-def test_stuck_workers_are_busy_time_without_finished_work(given: Given, stuck: float) -> None:
+def test_unfinished_workers_are_busy_time_without_finished_work(given: Given, stuck: float) -> None:
     values: Given = {"work_seconds_mean": 2.0, "reconciles_per_second": 0.1, "longest_running_seconds": 500.0}
-    assert stuck_workers(saturated("rayjob", workers=3.0, **(values | given))) == pytest.approx(stuck)
+    assert count_unfinished_workers(saturated("rayjob", workers=3.0, **(values | given))) == pytest.approx(stuck)
 
 
 def test_offered_load_includes_unfinished_arrivals() -> None:

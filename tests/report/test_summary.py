@@ -75,6 +75,6 @@ def test_objects_that_hold_up_the_others_come_before_the_setting_that_protects()
     report = make_ongoing(example())
     incident = replace(report.incidents[0], holders=("RayJob a/first", "RayJob b/$(second)"))
     summary = make_summary(replace(report, incidents=(incident,)))
-    assert "2 RayJobs occupy" in summary.headline
+    assert "RayJobs a/first and b/$(second) occupy" in summary.headline
     assert summary.next_step.index("a/first and b/$(second)") < summary.next_step.index("--reconcile-concurrency")
     assert summary.command == "kubectl describe rayjob/first --namespace=a"

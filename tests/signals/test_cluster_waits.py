@@ -18,6 +18,7 @@ from advisor.sidecar.keys.key_state import KeyState
 from advisor.sidecar.views import Reconcile
 from advisor.signals.demand import DemandSeries
 from advisor.signals.objects.log_signals import LogDigest
+from advisor.signals.operator_signals import LackingWorkers
 from advisor.signals.samples.instances import Instances
 from advisor.sources.kubernetes.objects.recorded_objects import RecordedObjects
 from tests.diagnosis.builders import case, codes, controller
@@ -470,3 +471,15 @@ def test_scale_up_from_before_the_observation_counts_since_its_request(observed,
     listed = replace(cluster(1000.0, "EXISTING", state="ready"), generation=2, observed=observed, desired=desired)
     change = replace(listed, details=RayDetails(workers=2, written_at=940.0))
     assert make_demand([change]).scale_up_wait_seconds_max.value == seconds
+
+
+@pytest.mark.parametrize(("time", "missing"), [(1005.0, None), (1011.0, 3), (1030.0, 2), (1050.0, 1)])
+def test_scale_up_lacks_the_workers_that_have_no_pod_yet(time, missing):
+    def ask_for(t, event, workers, generation):
+        change = cluster(t, event, state="ready", generation=generation, observed=1)
+        return replace(change, details=RayDetails(workers=workers))
+
+    pods = [pod(t, "ADDED", f"w-{t}", created=t) for t in (1010.5, 1020.0, 1040.0)]
+    found = timeline(ask_for(1000.0, "EXISTING", 0, 1), ask_for(1010.0, "MODIFIED", 4, 2), *pods)
+    expected = {} if missing is None else {("team", "a"): LackingWorkers(missing, 4)}
+    assert found.find_lacking_workers(time) == expected

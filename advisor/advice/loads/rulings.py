@@ -239,7 +239,7 @@ def _find_harm(diagnosis: Diagnosis) -> Ruling | None:
 def _find_futility(diagnosis: Diagnosis) -> str | None:
     """Return why more workers would not help even with more QPS and CPU; None if they would."""
     case = diagnosis.case
-    stuck = max(map(causes.stuck_workers, case.signals.controllers), default=0.0)
+    stuck = max((causes.count_stuck_workers(case, controller) for controller in case.served), default=0.0)
     if stuck >= 1.0:
         return f"reconciles that never end block {stuck:.0f} of the reconcile workers; more would be blocked as well"
     if causes.calls_never_end(case):

@@ -27,6 +27,8 @@ def explain_value(model: LoadModel, current: Sizing, chosen: Sizing) -> str:
     if not raised:
         return ""
     name = min(raised, key=queue.list_speedups(current).__getitem__)
+    if queue.is_held and name == "concurrency":
+        return f"Long reconciles hold {_name(name, current)} while other objects wait. Further workers serve those."
     if model.kept is None or not model.kept.load.is_burst or queue.waits_for_calls:
         return _explain_rate(queue, name, chosen)
     load, seconds = f"{name_load(model.kept.load)} needs", model.load.window.seconds

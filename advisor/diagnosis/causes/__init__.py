@@ -10,6 +10,7 @@ A finding that recommends more workers is refuted by any cause that more workers
 from advisor.diagnosis.causes.api_server import (
     SlowPart,
     api_slow,
+    can_workers_overlap,
     cause_hidden,
     excess_share,
     find_slow_part,
@@ -31,6 +32,13 @@ from advisor.diagnosis.causes.failures import (
 )
 from advisor.diagnosis.causes.hot_keys import MIN_LOOP_SECONDS, find_hot_key, get_key_rate, one_key_decides, others_wait
 from advisor.diagnosis.causes.limiter import batch_seconds_at_qps, limiter_bound, throttled_in_log
+from advisor.diagnosis.causes.long_reconciles import (
+    MANY_WRITES,
+    are_workers_held,
+    count_stuck_workers,
+    do_others_queue,
+    is_scaling_up,
+)
 from advisor.diagnosis.causes.resyncs import (
     get_period_seconds,
     has_just_started,
@@ -40,24 +48,30 @@ from advisor.diagnosis.causes.resyncs import (
 from advisor.diagnosis.causes.retry_bucket import retry_bucket_bound
 from advisor.diagnosis.causes.workers import (
     best_workers,
+    count_unfinished_workers,
     flag_reaches,
     levelled_off,
     more_workers_are_slower,
     peak_workers,
-    stuck_workers,
 )
 
 __all__ = [
+    "MANY_WRITES",
     "MAX_CONFLICT_RATIO",
     "MIN_LOOP_SECONDS",
     "SlowPart",
     "api_slow",
+    "are_workers_held",
     "batch_seconds_at_qps",
     "best_workers",
     "calls_never_end",
+    "can_workers_overlap",
     "cause_hidden",
+    "count_stuck_workers",
+    "count_unfinished_workers",
     "cpu_bound",
     "cpu_share",
+    "do_others_queue",
     "errors_dominate",
     "excess_share",
     "external_bound",
@@ -72,6 +86,7 @@ __all__ = [
     "is_congested",
     "is_latency",
     "is_periodic_backlog",
+    "is_scaling_up",
     "is_wave_without_writes",
     "levelled_off",
     "limiter_bound",
@@ -84,7 +99,6 @@ __all__ = [
     "retries_dominate",
     "retry_bucket_bound",
     "server_sheds_load",
-    "stuck_workers",
     "throttled_in_log",
     "write_seconds",
     "writes_mostly_fail",

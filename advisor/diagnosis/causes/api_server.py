@@ -11,6 +11,7 @@ from advisor.diagnosis.case import Case
 from advisor.diagnosis.causes.cpu import cpu_bound
 from advisor.diagnosis.causes.external_calls import external_bound
 from advisor.diagnosis.causes.limiter import limiter_bound
+from advisor.diagnosis.causes.long_reconciles import are_workers_held
 from advisor.model.formatting import format_signal
 from advisor.model.signals import ApiServerSignals
 
@@ -175,3 +176,12 @@ def is_latency(case: Case) -> bool:
         is_sampled = case.scrapes is not None and case.signals.client.write_api_seconds_mean.known
         return one_at_a_time(case) or (is_sampled and case.signals.settings.concurrency.value == _FEW_WORKERS)
     return not congested
+
+
+def can_workers_overlap(case: Case) -> bool:
+    """Whether more workers shorten the wait for slow answers.
+
+    Behind a few long reconciles they do so even at a full server: a small request then takes its turn there.
+    """
+    is_held = any(are_workers_held(case, controller) for controller in case.served)
+    return is_latency(case) or (is_held and not server_sheds_load(case))

@@ -3,7 +3,7 @@
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.causes.cpu import cpu_bound
 from advisor.diagnosis.causes.limiter import limiter_bound
-from advisor.diagnosis.causes.workers import stuck_workers
+from advisor.diagnosis.causes.long_reconciles import count_stuck_workers
 
 
 def external_bound(case: Case) -> bool:
@@ -40,7 +40,7 @@ def _may_wait_in_limiter(case: Case) -> bool:
 def calls_never_end(case: Case) -> bool:
     """Whether reconciles with external calls never end, or most of these calls time out."""
     callers = case.external_controllers
-    if any(stuck_workers(controller) >= 1.0 for controller in callers):
+    if any(count_stuck_workers(case, controller) >= 1.0 for controller in callers):
         return True
     reconciles_per_second = sum(controller.reconciles_per_second.or_else(0.0) for controller in callers)
     if reconciles_per_second <= 0.0:

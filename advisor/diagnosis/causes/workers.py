@@ -89,8 +89,8 @@ def peak_workers(controller: ControllerSignals, thresholds: Thresholds) -> float
     return None
 
 
-def stuck_workers(controller: ControllerSignals) -> float:
-    """Return the workers whose reconciles never end: busy time that completed work cannot explain."""
+def count_unfinished_workers(controller: ControllerSignals) -> float:
+    """Return the workers in unusually long reconciles: busy time that completed work cannot explain."""
     busy = controller.busy_workers_mean.or_else(0.0)
     rate = controller.reconciles_per_second.value
     longest = controller.longest_running_seconds

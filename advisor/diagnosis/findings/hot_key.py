@@ -73,7 +73,7 @@ def _severity(case: Case, key: KeyLoad | None) -> Severity | None:
         return Severity.WARNING
     waits_for_itself = case.blocked_key_seconds > 0 and case.harm is not Severity.INFO
     if waits_for_itself:
-        return case.harm if _is_scaling_up(key) else Severity.WARNING
+        return case.harm if causes.is_scaling_up(key) else Severity.WARNING
 
     is_too_frequent = causes.get_key_rate(case, key) >= _get_suspicious_rate(case, key)
     if is_too_frequent and key.reconciles >= case.thresholds.fewest_reconciles:
@@ -84,11 +84,6 @@ def _severity(case: Case, key: KeyLoad | None) -> Severity | None:
 
 def _keeps_worker_busy(case: Case, key: KeyLoad) -> bool:
     return key.busy_share * case.busy_workers >= case.thresholds.idle_workers
-
-
-def _is_scaling_up(key: KeyLoad) -> bool:
-    """Whether a key's time goes into creating many Pods, and not into many reconciles."""
-    return key.pods_created > key.reconciles
 
 
 def _get_suspicious_rate(case: Case, key: KeyLoad) -> float:
@@ -230,7 +225,7 @@ def _name(key: KeyLoad) -> str:
 def _list_steps(key: KeyLoad | None) -> tuple[str, ...]:
     if key is None or not key.name:
         return ("add the operator's log (--log), which names the object",)
-    if _is_scaling_up(key):
+    if causes.is_scaling_up(key):
         why = f"{key.namespace}/{key.name} gets its Pods one after another ({key.pods_created} here)"
         return (f"split the worker group over several clusters, or make the API server faster: {why}",)
     words = ("kubectl", "get", f"{key.controller}/{key.name}", f"--namespace={key.namespace}", *_SHOW_WRITERS)

@@ -109,7 +109,7 @@ def _slow_api_refutes(case: Case) -> bool | None:
     """Whether a slow API server refutes the finding; latency does not, since more workers overlap it."""
     is_slow = causes.api_slow(case)
     if is_slow:
-        return not causes.is_latency(case)
+        return not causes.can_workers_overlap(case)
     # Quick requests of all kinds together do not show that writes are quick.
     return None if causes.write_seconds(case) is None else is_slow
 

@@ -24,8 +24,7 @@ def describe_incident(incident: Incident, now: float) -> str:
         time = f"Since {clock} ({format_age(max(now, incident.last_late) - incident.since)}, ongoing)"
     else:
         time = f"At {clock}, for {format_age(incident.until - incident.since)} (over)"
-    details = f"{_describe_holders(incident)} {incident.account}".rstrip()
-    return f"{time}, {describe_impact(incident)}: {describe_cause(incident)}.{details}"
+    return f"{time}, {describe_impact(incident)}: {describe_cause(incident)}. {describe_account(incident)}".rstrip()
 
 
 def describe_impact(incident: Incident) -> str:
@@ -100,15 +99,12 @@ def name_holders(incident: Incident) -> str:
     return f"{kind}s {', '.join(others)} and {last}" if others else f"{kind} {last}"
 
 
-def _describe_holders(incident: Incident) -> str:
-    """While the incident lasts, several are only counted: the next step names them."""
+def describe_account(incident: Incident) -> str:
+    """Say which objects held up the others, what they did, and where the time went."""
     if not incident.holders:
-        return ""
-    if incident.until is not None:
-        return f" {name_holders(incident)} occupied the workers."
-    if len(incident.holders) == 1:
-        return f" {name_holders(incident)} occupies the workers."
-    return f" {_count(len(incident.holders), incident.holders[0].partition(' ')[0])} occupy the workers."
+        return incident.account
+    verb = "occupied" if incident.until is not None else "occupy" if incident.holders[1:] else "occupies"
+    return f"{name_holders(incident)} {verb} the workers. {incident.account}".rstrip()
 
 
 def _count(count: int, noun: str) -> str:

@@ -6,6 +6,7 @@ from typing import Final, NamedTuple
 
 from advisor.advice.loads.naming import format_time, name_load
 from advisor.advice.values import get_present_values, lowers_workers
+from advisor.diagnosis.causes import is_scaling_up
 from advisor.diagnosis.engine import is_cause, rule_for
 from advisor.knowledge.defaults import FLAGS
 from advisor.knowledge.known_bugs import RELEASES
@@ -69,6 +70,9 @@ def _put_holders_first(report: Report, step: NextStep) -> NextStep:
         return step
     kind, _, key = incident.holders[0].partition(" ")
     namespace, _, name = key.partition("/")
+    if any((own.namespace, own.name) == (namespace, name) and is_scaling_up(own) for own in report.keys):
+        effect = f"That lets the others pass, but does not speed up {name_holders(incident)}."
+        return step._replace(text=f"{step.text} {effect}") if step.changes_settings else step
     command = shlex.join(("kubectl", "describe", f"{kind.lower()}/{name}", f"--namespace={namespace}"))
     first = f"Find out why the reconciles of {name_holders(incident)} take so long."
     then = f"To protect the others, {describe_changes(report)}." if step.changes_settings else step.text

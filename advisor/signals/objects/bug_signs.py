@@ -12,6 +12,7 @@ from typing import Final, TypeAlias
 from advisor.knowledge.command_line import flag_values, get_verbosity, without_program
 from advisor.knowledge.known_bugs import BUGS, RELEASES, Bug
 from advisor.knowledge.logs import VERBOSE_LEVEL, VERBOSE_QUEUE_MESSAGE
+from advisor.knowledge.profiles import KUBERAY
 from advisor.knowledge.versions import NEWEST_TAGS, VERSIONS, parse_release
 from advisor.model.inputs.source_data import ObjectChange, RayDetails
 from advisor.model.reason import RAY_KINDS, KnownBug, Reason
@@ -105,7 +106,9 @@ def find_report_bugs(report: Report, signs: Signs, arguments: Sequence[str]) -> 
         return ()
     lines = [f"argument {argument}" for argument in arguments]
     lines += [f"finding {found.code} {found.subject}" for found in report.findings if found.severity != "info"]
-    if (report.find_largest("longest_running_seconds") or 0.0) > _LASTING_SECONDS:
+    # That of a RayCluster may be long because it creates Pods.
+    longest = (report.figures.get(f"controllers.{name}.longest_running_seconds") for name in KUBERAY.external_callers)
+    if any(figure is not None and figure.value > _LASTING_SECONDS for figure in longest):
         lines.append("a reconcile does not end")
     verbosity = get_verbosity(flag_values(without_program(tuple(arguments))))
     if verbosity >= VERBOSE_LEVEL or _QUEUE_DUMP.search(signs.get("", "")):

@@ -20,6 +20,7 @@ from typing import NamedTuple
 
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.signals.objects.pod_history import PodHistory, is_deleting
+from advisor.signals.operator_signals import LackingWorkers
 
 _FAILURE_CONDITION = "ReplicaFailure"
 
@@ -117,6 +118,15 @@ class ClusterHistory:
         """Return the number of workers that its status asked for at a time."""
         known = bisect_right(self.statuses, time, key=attrgetter("time"))
         return (self.statuses[known - 1].desired or 0) if known else 0
+
+    def find_lacking_workers(self, time: float) -> LackingWorkers | None:
+        """Return the worker Pods that the operator has yet to create at a time; None if none are known to lack."""
+        known = bisect_right(self.wanted_workers, time, key=itemgetter(0))
+        if not (known and self.has_all_pods) or self.is_suspended_at(time):
+            return None
+        wanted = self.wanted_workers[known - 1][1]
+        present = sum(not pod.is_head and pod.there_since <= time < pod.left for pod in self.pods)
+        return LackingWorkers(wanted - present, wanted) if present < wanted else None
 
     def list_scale_ups(self) -> Iterator[tuple[float, float]]:
         """Yield when more workers were requested, and when their Pods existed or were no longer wanted."""

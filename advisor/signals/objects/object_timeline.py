@@ -18,6 +18,7 @@ from advisor.signals.objects.log_signals import LogDigest
 from advisor.signals.objects.pod_history import PodHistory
 from advisor.signals.objects.unready_clusters import ClusterWaits, make_start
 from advisor.signals.objects.writers import find_main_writer
+from advisor.signals.operator_signals import LackingWorkers
 from advisor.signals.samples.interval_index import IntervalIndex
 
 _USUAL_START_QUANTILE = 0.95
@@ -165,6 +166,11 @@ class ObjectTimeline:
         spans = (index.scale_ups[row] for row in index.scale_up_index.rows_near(window))
         waits = (min(end, window.end) - start for start, end in spans if start <= window.end and end >= window.start)
         return max(waits, default=None)
+
+    def find_lacking_workers(self, time: float) -> dict[tuple[str, str], LackingWorkers]:
+        """Return the RayClusters that lack worker Pods at a time, by namespace and name."""
+        clusters = (cluster for cluster in self._clusters_near(Window(time, time)) if cluster.find_unready_since(time))
+        return {cluster.name: lacking for cluster in clusters if (lacking := cluster.find_lacking_workers(time))}
 
     def starts(self, window: Window, log: LogDigest | None = None) -> list[ClusterStart]:
         """Return the start of each new RayCluster that was not ready yet at some time in the window.

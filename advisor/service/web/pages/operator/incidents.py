@@ -269,10 +269,8 @@ def _explain_cause(recorded: RecordedIncident) -> Iterator[Block]:
     incident, finding = recorded.incident, recorded.explanation.finding
     link = () if incident.cause is None else (" (", make_finding_link(incident.cause), ")")
     yield Paragraph((capitalise(wording.describe_cause(incident)), *link, "."))
-    yield Paragraph(incident.account)
+    yield Paragraph(wording.describe_account(incident))
     yield Code(recorded.quote, "text")
-    if incident.holders:
-        yield Paragraph(f"{wording.name_holders(incident)} occupied the workers.")
     if finding is not None and not recorded.explanation.quote:
         yield Bullets([evidence.text for evidence in select_evidence(finding)][:_MAX_EVIDENCE], is_note=True)
 
