@@ -93,6 +93,8 @@ To change what counts as critical, set the [objective](incidents.md), not a thre
 service spells differently: `objective.delay = "30s"` instead of `objective.delay_seconds = 30`. The alerts that page
 follow the objective. Alerts about causes and the dashboards' colours always use the default thresholds.
 
+A watcher looks for [hot keys](findings/hot-key.md) with the default thresholds. If yours differ, the report has a note.
+
 These are the limits that may differ between platforms. Further constants in the code cannot be set."""
 _PROFILES_HEAD = """\
 # Built-in profiles

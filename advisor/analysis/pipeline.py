@@ -14,6 +14,7 @@ from advisor.advice.patches import Target
 from advisor.advice.values import keep_settings
 from advisor.analysis.diagnosing import Diagnosed, chart_delay, diagnose_input, list_operating_points
 from advisor.analysis.inputs.loading import LoadedInput, Observation, Progress, Source, ignore_progress, load_source
+from advisor.analysis.inputs.settings import apply_settings
 from advisor.analysis.options import Options, with_setting
 from advisor.diagnosis.known_incidents import KnownIncident
 from advisor.model.advice import Day
@@ -62,6 +63,7 @@ def make_report(loaded: LoadedInput, options: Options) -> Report:
 
 def follow_operator(loaded: LoadedInput, options: Options, past: Past | None) -> tuple[Report, "Standing | None"]:
     """Make the report of an observation, and return with it what the next analysis needs; facts leave nothing."""
+    loaded = apply_settings(loaded, options)
     diagnosed = diagnose_input(loaded, _accept_recommended(options, past), () if past is None else past.incidents)
     inputs = _read_inputs(loaded, diagnosed, options, is_followed=past is not None)
     report = _describe(loaded, diagnosed, inputs.target, options)
@@ -134,7 +136,8 @@ def _add_loads(
     kept, is_quick = (None, False) if past is None else (past.standing, past.is_quick)
     standing = kept or Standing()
     if past is not None and past.whole.info.window != loaded.info.window and not is_quick:
-        loaded, diagnosed = past.whole, diagnose_input(past.whole, _accept_recommended(options, past))
+        loaded = apply_settings(past.whole, options)
+        diagnosed = diagnose_input(loaded, _accept_recommended(options, past))
     finder = LoadFinder(loaded, diagnosed, options, is_last=past is None or kept is None or past.is_last)
     if not is_quick:
         # Where no loads are kept, passing over those before a change would also drop the advice for them.

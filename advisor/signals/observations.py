@@ -16,7 +16,7 @@ from advisor.model.incident import LoadDelay, Objective, Request
 from advisor.model.inputs.change import Rollout, list_changed_values
 from advisor.model.inputs.settings import Setting, Settings
 from advisor.model.inputs.source_data import PROGRAM_SERIES, SeriesStore, Setup
-from advisor.model.inputs.work import Key
+from advisor.model.inputs.work import HotKeyLimits, Key
 from advisor.model.reason import Loop
 from advisor.model.report import Timeline
 from advisor.model.signal import Quality, Signal, Unit, Window
@@ -310,6 +310,14 @@ class Observations:
         limited = copy(self)
         limited._stated_cpu_limit = limit  # noqa: SLF001 - its own class
         return limited
+
+    def with_hot_key_limits(self, limits: HotKeyLimits) -> "Observations | None":
+        """Return the observations with hot keys found by other limits; None if a watcher has found them."""
+        if (digest := self._digest.with_hot_key_limits(limits)) is None:
+            return None
+        changed = copy(self)
+        changed._digest = digest  # noqa: SLF001 - its own class
+        return changed
 
     def _get_prevailing_cpu_limit(self, window: Window, last: Setting) -> Setting:
         """Return the limit against which a window's CPU use is judged; ``last`` is the one at its end.

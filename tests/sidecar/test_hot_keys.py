@@ -2,12 +2,13 @@ from collections.abc import Iterable, Mapping
 from itertools import count, pairwise
 
 import pytest
+from msgspec.structs import asdict
 
 from advisor.diagnosis.thresholds import Thresholds
 from advisor.model.inputs.source_data import LogRecord
+from advisor.model.inputs.work import HotKeyLimits
 from advisor.sidecar.keys.hot_keys import HotKeyWriters
 from advisor.sidecar.views import HotKey
-from advisor.signals.work import hot_keys as rule
 from advisor.signals.work.meter import WorkMeter
 from advisor.sources.kubernetes.kinds import ObservedObject, Writer
 from tests.signals.builders import record
@@ -237,7 +238,4 @@ class TestWriters:
 
 
 def test_rule_has_the_default_thresholds_of_the_diagnosis():
-    limits = Thresholds()
-    assert (limits.hot_key_share, limits.idle_workers) == (rule.MIN_SHARE, rule.BUSY_WORKERS)
-    assert (limits.hot_key_per_second, limits.hot_key_loop_per_second) == (rule.MIN_PER_SECOND, rule.LOOP_PER_SECOND)
-    assert limits.fewest_reconciles == rule.MIN_RECONCILES
+    assert HotKeyLimits()._asdict().items() <= asdict(Thresholds()).items()

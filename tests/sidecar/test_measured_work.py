@@ -9,6 +9,7 @@ import msgspec
 import pytest
 
 from advisor.analysis.inputs.loading import load_source
+from advisor.analysis.options import override
 from advisor.analysis.pipeline import make_report
 from advisor.cli.serving.demo_sidecar import HeldSource
 from advisor.model.finding import FindingCode
@@ -82,8 +83,43 @@ def watch(lines: list[LogRecord]) -> CollectedData:
     return data
 
 
-def analyse(held: HeldData) -> Report:
-    return make_report(load_source(HeldSource(held)), UNSIMULATED)
+def analyse(held: HeldData, *assignments: str) -> Report:
+    return make_report(load_source(HeldSource(held)), override(UNSIMULATED, assignments))
+
+
+@pytest.mark.parametrize(
+    ("assignment", "seconds_by_key", "per_second"),
+    [
+        ("hot_key_share=0.3", {"hot": 0.004, "second": 0.003, "third": 0.003}, 8.0),
+        ("hot_key_per_second=0.5", {"hot": 0.2}, 0.9),
+        ("hot_key_loop_per_second=2", {"hot": 0.002}, 3.0),
+        ("fewest_reconciles=5000 fewest_reconciles=30", {"hot": 0.2}, 2.0),
+        ("idle_workers=0.2", {"hot": 0.6}, 0.5),
+    ],
+)
+def test_looser_threshold_finds_a_key_in_the_log_and_is_noted_for_a_watcher(
+    assignment: str, seconds_by_key: dict[str, float], per_second: float
+) -> None:
+    lines = [
+        line
+        for number in range(int(per_second * (SECONDS - 1)))
+        for name, seconds in seconds_by_key.items()
+        for line in reconcile("raycluster", name, number / per_second, seconds)
+    ]
+    lines.sort(key=lambda line: line.time)
+    watched = watch(lines).held(lambda: 10.0)
+    logged = dataclasses.replace(watched, log=lambda: lines, measurements=None)
+    *preparations, last = (f"thresholds.{part}" for part in assignment.split())
+
+    def list_hot(report: Report) -> list[str]:
+        return [key.name for key in report.keys if key.hot_share is not None]
+
+    assert list_hot(analyse(logged, *preparations)) == []
+    assert list_hot(analyse(logged, *preparations, last)) == ["hot"]
+    (note,) = analyse(watched, last).source.notes
+    assert note.where == "watcher"
+    assert last.partition("=")[0] in note.message
+    assert analyse(watched).source.notes == ()
 
 
 @pytest.mark.parametrize(("seed", "job_count"), list(enumerate((30, 30, 0, 100, 300, 300))))

@@ -25,8 +25,8 @@ _PAGE = Page(
     ),
     condition=(
         "In the log, one key has most of its controller's busy time in a minute and in the last 10 or 20 s, and either "
-        "keeps half a worker busy or comes more often than any timer. The watcher applies this rule with the default "
-        "thresholds; higher ones silence the finding. No other key may wait for a worker. Or, without a "
+        "keeps half a worker busy or comes more often than any timer. A watcher applies this rule with the default "
+        "thresholds, and the report says so if yours differ. No other key may wait for a worker. Or, without a "
         "log, keys stay in the queue although workers are idle and one reconcile runs long. Or a controller's objects "
         "are each reconciled every second or faster, for minutes and without creating anything, even if no key waits. "
         "It begins and ends with the key's own load, and is critical only if the key's own Pods wait."

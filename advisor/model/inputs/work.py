@@ -57,6 +57,16 @@ class WorkInterval(msgspec.Struct, frozen=True, kw_only=True):
     polled_counts: dict[str, _Count]  # running objects at its end
 
 
+class HotKeyLimits(NamedTuple):
+    """The thresholds that decide whether a key is hot, under their names; a watcher applies these defaults."""
+
+    hot_key_share: float = 0.5
+    hot_key_per_second: float = 1.0
+    hot_key_loop_per_second: float = 5.0
+    fewest_reconciles: float = 20.0
+    idle_workers: float = 0.5
+
+
 class HotPeriod(msgspec.Struct, frozen=True, kw_only=True):
     """A time in which one key took most of its controller's worker time."""
 

@@ -9,6 +9,7 @@ from array import array
 from bisect import bisect_left, bisect_right
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
+from copy import copy
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -16,7 +17,7 @@ from advisor.delay.reconciles import LoggedReconcile, ReconcileAssembler
 from advisor.knowledge.defaults import EXPECTATION_CREATE_TIMEOUT_SECONDS
 from advisor.knowledge.logs import SAME_LEASE_LOSS_SECONDS
 from advisor.model.inputs.source_data import LogRecord, Subject
-from advisor.model.inputs.work import Key, Work
+from advisor.model.inputs.work import HotKeyLimits, Key, Work
 from advisor.model.signal import Quality, Signal, Unit, Window
 from advisor.model.signals import ExternalSignals, LogSignals
 from advisor.signals.objects.start_phases import ClusterTimes, is_quota_refusal
@@ -130,6 +131,15 @@ class LogDigest:
     def work(self) -> WorkHistory:
         """The totals by key and interval, and the hot keys."""
         return self._index_now().work
+
+    def with_hot_key_limits(self, limits: HotKeyLimits) -> "LogDigest | None":
+        """Return the ended log with its hot keys found by other limits; None if a watcher has found them."""
+        if isinstance(self._work, Work):
+            return None
+        self._work.advance(self._last_line + PANE_SECONDS)
+        digest = copy(self)
+        digest._work, digest._indexed = self._work.with_limits(limits), None  # noqa: SLF001 - its own class
+        return digest
 
     def _finish_work(self) -> Work | None:
         if isinstance(self._work, Work):

@@ -7,10 +7,11 @@ from advisor.model.signals import ControllerSignals
 from advisor.model.worker_time import PollLoad, TimeShare, WorkerTime
 from advisor.signals.metrics.time_budget import bound_places
 from advisor.signals.operator_signals import ControllerWork, OperatorSignals
-from advisor.signals.work.hot_keys import MIN_RECONCILES
 
 _WHOLE_LOG_SHARE: Final = 0.9
 """Share of a controller's reconciles that a log without gaps has; those at a window's edges may be missing."""
+_MIN_POLLS: Final = 20
+"""Fewer polls give no reliable mean time. Assumed."""
 
 
 def account_for(controller: ControllerSignals, signals: OperatorSignals) -> WorkerTime | None:
@@ -82,7 +83,7 @@ def _measure_polls(
         # Other reconciles take longer than a poll only by their API requests.
         count = controller.reconciles.or_else(0.0)
         seconds = busy_seconds - client.api_seconds.or_else(busy_seconds) - client.limiter_wait_seconds.or_else(0.0)
-    if count < MIN_RECONCILES or seconds <= 0.0:
+    if count < _MIN_POLLS or seconds <= 0.0:
         return None
     # A log may cover only a part of the window.
     coverage = min(1.0, work.reconciles / (controller.reconciles.value or work.reconciles)) if work.poll_count else 1.0

@@ -12,20 +12,13 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from advisor.model.inputs.work import HotPeriod, Key, WorkRow
+from advisor.model.inputs.work import HotKeyLimits, HotPeriod, Key, WorkRow
 
 PANE_SECONDS: Final = 2.5
 WINDOW_PANES: Final = 24
 """A hot key has most of the last minute."""
 _RECENT_PANES: Final = (4, 8)
 """It must also lead in one of these shorter windows: the second one detects slower keys."""
-# The defaults of the diagnosis' thresholds, which give their reasons.
-MIN_SHARE: Final = 0.5
-MIN_PER_SECOND: Final = 1.0
-LOOP_PER_SECOND: Final = 5.0
-MIN_RECONCILES: Final = 20.0
-BUSY_WORKERS: Final = 0.5
-
 _MIN_LOAD_WORKERS: Final = 0.05
 """A key that keeps fewer workers busy is not a significant load."""
 _MIN_TURNS: Final = 3
@@ -49,9 +42,9 @@ class _Pane:
     spans: dict[Key, tuple[float, float]] = field(default_factory=dict)  # may reach into other panes
     leader: Key | None = None
 
-    def rank(self) -> None:
+    def rank(self, min_share: float) -> None:
         ranked = sorted(self.seconds, key=self.seconds.__getitem__, reverse=True)
-        self.leader = ranked[0] if self.seconds[ranked[0]] >= MIN_SHARE * self.total_seconds else None
+        self.leader = ranked[0] if self.seconds[ranked[0]] >= min_share * self.total_seconds else None
         if len(ranked) > _KEYS_IN_PANE:
             self.seconds = {key: self.seconds[key] for key in ranked[:_KEYS_IN_PANE]}
             self.reconciles = Counter({key: self.reconciles[key] for key in self.seconds})
@@ -79,11 +72,18 @@ class _Load(NamedTuple):
         seconds = len(panes) * PANE_SECONDS
         return cls(own / total if total else 0.0, own / seconds, reconciles, reconciles / seconds)
 
-    @property
-    def is_frequent(self) -> bool:
+    def is_frequent(self, limits: HotKeyLimits) -> bool:
         """Whether it is reconciled more often than timers or its own writes explain."""
-        least = MIN_PER_SECOND if self.workers >= _MIN_LOAD_WORKERS else LOOP_PER_SECOND
-        return self.reconciles >= MIN_RECONCILES and self.per_second >= least
+        min_rate = limits.hot_key_per_second if self.workers >= _MIN_LOAD_WORKERS else limits.hot_key_loop_per_second
+        return self.reconciles >= limits.fewest_reconciles and self.per_second >= min_rate
+
+
+def _list_recent_panes(limits: HotKeyLimits) -> tuple[int, ...]:
+    """Return the shorter windows; the last is long enough for the fewest reconciles at the lowest rate."""
+    per_pane = limits.hot_key_per_second * PANE_SECONDS
+    counts = range(_RECENT_PANES[-1], WINDOW_PANES)
+    needed = next((count for count in counts if count * per_pane >= limits.fewest_reconciles), WINDOW_PANES)
+    return tuple(sorted({*_RECENT_PANES, needed}))
 
 
 class HotKeys:
@@ -93,12 +93,18 @@ class HotKeys:
         periods: those of each key, in order.
     """
 
-    def __init__(self, has_backlog: BacklogCheck, find_writer: WriterFinder) -> None:
+    def __init__(self, has_backlog: BacklogCheck, find_writer: WriterFinder, limits: HotKeyLimits) -> None:
+        self._limits = limits
+        self._recent_panes = _list_recent_panes(limits)
         self._has_backlog = has_backlog
         self._find_writer = find_writer
         self._panes = defaultdict[str, dict[int, _Pane]](dict)
         self._number = 0
         self.periods: dict[Key, list[HotPeriod]] = {}
+
+    def make_empty(self, limits: HotKeyLimits) -> "HotKeys":
+        """Return a finder for the same operator that applies other limits, and has no pane yet."""
+        return HotKeys(self._has_backlog, self._find_writer, limits)
 
     def add_pane(self, number: int, rows: Iterable[WorkRow]) -> None:
         """Add the work that the lines of a pane have shown, and apply the rule at its end."""
@@ -107,7 +113,7 @@ class HotKeys:
         for row in rows:
             self._spread(row, changed)
         for pane in changed.values():
-            pane.rank()
+            pane.rank(self._limits.hot_key_share)
         for controller in sorted({controller for controller, _ in changed}):
             known = self._panes[controller].items()
             self._panes[controller] = {at: pane for at, pane in known if 0 <= number - at < WINDOW_PANES}
@@ -160,19 +166,18 @@ class HotKeys:
 
     def _review(self, window: list[_Pane]) -> None:
         # A key with most of several panes has most of one of them.
-        for key in sorted({pane.leader for pane in window[-_RECENT_PANES[-1] :] if pane.leader}):
-            for count in _RECENT_PANES:
-                if self._leads(key, window[-count:]) and _Load.measure(key, window).share >= MIN_SHARE:
-                    self._confirm(key, window, count)
-                    return
+        for key in sorted({pane.leader for pane in window[-self._recent_panes[-1] :] if pane.leader}):
+            count = next((count for count in self._recent_panes if self._leads(key, window[-count:])), None)
+            if count is not None and _Load.measure(key, window).share >= self._limits.hot_key_share:
+                self._confirm(key, window, count)
 
     def _leads(self, key: Key, recent: list[_Pane]) -> bool:
-        load = _Load.measure(key, recent)
-        if load.share < MIN_SHARE:
+        load, limits = _Load.measure(key, recent), self._limits
+        if load.share < limits.hot_key_share:
             return False
-        if load.workers < BUSY_WORKERS:
+        if load.workers < limits.idle_workers:
             # The events of a starting cluster come as often, but only for a few seconds.
-            return load.is_frequent and all(pane.reconciles[key] for pane in recent[-_RECENT_PANES[0] :])
+            return load.is_frequent(limits) and all(pane.reconciles[key] for pane in recent[-_RECENT_PANES[0] :])
         now = (self._number + 1) * PANE_SECONDS
         was_running = key in recent[0].spans and recent[0].spans[key][0] < now - len(recent) * PANE_SECONDS
         return load.reconciles + was_running >= _MIN_TURNS or not self._has_backlog(key.controller, now)
@@ -184,6 +189,8 @@ class HotKeys:
         while first and window[first].leader == window[first - 1].leader == key:
             first -= 1
         spans = [pane.spans[key] for pane in window[first:] if key in pane.spans]
+        if not spans:  # limits of 0 are also met by a key without work
+            return
         since, last = spans[0][0], spans[-1][1]
         periods, writer = self.periods.setdefault(key, []), self._find_writer(key, now)
         if periods and 0.0 <= now - periods[-1].confirmed_at < _HOLD_SECONDS:

@@ -7,6 +7,7 @@ this as lines arrive, within `WATCHER_BOUNDS`. A file is replayed through it, an
 import math
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Iterable
+from copy import copy
 from typing import Final, NamedTuple
 
 from msgspec import Struct
@@ -15,7 +16,7 @@ from msgspec.structs import astuple, replace
 from advisor.delay.reconciles import LoggedReconcile, ReconcileAssembler
 from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
 from advisor.model.inputs.source_data import LogRecord, Subject
-from advisor.model.inputs.work import Key, Purpose, Work, WorkInterval, WorkRow
+from advisor.model.inputs.work import HotKeyLimits, Key, Purpose, Work, WorkInterval, WorkRow
 from advisor.signals.work.hot_keys import PANE_SECONDS, WINDOW_PANES, BacklogCheck, HotKeys, WriterFinder
 from advisor.signals.work.purposes import Purposes
 
@@ -63,13 +64,13 @@ class WorkMeter:
         bounds: WorkBounds | None = None,
     ) -> None:
         self.purposes = Purposes()
-        self.hot_keys = HotKeys(has_backlog, find_writer)
+        self.hot_keys = HotKeys(has_backlog, find_writer, HotKeyLimits())
         self._bounds = bounds
         self._assembler = ReconcileAssembler()
         self._since = math.inf
         self._number = 0
         self._pane: dict[tuple[Key, bool], _Tally] = {}  # by key, and whether they are retries
-        self._pending: list[list[WorkRow]] = []  # panes that are in no interval yet
+        self._pending: list[tuple[int, list[WorkRow]]] = []  # numbered panes that are in no interval yet
         self._intervals: deque[WorkInterval] = deque()
 
     def add(self, record: LogRecord) -> LoggedReconcile:
@@ -100,11 +101,19 @@ class WorkMeter:
         if (number := int(now // PANE_SECONDS)) > self._number:
             self._turn_to(number)
 
+    def with_limits(self, limits: HotKeyLimits) -> "WorkMeter":
+        """Return a view of an ended log with other limits for hot keys; a meter with bounds has no panes for that."""
+        meter = copy(self)
+        meter.hot_keys = self.hot_keys.make_empty(limits)
+        for number, rows in self._pending:
+            meter.hot_keys.add_pane(number, rows)
+        return meter
+
     def export(self, since: float = -math.inf) -> Work | None:
         """Return the work from a time on; None before the first reconcile."""
         if self._since == math.inf:
             return None
-        panes = [*self._pending, self._list_open_rows()]
+        panes = [*(rows for _, rows in self._pending), self._list_open_rows()]
         groups = [panes] if self._bounds else [[pane] for pane in panes]
         intervals = (*self._intervals, *(self._make_interval(group) for group in groups if any(group)))
         periods = (period for own in self.hot_keys.periods.values() for period in own if period.last >= since)
@@ -123,7 +132,7 @@ class WorkMeter:
     def _turn_to(self, number: int) -> None:
         if rows := self._list_open_rows():
             self.hot_keys.add_pane(self._number, rows)
-            self._pending.append(rows)
+            self._pending.append((self._number, rows))
             self._pane = {}
         bounds, before, self._number = self._bounds, self._number, number
         if bounds is not None and number // bounds.panes_in_interval != before // bounds.panes_in_interval:
@@ -132,7 +141,7 @@ class WorkMeter:
     def _close_interval(self, now: float, bounds: WorkBounds) -> None:
         intervals, interval_seconds = self._intervals, bounds.panes_in_interval * PANE_SECONDS
         if self._pending:
-            intervals.append(self._make_interval(self._pending))
+            intervals.append(self._make_interval(rows for _, rows in self._pending))
             self._pending = []
         oldest, max_count = now - bounds.seconds, bounds.seconds / interval_seconds
         while intervals and (intervals[0].end < oldest or len(intervals) > max_count):
