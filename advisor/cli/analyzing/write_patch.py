@@ -1,5 +1,6 @@
 """``analyze --write-patch``: reads and writes the files of a checkout."""
 
+import math
 import os
 import shlex
 from collections.abc import Iterator
@@ -43,7 +44,7 @@ def add_cpu_limit(loaded: LoadedInput, path: Path) -> LoadedInput:
     if signals.settings.cpu_limit_cores.known or not signals.process.cpu_cores.known:
         return loaded
     cores = open_checkout(path).read_cpu_limit(signals.settings.version, loaded.args, loaded.placement)
-    if not cores:
+    if not cores or cores == math.inf:
         return loaded
     return replace(loaded, observed=loaded.observed.with_cpu_limit(Setting(cores, SettingSource.STATED, path.name)))
 
@@ -67,9 +68,9 @@ def write_patch(
     edits = checkout.apply(report.advice, report.settings.version, args, placement)
     for name, text in checkout.changed_texts.items():
         write_whole(Path(name), text)
-    return render_patch_summary(
-        report, edits, [f"kuberay-advisor {check}" for check in _list_checks(report, given, saved)]
-    )
+    commands = [f"kuberay-advisor {check}" for check in _list_checks(report, given, saved)]
+    hides_cpu_limit = checkout.read_cpu_limit(report.settings.version, args, placement) is None
+    return render_patch_summary(report, edits, commands, hides_cpu_limit=hides_cpu_limit)
 
 
 def _list_checks(report: Report, given: SourceSpec, saved: Path | None) -> Iterator[str]:

@@ -80,18 +80,24 @@ class Checkout:
         return self._files.changed_texts
 
     def read_cpu_limit(self, version_text: str | None, args: tuple[str, ...], placement: Placement) -> float | None:
-        """Return the cores that the files limit the operator to; None if they set no limit, or hide it."""
+        """Return the cores that the files limit the operator to; None if they do not show that.
+
+        A whole Deployment without a limit has an infinite one.
+        """
         try:
             slot = _recognise(self._files, self._name, PatchRequest({}, version_text, args, placement))("cpu_cores")
         except AdvisorError:
             return None  # `apply` reports it, if the limit has to change
-        return parse_kubernetes_quantity(slot.present)
+        return parse_kubernetes_quantity(slot.present) if slot.present or slot.has_default else math.inf
 
     def apply(
         self, advice: Advice, version_text: str | None, args: tuple[str, ...], placement: Placement = UNKNOWN_PLACEMENT
     ) -> list[SettingEdit]:
         """Change the texts; ``args`` is the running operator's command line, empty if unknown."""
-        request, edits = PatchRequest(format_advised_values(advice), version_text, args, placement), []
+        values, edits = format_advised_values(advice), []
+        if advice.cpu_cores.current is None and self.read_cpu_limit(version_text, args, placement) in (None, math.inf):
+            values.pop("cpu_cores", None)  # the limit in effect may be higher
+        request = PatchRequest(values, version_text, args, placement)
         for setting, text in request.values.items():
             slot = _recognise(self._files, self._name, request)(setting)
             if _is_reached(slot, text, getattr(advice, setting)):

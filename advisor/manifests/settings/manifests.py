@@ -65,7 +65,8 @@ def find_deployment_slot(deployment: Place, objects: Sequence[Place], setting: s
 
 def _find_container_slot(deployment: Place, container: Place, objects: Sequence[Place], setting: str) -> Slot:
     if setting in LIMITS:
-        slot = make_field_slot(container.at("resources", "limits", LIMITS[setting]))
+        is_patch = not deployment.get("spec", "selector")
+        slot = replace(make_field_slot(container.at("resources", "limits", LIMITS[setting])), has_default=is_patch)
         if setting == "cpu_cores" and _SIDECAR_FLAG in str(deployment.get(*CONTAINERS)):
             return replace(slot, note=f"The sidecar's {_SIDECAR_FLAG} still has the old limit: run inject again.")
         return slot

@@ -75,9 +75,11 @@ def check_operator(pin: Pin | None, setting: str, request: PatchRequest) -> str:
         SettingsError: the release in the files lacks the setting.
     """
     running = lookup_or_oldest(request.running_version)
-    if pin is None or pin.version is None or (pin.is_default and running is not None):
+    if pin is None or pin.version is None:
         return ""
-    if setting in FLAGS and setting != "concurrency" and (target := find_qps_upgrade(pin.version.series)):
+    is_overridden = pin.is_default and running is not None
+    is_limiter = setting in FLAGS and setting != "concurrency"
+    if is_limiter and not is_overridden and (target := find_qps_upgrade(pin.version.series)):
         raise SettingsError(
             f"KubeRay {pin.text} has no {FLAGS[setting]}, and would not start with it",
             where=pin.where,
@@ -87,6 +89,11 @@ def check_operator(pin: Pin | None, setting: str, request: PatchRequest) -> str:
         return ""
     if str(request.running_version).endswith("+") and pin.version.first_release > running.first_release:
         return ""
+    if is_overridden:
+        return (
+            f"By default the files install KubeRay {pin.text} ({pin.where}). This change is for the analysed "
+            f"operator, {request.running_version}, and may have no effect with another release."
+        )
     return (
         f"The files install KubeRay {pin.text} ({pin.where}), but the analysed operator is {request.running_version}: "
         f"check that they are its files, and rolled out."

@@ -20,6 +20,7 @@ class Slot:
     present: str | None
     write: Callable[[str], None]
     note: str = ""  # what a reviewer of the change has to check; one line for each note
+    has_default: bool = True  # whether a chart or a base may set it where the files do not
 
     def with_notes(self, *notes: str) -> "Slot":
         """Return the slot with further notes; empty ones are left out."""

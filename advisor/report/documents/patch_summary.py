@@ -2,20 +2,26 @@
 
 from collections.abc import Iterator, Sequence
 
+from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
 from advisor.manifests.settings.checkout import SettingEdit
 from advisor.model.formatting import format_setting, get_setting_name
 from advisor.model.report import Report
 from advisor.report import report_wording as wording
 from advisor.report.rendering.markdown_text import code, escape_markdown, fence_code, markdown_table
-from advisor.report.summary.next_step import make_next_step
+from advisor.report.summary.entries import describe_risk
+from advisor.report.summary.load_wording import describe_assumed, describe_status
+from advisor.report.summary.next_step import list_steps, make_next_step
 
 
-def render_patch_summary(report: Report, edits: Sequence[SettingEdit], commands: Sequence[str]) -> str:
+def render_patch_summary(
+    report: Report, edits: Sequence[SettingEdit], commands: Sequence[str], *, hides_cpu_limit: bool = False
+) -> str:
     """Render subject and body; the commands check the change. No line begins with ``#``, which Git would drop."""
-    return "\n\n".join(_parts(report, edits, commands)) + "\n"
+    warning = _warn_of_cpu_limit(report) if hides_cpu_limit else ""
+    return "\n\n".join(_parts(report, edits, commands, warning)) + "\n"
 
 
-def _parts(report: Report, edits: Sequence[SettingEdit], commands: Sequence[str]) -> Iterator[str]:
+def _parts(report: Report, edits: Sequence[SettingEdit], commands: Sequence[str], warning: str) -> Iterator[str]:
     made = [f"{get_setting_name(edit.setting)} to {edit.after}" for edit in edits if edit.after is not None]
     yield f"Set KubeRay operator {', '.join(made)}" if made else "No file was changed"
     yield f"{code(report.findings[0].code.value)}: {escape_markdown(report.verdict)}"
@@ -25,19 +31,46 @@ def _parts(report: Report, edits: Sequence[SettingEdit], commands: Sequence[str]
         yield escape_markdown(make_next_step(report).text)
     notes = dict.fromkeys(note for edit in edits for note in edit.note.splitlines())
     yield from (f"Note: {escape_markdown(note)}" for note in notes)
-    if report.advice.actions:
-        yield f"The report advises: {escape_markdown('; '.join(report.advice.actions))}."
+    if warning:
+        yield f"Warning: {warning}"
+    if actions := list_steps(report.advice.actions):
+        yield f"The report advises: {escape_markdown('; '.join(actions))}."
     if not made:
         return
     if report.advice.upgrade is not None:
         yield f"This change alone is not enough: also {escape_markdown(report.advice.upgrade.summary)}."
     if report.predictions:
-        yield f"Expected effect of the advice ({wording.prediction_origin(report.predictions)}):"
+        origin, assumed = wording.prediction_origin(report.predictions), describe_assumed(report.recommendation)
+        yield f"Expected effect of the advice ({origin}){assumed}:"
         yield markdown_table(wording.PREDICTION_HEADS, map(wording.prediction_cells, report.predictions))
     else:
         yield "There is no prediction for this change."
+    yield from map(escape_markdown, _list_caveats(report))
     yield "The change takes effect when the operator restarts. To check it after a similar load:"
     yield fence_code("\n".join(commands), "sh")
+
+
+def _warn_of_cpu_limit(report: Report) -> str:
+    """Warn of KubeRay's default limit if the data shows no other, and the advice needs more; else return ""."""
+    knob = report.advice.cpu_cores
+    predicted = (prediction.high for prediction in report.predictions if prediction.quantity == "cpu_cores")
+    needed_cores = knob.value if knob.moves and knob.value else max(predicted, default=0.0)
+    if knob.current is not None or needed_cores <= CHART_CPU_LIMIT_CORES:
+        return ""
+    return (
+        f"KubeRay's chart and manifests set a CPU limit of {1000 * CHART_CPU_LIMIT_CORES:.0f}m by default, but the "
+        f"operator may need {format_setting('cpu_cores', round(needed_cores, 2))}. Neither these files nor the data "
+        f"show its limit, so none was written. Check {code('resources.limits.cpu')}, and raise it if it is lower."
+    )
+
+
+def _list_caveats(report: Report) -> Iterator[str]:
+    """Yield what the report says against its own advice."""
+    recommendation = report.recommendation
+    if recommendation is not None and (recommendation.is_provisional or recommendation.meets_objective is False):
+        yield describe_status(recommendation)
+    if risk := describe_risk(report):
+        yield f"Risk: {risk}"
 
 
 def _describe(report: Report, edit: SettingEdit) -> str:

@@ -177,10 +177,8 @@ def _make_change(report: Report) -> Iterator[Block]:
     yield Entry("Needed", [Paragraph(parts and f"Without the change of {parts}.")], rank=_EXTRA)
     limit = Paragraph(advice.next_limit and steps.make_sentence(advice.next_limit))
     yield Entry("Limit", [limit], rank=_IMPORTANT if steps.is_step_back(report) else _EXTRA)
-    if risk := advice.risk:
-        back = steps.describe_values(report, risk.rollback)
-        text = f"{steps.make_sentence(risk.summary)} Watch {risk.watch}{back and '; to go back, set '}{back}."
-        yield Entry("Risk", [Paragraph(text)], rank=_USEFUL)
+    if risk := describe_risk(report):
+        yield Entry("Risk", [Paragraph(risk)], rank=_USEFUL)
     blocks: list[Block] = []
     for patch in choose_patches(advice.patches):
         title = Paragraph(patch.title, is_note=True)
@@ -191,6 +189,14 @@ def _make_change(report: Report) -> Iterator[Block]:
     first = report.findings[0]
     further = [step for step in steps.list_steps(first.next_steps) if not (first.is_stated or steps.is_command(step))]
     yield Entry("Then", [Paragraph(steps.make_sentence(step)) for step in further[:1]], rank=_USEFUL)
+
+
+def describe_risk(report: Report) -> str:
+    """Say what the advised settings may harm, what shows that, and how to go back; "" without such settings."""
+    if (risk := report.advice.risk) is None:
+        return ""
+    back = steps.describe_values(report, risk.rollback)
+    return f"{steps.make_sentence(risk.summary)} Watch {risk.watch}{back and '; to go back, set '}{back}."
 
 
 def _describe_gain(report: Report) -> str:

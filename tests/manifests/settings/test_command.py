@@ -35,6 +35,8 @@ def test_summary_has_forecast_and_runnable_check(values: Path, shared: Path, cap
     assert summary.startswith("Set KubeRay operator concurrency to 10\n\n`workers-saturated`")
     assert "`values.yaml: reconcileConcurrency`: `1` to `10`" in summary
     assert "| mean queue wait | 9.1 s |" in summary
+    assert all(caveat in summary for caveat in ("100m", "0.41 cores", "(unknown) is too low", "to go back"))
+    assert "as advised" not in summary
     after = f"--recording '{shared}/recordings/after-ten-workers'"
     for line in summary.split("```")[1].splitlines()[1:]:
         assert run(*shlex.split(line.replace("--kubernetes", after))[1:]) == 0
@@ -110,9 +112,10 @@ def test_job_pushes_one_commit_and_opens_one_pull_request(name: str, tmp_path: P
 
 
 @pytest.mark.parametrize(("limit", "is_raised"), [("200m", True), ("4", False)])
-def test_advice_starts_from_the_cpu_limit_in_the_file(values: Path, limit: str, *, is_raised: bool) -> None:
+def test_advice_starts_from_the_cpu_limit_in_the_file(values: Path, limit: str, capsys, *, is_raised: bool) -> None:
     values.write_text(f"reconcileConcurrency: 1\nresources:\n  limits:\n    cpu: {limit}\n")
     assert analyze("--output", "json", "--out", "report.json") == 0
     cpu = json.loads(Path("report.json").read_text())["advice"]["cpu_cores"]
     assert (cpu["current"], cpu["direction"]) == ((0.2, "raise") if is_raised else (4, "keep"))
     assert (f"cpu: {limit}\n" not in values.read_text()) is is_raised
+    assert "100m" not in capsys.readouterr().out

@@ -1,15 +1,18 @@
 """Values files, HelmReleases and Applications."""
 
 import json
+import math
 from pathlib import Path
 
 import pytest
 import yaml
+from msgspec.structs import replace
 
 from advisor.errors import AdvisorError
 from advisor.model.advice import Direction
+from advisor.model.inputs.placement import UNKNOWN_PLACEMENT
 from tests.chart.helm import Helm, find_helm
-from tests.manifests.settings.patching import diff, patch
+from tests.manifests.settings.patching import advise, diff, open_files, patch
 from tests.support import ROOT
 
 SHARED = "x: &c {qps: 20, burst: 30}\n"
@@ -110,3 +113,29 @@ def test_values_of_another_chart_are_refused(text: str, hint: str) -> None:
     with pytest.raises(AdvisorError) as raised:
         patch(text, concurrency=4)
     assert hint in raised.value.hint
+
+
+DEPLOYMENT = """apiVersion: apps/v1
+kind: Deployment
+metadata: {name: kuberay-operator}
+spec:
+  selector: {matchLabels: {app: kuberay}}
+  template: {spec: {containers: [{name: kuberay-operator, image: "kuberay/operator:v1.7.0"}]}}
+"""
+
+
+@pytest.mark.parametrize(
+    ("text", "cores", "is_written"),
+    [
+        ("reconcileConcurrency: 1\n", None, False),
+        (DEPLOYMENT, math.inf, False),
+        ("resources: {limits: {cpu: 200m}}\n", 0.2, True),
+    ],
+    ids=["the chart's default or another file's", "no limit", "a lower limit"],
+)
+def test_cpu_limit_that_might_be_a_cut_is_not_written(text, cores, is_written):
+    advice = advise(cpu_cores=0.5)
+    checkout = open_files({"file.yaml": text}, "file.yaml")
+    assert checkout.read_cpu_limit("1.7.0", (), UNKNOWN_PLACEMENT) == cores
+    checkout.apply(replace(advice, cpu_cores=replace(advice.cpu_cores, current=None)), "1.7.0", ())
+    assert bool(checkout.changed_texts) is is_written

@@ -115,7 +115,9 @@ def test_old_chart_version_is_refused(files):
 
 def test_running_operator_decides_over_the_default_of_a_variable():
     changed, notes = patch_files({"main.tf": BY_VARIABLE + VARIABLE}, "1.7.0")
-    assert (list(changed), notes) == (["main.tf"], "")
+    assert list(changed) == ["main.tf"]
+    assert "1.2.2" in notes
+    assert patch_files({"main.tf": BY_VARIABLE + VARIABLE.replace("1.2.2", "1.7.1")}, "1.7.0")[1] == ""
 
 
 @pytest.mark.parametrize(
