@@ -1,7 +1,8 @@
 """Measures and diagnoses an observation: the steps of an analysis before the advice."""
 
 import dataclasses
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from functools import cache
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -10,6 +11,7 @@ from advisor.advice.loads.findings import find_decisive
 from advisor.analysis.inputs.loading import LoadedInput, Observation
 from advisor.analysis.options import Options
 from advisor.delay.measure import CALM_SECONDS, Measure
+from advisor.delay.outlook import make_outlook
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import Diagnosis
 from advisor.diagnosis.known_incidents import KnownIncident, add_unrecorded
@@ -50,12 +52,27 @@ def diagnose_input(loaded: LoadedInput, options: Options, recorded: Sequence[Kno
     observed = loaded.observed
     measure = None if isinstance(observed, FactsObservation) else observed.measure_delay(options.objective)
     earlier, incidents = _divide_incidents(measure, recorded, loaded.info.window)
-    cases, tail = _make_cases(observed, loaded.info.window, incidents, options)
+    is_fixed = {known.incident.since: known.is_fixed for known in recorded}
+    make_case = _prepare_cases(observed, loaded.info.window, options)
+    if measure is not None and not isinstance(observed, FactsObservation) and incidents:
+        from advisor.analysis.phase_finding import PhaseFinder  # most reports have no incident, and are faster without
+
+        min_scrapes = options.thresholds.fewest_scrapes
+        finder = PhaseFinder(observed, loaded.info.window, measure, loaded.reasons, make_case, min_scrapes)
+        incidents = [found if is_fixed.get(found.since) else finder.add_phases(found) for found in incidents]
+    cases, tail = _make_cases(observed, make_case, incidents, options)
     diagnoses, verdict, present = diagnose_observation(
-        cases, tail, loaded.reasons, loaded.all_clear, measure=measure, incidents=incidents, recorded=recorded
+        cases, tail, loaded.reasons, loaded.all_clear, measure=measure, incidents=incidents, recorded=is_fixed.keys()
     )
     decisive = find_decisive(diagnoses, verdict, present)
-    return Diagnosed(measure, diagnoses, verdict, decisive, present, (*earlier, *present.incidents))
+    explained = (_add_outlook(incident, measure) for incident in present.incidents)
+    return Diagnosed(measure, diagnoses, verdict, decisive, present, (*earlier, *explained))
+
+
+def _add_outlook(incident: Incident, measure: Measure | None) -> Incident:
+    if measure is None or incident.until is not None:
+        return incident
+    return msgspec.structs.replace(incident, outlook=make_outlook(measure, incident.list_phases()))
 
 
 def _divide_incidents(
@@ -75,7 +92,7 @@ def _divide_incidents(
         if goes_on or sampled_seconds >= needed_seconds:
             sampled.append(incident)
         elif whole.end - incident.last_late < _MIN_SAMPLED_SECONDS or (incident in known and sampled_seconds > 0.0):
-            earlier.append(msgspec.structs.replace(incident, until=incident.last_late))
+            earlier.append(msgspec.structs.replace(incident, until=incident.last_late).with_phases(incident.phases))
     return earlier, sampled
 
 
@@ -92,22 +109,28 @@ def chart_delay(loaded: LoadedInput, measure: Measure | None) -> Timeline | None
     return chart_ranges(observed.list_delay_ranges(measure.delay.objective), window)
 
 
-def _make_cases(
-    observed: Observation, whole: Window, incidents: Sequence[Incident], options: Options
-) -> tuple[list[Case], Case | None]:
-    """Make a case of each episode, and one of the last episode's tail if that is shorter than the episode."""
+def _prepare_cases(observed: Observation, whole: Window, options: Options) -> Callable[[Episode], Case]:
+    """Return a function that makes the case of an episode."""
     everything, scrapes = observed.signals(whole), observed.scrapes
     is_hidden = not isinstance(observed, FactsObservation) and observed.is_operator_hidden
 
+    @cache
     def make_case(episode: Episode) -> Case:
         signals = everything if episode.window == whole else observed.signals(episode.window)
         return Case(
             signals, everything, episode, None if scrapes is None else len(scrapes), options.thresholds, is_hidden
         )
 
+    return make_case
+
+
+def _make_cases(
+    observed: Observation, make_case: Callable[[Episode], Case], incidents: Sequence[Incident], options: Options
+) -> tuple[list[Case], Case | None]:
+    """Make a case of each episode, and one of the last episode's tail if that is shorter than the episode."""
     if isinstance(observed, FactsObservation):
         return [make_case(episode) for episode in observed.episodes(options.cut_rules)], None
-    windows = [Window(incident.since, incident.last_late) for incident in incidents]
+    windows = [window for incident in incidents for window in incident.list_phase_windows()]
     cases = [make_case(episode) for episode in observed.episodes(options.cut_rules, windows)]
     last = cases[-1].episode
     start = min(last.window.end - _TAIL_SECONDS, observed.scrapes[-_TAIL_SCRAPES:][0])

@@ -189,6 +189,10 @@ class Health:
         if is_refused or scrape.failed_writes > before.failed_writes:
             self.failed_at = scrape.time
 
+    def get_working_since(self, now: float) -> float | None:
+        """Return the first scrape that showed the present process at work; None while none does."""
+        return None if self._is_down(now) else self._returned_at
+
     def get_drained_at(self, kind: str) -> float:
         """Return the time up to which the operator has dealt with all that was queued of a kind."""
         progress = self._queues.get(kind.lower())

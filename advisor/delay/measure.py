@@ -11,11 +11,15 @@ from bisect import bisect_left, bisect_right, insort
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from itertools import accumulate
 from operator import attrgetter
 from typing import Final, NamedTuple
 
-from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
+from msgspec.structs import replace
+
+from advisor.delay.flow import Flow, count_flow
+from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS, USUAL_HANDOVER_SECONDS
 from advisor.model.incident import (
     Category,
     CategoryShare,
@@ -45,6 +49,8 @@ _MIN_INCIDENT_SECONDS: Final = 60.0
 _MIN_LASTING_COUNT: Final = 5
 """Late requests that make a lasting incident, however little each one is late."""
 _MAX_NAMED: Final = 5
+_SCRAPE_SECONDS: Final = 15.0
+"""A watcher's last scrape is not older than this."""
 
 
 class LateWait(NamedTuple):
@@ -85,6 +91,27 @@ class Measure:
     downtimes: Sequence[Window] = ()  # in which the operator answered no scrape
     idle_starts: Sequence[Window] = ()  # in which a new process had not reconciled anything yet
     begins: Mapping[Category, Sequence[float]] = field(default_factory=dict)  # of the requests, in order
+    count_flow: Callable[[Window], Flow] = lambda _: Flow()
+    started_at: float | None = None  # the operator's present process
+
+    @property
+    def is_down(self) -> bool:
+        """Whether the operator is down now, and has been for longer than a rollout takes."""
+        last = max(self.downtimes, key=attrgetter("end"), default=None)
+        return last is not None and last.seconds >= USUAL_HANDOVER_SECONDS and self.now - last.end < _SCRAPE_SECONDS
+
+    def sum_waiting(self, window: Window) -> float:
+        """Return how long late requests waited in a time, added up."""
+        return sum(wait.weight * window.overlap(wait.since, wait.until) for wait in self.late)
+
+    def narrow(self, incident: Incident, window: Window) -> Incident:
+        """Return the figures that an incident would have if it were only a part of its time."""
+        waits = [
+            wait._replace(seconds=seconds) for wait in self.late if (seconds := window.overlap(wait.since, wait.until))
+        ]
+        part = self.make_incident(waits) if waits else incident
+        delay_seconds = min(part.delay_seconds, window.seconds)
+        return replace(part, since=window.start, until=None, last_late=window.end, delay_seconds=delay_seconds)
 
     def find_incidents(self) -> tuple[Incident, ...]:
         """Return the incidents in order of time, without their causes."""
@@ -220,6 +247,7 @@ def measure_requests(requests: Iterable[Request], start: float, now: float, obje
         lambda low, high: sum(_count_between(times, low, high) for times in begins.values()),
         has_enough_data=len(recent) >= _MIN_LASTING_COUNT and now - start >= MIN_OBSERVED_SECONDS,
         begins=begins,
+        count_flow=partial(count_flow, [request for request, _ in turns]),
     )
 
 

@@ -194,6 +194,11 @@ class Case:
         """Whether keys waited for a worker, which they only do while every worker is busy."""
         return any(self.has_backlog(controller) for controller in self.signals.controllers)
 
+    @property
+    def waiting_peak(self) -> float:
+        """The most keys that waited for a worker at the same time."""
+        return max((controller.backlog_peak.or_else(0.0) for controller in self.signals.controllers), default=0.0)
+
     def has_backlog(self, controller: ControllerSignals) -> bool:
         """Whether keys of a controller waited for a worker, measured or by long waits and busy workers."""
         limits, backlog = self.thresholds, controller.backlog_peak

@@ -1,31 +1,35 @@
-"""The cause of each incident."""
+"""The cause of an incident, or of a part of its time."""
 
-from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from collections.abc import Container, Iterable, Sequence
+from dataclasses import dataclass, replace
 from typing import Final
 
 import msgspec
 
 from advisor.delay.measure import CALM_SECONDS, LateWait, Measure
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.causes.loops import LOOP_TITLE, find_delaying_loop
-from advisor.diagnosis.engine import Diagnosis, is_cause, rule_for
-from advisor.diagnosis.findings import insufficient_data, operator_fails, resync_load
+from advisor.diagnosis.causes.loops import LOOP_TITLE, find_delaying_loop, name_driver
+from advisor.diagnosis.engine import Diagnosis, diagnose, is_cause, rule_for
+from advisor.diagnosis.findings import error_retries, insufficient_data, not_leader, operator_fails, resync_load
 from advisor.diagnosis.holders import list_holders
 from advisor.diagnosis.waits import CIRCUMSTANCES, WaitCause, covers_most, explain_wait
 from advisor.knowledge.logs import is_server_error
 from advisor.model.finding import Confidence, Finding, FindingCode
 from advisor.model.formatting import format_instant
 from advisor.model.incident import Incident
+from advisor.model.phase import IncidentPhase, PhaseKind
 from advisor.model.reason import Owner, Reason, ReasonKind, Statement, StatementSource
+from advisor.model.signal import Window
 from advisor.model.signals import EpisodeKind
 from advisor.reasons.component import Stage
 from advisor.reasons.kinds import PAGES, get_owner
 from advisor.reasons.matching import find_fault
 from advisor.reasons.ranking import rate_reason
 
-_EXITS: Final = (ReasonKind.OPERATOR_OOM_KILLED, ReasonKind.OPERATOR_CRASHES)
-_RECOVERY_SECONDS: Final = 60.0
+EXITS: Final = (ReasonKind.OPERATOR_OOM_KILLED, ReasonKind.OPERATOR_CRASHES)
+_OWN_EXITS: Final = (ReasonKind.OPERATOR_OOM_KILLED, ReasonKind.LEASE_LOST, ReasonKind.RBAC_DENIED)
+"""Reasons that say more than that the lease was lost."""
+RECOVERY_SECONDS: Final = 60.0
 """After an exit, a new process takes the lease and lists all objects within this time, and its Pod becomes ready.
 It is also the longest pause before an informer repeats a list that was refused."""
 
@@ -45,13 +49,53 @@ def explain_incidents(
     diagnoses: Sequence[Diagnosis],
     reasons: Sequence[Reason],
     measure: Measure | None = None,
+    recorded: Container[float] = (),
 ) -> tuple[list[Explained], list[Reason]]:
-    """Return the incidents with their causes, and the reasons, of which a cause becomes the platform's."""
+    """Return the incidents with their causes, and the reasons, of which a cause becomes the platform's.
+
+    One without phases gets a single one, from the episode that has most of its time. ``recorded`` has the begins of
+    those that only a service's record may end.
+    """
     explained, reasons = list[Explained](), list(reasons)
     for incident in incidents:
         reasons = [_give_to_platform(reason) if _is_quoted(reason, incident) else reason for reason in reasons]
-        explained.append(_explain(_close_if_idle(incident, diagnoses), diagnoses, reasons, measure))
+        closed = incident if incident.since in recorded else _close_if_idle(incident, diagnoses)
+        if closed.phases or closed.cause is not None:
+            explained.append(_recall(closed.with_phases(closed.list_phases()), diagnoses, reasons))
+            continue
+        diagnosis = _choose_diagnosis(Window(closed.since, closed.last_late), diagnoses)
+        start = diagnosis.case.episode.window.start
+        before = next((other.case for other in reversed(diagnoses) if other.case.episode.window.end <= start), None)
+        phase, finding, reason = explain_time(closed, diagnosis, before, reasons, measure)
+        explained.append(Explained(closed.with_phases((phase,)), finding, diagnosis, reason))
     return explained, reasons
+
+
+def _recall(incident: Incident, diagnoses: Sequence[Diagnosis], reasons: Sequence[Reason]) -> Explained:
+    """Return an incident with what this observation has of its leading phase."""
+    phase = incident.leading_phase
+    diagnosis = _choose_diagnosis(Window(phase.since, phase.until), diagnoses)
+    reason = next((reason for reason in reasons if _is_stated_in(reason, phase)), None)
+    finding = phase.finding or next((found for found in diagnosis.findings if found.code is phase.cause), None)
+    if reason is not None:
+        finding = make_stated_finding(reason, finding)
+    elif finding is not None:
+        finding = msgspec.structs.replace(finding, is_stated=False)
+    else:
+        finding = insufficient_data.leave_open(diagnosis.case, diagnosis.supported, diagnosis.open_causes)
+    return Explained(incident, finding, diagnosis, reason)
+
+
+def _is_stated_in(reason: Reason, phase: IncidentPhase) -> bool:
+    if phase.reason_kind is not reason.kind or get_finding_code(reason) is not phase.cause:
+        return False
+    return reason.meaning == phase.reason or (reason.message == phase.quote and reason.retry_by is None)
+
+
+def diagnose_with_reasons(case: Case, reasons: Sequence[Reason]) -> Diagnosis:
+    """Return the diagnosis of a case, in which a hot key has the loop that drives it."""
+    diagnosis = diagnose(case)
+    return replace(diagnosis, findings=tuple(name_driver(finding, reasons) for finding in diagnosis.findings))
 
 
 def drop_operator_waits(reasons: Iterable[Reason], late: Sequence[LateWait]) -> list[Reason]:
@@ -93,21 +137,22 @@ def _give_to_platform(reason: Reason) -> Reason:
 def _has_recovered(reason: Reason, incident: Incident, last: Case) -> bool:
     """Whether the operator's present process began in an incident that is over, or it has had its rights since."""
     if reason.kind is ReasonKind.RBAC_DENIED and reason.is_operator:
-        retried_by = min(incident.last_late, last.episode.window.end - _RECOVERY_SECONDS)
+        retried_by = min(incident.last_late, last.episode.window.end - RECOVERY_SECONDS)
         return reason.last_seen <= format_instant(retried_by)
-    started_at = _get_process_start(last)
-    return reason.kind in _EXITS and started_at is not None and incident.since <= started_at <= incident.last_late
+    started_at = get_process_start(last)
+    return reason.kind in EXITS and started_at is not None and incident.since <= started_at <= incident.last_late
 
 
 def _is_earlier_exit(reason: Reason, incident: Incident, case: Case) -> bool:
     """Whether a reason is an exit from which the operator had recovered when an incident began."""
-    if reason.kind not in _EXITS or (started_at := _get_process_start(case)) is None:
+    if reason.kind not in EXITS or (started_at := get_process_start(case)) is None:
         return False
-    recovered_at = started_at + _RECOVERY_SECONDS
+    recovered_at = started_at + RECOVERY_SECONDS
     return reason.last_seen <= format_instant(recovered_at) and recovered_at < incident.since
 
 
-def _get_process_start(case: Case) -> float | None:
+def get_process_start(case: Case) -> float | None:
+    """Return the Unix time at which the last process of an episode started, if that is known."""
     uptime_seconds = case.signals.process.uptime_seconds.value
     return None if uptime_seconds is None else case.episode.window.end - uptime_seconds
 
@@ -116,58 +161,94 @@ def _close_if_idle(incident: Incident, diagnoses: Sequence[Diagnosis]) -> Incide
     """End an incident without a calm time if no request waits, and the operator has been idle since."""
     last = diagnoses[-1].case.episode
     is_idle = last.kind is EpisodeKind.QUIET and not last.is_outage
-    is_later = _choose_diagnosis(incident, diagnoses) is not diagnoses[-1] and last.window.end > incident.last_late
+    is_later = (
+        _choose_diagnosis(Window(incident.since, incident.last_late), diagnoses) is not diagnoses[-1]
+        and last.window.end > incident.last_late
+    )
     if incident.until is None and not incident.waiting_count and is_idle and is_later:
         return msgspec.structs.replace(incident, until=incident.last_late)
     return incident
 
 
-def _explain(
-    incident: Incident, diagnoses: Sequence[Diagnosis], reasons: Sequence[Reason], measure: Measure | None
-) -> Explained:
-    """Find the one cause of an incident: a stated failure, a downtime, a restart, or what its wait shows."""
-    diagnosis = _choose_diagnosis(incident, diagnoses)
+def explain_time(
+    incident: Incident, diagnosis: Diagnosis, before: Case | None, reasons: Sequence[Reason], measure: Measure | None
+) -> tuple[IncidentPhase, Finding, Reason | None]:
+    """Find the one cause of an incident's time: a stated failure, a downtime, a restart, or what its wait shows."""
+    case, window = diagnosis.case, Window(incident.since, incident.last_late)
     causes = sorted(filter(_can_delay_requests, diagnosis.findings), key=lambda found: found.code in CIRCUMSTANCES)
-    earlier = [other for other in diagnoses if other.case.episode.window.end <= diagnosis.case.episode.window.start]
-    wait = explain_wait(incident, diagnosis, earlier[-1].case if earlier else None, causes)
-    reasons = [reason for reason in reasons if not _is_earlier_exit(reason, incident, diagnosis.case)]
-    reason = next((reason for reason in reasons if _stops_requests(reason, incident)), None)
-    reason = reason or find_delaying_loop(incident, wait.finding, reasons, diagnosis.case.thresholds.hot_key_share)
-    downtimes = () if measure is None else measure.downtimes
-    down_seconds = sum(window.overlap(incident.since, incident.last_late) for window in downtimes)
-    if reason is not None:
+    wait, downtimes = explain_wait(incident, diagnosis, before, causes), () if measure is None else measure.downtimes
+    is_down = case.episode.is_outage or covers_most(downtimes, incident)
+    reasons = [_give_to_platform(reason) if _is_quoted(reason, incident) else reason for reason in reasons]
+    reason = _choose_reason(incident, case, reasons, wait, is_down=is_down)
+    words = "" if reason is None else reason.meaning
+    if _has_lost_lease(incident, case, causes, is_down=is_down) and (reason is None or reason.kind not in _OWN_EXITS):
+        finding, reason, words, wait = not_leader.describe_loss(case), None, not_leader.LOST_LEASE, WaitCause(None)
+    elif reason is not None:
         code, wait = get_finding_code(reason), WaitCause(None, worker_time=wait.worker_time if reason.loops else None)
         finding = make_stated_finding(reason, next((found for found in causes if found.code is code), None))
-    elif covers_most(downtimes, incident) and not diagnosis.case.episode.is_outage:
-        finding, causes, wait = operator_fails.describe_silence(diagnosis.case, down_seconds), [], WaitCause(None)
-    elif (
-        measure is not None and not diagnosis.case.episode.is_outage and (idle := measure.find_delaying_start(incident))
-    ):
-        finding = resync_load.describe_idle_start(diagnosis.case, idle.seconds)
+    elif is_down and not case.episode.is_outage:
+        down_seconds = sum(window.overlap(down.start, down.end) for down in downtimes)
+        finding, causes, wait = operator_fails.describe_silence(case, down_seconds), [], WaitCause(None)
+    elif measure is not None and not is_down and (idle := measure.find_delaying_start(incident)):
+        finding = resync_load.describe_idle_start(case, idle.seconds)
         wait = WaitCause(finding, finding.summary)
-    elif wait.finding is not None:
-        finding = wait.finding
     else:
-        finding = insufficient_data.leave_open(diagnosis.case, diagnosis.supported, diagnosis.open_causes)
+        finding = wait.finding or insufficient_data.leave_open(case, diagnosis.supported, diagnosis.open_causes)
     is_open = finding.code is FindingCode.INSUFFICIENT_DATA
-    explained = msgspec.structs.replace(
-        incident,
+    phase = IncidentPhase(
+        since=window.start,
+        until=window.end,
+        kind=_find_kind(finding, reason, wait),
+        waiting_seconds=0.0 if measure is None else round(measure.sum_waiting(window), 3),
         cause=None if is_open else finding.code,
-        reason="" if reason is None else reason.meaning,
+        reason=words,
+        reason_kind=None if reason is None else reason.kind,
+        quote="" if reason is None else reason.message,
+        finding=None if is_open else finding,
         findings=tuple(dict.fromkeys(other.code for other in causes if other.code is not finding.code)),
         holders=() if reason is not None else list_holders(diagnosis, finding, wait.worker_time),
         account=wait.account,
         worker_time=wait.worker_time,
     )
-    return Explained(explained, finding, diagnosis, reason)
+    return phase, finding, reason
 
 
-def _choose_diagnosis(incident: Incident, diagnoses: Sequence[Diagnosis]) -> Diagnosis:
-    """Return the diagnosis of the episode that has most of an incident's time."""
+def _choose_reason(
+    incident: Incident, case: Case, reasons: Sequence[Reason], wait: WaitCause, *, is_down: bool
+) -> Reason | None:
+    """Return the statement that explains a time. While the operator is down, no failed write holds anything up."""
+    reasons = [reason for reason in reasons if not _is_earlier_exit(reason, incident, case)]
+    if is_down:
+        since, until = format_instant(incident.since - RECOVERY_SECONDS), format_instant(incident.last_late)
+        own = (reason for reason in reasons if reason.is_operator and reason.first_seen <= until)
+        return next((reason for reason in own if reason.is_ongoing or reason.last_seen >= since), None)
+    reason = next((reason for reason in reasons if _stops_requests(reason, incident)), None)
+    return reason or find_delaying_loop(incident, wait.finding, reasons, case.thresholds.hot_key_share)
+
+
+def _has_lost_lease(incident: Incident, case: Case, causes: Sequence[Finding], *, is_down: bool) -> bool:
+    """Whether a time follows from the loss of the lease. The writes that failed beside it matter only afterwards."""
+    if any(found.code is FindingCode.NOT_LEADER for found in causes):
+        return True
+    early = Window(incident.since - RECOVERY_SECONDS, (incident.since + incident.last_late) / 2.0)
+    is_stopped = is_down or covers_most(case.signals.failing_writes, incident)
+    return is_stopped and any(lost.start <= early.end and lost.end >= early.start for lost in case.signals.lost_leases)
+
+
+def _find_kind(finding: Finding, reason: Reason | None, wait: WaitCause) -> PhaseKind:
+    if finding.code in (FindingCode.OPERATOR_FAILS, FindingCode.NOT_LEADER) or (reason and reason.is_operator):
+        return PhaseKind.DOWN
+    if reason is not None and not reason.loops:
+        return PhaseKind.BACK_OFF if reason.retry_by else PhaseKind.FAILING_WRITES
+    return PhaseKind.FAILING_WRITES if wait.account == error_retries.FAILING_WRITES else PhaseKind.QUEUE
+
+
+def _choose_diagnosis(window: Window, diagnoses: Sequence[Diagnosis]) -> Diagnosis:
+    """Return the diagnosis of the episode that has most of a time."""
 
     def count_shared_seconds(diagnosis: Diagnosis) -> tuple[float, float]:
-        window = diagnosis.case.episode.window
-        return window.overlap(incident.since, incident.last_late), -abs(window.end - incident.last_late)
+        own = diagnosis.case.episode.window
+        return own.overlap(window.start, window.end), -abs(own.end - window.end)
 
     return max(diagnoses, key=count_shared_seconds)
 

@@ -1,7 +1,7 @@
 """What holds at the end of the data: an ongoing incident leads, then stated reasons and lasting findings."""
 
 import math
-from collections.abc import Iterable, Sequence
+from collections.abc import Container, Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING
@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.causes.loops import name_driver
 from advisor.diagnosis.engine import (
     Diagnosis,
     diagnose,
@@ -22,13 +21,13 @@ from advisor.diagnosis.engine import (
 from advisor.diagnosis.episode_findings import rate_episode
 from advisor.diagnosis.incidents import (
     Explained,
+    diagnose_with_reasons,
     drop_operator_waits,
     end_operator_failures,
     explain_incidents,
     get_finding_code,
     make_stated_finding,
 )
-from advisor.diagnosis.known_incidents import KnownIncident, choose_cause
 from advisor.diagnosis.rating import Grounds, rate
 from advisor.diagnosis.rule import Role
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
@@ -68,18 +67,16 @@ def diagnose_observation(
     *,
     measure: "Measure | None" = None,
     incidents: Sequence[Incident] = (),
-    recorded: Sequence[KnownIncident] = (),
+    recorded: Container[float] = (),
 ) -> tuple[list[Diagnosis], Diagnosis, Present]:
     """Return the diagnosis of each episode, the verdict's, and what holds at the end, which ``tail`` shows.
 
     The objective decides the severities of what holds. The diagnoses keep their own, since other settings can also
-    shorten waits that meet it. ``recorded`` are those of the incidents that a service knows.
+    shorten waits that meet it. ``recorded`` has the begins of the incidents that a service follows.
     """
     reasons = drop_operator_waits(reasons, () if measure is None else measure.late)
-    diagnoses = [_name_drivers(diagnose(case), reasons) for case in cases]
-    explained, reasons = explain_incidents(incidents, diagnoses, reasons, measure)
-    by_since, sampled_since = {known.incident.since: known for known in recorded}, _find_settings_begin(cases)
-    explained = [choose_cause(found, by_since.get(found.incident.since), sampled_since) for found in explained]
+    diagnoses = [diagnose_with_reasons(case, reasons) for case in cases]
+    explained, reasons = explain_incidents(incidents, diagnoses, reasons, measure, recorded)
     # The measure also has the incidents before a rollout, with which the cases may begin.
     measured = () if measure is None else measure.find_incidents()
     reasons = end_operator_failures(reasons, (*(known.incident for known in explained), *measured), cases[-1])
@@ -117,15 +114,6 @@ def diagnose_observation(
             by_episode=tuple(diagnosis.findings for diagnosis in rated),
         ),
     )
-
-
-def _find_settings_begin(cases: Sequence[Case]) -> float:
-    """Return the Unix time from which the samples are of the present settings; never, if they mix two sets."""
-    return math.inf if any(case.episode.is_rollout for case in cases[1:]) else cases[0].episode.window.start
-
-
-def _name_drivers(diagnosis: Diagnosis, reasons: Sequence[Reason]) -> Diagnosis:
-    return replace(diagnosis, findings=tuple(name_driver(finding, reasons) for finding in diagnosis.findings))
 
 
 def _choose_verdict(diagnoses: Sequence[Diagnosis], incidents: Sequence[Explained]) -> int:
@@ -189,7 +177,7 @@ def judge_present(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis, grounds:
     )
     stuck = last.case.signals.demand.stuck_clusters.or_else(0.0)
     is_stuck = first.until is None and rule.is_about_stuck_objects
-    overrules = is_stuck and stuck >= max(1.0, _count_waiting(verdict.case))
+    overrules = is_stuck and stuck >= max(1.0, verdict.case.waiting_peak)
     return Present(findings, state, basis, overrules=overrules)
 
 
@@ -286,17 +274,12 @@ def _add_reasons(
     reason, stated = ongoing[0], _state_reasons(ongoing, found, grounds)
     rest = [finding for finding in found if all(finding.code is not other.code for other in stated)]
     is_lasting = bool(rest) and rest[0].until is None and (is_cause(rest[0]) or verdict.is_undecided)
-    if is_lasting and not reason.is_operator and _count_waiting(last.case) > reason.object_count:
+    if is_lasting and not reason.is_operator and last.case.waiting_peak > reason.object_count:
         since = format_instant(rest[0].since or last.case.episode.window.start)
         basis = last if rest[0] in last.findings else verdict
         return Present((rest[0], *stated, *rest[1:]), State(is_ongoing=True, since=since, until=None), basis)
     rest = [finding for finding in _demote(rest) if not (reason.is_operator and get_role(finding) is Role.ABOUT_DATA)]
-    needs_tuning = any(map(_may_last, rest)) or _count_waiting(verdict.case) > reason.object_count
+    needs_tuning = any(map(_may_last, rest)) or verdict.case.waiting_peak > reason.object_count
     state = State(is_ongoing=True, since=reason.first_seen, until=None)
     overrules = reason.is_operator or verdict.refuses or not needs_tuning
     return Present((*stated, *rest), state, verdict, reason, overrules)
-
-
-def _count_waiting(case: Case) -> float:
-    """Return the most keys that waited for a worker at the same time."""
-    return max((controller.backlog_peak.or_else(0.0) for controller in case.signals.controllers), default=0.0)

@@ -2,17 +2,27 @@
 
 import enum
 import math
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from itertools import pairwise, starmap
 from typing import Annotated, Final
 
 import msgspec
 
 from advisor.model.finding import FindingCode
 from advisor.model.inputs.policy import Positive
+from advisor.model.phase import IncidentPhase, Outlook, PhaseKind, find_costliest
+from advisor.model.signal import Window
 from advisor.model.worker_time import WorkerTime
 
 CLEANUP_SECONDS: Final = 120.0
 """Operator delay that a clean-up may always have: no user waits for it, but its Pods keep their nodes and quota."""
+_PHASE_KINDS: Final[Mapping[FindingCode | None, PhaseKind]] = {
+    FindingCode.OPERATOR_FAILS: PhaseKind.DOWN,
+    FindingCode.NOT_LEADER: PhaseKind.DOWN,
+    FindingCode.MEMORY_LIMITED: PhaseKind.DOWN,
+    FindingCode.ERROR_RETRIES: PhaseKind.FAILING_WRITES,
+}
+"""For the incidents of releases without phases."""
 
 
 class RequestKind(enum.StrEnum):
@@ -171,7 +181,7 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     """A time in which requests missed the objective; times are Unix seconds, and ``since`` identifies it.
 
     ``delay_seconds`` is the median operator delay of its late requests. From metrics it is the lower end of a range up
-    to ``high_seconds``, and nothing is counted or named.
+    to ``high_seconds``, and nothing is counted or named. The cause and its evidence are those of `leading_phase`.
     """
 
     since: float
@@ -193,6 +203,52 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     is_lower_bound: bool = False  # the median request already waited when it was first seen
     account: str = ""  # where the time went, in words
     worker_time: WorkerTime | None = None  # of the controller for which the requests queued, if they did
+    phases: tuple[IncidentPhase, ...] = ()  # in order of time; none until it has been judged
+    outlook: Outlook | None = None  # only while requests wait
+
+    def list_phases(self) -> tuple[IncidentPhase, ...]:
+        """Return its phases; one that has none reads as one phase."""
+        if self.phases:
+            return self.phases
+        whole = IncidentPhase(
+            since=self.since,
+            until=self.last_late,
+            kind=_PHASE_KINDS.get(self.cause, PhaseKind.QUEUE),
+            waiting_seconds=self.total_seconds or 0.0,
+            cause=self.cause,
+            reason=self.reason,
+            findings=self.findings,
+            holders=self.holders,
+            account=self.account,
+            worker_time=self.worker_time,
+        )
+        return (whole,)
+
+    def list_phase_windows(self) -> list[Window]:
+        """Return the time of each phase; the last one reaches to the last late request."""
+        begins = [phase.since for phase in self.list_phases()]
+        return list(starmap(Window, pairwise((*begins, max(begins[-1], self.last_late)))))
+
+    @property
+    def leading_phase(self) -> IncidentPhase:
+        """The present phase while it lasts, and afterwards the one with the most waiting."""
+        phases = self.list_phases()
+        return phases[-1] if self.until is None else find_costliest(phases)
+
+    def with_phases(self, phases: Sequence[IncidentPhase]) -> "Incident":
+        """Return it with these phases, and with the cause of the one that leads."""
+        phased = msgspec.structs.replace(self, phases=tuple(phases))
+        leading = phased.leading_phase
+        return msgspec.structs.replace(
+            phased,
+            cause=leading.cause,
+            reason=leading.reason,
+            findings=leading.findings,
+            holders=leading.holders,
+            account=leading.account,
+            worker_time=leading.worker_time,
+            outlook=self.outlook if self.until is None else None,
+        )
 
 
 class LoadDelay(msgspec.Struct, frozen=True, kw_only=True):

@@ -214,6 +214,7 @@ class Reason(msgspec.Struct, frozen=True, kw_only=True):
     has_failed: bool = False  # whether the objects have failed for good; it is then not ongoing, but not over either
     is_usual: bool = False  # whether the objects wait for a node no longer than one takes to come; it is no finding
     retry_by: str | None = None
+    resumed_at: str | None = None  # with ``retry_by``: since when the cause has been gone
     owner: Owner | None = None  # None in reports of older versions
     namespaces: dict[str, int] = {}  # objects by namespace, for those with most
     loops: tuple[Loop, ...] = ()  # those that it drives, of the first few objects

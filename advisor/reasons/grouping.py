@@ -131,6 +131,7 @@ def _make_reason(group: Sequence[Blocked]) -> Reason:
         is_unexplained=match.pattern.is_unexplained,
         has_failed=match.has_failed,
         retry_by=None if shown.retry_by is None else format_instant(shown.retry_by),
+        resumed_at=None if shown.resumed_at is None else format_instant(shown.resumed_at),
         is_usual=all(blocked.is_usual for blocked in group),
         owner=explanation.owner,
         namespaces=dict(namespaces.most_common(_MAX_NAMESPACES)),

@@ -58,6 +58,7 @@ class Hold:
     role: str = ""  # of a Pod: "head", "worker" or "submitter"
     loop: Loop | None = None  # if the statement drives one
     retry_by: float | None = None  # the latest time of the operator's next retry, if the cause is gone
+    resumed_at: float | None = None  # since when it is
 
     @property
     def container(self) -> str:

@@ -205,6 +205,7 @@ class Judge:
 
     def _add_operator_start(self, record: LogRecord) -> None:
         """Note a new leader: it has no back-off and reconciles every object, so what still fails is logged again."""
+        self._retries.add_start(record.time)
         for failure in self._failures.values():
             failure.next_id, failure.next_seen = _NEW_LEADER, record.time
         lost = self._logged.get(ReasonKind.LEASE_LOST)
@@ -253,7 +254,10 @@ class Judge:
         """Return each hold that was not withdrawn, with the object that it holds up, and whether it still applies."""
         stated = list(self._list_stated(now, get_usual))
         retried = self._retries.mark((hold for _, hold, applies in stated if applies and not hold.loop), now)
-        return [(held, retried.get(hold, hold), applies) for held, hold, applies in stated] if retried else stated
+        if not retried:
+            return stated
+        marked = ((held, retried.get(hold, hold), applies) for held, hold, applies in stated)
+        return [(held, hold, applies and now < hold.expires) for held, hold, applies in marked]
 
     def _list_stated(self, now: float, get_usual: _UsualSeconds) -> Iterator[tuple[ObjectId, Hold, bool]]:
         explained: set[Hold] = set()

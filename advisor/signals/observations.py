@@ -4,7 +4,7 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Sequence
 from copy import copy
 from dataclasses import replace
-from functools import cached_property
+from functools import cached_property, partial
 from itertools import pairwise, starmap
 
 import msgspec
@@ -43,8 +43,16 @@ from advisor.signals.requests.estimate import OperatorSeries, estimate_delay, li
 from advisor.signals.requests.estimated_loads import estimate_loads, list_late_bursts
 from advisor.signals.requests.loads import list_request_loads
 from advisor.signals.requests.periods import find_idle_starts, skip_handover
-from advisor.signals.requests.stops import find_downtimes, find_failing_writes
-from advisor.signals.samples.curves import Gauge, merge_times
+from advisor.signals.requests.queue_flow import count_queue_flow
+from advisor.signals.requests.stops import (
+    Stop,
+    count_failed_writes,
+    find_downtimes,
+    find_failing_writes,
+    find_lease_outages,
+    has_missed_renewals,
+)
+from advisor.signals.samples.curves import Gauge, merge_times, select_scrapes
 from advisor.signals.samples.instances import LEASE, Instances, is_foreign
 from advisor.signals.samples.series_names import CORE_SERIES, OBJECT_SERIES, VANISHED_LABEL
 from advisor.signals.samples.signal_factory import SignalFactory
@@ -151,9 +159,10 @@ class Observations:
             measured = add_estimate(measured, scrapes[0], failing, estimated, self._unwatched)
         if measured is None:
             return None
-        downtimes = [stop.window for stop in find_downtimes(self._up, self._answered)]
+        downtimes = [stop.window for stop in series.downtimes]
         idle_starts = tuple(find_idle_starts(series, (start for start in self.starts if start > scrapes[0])))
-        return replace(add_downtimes(measured, downtimes, self.downtimes), idle_starts=idle_starts)
+        measured = add_downtimes(measured, downtimes, self.downtimes)
+        return replace(measured, idle_starts=idle_starts, started_at=max(self.starts, default=None))
 
     def _estimate_delay(self, series: OperatorSeries, now: float, objective: Objective) -> Measure | None:
         scrapes = self._all_scrapes
@@ -162,7 +171,10 @@ class Observations:
         periods = (first, *(skip_handover(series, lifetime) for lifetime in later))
         bursts = [burst for period in periods for burst in list_late_bursts(series, period, objective)]
         estimated = estimate_delay(series, objective, bursts)
-        return None if estimated is None else replace(estimated, vanished_at=self._find_last_trace(estimated.now))
+        if estimated is None:
+            return None
+        count_flow = partial(count_queue_flow, self.controllers, self._client, self._answered)
+        return replace(estimated, vanished_at=self._find_last_trace(estimated.now), count_flow=count_flow)
 
     def _find_last_trace(self, now: float) -> float | None:
         """Return the last scrape of an operator that is no scrape target now; None if it is one."""
@@ -192,7 +204,9 @@ class Observations:
 
     def _select_series(self) -> OperatorSeries:
         up, counts = self._up, self._demand.object_counts
-        return OperatorSeries(self.controllers, self._client, up, counts, self._all_scrapes, self._profile.is_kuberay)
+        return OperatorSeries(
+            self.controllers, self._client, up, counts, self._all_scrapes, self._profile.is_kuberay, self._lease_outages
+        )
 
     def list_delay_ranges(self, objective: Objective) -> list[tuple[Window, tuple[float, float]]]:
         """Return each interval between two scrapes with the range of a request's delay, by the metrics."""
@@ -216,7 +230,7 @@ class Observations:
     def episodes(self, rules: CutRules, incidents: Sequence[Window] = ()) -> tuple[Episode, ...]:
         """Return the episodes of the whole observation; each incident gets one of its own."""
         episodes, first = list[Episode](), 0
-        for outage in self._find_outages(incidents):
+        for outage in self.find_outages(incidents):
             last = bisect_left(self.scrapes, outage.end)
             episodes += cut_episodes(self.controllers, self.scrapes[first:last], self.starts, rules)
             episodes.append(Episode(EpisodeKind.QUIET, outage, "the operator was down", is_outage=True))
@@ -232,13 +246,15 @@ class Observations:
             for episode in episodes
         )
 
-    def _find_outages(self, incidents: Sequence[Window]) -> Iterable[Window]:
+    def find_outages(self, incidents: Sequence[Window]) -> Iterable[Window]:
+        """Return the gaps between scrapes in which the operator was down, given the times of the incidents."""
         whole = self.whole()
         if whole is None or len(self._answered) > 1:
             if not self._objects.changes:
                 # An estimated incident goes on through a gap, which only a failed scrape makes the operator's.
                 incidents = [incident for incident in incidents if not all(self._up.slice(incident)[1])]
-            return find_outages(self.scrapes, self.usual_pause_seconds, self.starts, self._objects, incidents)
+            pause_seconds = self.usual_pause_seconds
+            return find_outages(self.scrapes, pause_seconds, self.starts, self._objects, incidents, self._digest)
         was_scraped = self._setup.has_live_log or len(self._up.times) > 0
         return [whole] if was_scraped and incidents and is_lifeless(whole, self._objects, self._digest) else []
 
@@ -359,17 +375,34 @@ class Observations:
             api_server=self._api_server.signals(window),
             profile=self._profile,
             work=self._digest.work.sum_by_purpose(window, self.activity.list_running(window)),
-            failing_writes=self._failing_writes,
             lacking_workers=self._objects.find_lacking_workers(window.end),
+            failing_writes=self.failing_writes,
+            lost_leases=self._lost_leases,
             restart_times=tuple(time for time in self._instances.list_restarts(self.all_rollouts) if time in window),
         )
         return measured if self.stated is None else fill_gaps(measured, self.stated, "", [])
 
     @cached_property
-    def _failing_writes(self) -> tuple[Window, ...]:
+    def _lease_outages(self) -> tuple[Stop, ...]:
+        return tuple(find_lease_outages(self._instances.leadership, self._client))
+
+    @cached_property
+    def _lost_leases(self) -> tuple[Window, ...]:
+        exits = (*(stop.window.start for stop in find_downtimes(self._up, self._answered)), *self.starts)
+        missed = (time for time in exits if has_missed_renewals(self._client, self._answered, time))
+        instants = (Window(time, time) for time in (*self._digest.leader_losses, *missed))
+        return (*instants, *(stop.window for stop in self._lease_outages))
+
+    @cached_property
+    def failing_writes(self) -> tuple[Window, ...]:
+        """The times in which many writes got 5xx or no answer."""
         series = self._select_series()
         stops = find_failing_writes(self._client, series.divide_scrapes(), series.calm_seconds)
         return tuple(stop.window for stop in stops)
+
+    def count_failed_writes(self, window: Window) -> float:
+        """Return the writes that got 5xx or no answer, between the scrapes around a time."""
+        return count_failed_writes(self._client, select_scrapes(self.scrapes, self._widen_to_scrapes(window)))
 
     def measure_loop(self, loop: Loop) -> Loop:
         """Return a loop with its shares of the operator's work during its last minutes."""

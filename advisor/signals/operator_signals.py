@@ -52,6 +52,7 @@ class OperatorSignals(Figures, frozen=True, kw_only=True, omit_defaults=True):
     failing_writes: tuple[Window, ...] = ()  # times of the whole observation in which many got 5xx or no answer
     # By namespace and name, at the window's end.
     lacking_workers: dict[tuple[str, str], LackingWorkers] = msgspec.field(default_factory=dict)
+    lost_leases: tuple[Window, ...] = ()  # likewise, in which the operator lost its lease or could not get it
 
     def controller(self, name: str) -> ControllerSignals | None:
         """Return the controller with this label, or None."""

@@ -1,7 +1,8 @@
 """Times in which the operator was down.
 
 A gap in the scrapes alone may be the scraper's. It is the operator's if RayClusters got no Pod throughout, and it was
-restarted in the gap or created Pods right after it; or if the gap takes most of an incident.
+restarted in the gap or created Pods right after it; if it reaches the present, and the log is silent too; or if the
+gap takes most of an incident.
 """
 
 from collections.abc import Iterator, Sequence
@@ -23,6 +24,7 @@ def find_outages(
     starts: Sequence[float],
     objects: ObjectTimeline,
     incidents: Sequence[Window] = (),
+    log: LogDigest | None = None,
 ) -> Iterator[Window]:
     """Yield the gaps between scrapes in which the operator did not work; `pause_seconds` is the usual interval."""
     if pause_seconds <= 0.0 or not (scrapes and (objects.changes or incidents)):
@@ -41,7 +43,10 @@ def find_outages(
         has_resumed = any(time in gap for time in starts) or objects.list_created_pods(
             Window(inner.end, end + _MIN_SECONDS)
         )
-        if end <= scrapes[-1] and is_awaited and has_resumed and not objects.list_created_pods(inner):
+        if end > scrapes[-1]:
+            if is_awaited and log is not None and is_lifeless(Window(start + _MIN_SECONDS, end), objects, log):
+                yield gap
+        elif is_awaited and has_resumed and not objects.list_created_pods(inner):
             yield gap
 
 

@@ -76,6 +76,7 @@ from advisor.model.inputs.source_data import (
 )
 from advisor.model.inputs.work import HotPeriod, Key, Purpose, Work, WorkInterval, WorkRow
 from advisor.model.measurements import Measurements
+from advisor.model.phase import BacklogTrend, IncidentPhase, Outlook
 from advisor.model.reason import KnownBug, Loop, Owner, Reason, ReasonKind, State, Statement, StatementSource
 from advisor.model.report import (
     EpisodeReport,
@@ -347,6 +348,10 @@ EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
         delay_seconds=7.0,
         longest_seconds=8.0,
         kinds=(RequestCount(RequestKind.RAYJOB, 2),),
+        phases=(IncidentPhase(since=1.0, until=9.0, cause=FINDING.code, finding=FINDING),),
+        outlook=Outlook(
+            time=9.0, trend=BacklogTrend.GROWS, waiting_count=2, served_per_minute=1.0, arriving_per_minute=9.0
+        ),
     ),
     BlockedObjects(namespace="a", reason=ReasonKind.QUEUED, owner=Owner.WORKLOAD, count=2),
     WINDOW,

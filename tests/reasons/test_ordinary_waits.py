@@ -115,6 +115,23 @@ class TestRetry:
         refused = {"conditions": [condition("ReplicaFailure", "True", 400, "FailedCreateHeadPod", QUOTA)]}
         assert Cluster(make("RayCluster", "demo", status=refused), other_pod(30)).reasons[0].retry_by is None
 
+    @pytest.mark.parametrize(("age", "ongoing"), [(50, []), (500, ["webhook-unreachable"])])
+    def test_restart_after_the_last_failure_ends_the_back_off(self, age, ongoing):
+        cluster = self.fail(other_pod(30))
+        cluster.records.append(LogRecord(time=NOW - age, subject=Subject.LEADER_ACQUIRED))
+        cluster.records.sort(key=lambda record: record.time)
+        assert cluster.ongoing == ongoing
+
+    @pytest.mark.parametrize(("name", "has_come"), [("pool", True), ("another", False)])
+    def test_job_that_came_before_its_cluster_only_waits_for_its_retry(self, name, has_come):
+        status = {"jobDeploymentStatus": "Initializing", "rayClusterName": "pool"}
+        job = make("RayJob", "etl", age=400, spec={"clusterSelector": {"ray.io/cluster": "pool"}}, status=status)
+        cluster = Cluster(job, make("RayCluster", name, age=30))
+        for age in (400, 72):
+            cluster.reconcile(age, error="clusterSelector mode is enabled, but pool is not found", key="rayjob/etl")
+        (reason,) = cluster.reasons
+        assert (reason.retry_by is not None, "exists now" in reason.fix) == (has_come, has_come)
+
 
 def other_pod(age):
     return pod(name=f"other-head-{age}", cluster="other", ready=True, age=age)
@@ -136,13 +153,3 @@ def test_orderly_stop_is_no_loss_of_the_lease(fields, is_loss):
     cluster.records += LogParser().records([line.encode()])
     assert [record.subject is Subject.LEADER_LOST for record in cluster.records] == [is_loss]
     assert cluster.reasons == ()
-
-    @pytest.mark.parametrize(("name", "has_come"), [("pool", True), ("another", False)])
-    def test_job_that_came_before_its_cluster_only_waits_for_its_retry(self, name, has_come):
-        status = {"jobDeploymentStatus": "Initializing", "rayClusterName": "pool"}
-        job = make("RayJob", "etl", age=400, spec={"clusterSelector": {"ray.io/cluster": "pool"}}, status=status)
-        cluster = Cluster(job, make("RayCluster", name, age=30))
-        for age in (400, 72):
-            cluster.reconcile(age, error="clusterSelector mode is enabled, but pool is not found", key="rayjob/etl")
-        (reason,) = cluster.reasons
-        assert (reason.retry_by is not None, "exists now" in reason.fix) == (has_come, has_come)

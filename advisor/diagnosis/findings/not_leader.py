@@ -34,6 +34,7 @@ _PAGE = Page(
 )
 
 _HOUR_SECONDS = 3600.0
+LOST_LEASE = "the operator lost its lease and exited"
 
 
 def _examine(case: Case) -> Finding | None:
@@ -41,13 +42,13 @@ def _examine(case: Case) -> Finding | None:
         return _standby(case)
     min_per_hour = case.thresholds.lease_errors_per_hour
     if case.signals.process.lease_errors_per_hour.at_least(min_per_hour):
-        return _losing_the_lease(case)
+        return describe_loss(case)
 
     min_losses = max(1.0, min_per_hour * case.signals.window.seconds / _HOUR_SECONDS)
     # One loss after which another process took the lease is a handover that worked.
     is_superseded = case.whole.log.has_later_leader and not case.whole.log.lease_losses.at_least(2.0)
     if case.signals.log.lease_losses.at_least(min_losses) and not is_superseded:
-        return _losing_the_lease(case)
+        return describe_loss(case)
     return None
 
 
@@ -70,7 +71,8 @@ def _standby(case: Case) -> Finding:
     )
 
 
-def _losing_the_lease(case: Case) -> Finding:
+def describe_loss(case: Case) -> Finding:
+    """Return the finding for an operator that has exited because it could not renew its lease."""
     process = case.signals.process
     is_repeated = max(process.lease_errors_per_hour.or_else(0.0), case.signals.log.lease_losses.or_else(0.0)) > 1.0
     return finding(
@@ -97,7 +99,7 @@ def _losing_the_lease(case: Case) -> Finding:
             ),
         ),
         next_steps=(
-            READ_PREVIOUS_LOG,
+            *(() if case.whole.log.lease_losses.at_least(1.0) else (READ_PREVIOUS_LOG,)),
             "look at API server latency and CPU throttling at the times of the restarts",
             "with one replica, leader election can be switched off",
         ),

@@ -3,19 +3,23 @@
 A failed reconcile is retried after 5 ms, and after twice as long each further time, up to 1000 s
 (kubernetes-sigs/controller-runtime, pkg/controller/controller.go). An event of the object ends that wait. A changed
 annotation is one for every kind: it passes the predicates of RayClusters and RayServices, and RayJobs have none
-(ray-project/kuberay, `SetupWithManager` in ray-operator/controllers/ray/*_controller.go, from 1.1 to 1.7).
+(ray-project/kuberay, `SetupWithManager` in ray-operator/controllers/ray/*_controller.go, from 1.1 to 1.7). The delays
+are only in the operator's memory, so a restart ends them all.
 """
 
+import math
 import re
 from bisect import bisect_left, bisect_right, insort
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
+from msgspec import structs
+
 from advisor.knowledge.defaults import FIRST_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS
 from advisor.model.formatting import format_clock, format_instant
 from advisor.model.inputs.source_data import ObjectChange
-from advisor.model.reason import ObjectId, ReasonKind, Statement, StatementSource
+from advisor.model.reason import OPERATOR_KIND, ObjectId, ReasonKind, Statement, StatementSource
 from advisor.reasons.holds import Hold
 from advisor.reasons.kinds import OUTAGES
 from advisor.reasons.matching import match_statement
@@ -44,10 +48,17 @@ class Retries:
         self._created: dict[tuple[str, str], list[float]] = {}  # sorted times, by kind and namespace
         self._selected: dict[ObjectId, ObjectId] = {}  # the RayCluster for which a RayJob waits
         self._clusters: dict[ObjectId, float] = {}  # with their creation
+        self._started_at = -math.inf  # the operator's present process
+
+    def add_start(self, time: float) -> None:
+        """Note a start of the operator."""
+        self._started_at = max(self._started_at, time)
 
     def add(self, change: ObjectChange) -> None:
         """Add one change."""
         self._follow_selection(change)
+        if change.kind == OPERATOR_KIND and change.pod_start and change.pod_start.started:
+            self.add_start(change.pod_start.started)
         if change.event not in ("ADDED", "EXISTING"):
             return
         is_by_operator = (change.kind == "Pod" and change.cluster) or (change.kind == "RayCluster" and change.owner)
@@ -67,7 +78,7 @@ class Retries:
                 self._selected[change.id] = ObjectId("RayCluster", change.namespace, details.cluster)
 
     def mark(self, holds: Iterable[Hold], now: float) -> dict[Hold, Hold]:
-        """Return what stands for each of the current holds whose cause is gone."""
+        """Return what stands for each of the current holds whose cause is gone; some have expired with it."""
         by_object: dict[tuple[ObjectId, ReasonKind], list[Hold]] = {}
         early: dict[ObjectId, list[Hold]] = {}
         for hold in holds:
@@ -93,7 +104,10 @@ class Retries:
         if resumed is None:
             return
         for own in objects:
-            if (due := _find_next_retry(own, resumed, now)) is not None:
+            failed_at = max(hold.statement.at or hold.first for hold in own)
+            if failed_at < self._started_at:
+                yield from ((hold, _end(hold, failed_at)) for hold in own)
+            elif (due := _find_next_retry(own, resumed, now)) is not None:
                 yield from (
                     (hold, _describe(hold, f"New {created}s are accepted again", resumed, due, now)) for hold in own
                 )
@@ -147,6 +161,11 @@ def _find_next_retry(holds: Sequence[Hold], resumed: float, now: float) -> float
     return next((time for time in candidates if time > now), None)
 
 
+def _end(hold: Hold, failed_at: float) -> Hold:
+    """Return a hold that ended with its last failure, although its object goes on stating it until it is reconciled."""
+    return replace(hold, statement=structs.replace(hold.statement, at=failed_at), expires=failed_at)
+
+
 def _describe(hold: Hold, change: str, resumed: float, due: float, now: float) -> Hold:
     """Return a hold that has the words for a retry in place of those for its cause."""
     values = (
@@ -156,7 +175,7 @@ def _describe(hold: Hold, change: str, resumed: float, due: float, now: float) -
         ("stamp", f"{now:.0f}"),
     )
     pattern = replace(hold.match.pattern, meaning=_MEANING, fix=_FIX, commands=(_ONE_OBJECT,))
-    return replace(hold, match=hold.match._replace(pattern=pattern, values=values), retry_by=due)
+    return replace(hold, match=hold.match._replace(pattern=pattern, values=values), retry_by=due, resumed_at=resumed)
 
 
 def join_retries(holds: Sequence[Hold]) -> Hold:

@@ -19,6 +19,7 @@ from advisor.report.summary import headline
 from advisor.report.summary import next_step as steps
 from advisor.report.summary.incident_wording import describe_delay, describe_incident
 from advisor.report.summary.load_wording import describe_assumed, describe_headroom, describe_status
+from advisor.report.summary.phase_wording import describe_outlook, list_past_phases
 
 _LANGUAGES: Final = {"helm-values": "yaml", "kustomize": "yaml", "configuration": "yaml", "deployment-args": "json"}
 _MAX_MESSAGE_LINES: Final = 2
@@ -29,6 +30,7 @@ _FLAG: Final = re.compile(r"(--[a-z-]{1,30})")
 _MAX_EVIDENCE: Final = 3
 _MAX_BUGS: Final = 2
 _MAX_LISTED: Final = 3
+_MAX_PHASES: Final = 4
 _USER_QUANTITIES: Final = ("ready_seconds_mean", "queue_wait_seconds_mean", "limiter_wait_seconds_mean")
 """Predicted quantities, the most noticeable first."""
 # Ranks of the entries that a terminal may leave out; it begins with the highest.
@@ -41,6 +43,8 @@ def make_entries(report: Report) -> Iterator[Block]:
     yield Entry(
         "Affected", [Paragraph(line) for line in headline.describe_affected(report) if not _is_named(line, reason)]
     )
+    incident = headline.get_leading_incident(report)
+    yield Entry("Outlook", [Paragraph("" if incident is None else describe_outlook(incident.outlook))])
     yield Entry("Cause", _quote_reason(reason)) if reason else _make_cause(report)
     yield Entry("Evidence", [Paragraph("" if reason else _describe_evidence(report))])
     if error := _get_unexplained_error(report):
@@ -56,6 +60,10 @@ def make_entries(report: Report) -> Iterator[Block]:
     if not (step.changes_settings or changes):  # changes stand beside the load that they are for
         yield Entry("Settings", [Paragraph(_describe_recommendation(report))], views=View.BRIEF, rank=_USEFUL)
     yield Entry("Room", [Paragraph("" if report.ongoing_incident else describe_room(report.poll_loads))], rank=_USEFUL)
+    if incident is not None:
+        phases: list[Line] = [*list_past_phases(incident, report.data_until)]
+        label = "Before" if incident.until is None else "Phases"
+        yield Entry(label, _list_lines(phases[-_MAX_PHASES:], len(phases), "phases"), rank=_IMPORTANT)
     yield from _make_others(report)
     yield from _make_past(report, "" if step.changes_settings else changes)
     yield Entry("Requests", [Paragraph("" if report.delay is None else describe_delay(report.delay))], rank=_EXTRA)

@@ -2,10 +2,10 @@
 
 from typing import Final
 
-from advisor.diagnosis.engine import rule_for
-from advisor.model.formatting import format_age, format_clock, format_instant, format_value, uncapitalise
+from advisor.model.formatting import format_age, format_clock, format_instant, format_value
 from advisor.model.incident import Category, CategoryShare, Delay, DelayOrigin, Incident, RequestKind
 from advisor.model.signal import Unit
+from advisor.report.summary.phase_wording import describe_phase_cause
 
 _NOUNS: Final = {
     RequestKind.RAYJOB: "RayJob",
@@ -55,10 +55,7 @@ def format_delay(incident: Incident) -> str:
 
 def describe_cause(incident: Incident) -> str:
     """Return its cause as a part of a sentence."""
-    if incident.cause is None:
-        return "the cause is not proven"
-    rule = rule_for(incident.cause)
-    return uncapitalise(incident.reason or (incident.until is not None and rule.past_title) or rule.title)
+    return describe_phase_cause(incident.leading_phase, is_over=incident.until is not None)
 
 
 def describe_cost(incident: Incident) -> str:
@@ -73,8 +70,12 @@ def name_late_requests(incident: Incident) -> str:
     """Name the objects that waited longest."""
     named = incident.objects[:_MAX_NAMED]
     rest = (incident.request_count or 0) - len(named)
-    waiting = f"; {incident.waiting_count:,} still waiting" if incident.waiting_count else ""
-    return ", ".join(named) + (f" and {rest:,} more" if rest > 0 else "") + waiting
+    return ", ".join(named) + (f" and {rest:,} more" if rest > 0 else "") + count_waiting(incident)
+
+
+def count_waiting(incident: Incident) -> str:
+    """Count the late requests that still wait, unless its outlook counts all that do."""
+    return f"; {incident.waiting_count:,} still waiting" if incident.waiting_count and not incident.outlook else ""
 
 
 def describe_delay(delay: Delay) -> str:

@@ -20,8 +20,10 @@ from advisor.model.start import OPERATOR_PHASES, START_PHASES, ClusterStart, Sta
 from advisor.report import reason_wording, report_wording
 from advisor.report.documents import comparison_wording
 from advisor.report.summary import make_summary
+from advisor.report.summary.headline import get_leading_incident
 from advisor.report.summary.load_wording import describe_headroom, describe_standing, describe_status
 from advisor.report.summary.next_step import is_command, list_steps
+from advisor.report.summary.phase_wording import describe_outlook, list_past_phases
 from advisor.service.mcp.answer_text import (
     MESSAGE_BYTES,
     Marker,
@@ -95,13 +97,15 @@ def describe_diagnosis(latest: LatestReport, patch_kind: str) -> Iterator[Paragr
     """Say what holds the operator back, what to set, and what that will do."""
     report, mark = latest.report, Marker(latest.report)
     first, *others = report.findings
-    summary = make_summary(report)
+    summary, incident = make_summary(report), get_leading_incident(report)
     answer = {
         "OUT OF DATE, last known state" if latest.problem else "State": f"{summary.label}. {mark(summary.headline)}",
         "Affected": mark(summary.affected),
+        "Outlook": "" if incident is None else describe_outlook(incident.outlook),
         "Do": mark(summary.next_step),
         "Command": summary.command and format_command(summary.command),
         "Finding": f"{_name_finding(first)}. {'' if first.is_stated else mark(first.summary)}".rstrip(),
+        "Past phases": "" if incident is None else mark("; ".join(list_past_phases(incident, report.data_until))),
     }
     yield [f"{title}: {text}" for title, text in answer.items() if text]
     yield from map(partial(_describe_reason, report), report.reasons[:_MAX_NOTES])

@@ -145,17 +145,20 @@ class Sender:
         return pending
 
     def _drop_superseded(self, pending: Sequence[tuple[OutboxRow, Notice]]) -> list[tuple[OutboxRow, Notice]]:
-        """Keep only an operator's last recommendation, and make one notice of an unsent begin and its end."""
+        """Keep only an operator's last recommendation, and make one notice of an incident that ended unannounced."""
         kept: dict[OutboxRow, Notice] = {}
-        replaceable: dict[object, OutboxRow] = {}
+        replaceable: dict[object, list[OutboxRow]] = {}
         for row, notice in pending:
             is_advice = notice.kind is NoticeKind.RECOMMENDATION
             topic = notice.operator if is_advice else notice.incident_id
             kept[row] = notice
-            if (earlier := replaceable.pop(topic, None)) is not None:
+            if notice.kind is NoticeKind.WORSE:
+                replaceable.get(topic, []).append(row)
+                continue
+            for earlier in replaceable.pop(topic, ()):
                 del kept[earlier]
                 kept[row] = notice if is_advice else msgspec.structs.replace(notice, kind=NoticeKind.PAST)
                 self._store.outbox.supersede(earlier.id, row.id, kept[row].kind, msgspec.json.encode(kept[row]))
             if is_advice or (topic is not None and notice.kind is NoticeKind.NEW and not row.may_have_arrived):
-                replaceable[topic] = row
+                replaceable[topic] = [row]
         return list(kept.items())

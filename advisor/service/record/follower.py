@@ -4,6 +4,7 @@ A late wait is measured again with each reading until it is settled: no later da
 those that `Measure` finds in the settled and the recent waits together, so they do not depend on any time range.
 """
 
+import dataclasses
 import math
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
@@ -77,6 +78,7 @@ class Entry:
     intervals: Sequence[IntervalRow] = ()  # to add
     provisional: Sequence[IntervalRow] = ()  # of open requests and unsettled estimates; replaces the earlier ones
     requests: Mapping[int, KnownRequest | None] = field(default_factory=dict)
+    measure: Measure | None = None  # of the source's present
 
 
 class Follower:
@@ -145,11 +147,17 @@ class Follower:
         intervals = [*counter.list_rows(), *self._settle_estimates()]
         progress.answered_at, progress.watched_since = now, recent.observed_since
         progress.estimated_until, progress.vanished_at = now, None
-        waits = self._settle_requests(before - _SETTLING_SECONDS)
+        measure = self._measure_requests()
+        waits = self._settle_requests(measure, before - _SETTLING_SECONDS)
         waits += list_down_waits(recent.downtimes, now, self.objective)
         self._requests.forget(now - CONTEXT_SECONDS)
         observed = [Window(min(now, max(before, recent.observed_since)), now)]
-        return self._make_entry(self._find_incidents(waits, observed, CALM_SECONDS), observed, intervals)
+        present = dataclasses.replace(
+            measure or self._make_empty_measure(now),
+            downtimes=[Window(*downtime) for downtime in recent.downtimes],
+            started_at=recent.working_since,
+        )
+        return self._make_entry(self._find_incidents(waits, observed, CALM_SECONDS), observed, intervals, present)
 
     def add_estimate(
         self, measure: Measure, ranges: Sequence[DelayRange] = (), until: float = math.inf
@@ -171,9 +179,10 @@ class Follower:
         intervals += _count_estimates(clip_windows(observed, start, min(border, until)), measure, ranges)
         progress.estimated_intervals = _count_estimates(clip_windows(observed, border, until), measure, ranges)
         progress.estimated_until, progress.vanished_at = border, measure.vanished_at
-        waits = [*progress.estimated_waits, *self._settle_requests(progress.answered_at - _SETTLING_SECONDS)]
+        unsettled = self._settle_requests(self._measure_requests(), progress.answered_at - _SETTLING_SECONDS)
         observed = clip_windows(observed, start, now)
-        return self._make_entry(self._find_incidents(waits, observed, measure.calm_seconds), observed, intervals)
+        incidents = self._find_incidents((*progress.estimated_waits, *unsettled), observed, measure.calm_seconds)
+        return self._make_entry(incidents, observed, intervals, measure)
 
     def has_lost_trace(self, now: float) -> bool:
         """Whether an incident lasts, and its operator has been gone for too long to wait for its end."""
@@ -220,10 +229,16 @@ class Follower:
         progress.estimated_until = max(progress.estimated_until, self.observed_until)
         return intervals
 
-    def _settle_requests(self, settled_until: float) -> list[LateWait]:
+    def _measure_requests(self) -> Measure | None:
+        return measure_requests(self._requests.list_unjudged(), -math.inf, self._progress.answered_at, self.objective)
+
+    def _make_empty_measure(self, now: float) -> Measure:
+        no_delay = Delay(objective=self.objective, origin=DelayOrigin.METRICS, met_ratio=1.0)
+        return Measure(no_delay, now, (), lambda *_: 0.0, has_enough_data=False)
+
+    def _settle_requests(self, measure: Measure | None, settled_until: float) -> list[LateWait]:
         """Settle the waits of requests that are old enough, and return the others that count."""
         progress, border = self._progress, self._progress.answered_at - _SETTLING_SECONDS
-        measure = measure_requests(self._requests.list_unjudged(), -math.inf, progress.answered_at, self.objective)
         if measure is None:
             return []
         counting = [wait for wait in measure.select_counting() if wait.until > settled_until]
@@ -243,8 +258,10 @@ class Follower:
         """Return the ongoing incident and the new ones; those that are over stay as they are."""
         progress, ongoing = self._progress, self.ongoing
         progress.observed = join_windows((*progress.observed, *observed))
-        now, no_delay = self.observed_until, Delay(objective=self.objective, origin=DelayOrigin.METRICS, met_ratio=1.0)
-        measure = Measure(no_delay, now, (), lambda *_: 0.0, False, calm_seconds, progress.observed)
+        now = self.observed_until
+        measure = dataclasses.replace(
+            self._make_empty_measure(now), calm_seconds=calm_seconds, observed=progress.observed
+        )
         waits = self._drop_closed((*progress.settled_waits, *recent), now)
         if ongoing is not None:
             # This wait is an incident by itself, so the group stays one whatever evidence is taken back.
@@ -289,14 +306,18 @@ class Follower:
         return MeasuredIncident(self._last, is_end_observed, requests, _count_teams(named))
 
     def _make_entry(
-        self, incidents: Sequence[MeasuredIncident], observed: Sequence[Window], intervals: Sequence[IntervalRow]
+        self,
+        incidents: Sequence[MeasuredIncident],
+        observed: Sequence[Window],
+        intervals: Sequence[IntervalRow],
+        measure: Measure | None = None,
     ) -> Entry:
         progress, counter = self._progress, IntervalCounter()
         for request in self._requests.list_open():
             counter.add_request(request, progress.answered_at, self.objective)
         provisional = [*counter.list_rows(), *progress.estimated_intervals]
         changes = self._requests.take_changes()
-        return Entry(self.operator, progress, incidents, observed, intervals, provisional, changes)
+        return Entry(self.operator, progress, incidents, observed, intervals, provisional, changes, measure)
 
 
 def _count_estimates(windows: Iterable[Window], measure: Measure, ranges: Sequence[DelayRange]) -> list[IntervalRow]:

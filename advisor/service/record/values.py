@@ -7,6 +7,7 @@ import msgspec
 
 from advisor.model.finding import Finding, FindingCode
 from advisor.model.incident import Delay, Incident, Request
+from advisor.model.phase import PhaseKind
 from advisor.model.report import Timeline
 from advisor.model.signal import Window
 
@@ -20,7 +21,7 @@ class Ending(enum.StrEnum):
 
 
 class Explanation(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """What an analysis said about the cause of an incident."""
+    """What was said in the leading phase of an incident; releases without phases read it."""
 
     finding: Finding | None = None
     quote: str = ""
@@ -38,6 +39,7 @@ class RecordedIncident(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=
     explanation: Explanation = Explanation()
     teams: dict[str, int] = {}  # late requests by namespace, the largest number first
     announced_as: FindingCode | None = None  # the code of its first notice, which the last one repeats
+    announced_phases: tuple[float, ...] = ()  # the begins of those after the first that a notice was about
     awaits_summary: bool = False  # it was over when it was first seen, and has had no notice yet
     is_fixed: bool = False  # it is over and explained, so nothing changes it any more
 
@@ -51,7 +53,32 @@ class RecordedIncident(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=
     @property
     def quote(self) -> str:
         """The statement of its cause, or else the error that most of its late requests had."""
-        return self.explanation.quote or self.incident.quote
+        phases = self.incident.list_phases()
+        is_of_other_phase = len(phases) > 1 and self.incident.leading_phase.kind is not PhaseKind.FAILING_WRITES
+        return self.explanation.quote or ("" if is_of_other_phase else self.incident.quote)
+
+    def with_incident(self, incident: Incident) -> "RecordedIncident":
+        """Return it with other figures or phases, and with the explanation that follows from them."""
+        phase = incident.leading_phase
+        said = Explanation(finding=phase.finding, quote=phase.quote, next_step=phase.next_step, command=phase.command)
+        return msgspec.structs.replace(self, incident=incident, explanation=said)
+
+    def with_phase(self) -> "RecordedIncident":
+        """Return it with one phase, if a release without phases has explained it."""
+        if self.incident.phases or self.incident.cause is None:
+            return self
+        phase = msgspec.structs.replace(self.incident.leading_phase, **msgspec.structs.asdict(self.explanation))
+        return self.with_incident(self.incident.with_phases((phase,)))
+
+    def take_phases(self, reported: Incident) -> "RecordedIncident":
+        """Take the phases that an analysis has continued, unless it did not know the recorded ones."""
+        known, phases = self.incident, reported.list_phases()
+        is_behind = phases[-1].until < known.list_phases()[-1].since
+        if is_behind or (known.cause is not None and all(phase.cause is None for phase in phases)):
+            return self
+        is_new_phase = phases[-1].since != known.list_phases()[-1].since or not known.phases
+        outlook = reported.outlook if is_new_phase else known.outlook
+        return self.with_incident(msgspec.structs.replace(known, outlook=outlook).with_phases(phases))
 
     def fix_if_explained(self) -> "RecordedIncident":
         """Return it as fixed if it is over and has a cause."""

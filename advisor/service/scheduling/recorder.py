@@ -1,4 +1,4 @@
-"""Reads each operator's delay into the record, and analyses at once when an incident begins or ends."""
+"""Reads each operator's delay into the record, and analyses immediately when an incident begins, changes or ends."""
 
 import logging
 import math
@@ -17,6 +17,7 @@ from advisor.model.report import Report
 from advisor.model.signal import Window
 from advisor.service.background import run_in_background
 from advisor.service.record.follower import CONTEXT_SECONDS, Entry, Follower
+from advisor.service.record.phase_watch import PhaseWatch
 from advisor.service.scheduling.catching_up import PART_SECONDS, fill_gaps
 from advisor.service.scheduling.targets import OperatorTarget
 from advisor.service.state.history import StoreSink
@@ -37,7 +38,8 @@ class _Watch:
     losses: int = 0  # those of the store when it was loaded
     began: float = -math.inf  # the last reading, by the monotonic clock
     reports: deque[tuple[float, Report]] = field(default_factory=lambda: deque(maxlen=1))  # for the next reading
-    analysed_at: float = -math.inf  # for a begin, an end or an open cause
+    analysed_at: float = -math.inf  # for a begin, a phase or an end
+    phases: PhaseWatch = field(default_factory=PhaseWatch)  # of the ongoing incident
     estimated_at: float = -math.inf
     heard_at: float = 0.0  # when the source last had anything new
     patience_seconds: float = CALM_SECONDS
@@ -138,7 +140,12 @@ class Recorder:
         if entry is None and follower.has_lost_trace(now):
             entry = follower.give_up()
         needs_report = has_turned and (analysed is None or not _is_current(analysed[1], follower))
-        if entry is not None and (needs_report or (analysed is None and self._is_cause_due(known, name, watch, now))):
+        if has_turned:
+            watch.phases = PhaseWatch()
+        if analysed is not None:
+            watch.phases.add_analysis(analysed[0])
+        is_phase_due = entry is not None and self._follow_phase(name, entry, watch, now)
+        if entry is not None and (needs_report or (analysed is None and is_phase_due)):
             analysed = self._analyse(target, entry, watch, stop)
         if self._store_reading(name, now, entry, analysed):
             watch.follower, watch.heard_at = follower, watch.heard_at if watch.is_silent else now
@@ -158,12 +165,15 @@ class Recorder:
             ),
         )
 
-    def _is_cause_due(self, ongoing: Incident | None, name: str, watch: _Watch, now: float) -> bool:
-        """Whether an incident has no cause yet, and twice the data that it had when one was last looked for."""
-        if ongoing is None or now - watch.analysed_at < abs(watch.analysed_at - ongoing.since):
+    def _follow_phase(self, name: str, entry: Entry, watch: _Watch, now: float) -> bool:
+        """Note a reading of an incident that lasts, and return whether its present phase has to be judged."""
+        ongoing = next((found.incident for found in entry.incidents if found.incident.until is None), None)
+        if ongoing is None or entry.measure is None:
             return False
         recorded = self._store.record.get_ongoing(name).get(name)
-        return recorded is not None and recorded.incident.cause is None
+        present = (ongoing if recorded is None else recorded.incident).leading_phase
+        watch.phases.add_reading(entry.measure, present, now)
+        return watch.phases.is_due(present, now)
 
     def _take_follower(self, target: OperatorTarget, watch: _Watch) -> Follower:
         """Take the follower away until its next entry is stored, since it is ahead of the record meanwhile."""
@@ -174,7 +184,7 @@ class Recorder:
         return follower
 
     def _take_report(self, name: str, watch: _Watch, now: float) -> tuple[float, Report] | None:
-        """Return the report that waits, unless an incident has begun or ended since its data was read."""
+        """Return the report that waits, unless an incident has begun, changed or ended since its data was read."""
         analysed = watch.reports.pop() if watch.reports else None
         if analysed is not None and analysed[0] < watch.analysed_at <= now:
             self._hurry(name)
@@ -234,6 +244,7 @@ class Recorder:
             return None
         finally:  # an analysis that has started meanwhile does not know of this one's advice
             watch.analysed_at = target.context.clock.wall()
+            watch.phases.add_analysis(started_at)
 
 
 def _is_current(report: Report, follower: Follower) -> bool:

@@ -28,9 +28,10 @@ from advisor.model.signal import Window
 from advisor.report.rendering.json_report import render_json
 from advisor.report.rendering.markup import printable
 from advisor.service.record.follower import Entry
+from advisor.service.record.values import RecordedIncident
 from advisor.service.state.change_log import Change, ChangeLog, find_last_with_settings, shows_settings
 from advisor.service.state.freshness import Health, Outdated
-from advisor.service.state.incident_notices import describe_turn, summarise_missed
+from advisor.service.state.incident_notices import describe_phase, describe_turn, needs_phase_notice, summarise_missed
 from advisor.service.state.notice_wording import describe_verdict
 from advisor.service.state.notices import Notice, Notifier, SentNotice, is_notice_key
 from advisor.service.state.service_state import read_recommendation
@@ -158,7 +159,7 @@ class StoreSink:
         self._commit(operator, summarise)
 
     def _announce(self, saved: Iterable[SavedIncident], time: float, report: Report | None) -> list[Notice]:
-        """Return the notices of the incidents that have begun or ended."""
+        """Return the notices of the incidents that have begun, call for a further action, or have ended."""
         record, notices = self._store.record, list[Notice]()
         for unexplained, is_new in saved:
             recorded = (record.get_incident(unexplained.id) or unexplained).fix_if_explained()
@@ -169,15 +170,22 @@ class StoreSink:
                 record.put_incident(replace(recorded, awaits_summary=was_watched))
             elif is_new or incident.until is not None:
                 notice = describe_turn(recorded, time, report)
-                _LOG.info("%s: incident %d: %s", recorded.operator, recorded.id, printable(notice.summary))
-                record.put_incident(replace(recorded, announced_as=notice.code))
-                notices += self._notifier.follow_incident(notice)
+                notices += self._follow(replace(recorded, announced_as=notice.code), notice)
+            elif needs_phase_notice(recorded):
+                notices += self._follow(recorded, describe_phase(recorded, time, report))
         return notices
+
+    def _follow(self, recorded: RecordedIncident, notice: Notice) -> Sequence[Notice]:
+        """Note that an incident's last phase is announced, and return its notice if that is wanted."""
+        _LOG.info("%s: incident %d: %s", recorded.operator, recorded.id, printable(notice.summary))
+        begins = (phase.since for phase in recorded.incident.phases[1:][-1:])
+        self._store.record.put_incident(replace(recorded, announced_phases=(*recorded.announced_phases, *begins)))
+        return self._notifier.follow_incident(notice)
 
     def _add_report(self, operator: str, time: float, report: Report, entry: Entry | None) -> list[Notice]:
         record = self._store.record
         saved = [] if entry is None else record.save(entry)
-        record.explain(operator, report, self.changes.get_last_rollout(operator))
+        record.explain(operator, report)
         previous = self._get_published(operator)
         report, decided = self._keep(operator, time, report)
         notifier = self._notifier

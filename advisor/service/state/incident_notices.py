@@ -1,4 +1,4 @@
-"""The notices of recorded incidents: one for the begin, one for the end, and one summary of those that were missed."""
+"""The notices of recorded incidents: the begin, each further action, the end, and a summary of missed ones."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -7,10 +7,12 @@ from msgspec.structs import replace
 
 from advisor.analysis.owners import get_platform_problem
 from advisor.diagnosis.engine import rule_for
+from advisor.diagnosis.phases import BACKLOG_CAUSES
 from advisor.model.advice import Status
 from advisor.model.finding import FindingCode, Severity
-from advisor.model.formatting import format_age, format_clock, format_instant
+from advisor.model.formatting import capitalise, format_age, format_clock, format_instant
 from advisor.model.incident import Incident
+from advisor.model.phase import BacklogTrend, PhaseKind
 from advisor.model.report import Report
 from advisor.report.summary import make_summary
 from advisor.report.summary.headline import get_leading_incident
@@ -22,11 +24,14 @@ from advisor.report.summary.incident_wording import (
 )
 from advisor.report.summary.load_wording import describe_status
 from advisor.report.summary.next_step import make_next_step
+from advisor.report.summary.phase_wording import describe_outlook, join_phases, list_past_phases
 from advisor.service.record.values import RecordedIncident
 from advisor.service.state.change_wording import format_patches
 from advisor.service.state.notice_wording import describe_end, join_lines
 from advisor.service.state.notices import Notice, NoticeKind
 
+_ACTING_SECONDS: Final = 180.0
+"""A backlog that is gone sooner is so before anybody has acted on a notice."""
 _OPEN_TITLE: Final = "Requests wait for the operator"
 _REFINING: Final = "The recommendation is being checked against the whole load. If it changes, a notice follows."
 
@@ -40,8 +45,8 @@ def describe_turn(recorded: RecordedIncident, time: float, report: Report | None
         kind=NoticeKind.NEW if incident.until is None else NoticeKind.RESOLVED,
         code=code,
         severity=Severity.CRITICAL,
-        title=_OPEN_TITLE if incident.cause is None else rule_for(incident.cause).title,
-        summary=join_lines(headline, recorded.quote),
+        title=_make_title(incident),
+        summary=join_lines(headline, describe_outlook(incident.outlook), recorded.quote),
         verdict=headline,
         time=time,
         affected=name_late_requests(incident),
@@ -54,6 +59,26 @@ def describe_turn(recorded: RecordedIncident, time: float, report: Report | None
     return notice if report is None else _add_begin(notice, recorded, report)
 
 
+def needs_phase_notice(recorded: RecordedIncident) -> bool:
+    """Whether the present phase of an ongoing incident calls for an action that has not been announced."""
+    first, *later = recorded.incident.list_phases()
+    if not later or (present := later[-1]).cause is None or present.kind is PhaseKind.BACK_OFF:
+        return False
+    announced = (first, *(phase for phase in later if phase.since in recorded.announced_phases))
+    if any(phase.has_cause_of(present) for phase in announced):
+        return False
+    outlook = recorded.incident.outlook
+    if present.cause in BACKLOG_CAUSES:  # any fault leaves a backlog, which needs nothing while it drains
+        return outlook is not None and outlook.trend is BacklogTrend.GROWS
+    return outlook is None or outlook.clears_at is None or outlook.clears_at - outlook.time > _ACTING_SECONDS
+
+
+def describe_phase(recorded: RecordedIncident, time: float, report: Report | None) -> Notice:
+    """Return the notice of an ongoing incident's present phase, under the code of its cause."""
+    notice = describe_turn(recorded, time, report)
+    return replace(notice, kind=NoticeKind.WORSE, code=recorded.incident.cause or notice.code)
+
+
 def _add_begin(notice: Notice, recorded: RecordedIncident, report: Report) -> Notice:
     standing = report.recommendation
     if not notice.next_step and standing is not None and standing.needed and standing.status is Status.CHANGE:
@@ -61,12 +86,14 @@ def _add_begin(notice: Notice, recorded: RecordedIncident, report: Report) -> No
     if not _is_leading(recorded.incident, report):
         return notice
     summary, patch = make_summary(report), format_patches(report.advice.patches if report.change else ())
-    return replace(notice, summary=join_lines(summary.headline, recorded.quote), affected=summary.affected, patch=patch)
+    text = join_lines(summary.headline, describe_outlook(recorded.incident.outlook), recorded.quote)
+    return replace(notice, summary=text, affected=summary.affected, patch=patch)
 
 
 def _add_end(notice: Notice, incident: Incident, report: Report | None) -> Notice:
     """Nothing is left to do about an outage that is over, but a load comes again."""
-    notice = replace(notice, summary=f"{notice.verdict} {describe_cost(incident)}", next_step="")
+    phases = join_phases(list_past_phases(incident, notice.time))
+    notice = replace(notice, summary=join_lines(f"{notice.verdict} {describe_cost(incident)}", phases), next_step="")
     if report is None:
         return notice
     if report.ongoing_incident is None and get_platform_problem(report) is not None:
@@ -91,6 +118,12 @@ def summarise_missed(missed: Sequence[RecordedIncident], time: float) -> Notice:
         return notice
     title, total = f"{len(missed)} incidents were found afterwards", format_age(sum(map(_get_seconds, missed)))
     return replace(notice, title=title, summary=f"{title}, {total} in all. The longest: {notice.summary}")
+
+
+def _make_title(incident: Incident) -> str:
+    if incident.cause is FindingCode.NOT_LEADER:  # the rule's own title is about a standby
+        return capitalise(describe_cause(incident))
+    return _OPEN_TITLE if incident.cause is None else rule_for(incident.cause).title
 
 
 def _get_seconds(recorded: RecordedIncident) -> float:

@@ -362,5 +362,6 @@ class Notifier:
             # Such a service counts from 1 again, so the number alone may lead to another incident.
             path = f"incidents/{notice.incident_id}?began={int(notice.incident.since)}"
             event = f"{notice.incident.since} {notice.incident.until is None}"
+            event += f" {notice.code} {notice.incident.leading_phase.reason_kind}" * (notice.kind is NoticeKind.WORSE)
         digest = hashlib.sha256(f"{event} {notice.operator}".encode()).hexdigest()[:_ID_LENGTH]
         return replace(notice, id=digest, link=f"{root}/{path}" if root else "")

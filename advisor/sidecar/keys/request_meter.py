@@ -165,7 +165,13 @@ class RequestMeter:
             self._answered_at = max(self._answered_at, now)
             requests = (*(request for time, request in self._finished if time >= since), *unfinished)
             downtimes = self._ledger.downtimes.list_since(since - MAX_BACKOFF_SECONDS)
-            return RecentRequests(time=now, observed_since=self._observed_since, requests=requests, downtimes=downtimes)
+            return RecentRequests(
+                time=now,
+                observed_since=self._observed_since,
+                requests=requests,
+                downtimes=downtimes,
+                working_since=self._activity.health.get_working_since(now),
+            )
 
     def list_measured(self, since: float, end: float) -> tuple[tuple[Request, ...], tuple[Request, ...]]:
         """Return the requests that have finished since a time, and the open ones, judged at least up to ``end``."""

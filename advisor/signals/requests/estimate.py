@@ -54,6 +54,12 @@ class OperatorSeries:
     object_counts: Sequence[Gauge]  # of each kind of Ray object
     scrapes: Sequence[float]
     is_kuberay: bool
+    lease_outages: Sequence[Stop] = ()
+
+    @cached_property
+    def downtimes(self) -> list[Stop]:
+        """The times in which no replica answered, or none could get the lease."""
+        return [*find_downtimes(self.up, self.scrapes), *self.lease_outages]
 
     @cached_property
     def observed(self) -> list[Window]:
@@ -81,7 +87,7 @@ def estimate_delay(series: OperatorSeries, objective: Objective, bursts: Sequenc
     A backlog can come and go between two scrapes. So the waits of late ``bursts``, which follow from counters, are
     added where the scrapes show no incident.
     """
-    late = _list_stopped_waits(find_downtimes(series.up, series.scrapes), series, objective)
+    late = _list_stopped_waits(series.downtimes, series, objective)
     parts = series.divide_scrapes()
     if not late and not (parts and any(len(controller.depth.times) for controller in series.controllers)):
         return None

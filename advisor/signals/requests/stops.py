@@ -15,6 +15,7 @@ WRITE_METHODS: Final = ("POST", "PUT", "PATCH", "DELETE")
 """Each is judged alone: a webhook may stop one of them, whose failures the others' successes would hide."""
 EVENT_METHOD: Final = "PATCH"
 """KubeRay mostly patches Events, which it gives up after some tries. So no success need follow their failures."""
+_LEASE_METHOD: Final = "PUT"
 FAILING_SHARE: Final = 0.2
 """Share of failed writes that counts. With a dead webhook for Pods in the lab, it often stayed below a half:
 RayClusters, Services and Events are still created, and back-off makes the failures rare."""
@@ -50,6 +51,33 @@ def find_failing_writes(
             )
             end = ends[-1] if is_open and assumes_backoff and method != EVENT_METHOD else window.end
             yield Stop(Window(window.start, end), Category.CLEANUP if method == "DELETE" else Category.START)
+
+
+def count_failed_writes(client: ClientSeries, times: Sequence[float]) -> float:
+    """Return the writes between some scrapes that failed at the API server, or did not reach it."""
+    return sum(sum(client.list_requests(method, times, _is_failure)) for method in WRITE_METHODS)
+
+
+def find_lease_outages(leaders: Gauge, client: ClientSeries) -> Iterator[Stop]:
+    """Yield the times in which no replica leads, and its requests fail. A standby only asks for the lease."""
+    if all(leaders.values):
+        return
+    for has_leader, group in groupby(zip(leaders.times, leaders.values, strict=True), key=lambda pair: bool(pair[1])):
+        times = [time for time, _ in group]
+        if not has_leader and len(times) > 1:
+            by_method = (client.list_requests(method, times, _is_failure) for method in ("GET", _LEASE_METHOD))
+            failing = [index for index, counts in enumerate(zip(*by_method, strict=True)) if any(counts)]
+            if len(failing) > 1:
+                yield Stop(Window(times[failing[0]], times[failing[-1] + 1]))
+
+
+def has_missed_renewals(client: ClientSeries, scrapes: Sequence[float], time: float) -> bool:
+    """Whether all updates failed in the last interval before a time, and so those of the lease, every 2 s."""
+    times = scrapes[: bisect_right(scrapes, time)][-2:]
+    if len(times) < 2:  # an interval has two ends
+        return False
+    failed, succeeded = (sum(client.list_requests(_LEASE_METHOD, times, test)) for test in (_is_failure, _is_success))
+    return failed > 0.0 and not succeeded
 
 
 def _is_failure(code: str) -> bool:

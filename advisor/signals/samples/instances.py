@@ -62,7 +62,7 @@ class Instances:
         for instance in self._by_name.values():
             born = instance.starts[:1] if instance.starts and begin <= instance.starts[0] < instance.scrapes[0] else []
             instance.counts_from = [*born, *instance.scrapes]
-        self._leadership = self.gauge(store.get(LEASE))
+        self.leadership = self.gauge(store.get(LEASE))
 
     def _note_starts(self, series: Series) -> None:
         instance = self._by_name[get_instance(series.labels)]
@@ -124,7 +124,7 @@ class Instances:
 
     def leader(self, window: Window) -> float | None:
         """Return the share of the time with a scraped leader; None if unknown."""
-        mean = self._leadership.mean(window)
+        mean = self.leadership.mean(window)
         return None if mean is None else min(1.0, mean)
 
 

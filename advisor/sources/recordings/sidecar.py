@@ -73,6 +73,7 @@ class RecentRequests(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
     observed_since: float
     requests: tuple[Request, ...]
     downtimes: tuple[tuple[float, float], ...] = ()  # the recent ones; see `Measurements`
+    working_since: float | None = None  # when the operator's present process was first seen to work
 
 
 def parse_sidecar_url(url: str) -> Endpoint:

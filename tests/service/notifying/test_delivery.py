@@ -31,6 +31,16 @@ def test_begin_and_end_become_one_notice_only_if_the_begin_cannot_have_arrived(t
     assert [sent["kind"] for sent in receiver.unique] == [delivery.kind for delivery in deliveries] == kinds
 
 
+@pytest.mark.parametrize(("status", "kinds"), [(503, ["past"]), (200, ["new", "worse", "resolved"])])
+def test_notice_of_a_phase_waits_with_its_begin_and_goes_with_it(tmp_path, status, kinds):
+    phase = replace(notice(kind=NoticeKind.WORSE), id="phase", incident_id=1)
+    with open_receiver(tmp_path) as receiver, closing(Process(tmp_path, NOW)) as process:
+        for receiver.status, sent in ((status, BEGIN), (503, phase), (200, END)):
+            process.sender.send([sent])
+            process.sender.deliver()
+    assert [sent["kind"] for sent in receiver.unique] == kinds
+
+
 def test_only_the_last_recommendation_of_an_operator_is_sent_and_the_order_stays(tmp_path):
     old, other, new = (notice(name, NoticeKind.RECOMMENDATION, text) for name, text in ("a1", "b2", "a3"))
     with open_receiver(tmp_path) as receiver, closing(Process(tmp_path, NOW)) as process:

@@ -6,13 +6,13 @@ import pytest
 from msgspec.structs import replace
 
 from advisor.advice.values import keep_settings
-from advisor.analysis.comparing.blame import Installation
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.formatting import format_instant
 from advisor.model.incident import Incident, RequestCount, RequestKind
 from advisor.model.reason import Owner, State
 from advisor.model.report import Timeline, TimelineSeries
 from advisor.report.summary.headline import make_headline
+from advisor.report.summary.phase_steps import add_steps
 from advisor.service.mcp.tools import call_tool
 from advisor.service.record.follower import Entry, MeasuredIncident
 from advisor.service.record.intervals import MAX_INTERVALS
@@ -41,7 +41,7 @@ def incident(since=0, last=20, *, is_over=False, count=10, cause=FindingCode.WOR
     )
 
 
-def make_report(*incidents, code=FindingCode.HEALTHY, severity=Severity.INFO):
+def make_report(*incidents, code=FindingCode.HEALTHY, severity=Severity.INFO, **changed):
     """A report that leads with the last of some incidents, or else with a finding that lasts."""
     first, state = (
         replace(example().findings[0], code=code, severity=severity, until=None, incident_since=None),
@@ -52,8 +52,9 @@ def make_report(*incidents, code=FindingCode.HEALTHY, severity=Severity.INFO):
         first = replace(first, code=code, severity=Severity.CRITICAL, until=last.until, incident_since=last.since)
         until = last.until and format_instant(last.until)
         state = State(is_ongoing=last.until is None, since=format_instant(last.since), until=until)
-    report = replace(example(), findings=(first,), state=state, incidents=incidents)
-    return replace(report, verdict=make_headline(report))
+    incidents = tuple(found.with_phases(found.list_phases()) for found in incidents)
+    report = replace(example(), findings=(first,), state=state, incidents=incidents, **changed)
+    return add_steps(replace(report, verdict=make_headline(report)))
 
 
 class Watched:
@@ -73,7 +74,7 @@ class Watched:
             self.time += 60
             over = {known.since for known in self.world.store.list_incidents("eu") if known.until}
             new = [found for found in report.incidents[-1:] if is_measured and found.since not in over]
-            entry = Entry("eu", None, [MeasuredIncident(replace(found, cause=None)) for found in new])
+            entry = Entry("eu", None, [MeasuredIncident(replace(found, cause=None, phases=())) for found in new])
             self.sink.report("eu", self.time, report, entry)
             self.sink.summarise_missed("eu", self.time)
         return [(notice.kind.value, notice.code.value) for notice in self.notices]
@@ -90,7 +91,7 @@ def test_incident_has_one_notice_at_its_begin_and_one_with_its_cost_at_its_end()
     growing = [make_report(incident(last=last, count=last // 10)) for last in (20, 300, 600)]
     assert watched.analyse(*growing) == [("new", SATURATED)]
     assert watched.analyse(make_report(over), make_report(over), make_report())[1:] == [("resolved", SATURATED)]
-    assert watched.notices[1].incident == over
+    assert replace(watched.notices[1].incident, phases=()) == over
     assert "90 RayJobs waited 40 s" in watched.notices[1].summary
 
 
@@ -116,17 +117,19 @@ def test_state_is_ok_after_an_incident_whose_cause_stays_open():
     assert get_platform_health(watched.world.store.status("eu"), is_outdated=False) is Health.UNKNOWN
 
 
-@pytest.mark.parametrize(("later", "is_kept"), [("ongoing", False), ("rolled out", True), ("over", True)])
-def test_incident_keeps_the_advice_that_was_given_during_it(later, is_kept):
-    watched = Watched()
-    watched.analyse(make_report(incident()))
-    first = watched.world.store.record.get_incident(1).explanation.next_step
-    if later == "rolled out":
-        watched.sink.changes.installations["eu"] = Installation(rolled_out_at=BEGIN + 30)
-    report = make_report(incident(last=80, is_over=later == "over"))
-    watched.analyse(replace(report, advice=keep_settings({"concurrency": 10.0}, ""), recommendation=None))
-    assert "--reconcile-concurrency" in first
-    assert (watched.world.store.record.get_incident(1).explanation.next_step == first) is is_kept
+def test_present_phase_follows_the_advice_and_keeps_it_when_it_is_over():
+    watched, no_change = Watched(), {"advice": keep_settings({"concurrency": 10.0}, ""), "recommendation": None}
+
+    def advise(found, **changed):
+        known = watched.world.store.record.get_incident(1)
+        watched.analyse(make_report(replace(found, phases=known.incident.phases if known else ()), **changed))
+        return watched.world.store.record.get_incident(1).explanation.next_step
+
+    first = advise(incident())
+    assert "--reconcile-concurrency from" in first
+    assert "--reconcile-concurrency from" not in advise(incident(last=80), **no_change)
+    assert advise(incident(last=140)) == first
+    assert advise(incident(last=140, is_over=True), **no_change) == first
 
 
 def test_incident_that_is_over_and_explained_is_fixed():

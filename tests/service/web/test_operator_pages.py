@@ -160,7 +160,7 @@ class TestIncidents:
     def test_page_has_cause_quote_step_and_who_waited(self) -> None:
         seen = page(make_world(PAST), "/incidents/1")
         assert seen.text == Mentions(f"over Incident 1 ... 10 min ... 60 RayJobs ... {QUOTE} ... {STEP}")
-        assert seen.rows[1][0].endswith("/job-120")
+        assert next(row[0] for row in seen.rows if "/job-" in row[0]).endswith("/job-120")
         assert sum(int(row[1]) for row in seen.rows[-4:]) == 60
 
     def test_three_charts_share_one_time_axis(self) -> None:

@@ -9,13 +9,14 @@ from typing import Any, Final, NamedTuple, TypeVar
 import msgspec
 from msgspec.structs import replace
 
-from advisor.diagnosis.known_incidents import KnownIncident, copy_cause
+from advisor.delay.measure import Measure
+from advisor.delay.outlook import make_outlook
+from advisor.diagnosis.known_incidents import KnownIncident
 from advisor.model.advice import DAY_SECONDS, KEPT_SECONDS, Day
 from advisor.model.formatting import format_instant
 from advisor.model.incident import Delay, Objective
 from advisor.model.report import Report, Timeline
 from advisor.model.signal import Window
-from advisor.service.record.explaining import explain_incident, get_chart_window, join_timelines
 from advisor.service.record.follower import Entry, Follower, MeasuredIncident, Progress
 from advisor.service.record.intervals import (
     MAX_INTERVALS,
@@ -29,6 +30,7 @@ from advisor.service.record.intervals import (
     sum_intervals,
 )
 from advisor.service.record.known_requests import KnownRequest
+from advisor.service.record.timelines import get_chart_window, join_timelines
 from advisor.service.record.values import DelayChart, DelayHistory, IncidentDetails, RecordedIncident
 from advisor.service.record.windows import clip_windows, list_gaps
 from advisor.service.store import compression
@@ -157,7 +159,7 @@ class Record:
                 _add_observed(connection, operator, window)
             for row in entry.intervals:
                 self._add_interval(connection, operator, row)
-            return [self._save_incident(operator, measured) for measured in entry.incidents]
+            return [self._save_incident(operator, measured, entry.measure) for measured in entry.incidents]
 
     def recall(
         self, operator: str, window: Window, unsaved: Sequence[MeasuredIncident] = ()
@@ -167,22 +169,21 @@ class Record:
             stored = self.list_incidents(operator, window, limit=-1)
         except StoreReadError:  # the store has counted it, and an analysis can find them by itself
             stored = []
-        by_since = {
-            known.incident.since: KnownIncident(known.incident, known.explanation.finding, known.is_fixed)
-            for known in stored
-        }
+        by_since = {known.incident.since: KnownIncident(known.incident, known.is_fixed) for known in stored}
         for incident in (measured.incident for measured in unsaved):
             known = by_since.get(incident.since, KnownIncident(incident))
-            by_since[incident.since] = known._replace(incident=copy_cause(known.incident, incident))
+            by_since[incident.since] = known._replace(incident=incident.with_phases(known.incident.phases))
         return tuple(by_since.values())
 
-    def explain(self, operator: str, report: Report, rolled_out_at: float | None = None) -> None:
-        """Give a report's causes, advice and charts to the incidents that are not fixed."""
-        start = min((report.source.window.start, *(incident.since for incident in report.incidents)))
+    def explain(self, operator: str, report: Report) -> None:
+        """Give a report's phases and charts to the incidents that are not fixed."""
+        reported = {incident.since: incident for incident in report.incidents}
+        start = min((report.source.window.start, *reported))
         for known in self.list_incidents(operator, Window(start, report.data_until), limit=-1):
             if not known.is_fixed:
                 timeline = join_timelines(self._read_details(known).timeline, report.timeline, known.incident)
-                self.put_incident(explain_incident(known, report, rolled_out_at), timeline)
+                found = reported.get(known.incident.since)
+                self.put_incident((known if found is None else known.take_phases(found)).fix_if_explained(), timeline)
 
     def put_incident(self, recorded: RecordedIncident, timeline: Timeline | None = None) -> RecordedIncident:
         """Add an incident or replace the one with its id, and return it with that id."""
@@ -210,16 +211,17 @@ class Record:
             connection.execute("DELETE FROM followers WHERE operator NOT IN (SELECT operator FROM observed)")
             connection.execute("DELETE FROM requests WHERE operator NOT IN (SELECT operator FROM followers)")
 
-    def _save_incident(self, operator: str, measured: MeasuredIncident) -> SavedIncident:
+    def _save_incident(self, operator: str, measured: MeasuredIncident, measure: Measure | None) -> SavedIncident:
         incident = measured.incident
         known = next(
             iter(self._select("FROM incidents WHERE operator = ? AND since = ?", operator, incident.since)), None
         )
         recorded = known or RecordedIncident(operator=operator, incident=incident)
+        known_outlook, phases = recorded.incident.outlook, recorded.incident.list_phases()
+        outlook = known_outlook if measure is None else make_outlook(measure, phases)
         recorded = self.put_incident(
             replace(
-                recorded,
-                incident=copy_cause(recorded.incident, incident),
+                recorded.with_incident(replace(incident, outlook=outlook).with_phases(recorded.incident.phases)),
                 is_end_observed=measured.is_end_observed,
                 teams=dict(measured.teams) or recorded.teams,
             )
@@ -279,7 +281,7 @@ class Record:
         with self._connections.read() as connection:
             rows = connection.execute(f"SELECT id, data {clause}", parameters).fetchall()
         decoded = ((row[0], self._decode("incidents", row, RecordedIncident)) for row in rows)
-        return [replace(recorded, id=row_id) for row_id, recorded in decoded if recorded is not None]
+        return [replace(recorded, id=row_id).with_phase() for row_id, recorded in decoded if recorded is not None]
 
     def _decode(self, table: str, row: Sequence[Any] | None, kind: type[_Value]) -> _Value | None:
         """Decode a row of id and JSON, which some tables compress."""

@@ -32,6 +32,7 @@ from advisor.report.report_wording import select_evidence
 from advisor.report.summary import incident_wording as wording
 from advisor.report.summary.entries import make_step_blocks
 from advisor.report.summary.next_step import NextStep
+from advisor.report.summary.phase_wording import describe_outlook
 from advisor.service.record.values import Delivery, DeliveryState, Ending, IncidentDetails, RecordedIncident
 from advisor.service.state.change_log import Change, list_changes
 from advisor.service.state.service_state import Service
@@ -49,6 +50,7 @@ from advisor.service.web.pages.components import (
     use_arrows,
 )
 from advisor.service.web.pages.operator import delay_chart
+from advisor.service.web.pages.parts.incident_timeline import make_timeline, mark_phases
 from advisor.service.web.pages.parts.worker_time import list_time_sections
 from advisor.service.web.request_args import MAX_DIGITS, abort_if_unknown, get_page, make_pager
 
@@ -162,18 +164,19 @@ def make_view(service: Service, number: int) -> View:
         *_list_tiles(recorded, deliveries),
         Section("Over time", [_draw(service, recorded, details, changes)], "charts", "two-thirds plots stacked"),
         Section("Cause", cause, "cause", "third"),
+        Section("Timeline", [make_timeline(recorded, changes, deliveries)], "timeline"),
         *list_time_sections(incident.worker_time),
         Section(
             "Who waited", list(_list_requests(recorded, details.requests)), "requests", "two-thirds" if teams else ""
         ),
         Section("Teams", [Table("Teams", ("namespace", "late requests"), teams[:_MAX_TEAMS], (1,))], "teams", "third"),
-        Section("Before it", list(_describe_before(service, recorded, changes)), "before", "lesser"),
-        Section("Notices sent", [_list_deliveries(deliveries)], "deliveries", "greater"),
+        Section("Before it", list(_describe_before(service, recorded, changes)), "before"),
     ]
     text = f"Incident {number}: {wording.describe_cause(incident)}"
+    blocks = [make_export_menu(), Paragraph(describe_outlook(incident.outlook))]
     return View(
         title=f"Incident {number} of {name}",
-        headline=Headline(text, _TONES[recorded.ending], recorded.ending.value, [name], blocks=[make_export_menu()]),
+        headline=Headline(text, _TONES[recorded.ending], recorded.ending.value, [name], blocks=blocks),
         sections=sections,
         data={
             **make_incident_values(recorded),
@@ -196,7 +199,7 @@ def _list_tiles(recorded: RecordedIncident, deliveries: Sequence[Delivery]) -> I
         yield make_tile("waited", "Waited", "Not counted", "metrics show no single requests", "quarter")
         title = "Operator delay"
     else:
-        waiting = f"; {incident.waiting_count:,} still waiting" if incident.waiting_count else ""
+        waiting = wording.count_waiting(incident)
         yield make_tile("waited", "Waited", _count_late(incident), _name_teams(recorded) + waiting, "quarter")
         title = "Operator delay, median"
     yield make_tile("median", title, wording.format_delay(incident), f"the longest {longest}", "quarter")
@@ -211,8 +214,9 @@ def _draw(service: Service, recorded: RecordedIncident, details: IncidentDetails
     if details.delay is None:
         return Paragraph("No chart is stored for this incident.", style="empty")
     bounds = details.delay.bounds
-    own = delay_chart.mark_incident(recorded)._replace(href="")
-    marks = [own, *delay_chart.mark_changes(recorded.operator, changes, Window(bounds[0], bounds[-1]))]
+    is_divided = len(recorded.incident.phases) > 1
+    own = mark_phases(recorded.incident) if is_divided else [delay_chart.mark_incident(recorded)._replace(href="")]
+    marks = [*own, *delay_chart.mark_changes(recorded.operator, changes, Window(bounds[0], bounds[-1]))]
     delay = delay_chart.make_delay_chart(details.delay, service.options().objective, marks)
     charts = [replace(delay, width=_CHART_WIDTH, height=_DELAY_HEIGHT, is_logarithmic=False)]
     if details.timeline is not None:
@@ -338,10 +342,3 @@ def _make_request_row(late: Request, incident: Incident, search_address: str) ->
         make_time_span(since),
         f"at least {delay}" if late.is_lower_bound or late.waiting_since is not None else delay,
     )
-
-
-def _list_deliveries(deliveries: Sequence[Delivery]) -> Block:
-    rows: list[Row] = [(make_time_span(sent.time), sent.kind, sent.receiver, sent.state.value) for sent in deliveries]
-    if not rows:
-        return Paragraph("No notice about this incident is on record.", style="empty")
-    return Table("Notices", ("time", "notice", "receiver", "state"), rows)

@@ -17,6 +17,7 @@ from advisor.report.document_model import Block, Entry, Headline, Paragraph, Row
 from advisor.report.summary.delay_curve import SETTING_TITLES
 from advisor.report.summary.entries import make_step_blocks
 from advisor.report.summary.incident_wording import describe_account, format_share, name_counted
+from advisor.report.summary.phase_wording import describe_outlook
 from advisor.service.record.values import DelayHistory, RecordedIncident
 from advisor.service.state.change_log import Change, list_changes
 from advisor.service.state.freshness import Health, Outdated, explain_outdated
@@ -107,7 +108,8 @@ def _make_headline(
     elif report is not None and outdated is None and state.health is Health.UNKNOWN:
         blocks.append(Paragraph(report.verdict))
     if status.incident is not None and outdated is None:
-        blocks.append(Paragraph(describe_account(status.incident.incident)))
+        incident = status.incident.incident
+        blocks += [Paragraph(describe_account(incident)), Paragraph(describe_outlook(incident.outlook))]
     if state.step.text:
         blocks.append(Entry("Do", make_step_blocks(state.step._replace(command=""))))
     about: tuple[str | Span, ...] = (_describe_settings(status),)

@@ -1,0 +1,163 @@
+"""Cuts an incident into parts and judges each by its own data; `advisor.diagnosis.phases` joins them."""
+
+import math
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from functools import cached_property
+from itertools import pairwise
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from msgspec.structs import replace
+
+from advisor.delay.measure import Measure
+from advisor.diagnosis.case import Case
+from advisor.diagnosis.incidents import diagnose_with_reasons, explain_time
+from advisor.diagnosis.part_reasons import can_stop_requests, select_reasons
+from advisor.diagnosis.phases import LASTING_SECONDS, JudgedPart, join_parts, limit_phases
+from advisor.knowledge.defaults import USUAL_HANDOVER_SECONDS
+from advisor.model.incident import Incident
+from advisor.model.phase import IncidentPhase, PhaseKind
+from advisor.model.reason import Reason
+from advisor.model.signal import Window
+from advisor.model.signals import Episode, EpisodeKind
+from advisor.signals.samples.curves import select_scrapes
+
+if TYPE_CHECKING:
+    from advisor.signals.observations import Observations
+
+_MAX_CUTS: Final = 20
+_MAX_SLICES: Final = 8
+"""With these, an incident of any length costs a bounded number of diagnoses; its last minutes are always judged."""
+_MIN_PART_SECONDS: Final = 10.0
+"""Metrics, log and objects date the same stop a little differently."""
+_BEFORE_SECONDS: Final = 600.0
+
+
+class _Part(NamedTuple):
+    window: Window
+    is_rollout: bool = False
+
+
+@dataclass(frozen=True)
+class PhaseFinder:
+    """Finds the phases of the incidents in one observation; ``whole`` is the time of its samples."""
+
+    observed: "Observations"
+    whole: Window
+    measure: Measure
+    reasons: Sequence[Reason]
+    make_case: Callable[[Episode], Case]
+    min_scrapes: int
+
+    def add_phases(self, incident: Incident) -> Incident:
+        """Return an incident with its phases up to now. A new one that cannot be divided is left to its episode."""
+        *past, present = incident.list_phases()
+        is_new = not past and present.cause is None
+        start = present.since if is_new else max(present.since, present.until - 2.0 * self._lasting_seconds)
+        start = min((start, *self._list_rollouts(present)))
+        parts = list(self._cut(Window(start, max(start, incident.last_late)), incident))
+        if is_new and len(parts) == 1:
+            return replace(incident, phases=())
+        judged = (
+            self._judge(part, incident) for part in parts if part.is_rollout or part.window.end > self.whole.start
+        )
+        phases = join_parts((*past, present), judged)
+        if is_new and len(phases) == 1 and phases[0].kind is PhaseKind.QUEUE and incident.until is not None:
+            return replace(incident, phases=())
+        phases[-1] = replace(phases[-1], until=max(phases[-1].since, incident.last_late))
+        known = {phase.since: phase for phase in incident.phases}
+        return incident.with_phases(
+            limit_phases([self._complete(phase, known.get(phase.since), incident) for phase in phases])
+        )
+
+    def _complete(self, phase: IncidentPhase, known: IncidentPhase | None, incident: Incident) -> IncidentPhase:
+        """Add the waiting of a phase. One that has just ended gets the account of its whole time."""
+        if known is not None and phase == known and known is not incident.phases[-1]:
+            return phase
+        counted = known or IncidentPhase(since=phase.since, until=phase.since)
+        # The samples may no longer reach back to its begin.
+        added_seconds = self.measure.sum_waiting(Window(*sorted((counted.until, phase.until))))
+        seconds = counted.waiting_seconds + math.copysign(added_seconds, phase.until - counted.until)
+        has_ended = incident.until is not None or phase.until < incident.last_late
+        if has_ended and phase.kind is PhaseKind.QUEUE and phase.cause and phase.until > self.whole.start:
+            found = self._judge(_Part(Window(phase.since, phase.until)), incident).phase
+            if found.cause is phase.cause:
+                phase = replace(found, is_rollout=phase.is_rollout, next_step=phase.next_step, command=phase.command)
+        elif has_ended and known is not None and known.reason and known.has_cause_of(phase):
+            phase = replace(known, until=phase.until)
+        return replace(phase, waiting_seconds=round(max(0.0, seconds), 3))
+
+    @cached_property
+    def _lasting_seconds(self) -> float:
+        return max(LASTING_SECONDS, self.min_scrapes * self.observed.usual_pause_seconds)
+
+    def _list_outages(self, incident: Incident) -> list[Window]:
+        """Return the times in which the operator was down for longer than a rollout takes."""
+        gaps = self.observed.find_outages([Window(incident.since, incident.last_late)])
+        return [window for window in (*self.measure.downtimes, *gaps) if window.seconds >= USUAL_HANDOVER_SECONDS]
+
+    def _date_start(self, time: float) -> float:
+        """Return when a process began to count: one that ends a downtime first has to get the lease."""
+        ends = (down.end for down in self.measure.downtimes if down.seconds >= USUAL_HANDOVER_SECONDS)
+        return next((end for end in ends if 0.0 <= end - time <= USUAL_HANDOVER_SECONDS), time)
+
+    def _list_rollouts(self, present: IncidentPhase) -> list[float]:
+        """Return the rollouts that no phase has begun with yet."""
+        known_until = present.since + (LASTING_SECONDS if present.is_rollout else -_MIN_PART_SECONDS)
+        times = (time for time in map(self._date_start, self.observed.all_rollouts) if time > known_until)
+        return [max(time, present.since) for time in times]
+
+    def _list_changes(self, incident: Incident) -> Iterator[float]:
+        """Yield the times at which the operator or its writes stopped or resumed."""
+        for window in (*self._list_outages(incident), *self.observed.failing_writes):
+            yield from (window.start, window.end)
+        yield from map(self._date_start, self.observed.starts)
+        for reason in filter(can_stop_requests, self.reasons):
+            instants = (reason.first_seen, reason.resumed_at or (None if reason.is_ongoing else reason.last_seen))
+            yield from (datetime.fromisoformat(instant).timestamp() for instant in instants if instant)
+
+    def _cut(self, window: Window, incident: Incident) -> Iterator[_Part]:
+        rollouts = [time for time in self._list_rollouts(incident.list_phases()[-1]) if time < window.end]
+        cuts = [*rollouts, window.start, window.end]
+        for time in sorted(self._list_changes(incident), reverse=True):
+            if time in window and len(cuts) < _MAX_CUTS and all(abs(time - cut) >= _MIN_PART_SECONDS for cut in cuts):
+                cuts.append(time)
+        bounds = sorted(set(cuts))
+        for start, end in list(pairwise(bounds)) or [(window.start, window.end)]:
+            slices = pairwise(self._slice(start, end))
+            yield from (_Part(Window(since, until), since in rollouts) for since, until in slices)
+
+    def _slice(self, start: float, end: float) -> list[float]:
+        """Return bounds that set the last minutes apart, and divide the sampled time before them evenly."""
+        first, last = max(start, self.whole.start), end - self._lasting_seconds
+        count = min(_MAX_SLICES, int((last - first) / self._lasting_seconds))
+        return [start, *(first + (last - first) * step / count for step in range(1, count + 1)), end]
+
+    def _judge(self, part: _Part, incident: Incident) -> JudgedPart:
+        window = part.window
+        gaps = self.observed.find_outages([Window(incident.since, incident.last_late)])
+        is_down = any(2.0 * gap.overlap(window.start, window.end) > window.seconds for gap in gaps)
+        sampled = Window(max(window.start, self.whole.start), max(window.end, self.whole.start))
+        case = self.make_case(Episode(EpisodeKind.LOAD, sampled, "a part of an incident", is_outage=is_down))
+        diagnosis = diagnose_with_reasons(case, self.reasons)
+        reasons = select_reasons(self.reasons, window, case, self.measure, is_first=window.start <= incident.since)
+        narrowed, before = self.measure.narrow(incident, window), self._make_case_before(incident)
+        phase, _, _ = explain_time(narrowed, diagnosis, before, reasons, self.measure)
+        is_sampled = len(select_scrapes(self.observed.scrapes, sampled)) >= self.min_scrapes
+        # The first seconds of a new process show only its handover and its initial list.
+        is_too_short = phase.kind is PhaseKind.QUEUE and not (is_sampled and sampled.seconds >= LASTING_SECONDS / 2.0)
+        # Metrics assume that failures last until a write succeeds; that continues a phase, but begins none.
+        is_failing = phase.kind is PhaseKind.FAILING_WRITES
+        if is_too_short or (is_failing and not phase.reason and not self.observed.count_failed_writes(sampled)):
+            phase = IncidentPhase(since=window.start, until=window.end)
+        return JudgedPart(
+            replace(phase, is_rollout=part.is_rollout),
+            has_lasted=is_sampled and sampled.seconds >= self._lasting_seconds - 1.0,
+            shown=frozenset(finding.code for finding in diagnosis.findings),
+        )
+
+    def _make_case_before(self, incident: Incident) -> Case | None:
+        """Return the calm time before an incident, with which its writes are compared."""
+        window = Window(min(incident.since, max(self.whole.start, incident.since - _BEFORE_SECONDS)), incident.since)
+        return self.make_case(Episode(EpisodeKind.LOAD, window, "before an incident")) if window.seconds else None

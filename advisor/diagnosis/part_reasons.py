@@ -1,0 +1,59 @@
+"""The reasons that apply in a part of an incident. They are stated for its whole time, as it is at the end."""
+
+from collections.abc import Iterable
+from typing import Final
+
+from msgspec.structs import replace
+
+from advisor.delay.measure import Measure
+from advisor.diagnosis.case import Case
+from advisor.diagnosis.incidents import EXITS, RECOVERY_SECONDS, get_process_start
+from advisor.model.formatting import format_instant
+from advisor.model.incident import DelayOrigin
+from advisor.model.reason import Owner, Reason, ReasonKind
+from advisor.model.signal import Window
+from advisor.reasons.component import Stage
+from advisor.reasons.kinds import PAGES, get_owner
+from advisor.signals.requests.stops import FAILING_SHARE
+
+_SKEW_SECONDS: Final = 10.0
+
+
+def can_stop_requests(reason: Reason) -> bool:
+    """Whether a reason is of a sort that stops the operator, or its writes for everybody."""
+    may_be_platform = get_owner(reason) is Owner.PLATFORM or reason.kind is ReasonKind.ADMISSION_DENIED
+    return reason.is_operator or (PAGES[reason.kind].stage is Stage.REQUEST and may_be_platform)
+
+
+def select_reasons(
+    reasons: Iterable[Reason], window: Window, case: Case, measure: Measure, *, is_first: bool
+) -> list[Reason]:
+    """Return the reasons as they were in a part; ``is_first`` if the incident begins with it."""
+    middle = format_instant((window.start + window.end) / 2.0)
+    served_count = measure.count_flow(window).served_count if measure.delay.origin is DelayOrigin.REQUESTS else 0.0
+
+    def applies(reason: Reason) -> bool:
+        if reason.is_operator:
+            return is_first or not _is_exit_before(reason, window, case)
+        if reason.retry_by is not None:
+            # Objects that were woken still state their last failure while they queue.
+            return reason.object_count > 2.0 * case.waiting_peak
+        return bool(reason.loops) or reason.object_count >= FAILING_SHARE * (reason.object_count + served_count)
+
+    then = (_restate(reason) if middle < (reason.resumed_at or "") else reason for reason in reasons)
+    return list(filter(applies, then))
+
+
+def _is_exit_before(reason: Reason, window: Window, case: Case) -> bool:
+    """Whether one process has run throughout a part; its Pod goes on showing the last exit for minutes."""
+    started_at = get_process_start(case)
+    if reason.kind not in EXITS or started_at is None or started_at > window.start + _SKEW_SECONDS:
+        return False
+    return reason.last_seen <= format_instant(started_at + RECOVERY_SECONDS)
+
+
+def _restate(reason: Reason) -> Reason:
+    """Return a reason that only awaits a retry as it was while its cause lasted."""
+    page = PAGES[reason.kind]
+    summary = f"Requests were held up: {page.meaning}"
+    return replace(reason, summary=summary, fix=page.fix, next_step="", retry_by=None, resumed_at=None)

@@ -1,0 +1,109 @@
+"""Joins the judged parts of an incident into its phases.
+
+A stop of the operator or of its writes begins a phase immediately, and so does a rollout. Any other change has to last.
+So a crash loop or an intermittent failure is one phase, and the noise of a minute is none.
+"""
+
+from collections.abc import Iterable, Sequence
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from advisor.model.finding import FindingCode
+from advisor.model.phase import IncidentPhase, PhaseKind
+from advisor.reasons.holds import BACKOFF_SECONDS
+
+LASTING_SECONDS: Final = 90.0
+"""A queue's cause is judged on this much data: longer than the catch-up after a restart, and short enough to be
+known within two minutes."""
+BACKLOG_CAUSES: Final = (FindingCode.WORKERS_SATURATED, FindingCode.RESYNC_LOAD, FindingCode.PRIORITY_STARVATION)
+"""These say no more than that there is a backlog, which any other cause leaves behind."""
+_MAX_PHASES: Final = 30
+
+
+class JudgedPart(NamedTuple):
+    """A time that was judged by itself."""
+
+    phase: IncidentPhase
+    has_lasted: bool = True  # it is long enough to show a queue's cause
+    shown: frozenset[FindingCode] = frozenset()  # all its findings, whatever their severity
+
+
+def join_parts(phases: Sequence[IncidentPhase], parts: Iterable[JudgedPart]) -> list[IncidentPhase]:
+    """Return some phases after the parts that follow, of which the first may lie in the last phase.
+
+    Only that phase can change; the others are past.
+    """
+    joined = list(phases)
+    for part in parts:
+        present, found = joined[-1], part.phase
+        if not _begins_phase(present, part):
+            joined[-1] = _continue(present, found)
+        elif found.since <= present.since or _is_lead_in(present, found):
+            joined[-1] = replace(found, since=present.since, is_rollout=present.is_rollout or found.is_rollout)
+        elif len(joined) > 1 and _is_pause(joined[-2], present, found):
+            joined[-2:] = [_continue(joined[-2], found)]
+        else:
+            joined[-1:] = [replace(present, until=found.since), found]
+    return joined
+
+
+def _begins_phase(present: IncidentPhase, part: JudgedPart) -> bool:
+    found = part.phase
+    if found.is_rollout:
+        return True
+    if found.kind is not PhaseKind.QUEUE:
+        # What first is only a silence later gets its reason, and a crash loop has several.
+        return found.kind is not present.kind or (found.kind is not PhaseKind.DOWN and not present.has_cause_of(found))
+    if present.kind is not PhaseKind.QUEUE:
+        # Keys in back-off are in no queue, so idle workers do not show that failures are over.
+        is_over = present.kind is PhaseKind.DOWN or found.cause not in (None, present.cause)
+        return is_over and part.has_lasted and found.since > present.since
+    return part.has_lasted and _has_other_cause(present, part)
+
+
+def _has_other_cause(present: IncidentPhase, part: JudgedPart) -> bool:
+    """Whether something has changed. Two findings that both hold all the time may lead in turn by chance."""
+    old, new = present.cause, part.phase.cause
+    if old is None or new is None or old is new:
+        return False
+    if old not in part.shown:
+        return True
+    return new not in BACKLOG_CAUSES and (old in BACKLOG_CAUSES or new not in present.findings)
+
+
+def _continue(present: IncidentPhase, found: IncidentPhase) -> IncidentPhase:
+    """Return a phase up to the end of a part. It takes the newer evidence for its cause, unless that says less."""
+    if found.kind is not present.kind or found.cause is None or (present.reason and not found.reason):
+        return replace(present, until=found.until)
+    is_named_better = present.kind is PhaseKind.DOWN and (found.reason or present.cause is FindingCode.OPERATOR_FAILS)
+    if present.cause not in (None, found.cause) and not is_named_better:
+        return replace(present, until=found.until)
+    step = (present.next_step, present.command) if present.cause is found.cause else ("", "")
+    return replace(found, since=present.since, is_rollout=present.is_rollout, next_step=step[0], command=step[1])
+
+
+def _is_lead_in(present: IncidentPhase, found: IncidentPhase) -> bool:
+    """Whether a phase was only the time until the next one showed: it is short, and nothing was said about it."""
+    is_short = found.since - present.since < LASTING_SECONDS
+    return is_short and present.kind is PhaseKind.QUEUE and (present.cause is None or not present.next_step)
+
+
+def _is_pause(before: IncidentPhase, present: IncidentPhase, found: IncidentPhase) -> bool:
+    """Whether a stop has only paused, as between the exits of a crash loop."""
+    is_same_stop = found.kind is before.kind is not PhaseKind.QUEUE and before.has_cause_of(found)
+    is_short = found.since - present.since < BACKOFF_SECONDS
+    is_calm = present.kind in (PhaseKind.QUEUE, PhaseKind.BACK_OFF)
+    return is_same_stop and is_short and is_calm and not (present.is_rollout or found.is_rollout)
+
+
+def limit_phases(phases: Sequence[IncidentPhase]) -> tuple[IncidentPhase, ...]:
+    """Keep an incident of days small: the past phases with the least waiting go into the one before them."""
+    kept = list(phases)
+    while len(kept) > _MAX_PHASES:
+        index = min(range(1, len(kept) - 1), key=lambda place: kept[place].waiting_seconds)
+        before, dropped = kept[index - 1], kept.pop(index)
+        kept[index - 1] = replace(
+            before, until=dropped.until, waiting_seconds=before.waiting_seconds + dropped.waiting_seconds
+        )
+    return tuple(kept)

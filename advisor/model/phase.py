@@ -1,0 +1,80 @@
+"""The phases of an incident, and how its backlog develops. Times are Unix seconds."""
+
+import enum
+from collections.abc import Sequence
+
+import msgspec
+
+from advisor.model.finding import Finding, FindingCode
+from advisor.model.reason import ReasonKind
+from advisor.model.worker_time import WorkerTime
+
+
+class PhaseKind(enum.StrEnum):
+    """What the requests of a phase wait for."""
+
+    QUEUE = "queue"
+    FAILING_WRITES = "failing-writes"
+    BACK_OFF = "back-off"  # writes succeed again, but those that failed await their retry
+    DOWN = "down"  # the operator does not run, or does not lead
+
+
+class IncidentPhase(msgspec.Struct, frozen=True, kw_only=True):
+    """A part of an incident that has one cause and one set of settings."""
+
+    since: float
+    until: float  # the begin of the next phase; of the last one, the time up to which it was judged
+    kind: PhaseKind = PhaseKind.QUEUE
+    is_rollout: bool = False  # it began with new settings
+    waiting_seconds: float = 0.0  # how long late requests waited in it, added up
+    cause: FindingCode | None = None  # null if the data leaves it open
+    reason: str = ""  # what the stated reason of that cause means
+    reason_kind: ReasonKind | None = None
+    quote: str = ""  # that statement
+    finding: Finding | None = None  # of the cause, with its evidence
+    findings: tuple[FindingCode, ...] = ()  # the others of its time
+    holders: tuple[str, ...] = ()
+    account: str = ""
+    worker_time: WorkerTime | None = None
+    next_step: str = ""  # the last that was advised in it
+    command: str = ""
+
+    def has_cause_of(self, other: "IncidentPhase") -> bool:
+        """Whether both call for the same action. A stated reason and its effect on the figures do."""
+        kinds = (self.reason_kind, other.reason_kind)
+        return self.cause is other.cause and (None in kinds or kinds[0] is kinds[1])
+
+
+def find_costliest(phases: Sequence[IncidentPhase]) -> IncidentPhase:
+    """Return the explained phase with the most waiting; a back-off counts for the failures that it follows."""
+    seconds = [phase.waiting_seconds for phase in phases]
+    for index in range(1, len(phases)):
+        if (phases[index - 1].kind, phases[index].kind) == (PhaseKind.FAILING_WRITES, PhaseKind.BACK_OFF):
+            seconds[index - 1] += seconds[index]
+    return phases[max(range(len(phases)), key=lambda index: (phases[index].cause is not None, seconds[index]))]
+
+
+class BacklogTrend(enum.StrEnum):
+    """How the backlog of an ongoing incident develops."""
+
+    DRAINS = "drains"
+    GROWS = "grows"
+    STEADY = "steady"  # the rates differ by no more than chance
+    AWAITS_RETRIES = "awaits-retries"
+    STOPPED = "stopped"
+
+
+class Outlook(msgspec.Struct, frozen=True, kw_only=True):
+    """How an ongoing incident is going at ``time``.
+
+    It counts requests, each once. Metrics show none, so from them it counts the keys of the operator's queues.
+    """
+
+    time: float
+    trend: BacklogTrend
+    waiting_count: int
+    served_per_minute: float
+    arriving_per_minute: float
+    clears_at: float | None = None  # only of a backlog that drains
+    served_before_per_minute: float | None = None  # only soon after a rollout
+    counts_requests: bool = True

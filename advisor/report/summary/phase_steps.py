@@ -1,0 +1,32 @@
+"""The step that each phase of a report's incidents keeps."""
+
+from msgspec.structs import replace
+
+from advisor.model.incident import Incident
+from advisor.model.phase import IncidentPhase
+from advisor.model.report import Report
+from advisor.report.summary.headline import get_leading_incident
+from advisor.report.summary.next_step import NextStep, is_command, list_steps, make_next_step, make_sentence
+
+
+def add_steps(report: Report) -> Report:
+    """Return a report whose present phase has its next step. Past phases keep theirs, or get that of their finding."""
+    return replace(report, incidents=tuple(_add_to_incident(incident, report) for incident in report.incidents))
+
+
+def _add_to_incident(incident: Incident, report: Report) -> Incident:
+    def add_step(phase: IncidentPhase) -> IncidentPhase:
+        is_present = phase is incident.leading_phase and incident.until is None
+        if phase.next_step and not is_present:
+            return phase
+        is_leading = phase is incident.leading_phase and incident is get_leading_incident(report)
+        step = make_next_step(report) if is_present or is_leading else _get_own_step(phase)
+        return replace(phase, next_step=step.text, command=step.command)
+
+    return replace(incident, phases=tuple(map(add_step, incident.phases)))
+
+
+def _get_own_step(phase: IncidentPhase) -> NextStep:
+    steps = list(filter(None, list_steps(() if phase.finding is None else phase.finding.next_steps)))
+    text = next((make_sentence(step) for step in steps if not is_command(step)), "")
+    return NextStep(text, next(filter(is_command, steps), ""))

@@ -1,0 +1,79 @@
+"""What happened in an incident, in order: its phases, rollouts and notices."""
+
+from collections.abc import Iterator, Sequence
+from operator import itemgetter
+from typing import Final
+
+from flask import url_for
+
+from advisor.model.formatting import capitalise, format_age
+from advisor.model.incident import Incident
+from advisor.model.phase import IncidentPhase
+from advisor.model.signal import Window
+from advisor.report.charts import Mark
+from advisor.report.document_model import Row, Span, Table
+from advisor.report.summary.phase_wording import describe_phase_cause
+from advisor.service.record.values import Delivery, Ending, RecordedIncident
+from advisor.service.state.change_log import Change
+from advisor.service.web.page_layout import make_time_span
+from advisor.service.web.pages.components import use_arrows
+
+_HEADS: Final = ("time", "event", "what happened", "advice at that time")
+_NOTICES: Final = {"new": "The begin", "worse": "A further action", "resolved": "The end", "past": "The incident"}
+_SIGHTING_SECONDS: Final = 900.0
+"""A change of settings may be dated by the report that first showed it."""
+
+
+def mark_phases(incident: Incident) -> list[Mark]:
+    """Mark each phase by its number in the timeline, in alternating shades."""
+    return [
+        Mark(window.start, window.end, "incident" if number % 2 else "alternate incident", f"phase {number}")
+        for number, window in enumerate(incident.list_phase_windows(), start=1)
+    ]
+
+
+def make_timeline(recorded: RecordedIncident, changes: Sequence[Change], deliveries: Sequence[Delivery]) -> Table:
+    """Build a row for each event."""
+    incident = recorded.incident
+    events = [*_list_rollouts(recorded, changes), *_list_phases(incident)]
+    for sent in deliveries:
+        text = f"{_NOTICES.get(sent.kind, sent.kind)}, to {sent.receiver}: {sent.state.value}."
+        events.append((sent.time, ("Notice", text, "")))
+    if incident.until is not None:
+        text = "The last late request was served." if recorded.ending is Ending.OVER else "The end was not observed."
+        events.append((incident.until, ("End", text, "")))
+    rows = [(make_time_span(time), *cells) for time, cells in sorted(events, key=itemgetter(0))]
+    return Table("Timeline", _HEADS, rows)
+
+
+def _list_phases(incident: Incident) -> Iterator[tuple[float, Row]]:
+    phases = incident.list_phases()
+    for number, (phase, window) in enumerate(zip(phases, incident.list_phase_windows(), strict=True), start=1):
+        is_present = incident.until is None and number == len(phases)
+        name = Span(f"Phase {number}", "word", "critical" if is_present else "")
+        # The step of the present phase stands once on the page, where it is current.
+        yield (
+            phase.since,
+            (name, _describe(phase, window, is_present=is_present), "" if is_present else phase.next_step),
+        )
+
+
+def _describe(phase: IncidentPhase, window: Window, *, is_present: bool) -> str:
+    cause = capitalise(describe_phase_cause(phase, is_over=not is_present))
+    length = format_age(window.seconds) + " so far" * is_present
+    cost = f"; late requests waited {format_age(phase.waiting_seconds)} in all" if phase.waiting_seconds else ""
+    evidence = phase.account or " ".join(phase.quote.split())
+    return f"{cause} ({length}{cost}). {'' if is_present else evidence}".rstrip()
+
+
+def _list_rollouts(recorded: RecordedIncident, changes: Sequence[Change]) -> Iterator[tuple[float, Row]]:
+    """Yield the changes of settings in the incident; one that began a phase has the time of that."""
+    incident, address = recorded.incident, url_for("pages.changes", name=recorded.operator)
+    begins = [phase.since for phase in incident.phases if phase.is_rollout]
+    for change in sorted(changes, key=lambda change: change.since):
+        near = (time for time in begins if abs(change.since - time) <= _SIGHTING_SECONDS)
+        time = min(near, key=lambda begin: abs(change.since - begin), default=change.since)
+        if incident.since <= time <= incident.last_late:
+            begins = [begin for begin in begins if begin != time]
+            yield time, ("Rollout", Span(use_arrows(change.description), href=address), "")
+    yield from ((time, ("Rollout", "The operator started with other settings.", "")) for time in begins)

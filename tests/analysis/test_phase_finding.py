@@ -1,0 +1,101 @@
+"""The phases that an analysis finds in metrics."""
+
+from itertools import accumulate
+
+import pytest
+
+from advisor import Options
+from advisor.analysis.diagnosing import diagnose_input
+from advisor.analysis.inputs.loading import LoadedInput
+from advisor.diagnosis.known_incidents import KnownIncident
+from advisor.model.inputs.source_data import Setup
+from advisor.model.report import SourceInfo
+from tests.signals.builders import observations, series
+from tests.signals.test_estimated_outages import drop, failed_scrapes, writes
+from tests.signals.test_operator_delay import TIMES, during, queue
+
+LAST = len(TIMES) - 1
+BACKLOG = queue("raycluster", depth=during(5, LAST, 60))
+
+
+def follow(found, *, until=LAST, known=None):
+    """The incident in the samples up to a scrape."""
+    cut = [
+        series(one.name, one.labels, samples)
+        for one in found
+        if (samples := {time: value for time, value in zip(one.times, one.values, strict=True) if time <= TIMES[until]})
+    ]
+    observed = observations(cut, setup=Setup(end=TIMES[until]))
+    info = SourceInfo(kind="recording", samples=1, log_lines=0, object_changes=0, window=observed.whole())
+    loaded = LoadedInput("operator", observed, (), info)
+    (incident,) = diagnose_input(loaded, Options()).incidents
+    if known is not None:
+        recorded = KnownIncident(incident.with_phases(known.phases))
+        (incident,) = diagnose_input(loaded, Options(), [recorded]).incidents
+    return incident
+
+
+def list_kinds(incident):
+    return [phase.kind.value for phase in incident.phases]
+
+
+def test_backlog_with_one_cause_is_one_phase():
+    assert list_kinds(follow(BACKLOG)) == ["queue"]
+
+
+def test_downtime_in_a_backlog_is_the_present_until_the_operator_has_served_for_a_while():
+    found = (*drop(BACKLOG, 20, 28), failed_scrapes(20, 28))
+    down, back, later = (follow(found, until=until) for until in (25, 30, LAST))
+    assert (list_kinds(down), down.cause) == (["queue", "down"], "operator-fails")
+    assert list_kinds(back) == ["queue", "down"]
+    assert list_kinds(later) == ["queue", "down", "queue"]
+    assert later.phases[1].since == pytest.approx(TIMES[20], abs=30)
+
+
+def test_pause_of_a_restart_is_no_phase():
+    assert list_kinds(follow((*drop(BACKLOG, 20, 21), failed_scrapes(20, 21)))) == ["queue"]
+
+
+def test_analysis_after_analysis_finds_the_phases_and_the_waiting_of_a_single_one():
+    found, incident = (*drop(BACKLOG, 20, 28), failed_scrapes(20, 28)), None
+    for until in (12, 19, 24, 31, 35, LAST):
+        incident = follow(found, until=until, known=incident)
+    single = follow(found)
+    assert [phase.since for phase in incident.phases] == [phase.since for phase in single.phases]
+    assert incident.phases[-1].waiting_seconds == pytest.approx(single.phases[-1].waiting_seconds, rel=0.3)
+
+
+def test_rollout_begins_a_phase_that_is_not_judged_by_the_time_before_it():
+    workers = "controller_runtime_max_concurrent_reconciles"
+    found = [
+        *(one for one in BACKLOG if one.name != workers),
+        series(workers, {"controller": "raycluster"}, dict(zip(TIMES, during(20, LAST, 4, usual=1), strict=True))),
+        series("process_start_time_seconds", {}, {time: 590.0 if time > 590 else -999.0 for time in TIMES}),
+    ]
+    incident = follow(found, until=21)
+    assert [(phase.is_rollout, phase.since) for phase in incident.phases[1:]] == [(True, 590)]
+    assert incident.cause is None
+
+
+FAILING = (writes("POST", "500", during(18, 20, 50)), writes("POST", "201", during(18, LAST, 0, usual=5)))
+
+
+def test_failures_before_a_downtime_begin_no_phase_after_it():
+    drained, renewals = queue("raycluster", depth=during(5, 17, 60)), writes("PUT", "200", [15] * len(TIMES))
+    found = (*drop((*drained, *FAILING, renewals), 23, 30), failed_scrapes(23, 30))
+    assert list_kinds(follow(found, until=33)) == ["queue", "failing-writes", "down"]
+
+
+@pytest.mark.parametrize(("renewals", "cause"), [(0, "not-leader"), (15, "operator-fails")])
+def test_exit_after_updates_that_all_failed_is_a_lost_lease(renewals, cause):
+    updates = (writes("PUT", "500", during(20, 20, 5)), writes("PUT", "200", during(20, 20, renewals, usual=15)))
+    assert follow((*drop((*BACKLOG, *FAILING, *updates), 21, LAST), failed_scrapes(21, LAST))).cause == cause
+
+
+@pytest.mark.parametrize(("failures", "has_lost"), [(15, True), (0, False)])
+def test_process_that_cannot_get_the_lease_is_down_but_a_standby_is_not(failures, has_lost):
+    leads = series("leader_election_master_status", {"name": "ray-operator-leader"}, {t: t < 600 for t in TIMES})
+    totals = dict(zip(TIMES, accumulate(during(20, LAST, failures)), strict=True))
+    asks = series("rest_client_requests_total", {"code": "500", "method": "GET"}, totals)
+    incident = follow((*drop(BACKLOG, 20, LAST), *FAILING, leads, asks))
+    assert (incident.cause == "not-leader" and incident.phases[-1].kind == "down") is has_lost
