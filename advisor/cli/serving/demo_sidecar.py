@@ -93,6 +93,8 @@ class DemoSidecar:
                 self._embedded.add_change(line.t, change)
         if exposition is not None:
             self._data.add_scrape(time, exposition)
+        elif not self._operator.is_up:
+            self._data.add_failed_scrape(time)
         self._data.observer.advance(time)
         self._embedded.advance(time)
         self._time = time

@@ -103,6 +103,11 @@ class DemoOperator:
         return self._operator.simulation.engine.now_ns / NANOSECONDS_PER_SECOND
 
     @property
+    def is_up(self) -> bool:
+        """Whether its process runs."""
+        return self._operator.is_up
+
+    @property
     def version(self) -> str:
         """Its KubeRay version."""
         return get_version(self._operator.simulation.settings)
@@ -212,6 +217,8 @@ def replay_history(
         exposition = operator.answer(SELECTION)
         if exposition is not None:
             observer.keep(operator, time, exposition)
+        elif operator.sidecar is not None:
+            operator.sidecar.read(time)
         # Halfway between two times at which chapters can begin.
         if step > scrapes_per_analysis and step % scrapes_per_analysis == scrapes_per_analysis // 2:
             observer.analyse(operator, time)
@@ -268,12 +275,13 @@ class _StoryWorkload:
         ]
         writer = Writer((_HOT_KEY,), chapter.writes_per_second, fault, end)
         settings = self._settings(chapter)
+        restart = Restart(begin, chapter.down_seconds or _DOWN_SECONDS, settings)
         slowdown = Slowdown(chapter.slow_factor, fault, end)
         self._simulation.plan(
             Workload(
                 arrivals=tuple(arrivals),
                 deletions=tuple(deletions),
-                restarts=() if settings is None else (Restart(begin, _DOWN_SECONDS, settings),),
+                restarts=(restart,) if settings is not None or chapter.down_seconds else (),
                 writers=(writer,) if chapter.writes_per_second else (),
                 slowdowns=() if chapter.slow_factor == 1.0 else (slowdown,),
             )

@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from itertools import accumulate
 from typing import Final, NamedTuple
 
+from advisor.knowledge.defaults import USUAL_HANDOVER_SECONDS
 from advisor.model.finding import FindingCode
 from advisor.model.report import Report
 from advisor.simulator.parameters import OperatorSettings
@@ -24,6 +25,7 @@ _MEASURED_SECONDS: Final = 75.0
 """Long enough for the service to notice new settings, let them settle and measure their effect."""
 _CALM_SECONDS: Final = 45.0
 """Added to a chapter with a fix: an incident is over only when no request has been late for a minute and a half."""
+_CRASH_SECONDS: Final = 105.0
 CLOSING_CHAPTER: Final = "stuck clusters"
 """The chapter in which the demo goes live; earlier chapters are replayed as history."""
 PERIODS: Final = 2
@@ -36,7 +38,8 @@ class Chapter:
 
     Load and fault begin after `pause_seconds`, and the last `calm_seconds` have only ordinary life.
     With `settings` the operator restarts at the beginning; those
-    named in `advised` are taken from the last report, and those in `kept` stay. `slow_factor` lengthens requests to
+    named in `advised` are taken from the last report, and those in `kept` stay. With `down_seconds` it
+    stops for that long instead. `slow_factor` lengthens requests to
     the API server. `writes_per_second` are those of a client that changes an annotation of one RayCluster. With
     `is_over_quota` the new clusters get no Pods, and are deleted at the end of the chapter.
     """
@@ -51,6 +54,7 @@ class Chapter:
     settings: OperatorSettings | None = None
     advised: tuple[str, ...] = ()
     kept: tuple[str, ...] = ()
+    down_seconds: float = 0.0
     slow_factor: float = 1.0
     writes_per_second: float = 0.0
     is_over_quota: bool = False
@@ -131,8 +135,17 @@ CHAPTERS: Final = (
         slow_factor=30.0,
     ),
     Chapter(
+        name="crash",
+        title="In the middle of that backlog, the operator crashes, and stays down.",
+        pause_seconds=USUAL_HANDOVER_SECONDS,  # until then it may be an ordinary restart
+        seconds=_CRASH_SECONDS,
+        down_seconds=_CRASH_SECONDS,
+        expected=FindingCode.OPERATOR_FAILS,
+        clusters_per_second=0.4,
+    ),
+    Chapter(
         name="fixed",
-        title="The API server has recovered.",
+        title="The operator runs again, and the API server has recovered.",
         pause_seconds=_DRAIN_SECONDS,
         seconds=90.0 + _CALM_SECONDS,  # its backlog has to drain first
         calm_seconds=_CALM_SECONDS,

@@ -76,6 +76,8 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
         faults = ["workers-saturated", "client-throttled", "hot-key", "api-server-slow", "error-retries"]
         assert sorted(faults, key=lambda fault: first_reports[fault]) == faults
         check_stuck_clusters_lead(decode_report(get(port, f"/api/v1/reports/{first_reports[faults[-1]]}")[1].encode()))
+        latest = json.loads(get(port, "/api/v1/operators/kuberay/incidents")[1])["incidents"][0]
+        assert [phase["cause"] for phase in latest["phases"]][:2] == ["api-server-slow", "operator-fails"]
         assert 'state{operator="kuberay-staging",state="critical"} 0.0' in metrics
         changes = json.loads(get(port, "/api/v1/operators/kuberay/changes")[1])["changes"]
         assert [([move["setting"] for move in step["settings"]], step["outcome"]) for step in changes] == [

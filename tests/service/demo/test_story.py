@@ -134,12 +134,13 @@ def test_last_report_leads_with_the_stuck_clusters(replayed_story: tuple[PhaseOb
     check_stuck_clusters_lead(decode_report(store.document(store.latest(MAIN).id)))
 
 
-def test_story_has_five_faults_between_healthy_chapters() -> None:
+def test_story_has_six_faults_between_healthy_chapters() -> None:
     assert [chapter.expected for chapter in CHAPTERS if chapter.is_fault] == [
         FindingCode.WORKERS_SATURATED,
         FindingCode.CLIENT_THROTTLED,
         FindingCode.HOT_KEY,
         FindingCode.API_SERVER_SLOW,
+        FindingCode.OPERATOR_FAILS,
         FindingCode.ERROR_RETRIES,
     ]
     assert CHAPTERS[0].expected is CHAPTERS[-2].expected is FindingCode.HEALTHY
