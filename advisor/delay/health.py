@@ -160,7 +160,7 @@ class Health:
         self._last: Scrape | None = None
         self._pause_seconds = _FIRST_PAUSE_SECONDS
         self._queues: dict[str, _QueueProgress] = {}
-        self._returned_at = self._read_forbidden_at = self.failed_at = -math.inf
+        self._returned_at = self._started_at = self._read_forbidden_at = self.failed_at = -math.inf
 
     def add(self, scrape: Scrape) -> None:
         """Add the next scrape."""
@@ -168,7 +168,10 @@ class Health:
         if before is not None and scrape.time <= before.time:
             return
         known = ((queue, self._queues[name].last) for name, queue in scrape.queues.items() if name in self._queues)
-        if self._is_down(scrape.time) or any(queue.handed_out < last.handed_out for queue, last in known):
+        is_new = before is None or not before.queues or any(queue.handed_out < last.handed_out for queue, last in known)
+        if is_new:
+            self._started_at = scrape.time
+        if is_new or self._is_down(scrape.time):
             self._queues, self._returned_at = {}, scrape.time
         if before is not None:
             self._pause_seconds = scrape.time - before.time
@@ -191,7 +194,7 @@ class Health:
 
     def get_working_since(self, now: float) -> float | None:
         """Return the first scrape that showed the present process at work; None while none does."""
-        return None if self._is_down(now) else self._returned_at
+        return None if self._is_down(now) else self._started_at
 
     def get_drained_at(self, kind: str) -> float:
         """Return the time up to which the operator has dealt with all that was queued of a kind."""

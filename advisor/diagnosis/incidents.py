@@ -230,9 +230,13 @@ def _has_lost_lease(incident: Incident, case: Case, causes: Sequence[Finding], *
     """Whether a time follows from the loss of the lease. The writes that failed beside it matter only afterwards."""
     if any(found.code is FindingCode.NOT_LEADER for found in causes):
         return True
-    early = Window(incident.since - RECOVERY_SECONDS, (incident.since + incident.last_late) / 2.0)
-    is_stopped = is_down or covers_most(case.signals.failing_writes, incident)
-    return is_stopped and any(lost.start <= early.end and lost.end >= early.start for lost in case.signals.lost_leases)
+    if not (is_down or covers_most(case.signals.failing_writes, incident)):
+        return False
+    # An operator that is short of time stops answering its scrapes before it exits.
+    latest = incident.last_late if is_down else (incident.since + incident.last_late) / 2.0
+    return any(
+        lost.start <= latest and lost.end >= incident.since - RECOVERY_SECONDS for lost in case.signals.lost_leases
+    )
 
 
 def _find_kind(finding: Finding, reason: Reason | None, wait: WaitCause) -> PhaseKind:

@@ -2,12 +2,16 @@
 
 import enum
 from collections.abc import Sequence
+from typing import Final
 
 import msgspec
 
 from advisor.model.finding import Finding, FindingCode
 from advisor.model.reason import ReasonKind
 from advisor.model.worker_time import WorkerTime
+
+_MEASURING_SECONDS: Final = 180.0
+"""A new process takes over within a minute, and Prometheus has four scrapes of it two minutes later."""
 
 
 class PhaseKind(enum.StrEnum):
@@ -38,6 +42,11 @@ class IncidentPhase(msgspec.Struct, frozen=True, kw_only=True):
     worker_time: WorkerTime | None = None
     next_step: str = ""  # the last that was advised in it
     command: str = ""
+
+    @property
+    def is_new_rollout(self) -> bool:
+        """Whether it began with a rollout, too recently to have a cause."""
+        return self.is_rollout and self.cause is None and self.until - self.since < _MEASURING_SECONDS
 
     def has_cause_of(self, other: "IncidentPhase") -> bool:
         """Whether both call for the same action. A stated reason and its effect on the figures do."""

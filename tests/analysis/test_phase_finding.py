@@ -74,7 +74,7 @@ def test_rollout_begins_a_phase_that_is_not_judged_by_the_time_before_it():
     ]
     incident = follow(found, until=21)
     assert [(phase.is_rollout, phase.since) for phase in incident.phases[1:]] == [(True, 590)]
-    assert incident.cause is None
+    assert incident.leading_phase.is_new_rollout
 
 
 FAILING = (writes("POST", "500", during(18, 20, 50)), writes("POST", "201", during(18, LAST, 0, usual=5)))

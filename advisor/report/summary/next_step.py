@@ -14,6 +14,7 @@ from advisor.model.advice import Direction, HardLoad, KnobAdvice, Status
 from advisor.model.finding import Question, Severity
 from advisor.model.formatting import capitalise, format_setting, uncapitalise
 from advisor.model.inputs.change import ChangedSetting
+from advisor.model.phase import PhaseKind
 from advisor.model.reason import ReasonKind
 from advisor.model.report import Report
 from advisor.report.summary.headline import (
@@ -93,6 +94,8 @@ def _make_own_step(report: Report) -> NextStep:
     first = report.findings[0]
     if report.change is not None and is_going_back(report, report.change.settings):
         return NextStep(describe_going_back(report, report.change.settings), changes_settings=True)
+    if _awaits_rollout(report):
+        return NextStep("Change nothing for a minute: the new settings are being measured.")
     if _is_about_overload(report):
         return NextStep(
             make_sentence(f"{describe_changes(report)}: more workers only overload the API server or a webhook"),
@@ -138,10 +141,17 @@ def is_step_back(report: Report) -> bool:
     return lowers_workers(report.advice) and any(load.capacity for load in loads)
 
 
+def _awaits_rollout(report: Report) -> bool:
+    """Whether an incident goes on after a rollout, with too little data for its cause."""
+    return report.ongoing_incident is not None and report.ongoing_incident.leading_phase.is_new_rollout
+
+
 def _is_about_overload(report: Report) -> bool:
     """Whether the advice steps back, and the leading incident is that of the load which has met the capacity."""
     incident = get_leading_incident(report)
     if incident is None or report.recommendation is None or not is_step_back(report):
+        return False
+    if incident.leading_phase.kind is PhaseKind.DOWN:  # first it has to run again
         return False
     occurrences = (seen for load in report.recommendation.loads if load.capacity for seen in load.occurrences)
     return any(seen.since < incident.last_late and incident.since < seen.until for seen in occurrences)

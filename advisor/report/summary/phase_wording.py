@@ -14,11 +14,10 @@ _MAX_MINUTES: Final = 120
 
 def describe_phase_cause(phase: IncidentPhase, *, is_over: bool) -> str:
     """Return the cause of a phase as a part of a sentence."""
+    if phase.is_new_rollout and not is_over:
+        return "new settings were rolled out, and their effect is not known yet"
     if phase.cause is None:
-        is_young = phase.is_rollout and not is_over
-        return (
-            "new settings were rolled out, and their effect is not known yet" if is_young else "the cause is not proven"
-        )
+        return "the cause is not proven"
     rule = rule_for(phase.cause)
     return uncapitalise(phase.reason or (is_over and rule.past_title) or rule.title)
 
