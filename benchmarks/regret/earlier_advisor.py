@@ -17,16 +17,16 @@ EARLIER: Final = "41a8d26"
 _ROOT: Final = Path(__file__).parents[2]
 
 
-def extract_earlier(cache: Path) -> Path:
-    """Return a folder with that commit's package, which is extracted if missing."""
-    folder = cache / EARLIER
+def extract_earlier(cache: Path, commit: str = EARLIER) -> Path:
+    """Return a folder with a commit's package, which is extracted if missing."""
+    folder = cache / commit
     if not folder.exists():
-        archive = subprocess.run(["git", "archive", EARLIER, "advisor"], cwd=_ROOT, stdout=subprocess.PIPE, check=False)
+        archive = subprocess.run(["git", "archive", commit, "advisor"], cwd=_ROOT, stdout=subprocess.PIPE, check=False)
         if archive.returncode:
-            raise SystemExit(f"commit {EARLIER} cannot be read: fetch the whole history, or pass --without-earlier")
+            raise SystemExit(f"commit {commit} cannot be read: fetch the whole history, or pass --without-earlier")
         cache.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(dir=cache) as parent:
-            partial = Path(parent, EARLIER)
+            partial = Path(parent, commit)
             partial.mkdir()
             subprocess.run(["tar", "-xf", "-"], cwd=partial, input=archive.stdout, check=True)
             partial.rename(folder)
