@@ -3,7 +3,7 @@
 import itertools
 import re
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Final
 
@@ -18,6 +18,9 @@ _BUSY: Final = "workers-saturated"
 _RETRIES: Final = "error-retries"
 _STOPPED: Final = "operator-fails"
 _INITIAL_LIST: Final = "resync-load"
+_SLOW_SERVER: Final = "api-server-slow"
+_SLOW_WRITE_SECONDS: Final = 0.1
+"""Twice the usual mean. Without a fault, writes take that long if the host lacks CPU."""
 _NEAR_SHARE: Final = 0.8
 """The product sees each change a little later, so a phase with nearly the most waiting counts too."""
 
@@ -72,6 +75,13 @@ def divide_into_phases(
         else:
             phases.append(TruePhase(begin, end, causes))
     return phases
+
+
+def add_slow_host(phases: Sequence[TruePhase], measure_write_seconds: Callable[[float, float], float]) -> None:
+    """Make a slow API server right for each backlog during which it was slow, although the driver did nothing."""
+    for phase in phases:
+        if BACKLOG in phase.causes and measure_write_seconds(phase.since, phase.until) >= _SLOW_WRITE_SECONDS:
+            phase.causes[BACKLOG] += (_SLOW_SERVER,)
 
 
 def has_one_cause(phases: Sequence[TruePhase]) -> bool:

@@ -30,6 +30,7 @@ from tests.lab.shift.channels import INSTALL_SECONDS, LOOP_GAUGE, STATE_SECONDS,
 from tests.lab.shift.driver import Shift
 from tests.lab.shift.exports import format_prometheus_samples
 from tests.lab.shift.monitoring import format_operator
+from tests.lab.shift.orders import ORDER_SECONDS, read_orders
 from tests.lab.shift.replayed_sidecar import ReplayedSidecar
 from tests.lab.shift.virtual_clock import VirtualClock, VirtualEvent
 from tests.prometheusserver.server import create_tsdb, running
@@ -38,7 +39,7 @@ from tests.support import HANG_SECONDS
 
 ANALYSIS_SECONDS: Final = 10.0
 """The virtual time that an analysis takes, with the start of its process."""
-_UNTIMED_THREADS: Final = ("server", "waitress", "sidecar", "Thread-")
+_UNTIMED_THREADS: Final = ("server", "waitress", "sidecar", "Thread-", "AnyIO")
 
 
 class _ReplayedAdvisor(Advisor):
@@ -106,6 +107,8 @@ def _run_service(
                 sidecar.advance(now)
             if rollouts and rollouts[0][0] <= now:
                 advisor.apply(configure(rollouts.pop(0)[1]))
+            if step % ORDER_SECONDS == 0:
+                said.append(Said(now, source, "orders", read_orders(client, source)))
             if step % STATE_SECONDS == 0:
                 said += [Said(now, source, channel, body) for channel, body in read_channels(client, source)]
                 if sidecar is not None:

@@ -10,6 +10,7 @@ from tests.lab.shift.channels import Said
 from tests.lab.shift.driver import Shift
 from tests.lab.shift.faults import FAULTS
 from tests.lab.shift.loops.scores import list_false_loops
+from tests.lab.shift.orders import Contradiction, list_contradictions
 from tests.lab.shift.phase_score import Cause, PhaseScore, list_phase_notices, list_readings, score_phases
 from tests.lab.shift.truth import TrueIncident, Truth
 
@@ -90,6 +91,7 @@ class Score:
     is_story: bool = False
     phases: list[PhaseScore] = field(default_factory=list)
     """One for each true incident, also for one that lasts to the end of the shift."""
+    contradictions: list[Contradiction] = field(default_factory=list)
 
 
 def score_source(shift: Shift, truth: Truth, source: str, statements: Iterable[Said]) -> Score:
@@ -131,6 +133,7 @@ def score_source(shift: Shift, truth: Truth, source: str, statements: Iterable[S
         list_false_loops(shift, said),
         bool(shift.story),
         phases,
+        list(list_contradictions(said, shift.settings)),
     )
 
 

@@ -2,7 +2,7 @@
 
 import random
 from dataclasses import replace as replace_fields
-from typing import Final
+from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
@@ -34,8 +34,6 @@ _SINGLE: Final = (
     "cpu-limit",
 )
 """The faults of the later incidents, which have one cause each."""
-_FAULT_SECONDS: Final = (240.0, 360.0)
-"""Longer than the four minutes after a change in which Prometheus is not judged."""
 _POD_SECONDS: Final = 0.085
 """A worker's time for each Pod without a webhook, with its share of the other writes."""
 _MAX_PODS_PER_SECOND: Final = 12.0
@@ -43,31 +41,56 @@ _MAX_PODS_PER_SECOND: Final = 12.0
 _WORKERS: Final = (4, 10)
 _MEAN_PODS: Final = 1.0 + sum(_WORKERS) / 2.0
 _JOB_SHARE: Final = 0.25
+_Range = tuple[float, float]
+
+
+class _Size(NamedTuple):
+    """The ranges from which an incident's parts are drawn."""
+
+    begin_seconds: float
+    backlog_seconds: _Range
+    fault_counts: tuple[int, ...]
+    fault_seconds: _Range
+    drain_seconds: _Range
+    webhook_seconds: tuple[_Range, ...]  # for each Pod during the drain
+
+
+_LONG: Final = _Size(
+    FIRST_FAULT_SECONDS, (200.0, 300.0), (2, 3, 3), (240.0, 360.0), (240.0, 330.0), ((0.0, 0.0), (0.0, 0.0), (0.2, 0.4))
+)
+"""Its faults outlast the four minutes after a change in which Prometheus is not judged."""
+_SHORT: Final = _Size(110.0, (150.0, 180.0), (2,), (165.0, 195.0), (150.0, 180.0), ((0.5, 0.8),))
+"""It drains behind a webhook, which needs few Pods and so little CPU."""
+_LONG_SHIFT_SECONDS: Final = 1500.0
 
 
 def draw_sequence(seed: int, seconds: float, release: KubeRayRelease) -> Plan:
-    """Draw the kinds, order and lengths of the faults; the long incident is over after about half an hour."""
+    """Draw the kinds, order and lengths of the faults; the incident is planned to end by minute 29.
+
+    In a shift of less than 25 minutes, it is smaller and ends by minute 15.
+    ."""
     args = ("--use-kubernetes-proxy=true",)
     settings = OperatorSettings(release=release, concurrency=1, cpu_limit_cores=1.0, args=args)
     plan = Plan(random.Random(seed), seconds, settings, Stock(finished_jobs=50))
     draw_ordinary_life(plan)
     # The copy adds to the same steps and happenings.
-    long_incident = replace_fields(plan, fault_seconds=_FAULT_SECONDS)
-    until = _draw_long_incident(long_incident, FIRST_FAULT_SECONDS)
-    later = replace_fields(plan, settings=long_incident.settings)
+    size = _LONG if seconds >= _LONG_SHIFT_SECONDS else _SHORT
+    incident = replace_fields(plan, fault_seconds=size.fault_seconds)
+    until = _draw_incident(incident, size)
+    later = replace_fields(plan, settings=incident.settings)
     draw_faults(later, plan.dice.sample(_SINGLE, len(_SINGLE)), until + RECOVERY_SECONDS, overlap_share=0.0)
     plan.steps.sort(key=lambda step: step.seconds)
     return plan
 
 
-def _draw_long_incident(plan: Plan, since: float) -> float:
+def _draw_incident(plan: Plan, size: _Size) -> float:
     """Return when the backlog is expected to have drained. Afterwards the plan has the settings of the rollout."""
     dice = plan.dice
-    names = [dice.choice(kinds) for kinds in (_FAILING, _STOPPING, _SLOWING)[: dice.choice((2, 3, 3))]]
+    names = [dice.choice(kinds) for kinds in (_FAILING, _STOPPING, _SLOWING)[: dice.choice(size.fault_counts)]]
     dice.shuffle(names)
     rollout_during = dice.choice(["backlog", *(name for name in names if name not in _STOPPING)])
 
-    faults_since = until = _draw_backlog(plan, since, has_rollout=rollout_during == "backlog")
+    faults_since = until = _draw_backlog(plan, size, has_rollout=rollout_during == "backlog")
     for name in names:
         # A fault may begin before the last one has ended.
         begin = until + dice.uniform(-45.0, 15.0)
@@ -76,12 +99,13 @@ def _draw_long_incident(plan: Plan, since: float) -> float:
             _roll_out(plan, begin, until)
         if name in _FAILING:
             plan.wake_all(until + dice.uniform(10.0, 45.0))
-    return _draw_drain(plan, faults_since, until)
+    return _draw_drain(plan, size, faults_since, until)
 
 
-def _draw_backlog(plan: Plan, since: float, *, has_rollout: bool) -> float:
+def _draw_backlog(plan: Plan, size: _Size, *, has_rollout: bool) -> float:
     """Let more arrive than gets past a slow webhook before the first fault."""
-    until, webhook_seconds = since + plan.dice.uniform(200.0, 300.0), plan.dice.uniform(0.5, 1.0)
+    since = size.begin_seconds
+    until, webhook_seconds = since + plan.dice.uniform(*size.backlog_seconds), plan.dice.uniform(0.5, 1.0)
     _slow_down_webhook(plan, since, until, webhook_seconds)
     if has_rollout:
         _roll_out(plan, since, until)
@@ -90,10 +114,10 @@ def _draw_backlog(plan: Plan, since: float, *, has_rollout: bool) -> float:
     return until
 
 
-def _draw_drain(plan: Plan, faults_since: float, since: float) -> float:
+def _draw_drain(plan: Plan, size: _Size, faults_since: float, since: float) -> float:
     """Let so much arrive during the faults that it takes minutes to serve, with or without a slow webhook."""
-    seconds = plan.dice.uniform(240.0, 330.0)
-    webhook_seconds = plan.dice.choice((0.0, 0.0, plan.dice.uniform(0.2, 0.4)))
+    seconds = plan.dice.uniform(*size.drain_seconds)
+    webhook_seconds = plan.dice.choice([low and plan.dice.uniform(low, high) for low, high in size.webhook_seconds])
     until = since + seconds
     if webhook_seconds:
         _slow_down_webhook(plan, since, until + RECOVERY_SECONDS / 2.0, webhook_seconds)

@@ -1,4 +1,7 @@
-"""The true share of each webhook and priority level; in the lab, the operator is their only busy client."""
+"""The true time of writes, and the share of each webhook and priority level.
+
+In the lab, the operator is their only busy client.
+"""
 
 import re
 from collections import defaultdict
@@ -17,6 +20,19 @@ _PARTS: Final = re.compile(
 _OPERATOR_TIMES: Final = re.compile(
     r"^(?:rest_client|workqueue)_(request|rate_limiter|work)_duration_seconds_sum\{.*\} (\S+)$", re.MULTILINE
 )
+_WRITES: Final = re.compile(
+    r"^rest_client_(request_duration_seconds_(?:sum|count)|rate_limiter_duration_seconds_sum)"
+    r'\{.*verb="(?!GET).*\} (\S+)$',
+    re.MULTILINE,
+)
+
+
+def measure_write_seconds(inputs: Path, since: float, until: float) -> float:
+    """Return the mean time of the operator's writes without their wait in its limiter; 0 before KubeRay 1.7."""
+    scrapes = (scrape for scrape in read_scrapes(inputs) if scrape.target == "operator")
+    writes = _sum_increases((scrape for scrape in scrapes if since <= scrape.time <= until), _WRITES)
+    seconds = writes["request_duration_seconds_sum"] - writes["rate_limiter_duration_seconds_sum"]
+    return seconds / max(1.0, writes["request_duration_seconds_count"])
 
 
 def measure_shares(inputs: Path, since: float, until: float) -> dict[str, float]:

@@ -102,6 +102,11 @@ def _judge_needless_notices(_source: str, scores: Sequence[Score]) -> Result:
     return Result(str(count), count == 0)
 
 
+def _judge_orders(_source: str, scores: Sequence[Score]) -> Result:
+    count = sum(len(score.contradictions) for score in scores)
+    return Result(str(count), count == 0)
+
+
 def _require_most(results: Sequence[bool]) -> Result:
     is_met = sum(results) >= _ESTIMATE_SHARE * len(results)
     return Result(f"{sum(results)} of {len(results)}", is_met) if results else _NOTHING
@@ -170,6 +175,7 @@ BARS: Final = (
     Bar("its baseline: always the workers", "", _judge_blaming_the_workers),
     Bar("further faults with a notice", "all", _judge_announcements),
     Bar("needless notices of a phase", "none", _judge_needless_notices),
+    Bar("orders of a running value, or beside a keep", "none", _judge_orders),
     Bar("readings of a drain with an estimate of its end", "4 of 5", _judge_estimates(_require_estimates)),
     Bar("estimates within a factor of 1.5 or 1 min", "4 of 5", _judge_estimates(_require_close_estimates)),
     Bar("their baseline: the backlog, extrapolated", "", _judge_extrapolation),
@@ -213,6 +219,8 @@ def format_details(shift: Shift, source: str, score: Score) -> Iterator[str]:
         yield f"{source}: minute {(truth.since - shift.start) / 60:.1f}, {faults}: begin {begins}; end {ends}; {said}"
     for own in score.phases:
         yield from (f"{source}: {line}" for line in _format_phase_details(shift.start, own))
+    for time, channel, text in score.contradictions:
+        yield f"{source}: minute {(time - shift.start) / 60:.1f}, {channel} {text}"
     for path in score.false_loops or ():
         yield f"{source}: false loop: {path}"
     for notice in score.false_notices:

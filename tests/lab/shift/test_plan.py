@@ -2,6 +2,8 @@
 
 import itertools
 
+import pytest
+
 from tests.lab.shift.faults import FAULTS, RECOVERY_SECONDS, draw_plan
 from tests.lab.shift.mistakes import MISTAKES
 from tests.lab.shift.plan import ROLLOUT, Plan
@@ -43,15 +45,18 @@ def test_platforms_differ_and_have_workers_for_their_running_jobs() -> None:
     }
 
 
-def test_sequence_has_faults_in_a_row_with_a_rollout_and_later_a_fault_by_itself() -> None:
+@pytest.mark.parametrize("seconds", [1490.0, 2700.0])
+def test_sequence_has_faults_in_a_row_with_a_rollout(seconds: float) -> None:
     orders = set()
     for seed in range(16):
-        plan = draw_sequence(seed, 2700.0, "1.8.0")
+        plan = draw_sequence(seed, seconds, "1.8.0")
         faults = sorted((happening for happening in plan.happenings if happening.causes), key=lambda one: one.since)
         gaps = [following.since - fault.until for fault, following in itertools.pairwise(faults)]
         in_a_row = faults[: 1 + len(list(itertools.takewhile(lambda gap: gap < 60.0, gaps)))]
         rollouts = [happening.since for happening in plan.happenings if happening.name == ROLLOUT]
-        assert 3 <= len(in_a_row) < len(faults)
+        assert len(in_a_row) >= 3
+        assert in_a_row[-1].until < seconds
+        assert len(in_a_row) < len(faults) or seconds < 2700.0
         assert all(gap >= RECOVERY_SECONDS / 2.0 for gap in gaps[len(in_a_row) - 1 :])
         assert in_a_row[0].since < min(rollouts) < in_a_row[-1].until
         assert plan.settings.concurrency == 1

@@ -97,6 +97,13 @@ def test_rollout_begins_a_phase_although_the_fault_stays(name: str, begins: list
     assert [since for since, _ in _list_phases(fault, Happening(name, 1300, 1300))] == begins
 
 
+def test_backlog_behind_writes_that_the_host_made_slow_may_blame_the_api_server() -> None:
+    requests = _make_requests(*[(1000, 1000)] * 20)
+    (incident,) = find_incidents(requests, [_OPERATOR_DOWN], lambda since, _until: 0.3 if since > 1000 else 0.05)
+    is_right = [phase.find_fault("api-server-slow", "") is not None for phase in incident.phases]
+    assert is_right == [False, False, True]
+
+
 def test_incident_with_several_faults_has_the_cause_with_the_most_waiting() -> None:
     requests = _make_requests(*[(1190, 620)] * 5, *[(1520, 290)] * 20)
     (incident,) = find_incidents(requests, [_DEAD_WEBHOOK, _OPERATOR_DOWN])

@@ -6,7 +6,8 @@ It is computed from the raw inputs alone, without any code of the product.
 import re
 import statistics
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -15,9 +16,16 @@ import msgspec
 from tests.lab.shift.driver import Shift
 from tests.lab.shift.faults import HOT_KEY
 from tests.lab.shift.inputs import read_log, read_scrapes, read_watches
-from tests.lab.shift.phases import TruePhase, divide_into_phases, has_one_cause, list_main_causes, read_stated_phases
+from tests.lab.shift.phases import (
+    TruePhase,
+    add_slow_host,
+    divide_into_phases,
+    has_one_cause,
+    list_main_causes,
+    read_stated_phases,
+)
 from tests.lab.shift.plan import ROLLOUT, Happening
-from tests.lab.shift.server_parts import measure_shares
+from tests.lab.shift.server_parts import measure_shares, measure_write_seconds
 from tests.lab.shift.waits import OBJECTIVE_SECONDS, Request, Turn, list_requests
 
 _LATE_SHARE: Final = 0.05
@@ -64,7 +72,11 @@ class Truth(msgspec.Struct):
     """The operator's own counts by controller, since the first scrape and over its restarts."""
 
 
-def find_incidents(requests: Sequence[Request], happenings: Sequence[Happening]) -> list[TrueIncident]:
+def find_incidents(
+    requests: Sequence[Request],
+    happenings: Sequence[Happening],
+    measure_writes: Callable[[float, float], float] = lambda _since, _until: 0.0,
+) -> list[TrueIncident]:
     """Return the periods in which more than 5 % of a category's requests were late, except a rollout's handover."""
     incidents = []
     for period, late in _group_late_requests(requests):
@@ -84,6 +96,7 @@ def find_incidents(requests: Sequence[Request], happenings: Sequence[Happening])
         decisive = [fault for fault in faults if fault.name != HOT_KEY] or faults
         causes = sorted({cause for fault in decisive for cause in fault.causes})
         phases = divide_into_phases(period.since, period.until, decisive, happenings) if faults else []
+        add_slow_host(phases, measure_writes)
         if not has_one_cause(phases):
             causes = list_main_causes(phases, late)
         median = statistics.median(_sum_delay_seconds(request, period) for request in late)
@@ -151,7 +164,7 @@ def find_truth(shift: Shift, inputs: Path) -> Truth:
     planned = [happening.since for happening in shift.happenings if happening.name == ROLLOUT]
     times = (time for time, _ in shift.settings[1:] if all(abs(time - one) > _HANDOVER_SECONDS for one in planned))
     rollouts = [Happening(ROLLOUT, time, time) for time in times]
-    incidents = find_incidents(requests, [*shift.happenings, *rollouts])
+    incidents = find_incidents(requests, [*shift.happenings, *rollouts], partial(measure_write_seconds, inputs))
     stated = read_stated_phases(inputs.parent, shift.start)
     for incident in incidents:
         if own := [phase for phase in stated if phase.since < incident.until and incident.since < phase.until]:
