@@ -55,7 +55,7 @@ class PhaseFinder:
         *past, present = incident.list_phases()
         is_new = not past and present.cause is None
         start = present.since if is_new else max(present.since, present.until - 2.0 * self._lasting_seconds)
-        start = min((start, *self._list_rollouts(present)))
+        start = min((start, *self._list_rollouts(incident)))
         parts = list(self._cut(Window(start, max(start, incident.last_late)), incident))
         if is_new and len(parts) == 1:
             return replace(incident, phases=())
@@ -102,9 +102,11 @@ class PhaseFinder:
         ends = (down.end for down in self.measure.downtimes if down.seconds >= USUAL_HANDOVER_SECONDS)
         return next((end for end in ends if 0.0 <= end - time <= USUAL_HANDOVER_SECONDS), time)
 
-    def _list_rollouts(self, present: IncidentPhase) -> list[float]:
-        """Return the rollouts that no phase has begun with yet."""
+    def _list_rollouts(self, incident: Incident) -> list[float]:
+        """Return the rollouts that no phase has begun with yet. One that begins the incident divides nothing."""
+        present = incident.list_phases()[-1]
         known_until = present.since + (LASTING_SECONDS if present.is_rollout else -_MIN_PART_SECONDS)
+        known_until = max(known_until, incident.since + USUAL_HANDOVER_SECONDS)
         times = (time for time in map(self._date_start, self.observed.all_rollouts) if time > known_until)
         return [max(time, present.since) for time in times]
 
@@ -118,7 +120,7 @@ class PhaseFinder:
             yield from (datetime.fromisoformat(instant).timestamp() for instant in instants if instant)
 
     def _cut(self, window: Window, incident: Incident) -> Iterator[_Part]:
-        rollouts = [time for time in self._list_rollouts(incident.list_phases()[-1]) if time < window.end]
+        rollouts = [time for time in self._list_rollouts(incident) if time < window.end]
         cuts = [*rollouts, window.start, window.end]
         for time in sorted(self._list_changes(incident), reverse=True):
             if time in window and len(cuts) < _MAX_CUTS and all(abs(time - cut) >= _MIN_PART_SECONDS for cut in cuts):
