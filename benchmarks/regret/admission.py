@@ -40,9 +40,10 @@ class PriorityLevel:
 
 
 class AdmissionQueue:
-    """The seats of one run; first come, first served."""
+    """The seats of one run; first come, first served. During an outage, a webhook refuses every Pod immediately."""
 
-    def __init__(self, limit: Webhook | PriorityLevel) -> None:
+    def __init__(self, limit: Webhook | PriorityLevel, outage_seconds: tuple[float, float] = (0.0, 0.0)) -> None:
+        self._outage_ns = range(*map(to_ns, outage_seconds))
         self.failures = 0  # timeouts and 429s, without those of Events, for which nobody waits
         self._limit = limit
         self._hold_ns = to_ns(limit.seconds)
@@ -64,6 +65,8 @@ class AdmissionQueue:
         return now_ns, Status.OK
 
     def _judge_pod(self, now_ns: int, webhook: Webhook) -> tuple[int, int]:
+        if now_ns in self._outage_ns:
+            return now_ns, HTTPStatus.INTERNAL_SERVER_ERROR.value
         done_ns, deadline_ns = max(now_ns, self._free_ns[0]) + self._hold_ns, now_ns + to_ns(webhook.timeout_seconds)
         if done_ns > deadline_ns:
             self.failures += 1

@@ -34,9 +34,9 @@ def extract_earlier(cache: Path, commit: str = EARLIER) -> Path:
 
 
 @contextmanager
-def start_earlier(cache: Path) -> Iterator[Callable[[Question], Answer]]:
+def start_earlier(cache: Path, commit: str = EARLIER) -> Iterator[Callable[[Question], Answer]]:
     """Yield `Follower.ask` of the earlier advisor."""
-    folder = extract_earlier(cache).absolute()
+    folder = extract_earlier(cache, commit).absolute()
     command = [sys.executable, "-m", "benchmarks.regret.follower"]
     environment = os.environ | {"PYTHONPATH": f"{folder}{os.pathsep}{_ROOT}"}
     with subprocess.Popen(command, cwd=folder, env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as child:
@@ -47,7 +47,7 @@ def start_earlier(cache: Path) -> Iterator[Callable[[Question], Answer]]:
             child.stdin.write(msgspec.json.encode(question) + b"\n")
             child.stdin.flush()
             if not (line := child.stdout.readline()):
-                raise RuntimeError(f"the advisor of {EARLIER} failed on {question.folder}")
+                raise RuntimeError(f"the advisor of {commit} failed on {question.folder}")
             return msgspec.json.decode(line, type=Answer)
 
         yield ask

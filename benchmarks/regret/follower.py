@@ -22,6 +22,8 @@ from advisor.analysis.pipeline import Past, follow_operator
 from advisor.model.advice import Advice
 from advisor.model.report import Report
 from advisor.report.rendering.json_report import render_json
+from advisor.report.summary.load_wording import describe_status
+from advisor.report.summary.next_step import make_next_step
 from advisor.service.state.change_log import ChangeLog, find_last_with_settings
 from advisor.service.store.store import Store
 from advisor.simulator.parameters import OperatorSettings
@@ -31,6 +33,7 @@ if TYPE_CHECKING:
     from advisor.analysis.standing.collecting import Standing
 
 _OPERATOR: Final = "kuberay"
+_NOTHING_HELPS: Final = ("No operator setting helps", "no others do better")
 
 
 class Question(msgspec.Struct, frozen=True, kw_only=True):
@@ -59,6 +62,7 @@ class Answer(msgspec.Struct, frozen=True, kw_only=True):
     status: str = ""
     meets_objective: bool | None = None
     forecast: Forecast | None = None
+    says_nothing_helps: bool = False
 
 
 class Follower:
@@ -77,12 +81,14 @@ class Follower:
         """Return the advice for the next recording."""
         report = self.make_report(question)
         assert report.recommendation is not None
+        words = f"{make_next_step(report).text} {describe_status(report.recommendation)}"
         return Answer(
             settings=apply_patch(question.settings, report.advice),
             finding=report.findings[0].code.value,
             status=report.recommendation.status.value,
             meets_objective=report.recommendation.meets_objective,
             forecast=_find_forecast(report),
+            says_nothing_helps=any(claim in words for claim in _NOTHING_HELPS),
         )
 
     def make_report(self, question: Question) -> Report:

@@ -54,6 +54,7 @@ class DrawnLoad:
     observed_share: float  # below 1 the report is made while the load goes on
     life: Rates | None = None  # the ordinary life beside it; None for an otherwise empty cluster
     admission: Webhook | PriorityLevel | None = None
+    outage_seconds: tuple[float, float] = (0.0, 0.0)  # of its webhook, from the begin of the load
 
     @property
     def name(self) -> str:
@@ -78,9 +79,9 @@ class _Shapes:
     def burst(self) -> Workload:
         """Many clusters within seconds."""
         workers = self._draw_workers()
-        count = min(round(_draw_log(self._random, 20, 800)), self._size.pods // (workers + 1))
+        count = min(round(draw_log(self._random, 20, 800)), self._size.pods // (workers + 1))
         seconds = self._random.choice((0.0, 2.0, 10.0))
-        return Workload(arrivals=_arrive("burst", self._draw_times(count, seconds), workers))
+        return Workload(arrivals=make_arrivals("burst", self._draw_times(count, seconds), workers))
 
     def trickle(self, low: float = 0.5, high: float = 8.0) -> Workload:
         """Clusters at random times, which keep between `low` and `high` workers busy."""
@@ -88,7 +89,7 @@ class _Shapes:
         rate = self._draw_rate(workers, low, high)
         seconds = min(self._draw_seconds(), self._size.pods / (workers + 1) / rate)
         return Workload(
-            arrivals=_arrive("trickle", self._draw_times(math.ceil(rate * seconds), seconds), workers),
+            arrivals=make_arrivals("trickle", self._draw_times(math.ceil(rate * seconds), seconds), workers),
             existing=self._draw_existing(5, 150),
         )
 
@@ -98,12 +99,12 @@ class _Shapes:
         count = round(self._size.pods * self._random.uniform(0.3, 0.8) / (workers + 1))
         width = min(seconds / 6.0, count / self._draw_rate(workers, 1.0, 8.0) / math.sqrt(math.tau))
         peak = [min(seconds, max(0.0, self._random.gauss(seconds / 2.0, width))) for _ in range(count)]
-        return Workload(arrivals=_arrive("wave", sorted(peak + self._draw_times(count // 5, seconds)), workers))
+        return Workload(arrivals=make_arrivals("wave", sorted(peak + self._draw_times(count // 5, seconds)), workers))
 
     def scale_ups(self) -> Workload:
         """Autoscalers add workers to running clusters."""
         workers = 2 * self._draw_workers()
-        count = min(round(_draw_log(self._random, 10, 200)), self._size.pods // (workers + 2))
+        count = min(round(draw_log(self._random, 10, 200)), self._size.pods // (workers + 2))
         existing = tuple(Existing(f"team/scaled-{index}", 1) for index in range(count))
         times = self._draw_times(count, min(self._size.seconds, count / self._draw_rate(workers, 1.0, 50.0)))
         scalings = (Scaling(time, cluster.key, 1 + workers) for time, cluster in zip(times, existing, strict=True))
@@ -111,9 +112,11 @@ class _Shapes:
 
     def huge(self) -> Workload:
         """One huge cluster beside small ones."""
-        workers = min(round(_draw_log(self._random, 100, 1500)), 2 * self._size.pods // 3)
+        workers = min(round(draw_log(self._random, 100, 1500)), 2 * self._size.pods // 3)
         seconds = min(self._size.seconds, workers * max(self._server.write_seconds, 0.01))
-        small = _arrive("small", self._draw_times(self._random.randint(8, 30), seconds), self._random.randint(1, 2))
+        small = make_arrivals(
+            "small", self._draw_times(self._random.randint(8, 30), seconds), self._random.randint(1, 2)
+        )
         return Workload(arrivals=(Arrival(0.0, "team/huge", workers), *small))
 
     def jobs(self) -> Workload:
@@ -121,13 +124,13 @@ class _Shapes:
         count, seconds = self._draw_polled(3.0)
         run_seconds = self._random.choice((seconds, seconds, seconds / 3.0))
         times = [0.0] * count if run_seconds == seconds else self._draw_times(3 * count, seconds)
-        jobs = (replace(job, kind="RayJob", run_seconds=run_seconds) for job in _arrive("job", times, 1))
+        jobs = (replace(job, kind="RayJob", run_seconds=run_seconds) for job in make_arrivals("job", times, 1))
         return Workload(arrivals=tuple(jobs), duration_seconds=seconds)
 
     def services(self) -> Workload:
         """RayServices that are new or have been running."""
         count, seconds = self._draw_polled(2.0)
-        new = tuple(replace(item, kind="RayService") for item in _arrive("service", [0.0] * (count // 2 + 1), 1))
+        new = tuple(replace(item, kind="RayService") for item in make_arrivals("service", [0.0] * (count // 2 + 1), 1))
         if self._random.random() < 0.5:
             return Workload(arrivals=new, duration_seconds=seconds)
         return Workload(existing=tuple(Existing(item.key, 1, kind=item.kind) for item in new), duration_seconds=seconds)
@@ -136,7 +139,7 @@ class _Shapes:
         """Another client keeps writing one cluster, beside a light load."""
         light = self.quiet()
         seconds = min(600.0, light.arrivals[-1].at_seconds + 10.0)
-        writer = Writer((light.existing[0].key,), _draw_log(self._random, 5, 30), 0.0, seconds)
+        writer = Writer((light.existing[0].key,), draw_log(self._random, 5, 30), 0.0, seconds)
         return replace(light, writers=(writer,))
 
     def resync(self) -> Workload:
@@ -163,36 +166,38 @@ class _Shapes:
 
     def sweep(self) -> Workload:
         """RayJobs that a script submits within seconds. By their name, their Pods take 10 to 70 s to start."""
-        count = round(_draw_log(self._random, min(30, self._size.polled // 2), self._size.polled))
+        count = round(draw_log(self._random, min(30, self._size.polled // 2), self._size.polled))
         times = self._draw_times(count, self._random.choice((2.0, 10.0, 30.0)))
         run_seconds = min(self._size.seconds, self._random.uniform(60.0, 180.0))
-        jobs = _arrive("sweep", times, self._random.choice((1, 2, 4)))
+        jobs = make_arrivals("sweep", times, self._random.choice((1, 2, 4)))
         return Workload(arrivals=tuple(replace(job, kind="RayJob", run_seconds=run_seconds) for job in jobs))
 
     def large_clusters(self) -> Workload:
         """Large clusters within seconds. If they share a saturated API server, all of them are late."""
         workers = min(self._random.choice((16, 24, 40)), self._size.pods // 20)
         count = min(self._random.randint(16, 48), self._size.pods // (workers + 1))
-        return Workload(arrivals=_arrive("large", self._draw_times(count, self._random.choice((0.0, 10.0))), workers))
+        return Workload(
+            arrivals=make_arrivals("large", self._draw_times(count, self._random.choice((0.0, 10.0))), workers)
+        )
 
     def _draw_workers(self) -> int:
         return self._random.choice((1, 2, 3, 5, 8, 16))
 
     def _draw_seconds(self) -> float:
-        return min(self._size.seconds, _draw_log(self._random, 60.0, 7200.0))
+        return min(self._size.seconds, draw_log(self._random, 60.0, 7200.0))
 
     def _draw_rate(self, workers: int, low: float, high: float) -> float:
-        return _draw_log(self._random, low, high) / ((workers + _FIXED_WRITES) * self._server.write_seconds)
+        return draw_log(self._random, low, high) / ((workers + _FIXED_WRITES) * self._server.write_seconds)
 
     def _draw_times(self, count: int, seconds: float) -> list[float]:
         return sorted(self._random.uniform(0.0, seconds) for _ in range(count))
 
     def _draw_existing(self, low: int, high: int) -> tuple[Existing, ...]:
-        count = min(round(_draw_log(self._random, low, high)), self._size.pods // 4)
+        count = min(round(draw_log(self._random, low, high)), self._size.pods // 4)
         return tuple(Existing(f"team/old-{index}", 1) for index in range(count))
 
     def _draw_polled(self, poll_seconds: float) -> tuple[int, float]:
-        count = round(_draw_log(self._random, 15, self._size.polled))
+        count = round(draw_log(self._random, 15, self._size.polled))
         return count, min(self._draw_seconds(), self._size.polls * poll_seconds / count)
 
 
@@ -216,14 +221,14 @@ SHAPES: Final[Mapping[str, Callable[[_Shapes], Workload]]] = {
 def draw_load(seed: int, size: Size = SIMULATED) -> DrawnLoad:
     """Draw a load, and the settings and the server that it meets."""
     random = Random(seed)
-    write_seconds = _draw_log(random, 0.008, 0.15)
+    write_seconds = draw_log(random, 0.008, 0.15)
     server = Server(
         write_seconds=write_seconds,
-        writes_per_second=max(2.0 / write_seconds, _draw_log(random, 150.0, 3000.0)),
-        refused_ratio=_draw_log(random, 0.002, 0.03) if random.random() < 0.15 else 0.0,
-        dashboard_seconds=_draw_log(random, 0.02, 1.0),
-        pod_start_seconds=random.choice((0.05, _draw_log(random, 1.0, 40.0))),
-        cpu_factor=_draw_log(random, 0.5, 2.0),
+        writes_per_second=max(2.0 / write_seconds, draw_log(random, 150.0, 3000.0)),
+        refused_ratio=draw_log(random, 0.002, 0.03) if random.random() < 0.15 else 0.0,
+        dashboard_seconds=draw_log(random, 0.02, 1.0),
+        pod_start_seconds=random.choice((0.05, draw_log(random, 1.0, 40.0))),
+        cpu_factor=draw_log(random, 0.5, 2.0),
     )
     settings = _draw_settings(random)
     shape = list(SHAPES)[seed % len(SHAPES)]
@@ -257,7 +262,7 @@ def draw_platform(seed: int, size: Size = SIMULATED) -> DrawnLoad:
     else:
         # The lab's server, on two cores that it shares, handles about 170 writes a second.
         server = replace(
-            server, write_seconds=_draw_log(random, 0.03, 0.08), writes_per_second=_draw_log(random, 40.0, 100.0)
+            server, write_seconds=draw_log(random, 0.03, 0.08), writes_per_second=draw_log(random, 40.0, 100.0)
         )
         qps = random.choice((20.0, 50.0, 100.0))
         settings = replace(
@@ -281,7 +286,7 @@ def draw_trial(seed: int, size: Size = SIMULATED) -> DrawnLoad:
     load = draw_platform(seed, replace(size, pods=min(size.pods, 800)))
     seats = random.choice((2, 3, 4))
     if kind is Webhook:
-        return replace(load, admission=Webhook(seats, _draw_log(random, 0.1, 0.5), random.choice((2.0, 3.0, 5.0))))
+        return replace(load, admission=Webhook(seats, draw_log(random, 0.1, 0.5), random.choice((2.0, 3.0, 5.0))))
     return replace(load, admission=PriorityLevel(seats, load.server.write_seconds, random.choice((20, 50, 300))))
 
 
@@ -303,9 +308,11 @@ def _draw_settings(random: Random) -> OperatorSettings:
     )
 
 
-def _arrive(prefix: str, times: list[float], workers: int) -> tuple[Arrival, ...]:
+def make_arrivals(prefix: str, times: list[float], workers: int) -> tuple[Arrival, ...]:
+    """Return a new RayCluster for each time."""
     return tuple(Arrival(time, f"team/{prefix}-{index}", workers) for index, time in enumerate(times))
 
 
-def _draw_log(random: Random, low: float, high: float) -> float:
+def draw_log(random: Random, low: float, high: float) -> float:
+    """Draw a number whose logarithm is uniform."""
     return math.exp(random.uniform(math.log(low), math.log(high)))

@@ -12,7 +12,7 @@ from benchmarks.regret.trial import ADVICE
 
 _Column = Sequence[Outcome]
 _Rows = Iterator[tuple[str, str]]
-_VERDICTS: Final = {True: "met", False: "**missed**", None: "not measured"}
+VERDICTS: Final = {True: "met", False: "**missed**", None: "not measured"}
 
 
 def format_tables(outcomes: Sequence[Outcome]) -> str:
@@ -25,22 +25,25 @@ def format_tables(outcomes: Sequence[Outcome]) -> str:
     if advised := columns[ADVICE]:
         by_level = {level: [item for item in advised if item.level == level] for level in LEVELS}
         tables.append({f"{ADVICE}, {level}": dict(_summarise_effects(column)) for level, column in by_level.items()})
-        tables.append({ADVICE: {bar: _VERDICTS[is_met] for bar, is_met in _judge_bars(advised, columns[EARLIER])}})
-    return "\n".join(map(_format_table, filter(None, tables)))
+        tables.append({ADVICE: {bar: VERDICTS[is_met] for bar, is_met in _judge_bars(advised, columns[EARLIER])}})
+    return "\n".join(map(format_table, filter(None, tables)))
 
 
-def _format_table(columns: Mapping[str, Mapping[str, str]]) -> str:
+def format_table(columns: Mapping[str, Mapping[str, str]]) -> str:
+    """Return a table of columns that have the same rows."""
     names = next(iter(columns.values()))
     rows = [(name, *(column[name] for column in columns.values())) for name in names]
     return markdown_table(("", *columns), rows) + "\n"
 
 
-def _format_share(results: Iterable[bool]) -> str:
+def format_share(results: Iterable[bool]) -> str:
+    """Return the share of true results, with their count."""
     listed = list(results)
     return f"{100 * fmean(listed):.0f} % ({sum(listed)} of {len(listed)})" if listed else "none"
 
 
-def _has_share(results: Sequence[bool], ratio: float) -> bool | None:
+def has_share(results: Sequence[bool], ratio: float) -> bool | None:
+    """Whether this share of the results is true; None without any."""
     return fmean(results) >= ratio if results else None
 
 
@@ -56,16 +59,16 @@ def _summarise_effects(outcomes: _Column) -> _Rows:
     late = [outcome for outcome in outcomes if outcome.can_be_mended]
     yield (
         "mended in one step, of late loads that settings can mend",
-        _format_share(item.steps[0].is_good for item in late),
+        format_share(item.steps[0].is_good for item in late),
     )
-    yield "mended in three", _format_share(item.last_applied.is_good for item in late)
-    yield "harmed", _format_share(item.is_harmed for item in outcomes)
-    yield "stays harmed", _format_share(item.stays_harmed for item in outcomes)
+    yield "mended in three", format_share(item.last_applied.is_good for item in late)
+    yield "harmed", format_share(item.is_harmed for item in outcomes)
+    yield "stays harmed", format_share(item.stays_harmed for item in outcomes)
 
 
 def _summarise_settings(outcomes: _Column) -> _Rows:
     yield from _summarise_effects(outcomes)
-    yield "goes back and forth", _format_share(item.goes_back_and_forth for item in outcomes)
+    yield "goes back and forth", format_share(item.goes_back_and_forth for item in outcomes)
     yield "rollouts", str(sum(item.rollouts for item in outcomes))
     yield "of these, for loads that were in time", str(sum(item.rollouts for item in outcomes if not item.was_late))
     settings = [item.last_applied.answer.settings for item in outcomes]
@@ -79,13 +82,13 @@ def _summarise_settings(outcomes: _Column) -> _Rows:
 def _summarise_reports(outcomes: _Column) -> _Rows:
     steps = _list_steps(outcomes)
     promises = [step for step in steps if step.answer.meets_objective]
-    yield '"meets the objective" is true', _format_share(step.is_in_time for step in promises)
+    yield '"meets the objective" is true', format_share(step.is_in_time for step in promises)
     yield (
         "the same, of reports that change settings",
-        _format_share(step.is_in_time for step in promises if step.is_change),
+        format_share(step.is_in_time for step in promises if step.is_change),
     )
-    yield "`suffices` is false", _format_share(not step.is_in_time for step in steps if step.says_suffices)
-    yield "changes with a scored forecast", _format_share(step.error is not None for step in steps if step.is_change)
+    yield "`suffices` is false", format_share(not step.is_in_time for step in steps if step.says_suffices)
+    yield "changes with a scored forecast", format_share(step.error is not None for step in steps if step.is_change)
     for name, is_conditional in (("inside the measured range", False), ("beyond it", True)):
         errors, text = _list_errors(outcomes, is_conditional=is_conditional), "none"
         if errors:
@@ -93,18 +96,18 @@ def _summarise_reports(outcomes: _Column) -> _Rows:
                 f"{100 * median(item.ratio for item in errors):.0f} %, {median(item.seconds for item in errors):.1f} s"
             )
         yield f"delay {name}: median error", text
-        yield f"delay {name}: within 20 % or 1 s", _format_share(item.tolerances <= 1.0 for item in errors)
+        yield f"delay {name}: within 20 % or 1 s", format_share(item.tolerances <= 1.0 for item in errors)
 
 
 def _judge_bars(outcomes: _Column, earlier: _Column) -> Iterator[tuple[str, bool | None]]:
     late, steps = [outcome for outcome in outcomes if outcome.can_be_mended], _list_steps(outcomes)
-    yield "mends 80 % in one step", _has_share([item.steps[0].is_good for item in late], 0.8)
-    yield "mends 95 % in three", _has_share([item.last_applied.is_good for item in late], 0.95)
+    yield "mends 80 % in one step", has_share([item.steps[0].is_good for item in late], 0.8)
+    yield "mends 95 % in three", has_share([item.last_applied.is_good for item in late], 0.95)
     harmed, harmed_earlier = (sum(item.is_harmed for item in column) for column in (outcomes, earlier))
     yield f"harms at most half as many as {EARLIER}", 2 * harmed <= harmed_earlier if earlier else None
     yield "none stays harmed", not any(item.stays_harmed for item in outcomes)
     promises = [step.is_in_time for step in steps if step.answer.meets_objective]
-    yield '"meets the objective" is true in 95 %', _has_share(promises, 0.95)
+    yield '"meets the objective" is true in 95 %', has_share(promises, 0.95)
     yield "no false `suffices`", all(step.is_in_time for step in steps if step.says_suffices)
     yield "never goes back and forth", not any(item.goes_back_and_forth for item in outcomes)
     errors = [error.tolerances for error in _list_errors(outcomes, is_conditional=False)]

@@ -40,6 +40,16 @@ def get_level(seed: int) -> str:
     return LEVELS[sum(divmod(seed, len(PLATFORM_SHAPES))) % len(LEVELS)]
 
 
+def get_folder(load: DrawnLoad, cache: Path) -> Path:
+    """Return the folder for the recordings and runs of a load."""
+    return cache.absolute() / f"{load.name}-{_make_digest(repr(load), _WORLD_SOURCES)}"
+
+
+def get_answers_path(folder: Path, commit: str, question: str) -> Path:
+    """Return the file for an earlier advisor's answers; `question` is all that they depend on besides the load."""
+    return folder / f"{commit}-{_make_digest(question, _FOLLOWER_SOURCES)}.json"
+
+
 def run_trial(
     load: DrawnLoad, cache: Path, levels: Sequence[str] = (), advisors: Sequence[str] = (ADVICE,)
 ) -> list[Outcome]:
@@ -47,7 +57,7 @@ def run_trial(
 
     Recordings, runs and the earlier advisor's answers are kept below `cache`.
     """
-    folder = cache.absolute() / f"{load.name}-{_make_digest(repr(load), _WORLD_SOURCES)}"
+    folder = get_folder(load, cache)
     world, outcomes = World(load, folder=folder / "runs"), []
     for level in levels or (get_level(load.seed),):
         for name, settings in make_baselines(load.settings).items():
@@ -79,7 +89,7 @@ def _follow_present(world: World, folder: Path, level: str) -> _Rounds:
 
 
 def _follow_earlier(world: World, folder: Path, level: str) -> _Rounds:
-    path = folder / f"{EARLIER}-{_make_digest(level, _FOLLOWER_SOURCES)}.json"
+    path = get_answers_path(folder, EARLIER, level)
     if not path.exists():
         with start_earlier(folder.parent) as ask:
             write_json(path, follow_advice(world, folder, level, ask))
@@ -97,7 +107,7 @@ def _make_digest(text: str, sources: Sequence[str]) -> str:
 
 def describe_outcome(load: DrawnLoad, outcome: Outcome) -> str:
     """Return one line with the misses, the chain of settings and waits, and the recordings."""
-    start = f"{_format_settings(load.settings)} {outcome.before_seconds:.1f} s{' late' * outcome.was_late}"
+    start = f"{format_settings(load.settings)} {outcome.before_seconds:.1f} s{' late' * outcome.was_late}"
     admission = f" ({load.admission})" if load.admission else ""
     return (
         f"{load.name}{admission}, {outcome.level}, {outcome.column}: {', '.join(outcome.list_misses()) or 'no miss'}; "
@@ -111,9 +121,10 @@ def _format_step(step: Step) -> str:
     if error is not None:
         kind = "conditional forecast" if error.is_conditional else "forecast"
         claims.append(f"{kind} {error.printed_seconds:.1f} s, true {error.true_seconds:.1f} s")
-    result = f"{_format_settings(answer.settings)} {step.wait_seconds:.1f} s{' late' * (not step.is_in_time)}"
+    result = f"{format_settings(answer.settings)} {step.wait_seconds:.1f} s{' late' * (not step.is_in_time)}"
     return f"[{', '.join(claims)}] {', '.join((result, *step.harms)) if step.is_change else 'kept'}"
 
 
-def _format_settings(settings: OperatorSettings) -> str:
+def format_settings(settings: OperatorSettings) -> str:
+    """Return workers, QPS and cores."""
     return f"({settings.concurrency} workers, QPS {settings.qps:g}, {settings.cpu_limit_cores or 'unlimited'} cores)"

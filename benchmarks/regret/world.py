@@ -143,17 +143,22 @@ class World:
             interval_seconds = 2.0 if seconds <= 300.0 else 6.0
         workload, get_pod_delay_ns = self._add_life()
         workload = replace(workload, duration_seconds=self._begin_seconds + seconds)
+        admission = self._make_admission()
         plan = RecordingPlan(
             interval_seconds,
             start=DEFAULT_START + number * ROUND_SECONDS,
             has_details=load.life is not None,
             get_pod_delay_ns=get_pod_delay_ns,
-            admit=None if load.admission is None else AdmissionQueue(load.admission).admit,
+            admit=None if admission is None else admission.admit,
             keeps_lines=keeps_lines,
         )
         record_simulation(WorkloadFile(workload, self._parameters, settings, self._seed), folder, plan)
         if isinstance(load.admission, Webhook) and keeps_lines:
             _name_webhook(folder / "operator.log.gz")
+
+    def _make_admission(self) -> AdmissionQueue | None:
+        since, until = (self._begin_seconds + seconds for seconds in self.load.outage_seconds)
+        return None if self.load.admission is None else AdmissionQueue(self.load.admission, (since, until))
 
     def _add_life(self) -> tuple[Workload, Callable[[str], int] | None]:
         """Return the load with all that happens before and beside it, and the start times of those Pods."""
@@ -186,7 +191,7 @@ class World:
         workload, get_pod_delay_ns = self._add_life()
         simulation = Simulation(workload, settings, self._parameters, Random(self._seed))
         simulation.clusters.pods.get_delay_ns = get_pod_delay_ns
-        admission = None if self.load.admission is None else AdmissionQueue(self.load.admission)
+        admission = self._make_admission()
         if admission is not None:
             simulation.client.limit_admission(admission.admit)
         simulation.advance(self._begin_seconds)

@@ -1,0 +1,1 @@
+"""The advice on a platform that changes between its rounds."""

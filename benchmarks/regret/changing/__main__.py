@@ -1,0 +1,79 @@
+"""Scores the advice on changing platforms: ``python -m benchmarks.regret.changing --help``."""
+
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ProcessPoolExecutor
+from functools import partial
+from typing import Final
+
+from benchmarks.regret.changing.following import STATELESS, Score, run_story
+from benchmarks.regret.changing.stories import Change, draw_story
+from benchmarks.regret.command import make_parser, publish
+from benchmarks.regret.earlier_advisor import extract_earlier
+from benchmarks.regret.evidence import LEVELS
+from benchmarks.regret.table import VERDICTS, format_share, format_table, has_share
+from benchmarks.regret.trial import ADVICE
+
+PUBLISHED_SEEDS: Final = range(647460, 647535)
+"""The first was drawn at random. The advice was developed with seeds below 30."""
+
+
+def format_scores(scores: Sequence[Score]) -> str:
+    """Return the table of all advisors, and the bars."""
+    columns = {name: [score for score in scores if score.column == name] for name in (ADVICE, STATELESS)}
+    tables = [{name: dict(_summarise(column)) for name, column in columns.items() if column}]
+    if columns[ADVICE]:
+        bars = _judge_bars(columns[ADVICE], columns[STATELESS])
+        tables.append({ADVICE: {bar: VERDICTS[is_met] for bar, is_met in bars}})
+    return "\n".join(map(format_table, tables))
+
+
+def _list_mended(scores: Sequence[Score], levels: Sequence[str] = LEVELS) -> list[bool]:
+    return [score.is_mended for score in scores if score.can_be_mended and score.story.level in levels]
+
+
+def _summarise(scores: Sequence[Score]) -> Iterator[tuple[str, str]]:
+    yield "mended within three steps of the change", format_share(_list_mended(scores))
+    yield "the same, with a known CPU limit", format_share(_list_mended(scores, LEVELS[:-1]))
+    yield "the same, with an unknown CPU limit", format_share(_list_mended(scores, LEVELS[-1:]))
+    for change in Change:
+        yield f"mended: {change}", format_share(_list_mended([item for item in scores if item.story.change is change]))
+    yield "harmed", format_share(score.is_harmed for score in scores)
+    yield "stays harmed", format_share(score.stays_harmed for score in scores)
+    yield "goes back and forth", format_share(score.goes_back_and_forth for score in scores)
+    yield '"no setting helps" is true', format_share(claim for score in scores for claim in score.claims)
+
+
+def _judge_bars(scores: Sequence[Score], earlier: Sequence[Score]) -> Iterator[tuple[str, bool | None]]:
+    yield "mends 95 % with a known CPU limit", has_share(_list_mended(scores, LEVELS[:-1]), 0.95)
+    yield "mends 95 % with an unknown CPU limit", has_share(_list_mended(scores, LEVELS[-1:]), 0.95)
+    harmed, harmed_earlier = (sum(score.is_harmed for score in column) for column in (scores, earlier))
+    yield f"harms no more than {STATELESS}", harmed <= harmed_earlier if earlier else None
+    yield "none stays harmed", not any(score.stays_harmed for score in scores)
+    yield "never goes back and forth", not any(score.goes_back_and_forth for score in scores)
+    yield '"no setting helps" is true in 95 %', has_share([claim for score in scores for claim in score.claims], 0.95)
+
+
+def main() -> None:
+    """Run the stories in parallel."""
+    given = make_parser("benchmarks.regret.changing", "Score the advice on changing platforms.", STATELESS).parse_args()
+    stories = [draw_story(seed) for seeds in given.seeds or [PUBLISHED_SEEDS] for seed in seeds]
+    advisors = [ADVICE] * (not given.without_advice) + [STATELESS] * (not given.without_earlier)
+    if STATELESS in advisors:
+        extract_earlier(given.cache, STATELESS)  # before several processes need it
+    scores: list[Score] = []
+    with ProcessPoolExecutor(given.jobs) as pool:
+        for results in pool.map(partial(run_story, cache=given.cache, advisors=advisors), stories):
+            scores += results
+            for score in results:
+                if given.verbose or (score.column == ADVICE and score.has_miss):
+                    story, verdict = score.story, "miss" if score.has_miss else "no miss"
+                    about = f"{story.before.name} ({story.before.admission}), {story.change}, {story.level}"
+                    print(f"{about}, {score.column}: {verdict}; {score.description}", flush=True)
+    tables = format_scores(scores)
+    print(tables, end="")
+    if not (given.seeds or given.without_earlier or given.without_advice):
+        publish("changing", tables)
+
+
+if __name__ == "__main__":
+    main()
