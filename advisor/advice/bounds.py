@@ -19,7 +19,7 @@ from advisor.advice.loads.rulings import Effect
 from advisor.advice.patches import Target
 from advisor.advice.results.upgrade import find_qps_release
 from advisor.advice.search import SETTINGS, Sizing, get_highest, list_values, round_up, search_settings
-from advisor.advice.step import find_capacity_ceiling, get_step_qps, get_step_workers, take_first_step
+from advisor.advice.step import find_capacity_ceiling, find_try_ceiling, get_step_qps, get_step_workers, take_first_step
 from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
 from advisor.model.inputs.policy import Policy
 
@@ -29,22 +29,29 @@ def list_forbidden(inputs: AdviceInputs) -> dict[str, Ceiling]:
     loads = [known.model for known in inputs.loads]
     if not any(_supersedes(known, inputs.findings.episode) for known in inputs.loads):
         loads.append(inputs.findings.episode)
-    at_capacity = find_capacity_ceiling(inputs)
-    ceilings = {} if at_capacity is None else {"concurrency": at_capacity}
+    of_try = find_try_ceiling(inputs)
+    workers = of_try or find_capacity_ceiling(inputs)
+    ceilings = {} if workers is None else {"concurrency": workers}
     for load in loads:
         has_more_memory = inputs.present.get("memory_bytes", 0.0) > (load.settings.memory_limit_bytes.value or math.inf)
         for name in SETTINGS:
             ruling = load.rulings.get(name)
-            if ruling.effect is Effect.HARMFUL and not (ruling.is_for_memory and has_more_memory):
+            is_lifted = (ruling.is_for_memory and has_more_memory) or (ruling.is_untried and of_try is not None)
+            if ruling.effect is Effect.HARMFUL and not is_lifted:
                 ceiling = Ceiling(Sizing.from_settings(load.settings).get(name), ruling.reason)
                 ceilings[name] = min(ceilings.get(name, ceiling), ceiling)
     return ceilings
 
 
+def select_allowed(values: Mapping[str, float], ceilings: Mapping[str, Ceiling]) -> dict[str, float]:
+    """Return the values that no ceiling forbids."""
+    return {name: value for name, value in values.items() if name not in ceilings or value <= ceilings[name].value}
+
+
 def _supersedes(known: KeptLoad, episode: Load) -> bool:
     """Whether a load shows better than the findings' episode what does harm: it came later, or is its simulation."""
-    is_later = any(seen.is_late and seen.since >= episode.window.end for seen in known.load.occurrences)
-    is_same_time = any(episode.window.overlap(seen.since, seen.until) for seen in known.load.occurrences)
+    is_later = any(seen.is_late and seen.since >= episode.window.end for seen in known.load.trials)
+    is_same_time = any(episode.window.overlap(seen.since, seen.until) for seen in known.load.trials)
     is_its_simulation = is_same_time and episode.queued_seconds > 0.0 and bool(known.model.reproduction)
     return is_later or is_its_simulation
 
@@ -77,7 +84,7 @@ def search_within(
 
 
 def step_within(model: LoadModel, ceilings: Mapping[str, Ceiling], inputs: AdviceInputs) -> Sizing:
-    """Return the first step for a backlog."""
+    """Return one step for a load that no model can size."""
     values = _list_allowed([model], ceilings, inputs)
     return _drop_needless_limit(take_first_step(model, values, inputs), values, inputs)
 

@@ -1,67 +1,37 @@
 """The decision on an operator's settings. Every command and channel calls `advise`, and nothing edits its result.
 
-1. The loads that are late with the present settings decide. If none was ever late, the one that queued most does, and
-   its advice is only an offer: nothing is *needed*, and no notice is sent.
-2. The search finds the cheapest values with which they go about as well as they can within one step (`step.py`). It
-   stays below what the findings forbid and what did worse before, and keeps the present or the standing values unless
-   others gain noticeably. A backlog that has just begun needs no search: it gets a whole step.
-3. If a step has passed the API server's capacity, the advice is to step back to that.
-4. If the last change did other harm, the advice is to undo it.
+1. The last recommendation is all that is remembered: its state, and the values that the loads were found to *need*.
+2. `choosing.py` chooses values for the loads, by their trials and models.
+3. That choice, the trials and the last change of settings are the evidence, by which `states.py` finds the next state.
+4. The state decides which values are needed from now on, and whether the advice is that choice or to go back.
 """
 
 import dataclasses
-import math
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
-from hashlib import sha256
+from collections.abc import Mapping
+from dataclasses import dataclass
 from typing import NamedTuple
 
-import msgspec
-from msgspec.structs import replace
-
-from advisor.advice.bounds import list_forbidden, raise_to, search_within, step_within
-from advisor.advice.changes import (
-    Ceiling,
-    HarmfulChange,
-    advise_going_back,
-    find_ceilings,
-    get_old_values,
-)
+from advisor.advice.bounds import list_forbidden, select_allowed
+from advisor.advice.changes import HarmfulChange, advise_going_back, get_old_values
+from advisor.advice.choosing import choose_values
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
-from advisor.advice.loads.kept import is_late_with, is_minor, is_served_with
-from advisor.advice.results.choice import Choice, make_advice, make_choice
+from advisor.advice.loads.kept import is_late_with, is_served_with
+from advisor.advice.results.choice import Choice, Method, make_advice
 from advisor.advice.results.recommendation import make_recommendation, number_recommendation, recommend_going_back
-from advisor.advice.results.upgrade import find_workers_release, upgrade_for_workers
-from advisor.advice.search import (
-    SETTINGS,
-    Sizing,
-    size_burst,
-)
-from advisor.advice.step import find_step_to_capacity
-from advisor.advice.values import (
-    get_values,
-    is_at_least,
-    list_moves,
-    lowers_workers,
-    select_open,
-)
-from advisor.model.advice import (
-    Advice,
-    Direction,
-    Knob,
-    Prediction,
-    Recommendation,
-)
+from advisor.advice.search import SETTINGS, Sizing
+from advisor.advice.states import Evidence, find_next_state
+from advisor.advice.values import get_values, is_at_least, list_moves, list_needed, lowers_workers, select_open
+from advisor.model.advice import Advice, Direction, Prediction, Recommendation
+from advisor.model.advice import RecommendationState as State
 
 
 class Decision(NamedTuple):
-    """The result of `advise`. The next call gets it as `Previous`."""
+    """The result of `advise`."""
 
     recommendation: Recommendation
     predictions: tuple[Prediction, ...]
     calibration: dict[str, float]  # by quantity, the factor by which measured changes corrected the predictions
-    needed: dict[str, Knob]  # what the loads were found to need, applied or not
     choice: Choice
 
     @property
@@ -72,191 +42,86 @@ class Decision(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Previous:
-    """What the last decision for the same operator has left."""
+    """What earlier decisions for the same operator have left."""
 
-    recommendation: Recommendation | None = None
-    needed: Mapping[str, Knob] = field(default_factory=dict)
+    recommendation: Recommendation | None = None  # the last one that was published
     choice: Choice | None = None  # saves the simulations while nothing changes
 
 
 def advise(inputs: AdviceInputs, previous: Previous | None = None) -> Decision:
     """Decide which settings an operator should run with."""
-    previous = _add_published(previous or Previous(), inputs)
-    standing = select_open(previous.needed, inputs.present)
-    inputs = dataclasses.replace(inputs, applied_settings=() if standing else tuple(previous.needed))
-    choice = _reuse_or_choose(inputs, standing, previous.choice)
-    applied = {name: knob for name, knob in previous.needed.items() if name not in standing}
-    steps_back = lowers_workers(choice.advice)
-    is_offer = not steps_back and all(is_served_with(known.load, inputs.present) for known in inputs.loads)
-    needed = applied if is_offer else applied | list_moves(choice.advice)
-    if not is_offer and inputs.capacity is None and not standing.keys().isdisjoint(list_forbidden(inputs)):
-        needed = dict(previous.needed)  # forbidden for now, but no less needed
-
-    advice = make_advice(choice, inputs)
-    if (
-        (change := inputs.harmful) is not None
-        and not steps_back
-        and _must_undo(change, advice, needed, previous, inputs)
-    ):
-        advice = advise_going_back(inputs.present, change.settings, inputs.target, inputs.findings.episode.subject)
-        recommendation = recommend_going_back(advice, change, get_values(applied), inputs)
-        if choice.is_provisional:  # going back takes the place of a first step, which no search has confirmed
-            needed = applied
-        return Decision(number_recommendation(recommendation, previous.recommendation, inputs), (), {}, needed, choice)
-    values = get_values(needed if is_offer else needed | list_moves(advice))
-    recommendation = make_recommendation(advice, choice, values, inputs)
-    recommendation = number_recommendation(recommendation, previous.recommendation, inputs)
-    return Decision(recommendation, choice.predictions, choice.calibration, needed, choice)
-
-
-def _add_published(previous: Previous, inputs: AdviceInputs) -> Previous:
-    """Add the steps that a quick analysis has published, since that hands nothing else on.
-
-    A first step stands only while its backlog goes on. The search for the whole load does not prefer it, so that its
-    result does not depend on the time of the first look.
-    """
+    previous = previous or Previous()
     last = previous.recommendation
-    if last is None:
-        return previous
-    is_step_back = inputs.capacity is not None and lowers_workers(last.advice)
-    if not (last.is_provisional or is_step_back):
-        return previous
-    needed = {**previous.needed, **list_moves(last.advice)}
-    if not is_step_back and not any(known.model.has_just_begun for known in inputs.loads):
-        unapplied = select_open(needed, inputs.present)
-        needed = {name: knob for name, knob in needed.items() if name not in unapplied}
-    return dataclasses.replace(previous, needed=needed)
+    inputs = _add_needed(inputs, last)
+    choice = choose_values(inputs, previous.choice)
+    advice = make_advice(choice, inputs)
+    state = find_next_state(get_state(last), _find_evidence(choice, advice, last, inputs))
+    if state is State.GOING_BACK and (change := inputs.harmful) is not None:
+        advice = advise_going_back(inputs.present, change.settings, inputs.target, inputs.findings.episode.subject)
+        recommendation = recommend_going_back(advice, change, inputs)
+        return Decision(number_recommendation(recommendation, last, inputs), (), {}, choice)
+    recommendation = make_recommendation(state, advice, choice, _list_next_needed(state, advice, inputs), inputs)
+    return Decision(number_recommendation(recommendation, last, inputs), choice.predictions, choice.calibration, choice)
 
 
-def _reuse_or_choose(inputs: AdviceInputs, standing: Mapping[str, float], earlier: Choice | None) -> Choice:
-    basis = _make_basis(inputs)
-    # A new Pod shows no settings while it waits for the lease.
-    is_blind = not inputs.target.settings.concurrency.known
-    if earlier is not None and inputs.loads:
-        if earlier.basis == basis:
-            return earlier
-        if is_blind:
-            return replace(earlier, basis="", curve=None)
-    # Without a new backlog, formulas would only overrule what the simulator has said of the same settings.
-    has_no_news = inputs.is_quick and not any(known.model.has_just_begun for known in inputs.loads)
-    is_kept = earlier is not None and not list_moves(earlier.advice) and Sizing.after(earlier.advice) == inputs.current
-    if earlier is not None and has_no_news and is_kept:
-        return replace(earlier, curve=None)
-    return replace(_choose(inputs, standing), basis=basis)
+def get_state(recommendation: Recommendation | None) -> State:
+    """Return the state of a recommendation; one of an earlier release has only its values."""
+    if recommendation is None:
+        return State.STEADY
+    if recommendation.state is not None:
+        return recommendation.state
+    if recommendation.is_provisional:
+        return State.FIRST_STEP
+    return State.ADVISED if recommendation.needed else State.STEADY
 
 
-def _choose(inputs: AdviceInputs, standing: Mapping[str, float]) -> Choice:
-    """Choose the values for the loads; ``standing`` are those that were advised before, and are not applied yet."""
-    models = [LoadModel(known.model, inputs, known) for known in inputs.loads]
-    sized, ceilings = _drop_parts(_select_deciding(models, inputs)), list_forbidden(inputs)
-    if (reaching := find_step_to_capacity(models, standing, inputs)) is not None:
-        return make_choice(models, sized, reaching, ceilings, inputs)
-    chosen = _find_values(sized, ceilings, standing, inputs)
-    while (worse := find_ceilings(inputs.present, _list_wanted(chosen, inputs), inputs.changes)).keys() - ceilings:
-        ceilings = worse | ceilings
-        chosen = _find_values(sized, ceilings, standing, inputs)
-    choice = make_choice(models, sized, chosen, ceilings, inputs)
-    if chosen != inputs.current and not _is_worth_restart(choice, sized, inputs):
-        choice = make_choice(models, sized, inputs.current, ceilings, inputs)
-    if list_moves(choice.advice) or not sized or not (upgraded := find_workers_release(sized[0].load, inputs.target)):
-        return choice
-    later = _choose(dataclasses.replace(inputs, target=upgraded), standing)
-    if not later.advice.concurrency.moves:
-        return choice
-    return replace(
-        later, advice=upgrade_for_workers(choice.advice, later.advice, sized[0].load, inputs.target, upgraded)
-    )
+def _add_needed(inputs: AdviceInputs, last: Recommendation | None) -> AdviceInputs:
+    """Add the values that are still needed, as far as they are applied and as far as they are not."""
+    if last is None or last.objective != inputs.objective:
+        return inputs
+    unapplied = select_open(list_needed(last), inputs.present)
+    applied = {name: value for name, value in last.needed.items() if name not in unapplied}
+    # Going back stands only while the harm does, and a first step while its backlog goes on. The search for the whole
+    # load does not prefer that step, so that its result does not depend on the time of the first look.
+    state, has_backlog = get_state(last), any(known.model.has_just_begun for known in inputs.loads)
+    has_lapsed = state is State.GOING_BACK or (state is State.FIRST_STEP and not has_backlog)
+    return dataclasses.replace(inputs, applied=applied, unapplied={} if has_lapsed else unapplied)
 
 
-def _select_deciding(models: Sequence[LoadModel], inputs: AdviceInputs) -> list[LoadModel]:
-    """Return the loads that were late or would be now; without any, those that queued with the present settings."""
-    if late := [model for model in models if model.was_late or model.misses_objective]:
-        return late
-    queued = [model for model in models if model.load.queued_seconds and model.measured.is_at_least(inputs.current)]
-    queued = [model for model in queued if inputs.findings.allows_offer and not model.load.is_cleanup]
-    queued.sort(key=lambda model: model.load.queued_seconds, reverse=True)
-    # A simulation takes most of a report's time, so the first one stands for the others.
-    return queued[:1] if queued and queued[0].simulated is not None else queued
+def _find_evidence(choice: Choice, advice: Advice, last: Recommendation | None, inputs: AdviceInputs) -> set[Evidence]:
+    loads, present = [known.load for known in inputs.loads], inputs.present
+    is_in_time, has_values = all(is_served_with(load, present) for load in loads), bool(list_moves(advice))
+    needed = inputs.applied | ({} if is_in_time else get_values(list_moves(choice.advice)))
+    is_forbidden = select_allowed(inputs.unapplied, list_forbidden(inputs)) != inputs.unapplied
+    found = {
+        Evidence.OVERLOAD: choice.method is Method.CAPACITY and lowers_workers(advice),
+        Evidence.HARM: inputs.harmful is not None and _must_undo(inputs.harmful, advice, needed, last, inputs),
+        Evidence.BLIND: "concurrency" not in present,
+        Evidence.FORBIDDEN: is_forbidden and not is_in_time and inputs.capacity is None,
+        Evidence.BACKLOG: has_values and choice.method is Method.FIRST_STEP,
+        Evidence.SHORTAGE: has_values and not is_in_time,
+        Evidence.GAIN: has_values,
+        Evidence.FULL: inputs.capacity is not None and not is_in_time,
+        Evidence.BEHIND: inputs.findings.is_behind,
+        Evidence.UNTRIED: choice.method is Method.WAIT and not is_in_time,
+        Evidence.LATE: any(is_late_with(load, present) for load in loads),
+    }
+    return {evidence for evidence, is_found in found.items() if is_found}
 
 
-def _drop_parts(models: Sequence[LoadModel]) -> list[LoadModel]:
-    """Return the loads of which enough was seen to size settings for them.
-
-    A part of a burst says little about the whole, so it does not count beside a harder load that is whole, unless
-    only the part has been late with the present settings.
-    """
-    selected: list[LoadModel] = []
-    for model in models:
-        follows_whole = any(other.load.can_size and not other.load.is_cut for other in selected)
-        is_news = model.is_late_now and not any(other.is_late_now for other in selected)
-        is_minor_part = model.load.is_cut and follows_whole and not is_news
-        if (model.simulated is not None or model.load.can_size) and not is_minor_part:
-            selected.append(model)
-    return selected
-
-
-def _find_values(
-    sized: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], standing: Mapping[str, float], inputs: AdviceInputs
-) -> Sizing:
-    """Search, unless all late loads are now in time. Only a measurement withdraws the standing values."""
-    allowed = {name: value for name, value in standing.items() if name not in ceilings or value <= ceilings[name].value}
-    stays = raise_to(inputs.current, allowed)
-    if backlog := next((model for model in sized if model.needs_first_step and model.measured == inputs.current), None):
-        # Values that have been advised stay until the whole load is known.
-        return stays if stays != inputs.current else step_within(backlog, ceilings, inputs)
-    sized = [model for model in sized if not model.needs_first_step]
-    # Once a step is taken, only its result calls for another. An advised CPU limit is no cut of an unknown one.
-    has_advised_cpu = "cpu_cores" in inputs.applied_settings
-    taken = inputs.current.with_value("cpu_cores", math.inf) if has_advised_cpu else inputs.current
-    is_untried = all(model.was_late and not model.is_late_now and taken.is_at_least(model.measured) for model in sized)
-    if inputs.is_quick or (inputs.applied_settings and is_untried):
-        return stays
-    if inputs.planned is not None or any(model.misses_objective or not model.was_late for model in sized):
-        # Each load costs its own runs, and what serves the major ones mostly serves the minor ones too.
-        major = [
-            model for model in sized if not is_minor(model.load, (other.load for other in sized if other.simulated))
-        ]
-        chosen = search_within(major, ceilings, stays, inputs)
-        serves_all = all(model.get_outcome(chosen).strain <= 1.0 for model in sized if model not in major)
-        return chosen if serves_all else search_within(sized, ceilings, stays, inputs)
-    return inputs.current if all(model.is_served_now for model in sized) else stays
-
-
-def _list_wanted(chosen: Sizing, inputs: AdviceInputs) -> dict[str, float]:
-    wanted = {name: chosen.get(name) for name in SETTINGS if chosen.get(name) != inputs.current.get(name)}
-    has_limiter = wanted.get("qps", math.inf) < math.inf
-    return wanted | ({"burst": size_burst(wanted["qps"], 0.0, inputs.policy)} if has_limiter else {})
-
-
-def _is_worth_restart(choice: Choice, sized: Sequence[LoadModel], inputs: AdviceInputs) -> bool:
-    """Whether a finding or the objective calls for a change, or its forecast shows a gain that users would notice.
-
-    The search compares single runs. The slow end of the forecast also allows for what the data leaves open.
-    """
-    if sized and all(_stays_as_late(model, choice) for model in sized):
-        return False
-    if not sized or any(map(_calls_for_change, sized)):
-        return True
-    gains = (delay.now_seconds - delay.high_seconds for delay in choice.delays.values())
-    return max(gains, default=0.0) >= inputs.policy.noticed_gain_seconds
-
-
-def _stays_as_late(model: LoadModel, choice: Choice) -> bool:
-    """Whether a load is late, and its simulated forecast is no better than what was measured."""
-    delay = None if model.kept is None else choice.delays.get(model.kept.name)
-    if delay is None or not (delay.is_simulated and model.is_late_now):
-        return False
-    return not delay.meets_objective and delay.seconds >= delay.now_seconds
-
-
-def _calls_for_change(model: LoadModel) -> bool:
-    """Whether a load is late, or has a finding of shortage while the API server is not known to be full."""
-    is_at_limit = model.is_known_in_time and model.simulated is not None and model.load.is_at_server_capacity
-    return not model.is_served_now or (model.load.can_size and not is_at_limit)
+def _list_next_needed(state: State, advice: Advice, inputs: AdviceInputs) -> dict[str, float]:
+    """Return the needed values of a state. Those that are applied stay, so that the next load is their trial."""
+    advised = {} if state is State.OFFERED else get_values(list_moves(advice))
+    is_held = state is State.HELD or "concurrency" not in inputs.present
+    return {**inputs.applied, **(inputs.unapplied if is_held else {}), **advised}
 
 
 def _must_undo(
-    change: HarmfulChange, advice: Advice, needed: Mapping[str, Knob], previous: Previous, inputs: AdviceInputs
+    change: HarmfulChange,
+    advice: Advice,
+    needed: Mapping[str, float],
+    last: Recommendation | None,
+    inputs: AdviceInputs,
 ) -> bool:
     """Whether going back is better than the advice for the loads.
 
@@ -268,9 +133,8 @@ def _must_undo(
     if was_overloading or _has_mended(change, inputs):
         return False
     if not change.is_blamed:
-        return not advice.changes_settings and is_at_least(get_old_values(change.settings), get_values(needed))
-    last = previous.recommendation
-    has_stood = last is not None and last.needed == get_values(needed) and last.since <= change.time
+        return not advice.changes_settings and is_at_least(get_old_values(change.settings), needed)
+    has_stood = last is not None and last.needed == needed and last.since <= change.time
     raised = {name for name, knob in list_moves(advice).items() if name in needed and knob.direction is Direction.RAISE}
     return not (has_stood and raised & change.list_lowered())
 
@@ -282,28 +146,3 @@ def _has_mended(change: HarmfulChange, inputs: AdviceInputs) -> bool:
     late = [LoadModel(known.model, inputs, known) for known in inputs.loads if known.modelled.is_late]
     is_mixed = not inputs.current.is_at_least(before)
     return is_mixed and any(model.is_short_of(name, before) for model in late for name in raised)
-
-
-def _make_basis(inputs: AdviceInputs) -> str:
-    """Return a digest of all that the choice follows from."""
-    present = inputs.present
-    loads = [
-        (known.name, known.load.worst.is_late, is_late_with(known.load, present), is_served_with(known.load, present))
-        for known in inputs.loads
-    ]
-    forbidden = {name: ceiling.value for name, ceiling in list_forbidden(inputs).items()}
-    changes = [(change.time, change.comparison.outcome, change.comparison.predictions) for change in inputs.changes]
-    can_offer = inputs.findings.allows_offer and not any(known.load.worst.is_late for known in inputs.loads)
-    basis = (
-        loads,
-        [(known.modelled.until, known.model.has_just_begun) for known in inputs.loads],
-        inputs.capacity,
-        can_offer,
-        present,
-        inputs.target.settings.version,
-        forbidden,
-        changes,
-        inputs.objective,
-        inputs.policy,
-    )
-    return sha256(msgspec.json.encode(basis, order="deterministic")).hexdigest()[:16]

@@ -39,7 +39,9 @@ class AdviceInputs:
     changes: Sequence[MeasuredChange] = ()  # the newest first
     harmful: HarmfulChange | None = None
     days: tuple[Day, ...] = ()
-    applied_settings: tuple[str, ...] = ()  # those of the last advice, once all of it has been applied
+    # The values that the last recommendation needed, by whether the operator has them.
+    applied: dict[str, float] = field(default_factory=dict)
+    unapplied: dict[str, float] = field(default_factory=dict)
     is_quick: bool = False  # simulate and search nothing, so that nothing slow holds up the report of an incident
 
     @classmethod
@@ -84,3 +86,9 @@ class AdviceInputs:
     def capacity(self) -> Capacity | None:
         """The latest capacity of the API server that a load has met."""
         return max(filter(None, (known.load.capacity for known in self.loads)), key=lambda met: met.time, default=None)
+
+    @property
+    def valid_changes(self) -> list[MeasuredChange]:
+        """The changes since the API server's capacity last rose; what did worse before that may do better now."""
+        since = max((known.load.capacity_rose_at or 0.0 for known in self.loads), default=0.0)
+        return [change for change in self.changes if change.time >= since]

@@ -120,6 +120,16 @@ class LoadModel:
         return self.load.has_just_begun and self.load.can_size and self.simulated is None
 
     @property
+    def deserves_try(self) -> bool:
+        """Whether it is a burst that is late behind slow writes, and no trial has had more workers."""
+        current = self._inputs.current
+        if self.kept is None or not (self.load.rulings.concurrency.is_untried and self.is_burst and self.is_late_now):
+            return False
+        was_tried = any(seen.settings.get("concurrency", 0.0) > current.concurrency for seen in self.kept.load.trials)
+        is_whole = not self.load.has_just_begun
+        return is_whole and self.measured == current and not was_tried and self._inputs.capacity is None
+
+    @property
     def is_burst(self) -> bool:
         """Whether it is work beyond the usual arrivals."""
         return self.kept is not None and self.kept.load.is_burst
@@ -141,9 +151,9 @@ class LoadModel:
 
     @cached_property
     def _widest_writes(self) -> Writes | None:
-        """Of all its occurrences, the writes of which most were under way at the same time."""
-        occurrences = () if self.kept is None else self.kept.load.occurrences
-        return max(filter(None, (seen.writes for seen in occurrences)), key=lambda made: made.parallel, default=None)
+        """Of all its trials, the writes of which most were under way at the same time."""
+        trials = () if self.kept is None else self.kept.load.trials
+        return max(filter(None, (seen.writes for seen in trials)), key=lambda made: made.parallel, default=None)
 
     @property
     def parallel_writes(self) -> float:
@@ -164,11 +174,11 @@ class LoadModel:
 
     @property
     def has_slowed_down(self) -> bool:
-        """Whether these took longer than those of an occurrence with fewer."""
-        occurrences, seconds = () if self.kept is None else self.kept.load.occurrences, self.write_seconds or 0.0
+        """Whether these took longer than those of a trial with fewer."""
+        trials, seconds = () if self.kept is None else self.kept.load.trials, self.write_seconds or 0.0
         fewer = (
             seen.writes
-            for seen in occurrences
+            for seen in trials
             if seen.writes and CLEAR_FACTOR * seen.writes.parallel <= self.parallel_writes
         )
         return any(seconds >= SAME_FACTOR * writes.seconds for writes in fewer)
@@ -182,8 +192,8 @@ class LoadModel:
 
     def is_unproven(self, sizing: Sizing) -> bool:
         """Whether some settings allow clearly more parallel writes than were measured."""
-        occurrences = () if self.kept is None else self.kept.load.occurrences
-        tried = (self.measured, *(Sizing.from_values(*map(seen.settings.get, SETTINGS)) for seen in occurrences))
+        trials = () if self.kept is None else self.kept.load.trials
+        tried = (self.measured, *(Sizing.from_values(*map(seen.settings.get, SETTINGS)) for seen in trials))
         if self.only_polls or any(other.is_at_least(sizing) for other in tried):
             return False
         return sizing.concurrency >= SAME_FACTOR * self.parallel_writes
@@ -215,7 +225,8 @@ class LoadModel:
     def predict(self, current: Sizing, chosen: Sizing) -> Effects:
         """Return how the load goes with the chosen settings."""
         sizing = self._drop_useless(chosen)
-        if self.needs_first_step:
+        is_try = self.load.rulings.concurrency.is_untried and chosen.concurrency > self.measured.concurrency
+        if self.needs_first_step or is_try:  # no model knows what slow writes do in parallel
             return Effects((), (), None)
         if self.is_late_now and sizing == self._drop_useless(current):
             return Effects((), (), self._repeat_measurement(current))

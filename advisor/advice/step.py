@@ -13,13 +13,17 @@ from typing import Final
 from advisor.advice.changes import Ceiling
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
-from advisor.advice.loads.server_capacity import CLEAR_FACTOR, describe_capacity
+from advisor.advice.loads.kept import get_last_with
+from advisor.advice.loads.rulings import Effect
+from advisor.advice.loads.server_capacity import CLEAR_FACTOR, SAME_FACTOR, describe_capacity
 from advisor.advice.search import Sizing, round_down, round_up
 from advisor.model.advice import LoadKind
 from advisor.model.inputs.policy import Policy
 
 _MIN_SERVED_WRITES: Final = 2.0
 """A single worker never queues behind itself, and hardly any server or webhook serves only one write at a time."""
+_TRY_FACTOR: Final = 2.0
+"""Writes that may be queueing already take at most this much longer after a step."""
 _NOISE_FACTOR: Final = 1.15
 """Keeps a figure just below a coarse value from halving the step."""
 _MIN_BUSY_SHARE: Final = 0.25
@@ -104,12 +108,19 @@ def find_capacity_ceiling(inputs: AdviceInputs) -> Ceiling | None:
     return Ceiling(max(capacity.workers, min(polling, harmless)), describe_capacity(capacity))
 
 
-def find_step_to_capacity(
-    models: Sequence[LoadModel], standing: Mapping[str, float], inputs: AdviceInputs
-) -> Sizing | None:
+def find_try_ceiling(inputs: AdviceInputs) -> Ceiling | None:
+    """Return the workers of a try behind slow writes; fewer if these already seem to queue. None without a try."""
+    models = (LoadModel(known.model, inputs, known) for known in inputs.loads)
+    if (ruling := next((model.load.rulings.concurrency for model in models if model.deserves_try), None)) is None:
+        return None
+    factor = CLEAR_FACTOR if ruling.effect is Effect.HARMFUL else _TRY_FACTOR
+    return Ceiling(float(math.ceil(factor * inputs.current.concurrency)), ruling.reason)
+
+
+def find_step_to_capacity(models: Sequence[LoadModel], inputs: AdviceInputs) -> Sizing | None:
     """Return the settings that reach a learnt capacity, unless the present ones are near enough.
 
-    Workers come down if they do harm, or if half of them do as well for a late load. They go up if the user has gone
+    Workers come down if they do harm, or if a late load was quicker with half of them. They go up if the user has gone
     back too far: a load that was modelled at the capacity cannot show what fewer workers lack.
     """
     capacity, ceiling, workers = inputs.capacity, find_capacity_ceiling(inputs), inputs.current.concurrency
@@ -120,21 +131,31 @@ def find_step_to_capacity(
         full = (model for model in models if model.was_late and model.measured.concurrency > capacity.workers)
         is_too_low = CLEAR_FACTOR * workers <= capacity.served_writes and not all(model.is_served_now for model in full)
         return reaching if is_too_low else None
-    later = (seen for known in inputs.loads if known.load.capacity for seen in known.load.occurrences if seen.writes)
+    later = (seen for known in inputs.loads if known.load.capacity for seen in known.load.trials if seen.writes)
     if any(seen.since > capacity.time and seen.settings.get("concurrency") == workers for seen in later):
         return None  # these workers have since served such a load without meeting the limit
     is_double = workers >= 2.0 * ceiling.value
     does_harm = capacity.is_harmful and (is_double or workers >= capacity.tried_workers)
-    if not (does_harm or (is_double and any(model.is_late_now for model in models))):
+    if not (does_harm or (is_double and any(_was_quicker(model, inputs) for model in models))):
         return None
     # Each look at a burst measures a little differently, which is no reason for another value.
-    advised = standing.get("concurrency", workers)
+    advised = inputs.unapplied.get("concurrency", workers)
     is_near = advised < workers and max(advised, ceiling.value) < 2.0 * min(advised, ceiling.value)
     return reaching.with_value("concurrency", advised) if is_near else reaching
 
 
+def _was_quicker(model: LoadModel, inputs: AdviceInputs) -> bool:
+    """Whether a load is late, and has waited clearly less with fewer workers."""
+    last = None if model.kept is None else get_last_with(model.kept.load, inputs.present)
+    if model.kept is None or last is None or not last.is_late:
+        return False
+    workers = inputs.current.concurrency
+    fewer = (seen for seen in model.kept.load.trials if seen.settings.get("concurrency", workers) < workers)
+    return any(SAME_FACTOR * (seen.delay_seconds or math.inf) <= (last.delay_seconds or 0.0) for seen in fewer)
+
+
 def take_first_step(model: LoadModel, values: Mapping[str, Sequence[float]], inputs: AdviceInputs) -> Sizing:
-    """Return the settings for a backlog whose size is not known yet: a whole step, with the QPS and CPU that it needs.
+    """Return the settings for a load that no model can size: a whole step, with the QPS and CPU that it needs.
 
     ``values`` are those that each setting may have, in rising order.
     """
@@ -142,7 +163,7 @@ def take_first_step(model: LoadModel, values: Mapping[str, Sequence[float]], inp
     chosen = Sizing(**{name: allowed[0] for name, allowed in values.items()})
     if queue is None:
         return chosen
-    if rulings.concurrency.may_help:
+    if rulings.concurrency.may_help or model.deserves_try:
         step = _get_whole_step([model], policy)
         chosen = chosen.with_value("concurrency", max(chosen.concurrency, min(step, values["concurrency"][-1])))
     # The figures of a young backlog include the quiet time before it.

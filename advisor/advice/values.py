@@ -4,7 +4,7 @@ import math
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
-from advisor.model.advice import Advice, Direction, Knob, keep_setting
+from advisor.model.advice import Advice, Direction, Knob, Recommendation, keep_setting
 from advisor.model.inputs.change import ChangedSetting
 
 SIZED: Final = ("concurrency", "qps", "burst", "cpu_cores")
@@ -42,6 +42,13 @@ def list_moves(advice: Advice) -> dict[str, Knob]:
         for name, knob in advice.after_upgrade().knobs()
         if name in SIZED and knob.moves
     }
+
+
+def list_needed(recommendation: Recommendation) -> dict[str, Knob]:
+    """Return the needed values. Each is a minimum, unless the advice is to come down to it."""
+    needed = recommendation.needed
+    minimums = {name: Knob(direction=Direction.RAISE, current=None, value=value) for name, value in needed.items()}
+    return minimums | {name: knob for name, knob in list_moves(recommendation.advice).items() if name in needed}
 
 
 def lowers_workers(advice: Advice) -> bool:

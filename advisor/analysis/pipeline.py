@@ -11,7 +11,7 @@ from advisor.advice.inputs import AdviceInputs
 from advisor.advice.loads.findings import read_findings, settle_findings
 from advisor.advice.loads.kept import keep_episode
 from advisor.advice.patches import Target
-from advisor.advice.values import keep_settings
+from advisor.advice.values import keep_settings, list_needed
 from advisor.analysis.diagnosing import Diagnosed, chart_delay, diagnose_input, list_operating_points
 from advisor.analysis.inputs.loading import LoadedInput, Observation, Progress, Source, ignore_progress, load_source
 from advisor.analysis.inputs.settings import apply_settings
@@ -32,6 +32,7 @@ from advisor.signals.work.account import list_poll_loads
 if TYPE_CHECKING:
     from advisor.analysis.comparing.change_history import ChangeHistory
     from advisor.analysis.standing.collecting import Standing
+    from advisor.signals.observations import Observations
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -72,21 +73,18 @@ def follow_operator(loaded: LoadedInput, options: Options, past: Past | None) ->
         decision = advise(dataclasses.replace(inputs, loads=keep_episode(inputs.findings.episode)))
         return replace(_conclude(report, decision, loaded), recommendation=None), None
 
-    report, inputs = _add_changes(report, inputs, loaded, options, past)
     standing, inputs = _add_loads(inputs, loaded, diagnosed, options, past)
-    # Of two with one revision the published one counts: the other's report was overtaken by a quick analysis.
-    earlier = (None if past is None else past.changes.recommendation, standing.recommendation)
-    last = max(filter(None, earlier), key=lambda recommendation: recommendation.revision, default=None)
-    decision = advise(inputs, Previous(last, standing.needed, standing.forecast))
-    last = replace(decision.recommendation, loads=(), days=(), curve=None)
-    standing = replace(standing, needed=decision.needed, forecast=decision.choice, recommendation=last)
+    report = _mark_delays(report, inputs, loaded.observed, diagnosed)
+    report, inputs = _add_changes(report, inputs, loaded, options, past)
+    decision = advise(inputs, Previous(None if past is None else past.changes.recommendation, standing.forecast))
+    standing = replace(standing, forecast=decision.choice, needed=list_needed(decision.recommendation))
     return _conclude(report, decision, loaded), standing
 
 
 def _accept_recommended(options: Options, past: Past | None) -> Options:
     """Return the options with which no number of workers that the advice gives is a finding."""
-    needed = None if past is None or past.standing is None else past.standing.needed.get("concurrency")
-    workers = max(options.policy.max_workers, 0.0 if needed is None else needed.value or 0.0)
+    last = None if past is None else past.changes.recommendation
+    workers = max(options.policy.max_workers, 0.0 if last is None else last.needed.get("concurrency", 0.0))
     least = max(options.thresholds.over_provisioned_workers, workers + 1.0)
     return with_setting(options, "thresholds", "over_provisioned_workers", least)
 
@@ -96,6 +94,8 @@ def _read_inputs(loaded: LoadedInput, diagnosed: Diagnosed, options: Options, *,
     case, episodes = diagnosed.decisive.case, [diagnosis.case.episode for diagnosis in diagnosed.diagnoses]
     points = list_operating_points(loaded, episodes, case.episode.window)
     findings = read_findings(diagnosed.decisive, diagnosed.present, options.policy, points)
+    if diagnosed.measure is not None and any(wait.is_waiting for wait in diagnosed.measure.select_counting()):
+        findings = dataclasses.replace(findings, is_behind=any(found.until is None for found in diagnosed.incidents))
     settings = case.whole.settings
     # The episode adds stated limits, and the workers of its controller. A service would take those for a change.
     if not is_followed and get_known_values(settings).items() <= get_known_values(case.signals.settings).items():
@@ -148,6 +148,16 @@ def _add_loads(
     if not days and diagnosed.measure is not None:
         days = list_days(diagnosed.measure, loaded.info.window.start)
     return standing, dataclasses.replace(inputs, loads=add_provisional(standing, finder), days=days, is_quick=is_quick)
+
+
+def _mark_delays(report: Report, inputs: AdviceInputs, observed: "Observations", diagnosed: Diagnosed) -> Report:
+    """Mark the delays that are no trials, so that changes are judged by the same evidence as settings."""
+    if not any(delay.is_late for delay in report.load_delays):
+        return report
+    from advisor.analysis.standing.outages import find_outages, mark_delays
+
+    loads = (known.load for known in inputs.loads)
+    return replace(report, load_delays=mark_delays(report.load_delays, find_outages(observed, diagnosed), loads))
 
 
 def _describe(loaded: LoadedInput, diagnosed: Diagnosed, target: Target, options: Options) -> Report:

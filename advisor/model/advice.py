@@ -13,6 +13,8 @@ KEPT_DAYS: Final = 14
 """For how long a load counts. Two weeks hold each weekly run twice."""
 DAY_SECONDS: Final = 86_400.0
 KEPT_SECONDS: Final = KEPT_DAYS * DAY_SECONDS
+OUTAGE_RATIO: Final = 0.5
+"""Failures for each success if no Pod gets through: a new cluster's Service and two Events still do, for two tries."""
 
 
 class Direction(enum.StrEnum):
@@ -206,6 +208,7 @@ class Writes(msgspec.Struct, frozen=True, kw_only=True):
     count: int  # of those that succeeded
     failed_count: int = 0  # answered with 429 or 5xx, which includes a webhook's timeout
     is_distorted: bool = False  # whether that time includes waits for the CPU quota or the client limiter
+    has_outage: bool = False  # whether most failures were server errors that came too quickly for any queue
 
     @property
     def per_second(self) -> float:
@@ -239,8 +242,10 @@ class Occurrence(msgspec.Struct, frozen=True, kw_only=True):
     # The median operator delay, by its requests' Pods. From metrics, the lower end of an incident's range, or null.
     delay_seconds: float | None = None
     slow_seconds: float | None = None  # the delay within which the objective's share of its requests was served
-    is_doubtful: bool = False  # from metrics: whether it may have been late, although they do not prove that
+    # Whether it leaves open that its settings suffice: metrics do not prove it late, or an earlier trial disagrees.
+    is_doubtful: bool = False
     writes: Writes | None = None  # null if it had too few creations
+    is_disturbed: bool = False  # whether an outage or a slow API server may have made it late; it then refutes nothing
 
 
 class HardLoad(msgspec.Struct, frozen=True, kw_only=True):
@@ -265,6 +270,12 @@ class HardLoad(msgspec.Struct, frozen=True, kw_only=True):
     then_seconds: float | None = None
     meets_objective: bool | None = None  # with the recommended settings; null if only an unproven forecast says so
     capacity: Capacity | None = None
+    capacity_rose_at: float | None = None  # Unix time of the last trial that showed more than an earlier capacity
+
+    @property
+    def trials(self) -> tuple[Occurrence, ...]:
+        """The occurrences that nothing disturbed, which are the evidence on settings."""
+        return tuple(occurrence for occurrence in self.occurrences if not occurrence.is_disturbed)
 
     @property
     def is_burst(self) -> bool:
@@ -273,8 +284,8 @@ class HardLoad(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def worst(self) -> Occurrence:
-        """The occurrence with the longest delay."""
-        return max(self.occurrences, key=lambda occurrence: (occurrence.is_late, occurrence.delay_seconds or 0.0))
+        """The trial with the longest delay."""
+        return max(self.trials or self.occurrences, key=lambda seen: (seen.is_late, seen.delay_seconds or 0.0))
 
 
 class Day(msgspec.Struct, frozen=True, kw_only=True):
@@ -321,6 +332,21 @@ class DelayCurve(msgspec.Struct, frozen=True, kw_only=True):
     is_simulated: bool
 
 
+class RecommendationState(enum.StrEnum):
+    """Where a recommendation stands between a late load and the result of a step."""
+
+    STEADY = "steady"  # no load calls for other settings
+    OFFERED = "offered"  # other values would save time, although all loads are in time
+    FIRST_STEP = "first-step"  # values for a backlog, which its whole load may refine
+    ADVISED = "advised"  # values are needed, and not all of them are applied
+    HELD = "held"  # they are needed, but a finding forbids them for now
+    AWAITING = "awaiting"  # they are applied, and the next such load will show their result
+    STEPPING_BACK = "stepping-back"  # to the workers that reach the API server's capacity
+    GOING_BACK = "going-back"  # to the values before a change that did harm
+    AT_CAPACITY = "at-capacity"  # the API server's capacity limits a load
+    LATE = "late"  # requests are late, and nothing shows that other settings would help
+
+
 class Status(enum.StrEnum):
     """What a recommendation asks for."""
 
@@ -339,6 +365,7 @@ class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
     ``why`` belong to the last one.
     """
 
+    state: RecommendationState | None = None  # null in the reports of earlier releases
     status: Status
     advice: Advice
     needed: dict[str, float] = {}

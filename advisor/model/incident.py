@@ -270,6 +270,7 @@ class LoadDelay(msgspec.Struct, frozen=True, kw_only=True):
     is_late: bool  # whether that delay misses the objective
     is_complete: bool  # otherwise its requests still waited when the data or the settings ended: the delay is a minimum
     settings: dict[str, float] = {}  # those that the data shows for its time, without what the user has stated
+    is_disturbed: bool = False  # as in `Occurrence`; no change of settings is judged by it
 
     @property
     def seconds(self) -> float:

@@ -204,14 +204,16 @@ def prediction_origin(predictions: Sequence[Prediction]) -> str:
     """Say how the expected effect was computed."""
     condition = next((f"; only {prediction.condition}" for prediction in predictions if prediction.condition), "")
     if any(prediction.simulated for prediction in predictions):
-        return f"simulated; low and high are an 80 % interval{condition}"
+        return f"simulated; the best case{condition}" if condition else "simulated; low and high are an 80 % interval"
     return f"a range from formulas, not simulated{condition}"
 
 
 def prediction_cells(prediction: Prediction) -> tuple[str, str, str, str, str]:
-    """Return the cells below ``PREDICTION_HEADS``; formulas give only a range."""
+    """Return the cells below ``PREDICTION_HEADS``; formulas give only a range, and a best case none."""
     figures = (prediction.now, prediction.then, prediction.low, prediction.high)
     now, then, low, high = (format_value(value, prediction.unit) for value in figures)
+    if prediction.simulated and prediction.condition:
+        return describe_quantity(prediction.quantity), now, then, "-", "-"
     return describe_quantity(prediction.quantity), now, then if prediction.simulated else "-", low, high
 
 

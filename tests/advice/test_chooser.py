@@ -12,12 +12,12 @@ from advisor.advice.loads.findings import Findings
 from advisor.advice.loads.load import Load, make_load
 from advisor.diagnosis.candidates import Candidate
 from advisor.diagnosis.engine import Diagnosis, diagnose
-from advisor.model.advice import Direction, Knob, LoadKind
+from advisor.model.advice import LoadKind
 from advisor.model.finding import FindingCode
 from advisor.model.incident import Request, RequestKind
 from advisor.model.inputs.policy import Policy
 from advisor.model.signal import Window
-from tests.diagnosis.advising import advise, get_changes, make_inputs
+from tests.diagnosis.advising import advise, get_changes, make_inputs, make_previous
 from tests.diagnosis.builders import (
     WINDOW,
     a_finding,
@@ -84,7 +84,7 @@ def test_applied_advice_needs_no_further_change():
 
 def test_earlier_advice_stays_while_it_suffices():
     load = burst()
-    earlier = decision.Previous(needed={"concurrency": Knob(direction=Direction.RAISE, current=1, value=10)})
+    earlier = make_previous(concurrency=10.0)
     assert choose_for([load]).advice.concurrency.value == 8
     assert choose_for([load], previous=earlier).advice.concurrency.value == 10
 

@@ -37,7 +37,7 @@ def make_late(shape, values):
 
 
 def decide(loads, values=None, earlier=None, **given):
-    previous = earlier and Previous(earlier.recommendation, earlier.needed, earlier.choice)
+    previous = earlier and Previous(earlier.recommendation, earlier.choice)
     return advise(make_inputs(loads, values and make_settings(values), is_late=True, **given), previous)
 
 

@@ -9,20 +9,20 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from advisor import Options, RecordingSource, analyse
-from advisor.advice.decision import Previous, advise
+from advisor.advice.decision import advise
 from advisor.advice.loads.server_capacity import measure_capacity
 from advisor.analysis import load_source
 from advisor.analysis.standing import hardest
 from advisor.analysis.standing.bursts import Bursts
 from advisor.analysis.standing.sightings import Sighting
-from advisor.model.advice import DAY_SECONDS, Direction, HardLoad, Knob, LoadKind, Occurrence, Status, Writes
+from advisor.model.advice import DAY_SECONDS, HardLoad, LoadKind, Occurrence, Status, Writes
 from advisor.model.incident import Objective, Request, RequestKind
 from advisor.model.inputs.policy import Policy
 from advisor.model.signal import Window
 from advisor.report.summary.delay_curve import draw_delay_curve
 from advisor.report.summary.load_wording import describe_status
 from tests.advice.test_chooser import burst, choose_for, load_of
-from tests.diagnosis.advising import make_inputs
+from tests.diagnosis.advising import make_inputs, make_previous
 from tests.diagnosis.builders import WINDOW, loaded_client, saturated, settings, signals
 from tests.support import ROOT, SHARED
 
@@ -147,7 +147,7 @@ def test_restart_is_advised_only_if_the_backlog_outlasts_it(depth, is_restart_qu
 
 def test_applied_step_is_followed_by_no_other_until_the_load_has_come_again():
     load, now = load_of(saturated(oldest_wait_seconds_peak=600.0), loaded_client()), settings(concurrency=4.0)
-    applied = Previous(needed={"concurrency": Knob(direction=Direction.RAISE, current=1.0, value=4.0)})
+    applied = make_previous(concurrency=4.0)
     assert choose_for([load], now).advice.changes_settings
     assert not choose_for([load], now, applied).advice.changes_settings
 

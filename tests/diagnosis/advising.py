@@ -9,8 +9,10 @@ from advisor.advice.loads.kept import keep_episode
 from advisor.advice.loads.load import make_load
 from advisor.advice.loads.rulings import is_users_work
 from advisor.advice.patches import Target
+from advisor.advice.values import keep_settings
 from advisor.diagnosis.present import Present
 from advisor.knowledge.profiles import KUBERAY
+from advisor.model.advice import Recommendation, RecommendationState, Status
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
 
@@ -30,6 +32,16 @@ def make_inputs(loads, now=None, *, is_late=False, **given):
         "policy": POLICY,
     }
     return AdviceInputs(loads=kept, **defaults | given)
+
+
+def make_previous(state=RecommendationState.ADVISED, **needed):
+    """Return what a recommendation of some values leaves for the next decision."""
+    advice = keep_settings({}, "")
+    return decision.Previous(
+        Recommendation(
+            state=state, status=Status.CHANGE, advice=advice, needed=needed, since=0.0, why="", objective=Objective()
+        )
+    )
 
 
 def plan_for(verdict, policy=POLICY, *, others=(), args=(), present=None):

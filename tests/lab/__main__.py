@@ -17,7 +17,7 @@ from tests.lab.binaries import KUBERAY_RELEASES, BuildError, KubeRayRelease, bui
 from tests.lab.laboratory import Laboratory, laboratory
 from tests.lab.notices import check_notices
 from tests.lab.one_step.loads import select_loads
-from tests.lab.one_step.rounds import run_trial
+from tests.lab.one_step.rounds import run_trials
 from tests.lab.one_step.scores import count_misses
 from tests.lab.one_step.table import format_trials
 from tests.lab.processes import LabError
@@ -197,7 +197,7 @@ def one_step(seeds: str | None, out: Path) -> None:
     with ExitStack() as stack:
         # Runs that are on disk need no lab.
         get_lab = cache(lambda: stack.enter_context(laboratory(toolbox(), _say)))
-        trials = [run_trial(load, out / "one-step" / load.name, get_lab, _say) for load in loads]
+        trials = [trial for load in loads for trial in run_trials(load, out / "one-step", get_lab, _say)]
     click.echo(format_trials(trials), nl=False)
     if seeds is None:
         rewrite(_DOCUMENT, format_trials(trials), "one step")

@@ -51,6 +51,7 @@ class Findings:
     actions: tuple[str, ...] = ()
     is_killed_for_memory: bool = False
     allows_offer: bool = True  # as the function of that name says
+    is_behind: bool = False  # whether late requests are waiting now
 
     @classmethod
     def for_planned_load(cls, settings: Settings) -> "Findings":

@@ -1,11 +1,11 @@
-"""A load that is kept, and what its occurrences say about some settings.
+"""A load that is kept, and what its trials say about some settings.
 
 A nightly sweep is gone from the samples long before it comes again. So one occurrence of it is kept as a model, and the
-others with their settings and results. These results decide whether settings suffice; the model is asked about settings
-that the load has never met.
+others with their settings and results. Each that nothing disturbed is a *trial*. The trials decide whether settings
+suffice; the model is asked about settings that the load has never met.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 
 import msgspec
 
@@ -14,6 +14,7 @@ from advisor.advice.search import SETTINGS
 from advisor.advice.values import (
     is_at_least,
     is_same,
+    rank_value,
 )
 from advisor.model.advice import (
     HardLoad,
@@ -37,19 +38,19 @@ class KeptLoad(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def get_last_with(load: HardLoad, values: Mapping[str, float]) -> Occurrence | None:
-    """Return the last occurrence of a load with these settings."""
-    return next((seen for seen in reversed(load.occurrences) if is_same(seen.settings, values)), None)
+    """Return the last trial of a load with these settings."""
+    return next((seen for seen in reversed(load.trials) if is_same(seen.settings, values)), None)
 
 
 def is_doubtful_with(load: HardLoad, values: Mapping[str, float]) -> bool:
-    """Whether metrics leave open that a load was late when it last ran with these settings."""
-    last = get_last_with(load, values)
+    """Whether the last occurrence of a load with these settings leaves open that they suffice."""
+    last = next((seen for seen in reversed(load.occurrences) if is_same(seen.settings, values)), None)
     return last is not None and last.is_doubtful
 
 
 def is_late_with(load: HardLoad, values: Mapping[str, float]) -> bool:
     """Whether a load has missed the objective with these settings."""
-    return any(seen.is_late and is_same(seen.settings, values) for seen in load.occurrences)
+    return any(seen.is_late and is_same(seen.settings, values) for seen in load.trials)
 
 
 def is_served_with(load: HardLoad, values: Mapping[str, float]) -> bool:
@@ -57,14 +58,25 @@ def is_served_with(load: HardLoad, values: Mapping[str, float]) -> bool:
 
     Meeting it with lower settings was luck, and says nothing, if the load has also missed it with those or higher ones.
     """
-    late = [seen.settings for seen in load.occurrences if seen.is_late]
+    late = [seen.settings for seen in load.trials if seen.is_late]
 
     def vouches(settings: Mapping[str, float]) -> bool:
         was_luck = any(is_at_least(missed, settings) for missed in late)
         return is_same(values, settings) or (is_at_least(values, settings) and not was_luck)
 
-    has_met = any(vouches(seen.settings) for seen in load.occurrences if not seen.is_late)
+    has_met = any(vouches(seen.settings) for seen in load.trials if not seen.is_late)
     return has_met and not is_late_with(load, values)
+
+
+def list_serving(loads: Sequence[HardLoad]) -> list[dict[str, float]]:
+    """Return the settings of the trials that show all these loads to be in time, the lowest first."""
+    tried = (seen.settings for load in loads for seen in load.trials)
+    serving = (
+        values
+        for values in tried
+        if all(is_served_with(load, values) and not is_doubtful_with(load, values) for load in loads)
+    )
+    return sorted(serving, key=lambda values: [rank_value(values.get(name, 0.0)) for name in SETTINGS])
 
 
 def keep_episode(load: Load) -> tuple[KeptLoad, ...]:

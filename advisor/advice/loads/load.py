@@ -109,12 +109,11 @@ def make_load(
     points, again = tee(points)
     queueing = (point.measured.queueing_seconds for point in islice(again, 1))
     reproduction, hides_request_time = _reproduce(case, points, delays, policy, random)
-    queues = measure_queues(
-        case, policy, lacks_capacity=lacks_capacity(diagnosis), is_late=is_late and is_calm(diagnosis)
-    )
+    rulings = read_rulings(diagnosis, policy, is_simulated=bool(reproduction))
+    may_lack_workers = is_late and (is_calm(diagnosis) or rulings.concurrency.is_untried)
+    queues = measure_queues(case, policy, lacks_capacity=lacks_capacity(diagnosis), is_late=may_lack_workers)
     is_burst = case.scrapes is not None and case.backlogged and window.seconds < _MAX_BURST_SECONDS
     is_first, is_last = window.start <= case.whole.window.start, window.end >= case.whole.window.end
-    rulings = read_rulings(diagnosis, policy, is_simulated=bool(reproduction))
     if is_late and has_new_objects and reproduction:
         rulings = allow_workers_beside_hot_key(rulings, diagnosis)
     return Load(

@@ -41,6 +41,7 @@ class Ruling(msgspec.Struct, frozen=True, omit_defaults=True):
     reason: str
     lower_value: float | None = None  # where the findings call for less
     is_for_memory: bool = False  # whether the harm ends with a higher memory limit
+    is_untried: bool = False  # whether busy workers wait for slow writes, and only a step can show what more would do
 
     @property
     def may_help(self) -> bool:
@@ -232,7 +233,14 @@ def _find_harm(diagnosis: Diagnosis) -> Ruling | None:
         # A server that is slow for a reason of its own says nothing about the loads of other days.
         is_full = causes.server_sheds_load(case) or (causes.is_congested(case) and loads_server_fully(case))
         effect = Effect.USELESS if rule.is_about_capacity and not is_full else Effect.HARMFUL
-        return Ruling(effect, rule.keep_workers or finding.summary, is_for_memory=rule.fixed_by == "memory")
+        is_slow = finding is diagnosis.primary and finding.code is FindingCode.API_SERVER_SLOW
+        is_proven_full = causes.server_sheds_load(case) or case.has_fairness_queue
+        return Ruling(
+            effect,
+            rule.keep_workers or finding.summary,
+            is_for_memory=rule.fixed_by == "memory",
+            is_untried=is_slow and not is_proven_full and case.backlogged and _find_futility(diagnosis) is None,
+        )
     return None
 
 

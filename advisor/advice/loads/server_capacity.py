@@ -11,8 +11,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from advisor.advice.values import is_at_least
-from advisor.model.advice import Capacity, Occurrence, Writes
+from advisor.advice.values import is_at_least, is_same
+from advisor.model.advice import OUTAGE_RATIO, Capacity, Occurrence, Writes
 from advisor.model.formatting import format_value
 from advisor.model.signal import Unit
 
@@ -28,11 +28,11 @@ _MAX_SLOWDOWN_OF_STEP: Final = 2.0
 _NOTICED_SECONDS: Final = 1.0 / 3.0
 """Kubernetes promises writes within a second (kubernetes/community, sig-scalability/slos/api_call_latency.md). Only a
 third of a small cluster's creations are Pods, so a full webhook with this mean can break that promise for everybody."""
+_SLOW_SPELL_SECONDS: Final = 3600.0
+"""A server that is as slow again after this time is taken to stay so."""
 _FAILURES_FACTOR: Final = 3.0
 _MIX_FACTOR: Final = 4.0
 """The usual work has fewer Pods among its creations than a burst, which can make it this much quicker."""
-_OUTAGE_RATIO: Final = 0.5
-"""Failures for each success if no Pod gets through: a new cluster's Service and two Events still do, for two tries."""
 
 
 def measure_capacity(seen: Occurrence, earlier: Iterable[Occurrence], around: Sequence[Writes]) -> Capacity | None:
@@ -51,7 +51,7 @@ def measure_capacity(seen: Occurrence, earlier: Iterable[Occurrence], around: Se
     references = [
         replace(other.writes, seconds=max(other.writes.seconds, quiet_seconds))
         for other in earlier
-        if other.writes is not None and not is_at_least(other.settings, seen.settings)
+        if other.writes is not None and not other.is_disturbed and not is_at_least(other.settings, seen.settings)
     ]
     if not references and after.seconds >= _MIX_FACTOR * quiet_seconds:
         references = [writes for writes in quiet if has_new_failures(writes, after)]
@@ -91,7 +91,7 @@ def _compare(before: Writes, after: Writes, tried_workers: float, time: float) -
 
 def is_outage(writes: Writes) -> bool:
     """Whether so many writes failed that no Pod may have got through."""
-    return writes.failed_count >= _OUTAGE_RATIO * writes.count
+    return writes.has_outage or writes.failed_count >= OUTAGE_RATIO * writes.count
 
 
 def has_new_failures(before: Writes, after: Writes) -> bool:
@@ -101,10 +101,49 @@ def has_new_failures(before: Writes, after: Writes) -> bool:
     return after.failed_count > possible_share * after.count
 
 
-def is_exceeded(capacity: Capacity, seen: Occurrence) -> bool:
-    """Whether a later burst got clearly more through, as after a webhook was given more replicas."""
-    writes = seen.writes
-    return writes is not None and writes.per_second >= CLEAR_FACTOR * capacity.after.per_second
+def has_risen(capacity: Capacity, seen: Occurrence, earlier: Iterable[Occurrence]) -> bool:
+    """Whether a burst shows more capacity, as after a webhook was given more replicas.
+
+    Its writes are quicker than in an ``earlier`` trial with its settings, or else more of them get through.
+    """
+    if (writes := seen.writes) is None:
+        return False
+    if same := _select_same(seen, earlier):
+        return SAME_FACTOR * writes.seconds <= min(other.seconds for other in same)
+    # A webhook that times out wastes work, so a step back alone lets somewhat more through.
+    factor = CLEAR_FACTOR if has_new_failures(capacity.before, capacity.after) else SAME_FACTOR
+    return writes.per_second >= factor * capacity.after.per_second
+
+
+def mark_disturbed(seen: Occurrence, earlier: Sequence[Occurrence], around: Sequence[Writes]) -> Occurrence:
+    """Mark a late burst whose writes were slower than the ``earlier`` occurrences of its load explain.
+
+    If the writes ``around`` it were that slow too, the server had a problem of its own. If only a trial with the same
+    settings disagrees, it is open which of the two is right. The next such burst shows that the platform has changed,
+    and so do timeouts and 429s, which must not come twice.
+    """
+    writes, trials = seen.writes, [other for other in earlier if not other.is_disturbed]
+    if writes is None or writes.is_distorted or not seen.is_late:
+        return seen
+    known = _select_same(seen, trials)
+    usual_seconds = max((other.writes.seconds for other in trials if other.writes), default=math.inf)
+    usual_seconds = max((other.seconds for other in known), default=usual_seconds)
+    outside = [other.seconds for other in around if other.parallel <= writes.parallel]
+    is_slow_outside = min(writes.seconds, *(outside or (0.0,))) >= _FULL_SLOWDOWN * usual_seconds
+    disagrees = bool(known) and writes.seconds >= CLEAR_FACTOR * usual_seconds
+    disagrees &= not any(has_new_failures(other, writes) for other in known)
+    pause_seconds = _SLOW_SPELL_SECONDS if is_slow_outside else 0.0
+    marked = (other for other in earlier if other.is_disturbed and is_same(other.settings, seen.settings))
+    if not (is_slow_outside or disagrees) or any(other.until + pause_seconds <= seen.since for other in marked):
+        return seen
+    return replace(seen, is_disturbed=True, is_doubtful=not is_slow_outside)
+
+
+def _select_same(seen: Occurrence, others: Iterable[Occurrence]) -> list[Writes]:
+    """Return the writes of other occurrences with the same settings, of which about as many were under way."""
+    parallel = 0.0 if seen.writes is None else seen.writes.parallel
+    same = filter(None, (other.writes for other in others if is_same(other.settings, seen.settings)))
+    return [writes for writes in same if max(parallel, writes.parallel) < SAME_FACTOR * min(parallel, writes.parallel)]
 
 
 def describe_capacity(capacity: Capacity) -> str:

@@ -1,7 +1,9 @@
 """Gives chosen values their reasons, predictions and patches."""
 
+import enum
 import math
 from collections.abc import Mapping, Sequence
+from typing import Final
 
 import msgspec
 from msgspec.structs import replace
@@ -44,6 +46,19 @@ from advisor.model.advice import (
     keep_setting,
 )
 
+_HAS_SERVED: Final = "such a load has been in time with this value"
+
+
+class Method(enum.StrEnum):
+    """How values were chosen; `choosing.py` explains each."""
+
+    CAPACITY = "capacity"
+    MEASURED = "measured"
+    FIRST_STEP = "first-step"
+    WAIT = "wait"
+    SEARCH = "search"
+    TRY = "try"
+
 
 class Choice(msgspec.Struct, frozen=True, kw_only=True):
     """The values for the kept loads, and their forecast. It is stored as JSON, so new fields need a default."""
@@ -57,7 +72,7 @@ class Choice(msgspec.Struct, frozen=True, kw_only=True):
     curve: DelayCurve | None = None
     subject: str = ""  # as in `Load`
     has_reasons: bool = False  # whether a load says why the settings stay; otherwise the findings do
-    is_provisional: bool = False  # as in `Recommendation`
+    method: Method = Method.SEARCH
 
 
 def make_choice(
@@ -66,13 +81,18 @@ def make_choice(
     chosen: Sizing,
     ceilings: Mapping[str, Ceiling],
     inputs: AdviceInputs,
+    method: Method,
 ) -> Choice:
     """Explain and predict the chosen settings; ``sized`` are the loads that they were chosen for."""
     current, episode = inputs.current, LoadModel(inputs.findings.episode, inputs)
     short = (model for model in (*sized, *models) if model.load.can_size or model.was_late)
     late = (model for model in (*sized, *models) if model.is_late_now and (model in sized or inputs.capacity))
-    leading = next(iter((*late, *short, *sized, *models)), episode)
+    tried = (model for model in sized if method is Method.TRY and model.deserves_try)
+    leading = next(iter((*tried, *late, *short, *sized, *models)), episode)
     advice = _make_knobs(leading.load, chosen, ceilings, inputs)
+    if method is Method.MEASURED:
+        served = {name: replace(knob, reason=_HAS_SERVED) for name in SETTINGS if (knob := getattr(advice, name)).moves}
+        advice = replace(advice, **served)
     chosen = Sizing.after(advice)
     effects = {model: model.predict(current, chosen) for model in models}
     predictions, notes, forecast = effects.get(leading, Effects((), (), None))
@@ -101,7 +121,7 @@ def make_choice(
         curve=None if forecast is None else make_curve(leading, forecast, chosen, advice, inputs),
         subject=leading.load.subject,
         has_reasons=leading is not episode and (leading in sized or leading.load.can_size),
-        is_provisional=is_raised and any(model.needs_first_step for model in sized),
+        method=method,
     )
 
 

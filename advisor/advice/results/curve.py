@@ -78,7 +78,7 @@ def add_measured(curve: DelayCurve, load: HardLoad) -> DelayCurve:
         MeasuredDelay(
             value=value, seconds=seen.delay_seconds, time=seen.since, is_late=seen.is_late, settings=seen.settings
         )
-        for seen in load.occurrences
+        for seen in load.trials
         if seen.delay_seconds is not None and (value := seen.settings.get(curve.setting, 0.0)) > 0.0
     )
     return replace(curve, measured=measured)

@@ -57,6 +57,8 @@ def _explain_increase(name: str, ruling: Ruling, load: Load, chosen: Sizing, cur
     workers, is_short = count_workers(chosen), ruling.effect is Effect.NEEDED
     if name == "concurrency":
         main = next((queue for queue in load.queues if queue.is_short), None)
+        if ruling.is_untried:
+            return "all reconcile workers wait for slow writes; only a step shows whether more of them overlap"
         if not load.can_size:
             return "requests of a burst wait for each other"
         if main is None or main.wait_seconds_mean is None:

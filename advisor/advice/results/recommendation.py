@@ -12,7 +12,7 @@ from advisor.advice.inputs import AdviceInputs
 from advisor.advice.loads.kept import is_doubtful_with, is_late_with, is_served_with
 from advisor.advice.loads.naming import describe_occurrence, format_time
 from advisor.advice.loads.server_capacity import describe_capacity
-from advisor.advice.results.choice import Choice
+from advisor.advice.results.choice import Choice, Method
 from advisor.advice.results.curve import add_measured
 from advisor.advice.values import (
     get_values,
@@ -27,6 +27,7 @@ from advisor.model.advice import (
     Recommendation,
     Status,
 )
+from advisor.model.advice import RecommendationState as State
 from advisor.model.inputs.change import format_changed
 
 _WOULD_MISS: Final = "With the present settings, a load that has come before would miss the objective."
@@ -34,13 +35,15 @@ _NEVER_MISSED: Final = "No load has missed the objective."
 
 
 def make_recommendation(
-    advice: Advice, choice: Choice, needed: Mapping[str, float], inputs: AdviceInputs
+    state: State, advice: Advice, choice: Choice, needed: Mapping[str, float], inputs: AdviceInputs
 ) -> Recommendation:
     """Return the recommendation of the values that the loads need."""
     loads = tuple(_list_loads(choice, inputs))
     results = {load.meets_objective for load in loads}
     is_met = False if False in results else True if results == {True} else None
-    status = _get_status(advice, inputs, is_met=is_met)
+    if is_met and state is State.LATE:  # requests are late now, although no kept load explains that
+        is_met = None
+    status = _get_status(state, advice, inputs, is_met=is_met)
     since, why = _explain(advice, inputs)
     unproven = (
         choice.delays.get(known.name)
@@ -49,6 +52,7 @@ def make_recommendation(
     )
     conditions = ["" if delay is None or not delay.meets_objective else delay.condition for delay in unproven]
     return Recommendation(
+        state=state,
         status=status,
         advice=advice,
         needed=dict(needed),
@@ -60,7 +64,7 @@ def make_recommendation(
         loads=loads,
         days=inputs.days,
         condition=conditions[0] if conditions and all(conditions) else "",
-        is_provisional=choice.is_provisional,
+        is_provisional=state is State.FIRST_STEP,
         curve=choice.curve and add_measured(choice.curve, loads[choice.curve.load]),
         assumes=tuple(
             name
@@ -70,14 +74,13 @@ def make_recommendation(
     )
 
 
-def recommend_going_back(
-    advice: Advice, change: HarmfulChange, applied: Mapping[str, float], inputs: AdviceInputs
-) -> Recommendation:
+def recommend_going_back(advice: Advice, change: HarmfulChange, inputs: AdviceInputs) -> Recommendation:
     """Return the recommendation to undo a change. The old values are known to work, so it has no forecast."""
     return Recommendation(
+        state=State.GOING_BACK,
         status=Status.CHANGE,
         advice=advice,
-        needed={**applied, **get_values(list_moves(advice))},
+        needed={**inputs.applied, **get_values(list_moves(advice))},
         since=inputs.findings.window.end,
         why=f"A change of settings did harm: {format_changed(change.settings)}.",
         objective=inputs.objective,
@@ -112,7 +115,8 @@ def number_recommendation(new: Recommendation, previous: Recommendation | None, 
 
 def _list_loads(choice: Choice, inputs: AdviceInputs) -> Iterator[HardLoad]:
     """Yield the loads with their forecasts. Whether they meet the objective as things are is measured, if possible."""
-    keeps_settings = not list_moves(choice.advice)
+    advised = get_values(list_moves(choice.advice))
+    keeps_settings = not advised
     for known in inputs.loads:
         load, delay = known.load, choice.delays.get(known.name)
         if delay is not None:
@@ -121,12 +125,14 @@ def _list_loads(choice: Choice, inputs: AdviceInputs) -> Iterator[HardLoad]:
             load = replace(load, now_seconds=delay.now_seconds, then_seconds=then_seconds, meets_objective=is_met)
         if is_served_with(load, inputs.present) and not lowers_workers(choice.advice):
             load = replace(load, meets_objective=None if is_doubtful_with(load, inputs.present) else True)
+        elif choice.method is Method.MEASURED and is_served_with(load, inputs.present | advised):
+            load = replace(load, meets_objective=True)
         elif keeps_settings and is_late_with(load, inputs.present):
             load = replace(load, meets_objective=False)
         yield load
 
 
-def _get_status(advice: Advice, inputs: AdviceInputs, *, is_met: bool | None) -> Status:
+def _get_status(state: State, advice: Advice, inputs: AdviceInputs, *, is_met: bool | None) -> Status:
     if advice.after_upgrade().changes_settings:
         return Status.CHANGE
     if any(knob.should_change for _, knob in advice.knobs()):
@@ -134,7 +140,7 @@ def _get_status(advice: Advice, inputs: AdviceInputs, *, is_met: bool | None) ->
     if is_met is False:
         return Status.NEAREST
     is_open = not inputs.loads or any(is_doubtful_with(known.load, inputs.present) for known in inputs.loads)
-    return Status.UNKNOWN if is_open else Status.SUFFICES
+    return Status.UNKNOWN if is_open or inputs.findings.is_behind or state is State.HELD else Status.SUFFICES
 
 
 def _explain(advice: Advice, inputs: AdviceInputs) -> tuple[float, str]:
@@ -162,5 +168,5 @@ def _explain_withdrawal(previous: Recommendation, inputs: AdviceInputs) -> str:
         return f"No load has missed the objective for {KEPT_DAYS} days."
     if not is_served_with(late, inputs.present):
         return "No other values within the limits of the advice would gain noticeably."
-    timely = [seen for seen in late.occurrences if not seen.is_late]
+    timely = [seen for seen in late.trials if not seen.is_late]
     return f"Lower settings have met the objective: {describe_occurrence(late, timely[-1])}."

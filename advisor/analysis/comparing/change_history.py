@@ -41,11 +41,7 @@ class ChangeHistory:
     last: Report | None = None  # the last one that shows the settings
     newest: LastChange | None = None
     measured: tuple[MeasuredChange, ...] = ()  # the newest first
-
-    @property
-    def recommendation(self) -> Recommendation | None:
-        """That of the last report."""
-        return None if self.last is None else self.last.recommendation
+    recommendation: Recommendation | None = None  # the last one that was published
 
 
 def can_show_change(concurrency: float | None, finding: FindingCode) -> bool:

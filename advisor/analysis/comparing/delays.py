@@ -1,6 +1,6 @@
 """Judges a change by the operator delay of similar loads before and after it.
 
-1. Of similar loads on one side, the last stands for all.
+1. Of similar loads on one side, the last stands for all. One that met an outage or a slow API server does not count.
 2. A load before and a load after form a pair if they are similar. Two that have no such partner also form one if their
    sizes cannot explain the result: the delay fell although the load grew, or rose although it shrank.
 3. A pair decides if its load is the busiest that ran before the change, or if its delay moved and misses the objective
@@ -64,6 +64,14 @@ def judge_delays(before: Sequence[LoadDelay], after: Sequence[LoadDelay], rules:
     return DelayVerdict(pairs, max(deciding, key=_rank, default=None), awaited)
 
 
+def has_always_risen(before: Sequence[LoadDelay], after: Sequence[LoadDelay], rules: ComparisonRules) -> bool:
+    """Whether the delay rose with a change, and no earlier trial of the same load since then says the opposite."""
+    if (deciding := judge_delays(before, after, rules).deciding) is None or deciding.trend is not Trend.WORSE:
+        return False
+    repeats = (load for load in after if is_similar(load, deciding.after, rules))
+    return all(_judge_trend(deciding.before, load, rules) is not Trend.BETTER for load in repeats)
+
+
 def choose_origin(loads: Iterable[LoadDelay]) -> DelayOrigin:
     """Return the origin by which a side is judged; an estimate from metrics is not comparable with a measurement."""
     has_requests = any(load.origin is DelayOrigin.REQUESTS for load in loads)
@@ -83,7 +91,8 @@ def select_latest(loads: Iterable[LoadDelay], rules: ComparisonRules) -> list[Lo
     A load that was cut off gives way to an earlier complete one, unless it had already waited clearly longer.
     """
     kept: list[LoadDelay] = []
-    for load in sorted(loads, key=lambda load: (load.until, load.is_complete, load.delay_seconds)):
+    trials = (load for load in loads if not load.is_disturbed)
+    for load in sorted(trials, key=lambda load: (load.until, load.is_complete, load.delay_seconds)):
         similar = [other for other in kept if is_similar(other, load, rules)]
         says_less = not load.is_complete and any(
             other.is_complete and _judge_trend(other, load, rules) is not Trend.WORSE for other in similar

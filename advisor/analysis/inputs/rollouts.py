@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 import msgspec
 
 from advisor.analysis.comparing.blame import find_caused, get_own_severity, lead_with_change
-from advisor.analysis.comparing.delays import judge_delays
+from advisor.analysis.comparing.delays import has_always_risen
 from advisor.analysis.inputs.loading import LoadedInput
 from advisor.analysis.options import ComparisonRules
 from advisor.knowledge.versions import is_other_release
@@ -67,7 +67,7 @@ def name_last_rollout(report: Report, loaded: LoadedInput, rules: ComparisonRule
     change = CausingChange(time=time, settings=list_changed_values(old, new), severity_before=severity)
     before = [load for load in report.load_delays if load.since < time]
     after = [load for load in report.load_delays if load.since >= time]
-    has_delay_risen = judge_delays(before, after, rules).has_risen if before else None
+    has_delay_risen = has_always_risen(before, after, rules) if before else None
     finding = find_caused(report, change, has_delay_risen=has_delay_risen)
     return report if finding is None else lead_with_change(report, finding, change)
 

@@ -14,7 +14,7 @@ from advisor.analysis.inputs.loading import LoadedInput
 from advisor.analysis.options import Options
 from advisor.analysis.standing import hardest
 from advisor.analysis.standing.sightings import LoadFinder, Seen
-from advisor.model.advice import Knob, Recommendation
+from advisor.model.advice import Knob
 from advisor.model.incident import Objective
 from advisor.model.inputs.settings import Settings
 from advisor.signals.observations import Observations
@@ -25,15 +25,14 @@ if TYPE_CHECKING:
 
 
 class Standing(msgspec.Struct, frozen=True, kw_only=True):
-    """All that one analysis hands on to the next. It is stored as JSON, so new fields need a default."""
+    """What one analysis hands on to the next besides its report. It is stored as JSON, so new fields need a default."""
 
     loads: tuple[KeptLoad, ...] = ()  # the hardest first
     seen: Seen = Seen()
     objective: Objective | None = None  # by which the loads are judged
     stated: dict[str, float] = {}  # the settings of the last analysis that no series shows
-    needed: dict[str, Knob] = {}
     forecast: Choice | None = None
-    recommendation: Recommendation | None = None  # the last one, without its loads, days and curve
+    needed: dict[str, Knob] = {}  # a copy from the recommendation, which only earlier releases read
 
 
 def collect_loads(
@@ -83,7 +82,7 @@ def _follow_objective(standing: Standing, objective: Objective) -> Standing:
     if standing.objective in (None, objective):
         return replace(standing, objective=objective)
     loads = tuple(hardest.judge_again(known, objective) for known in standing.loads)
-    return replace(standing, objective=objective, loads=loads, needed={})
+    return replace(standing, objective=objective, loads=loads)
 
 
 def _follow_stated(

@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from advisor.advice.loads.kept import KeptLoad
-from advisor.advice.loads.server_capacity import has_new_failures, is_exceeded, measure_capacity
+from advisor.advice.loads.server_capacity import has_new_failures, has_risen, mark_disturbed, measure_capacity
 from advisor.advice.values import is_same
 from advisor.analysis.diagnosing import diagnose_input
 from advisor.analysis.inputs.loading import LoadedInput
@@ -41,15 +41,38 @@ def pick_hardest(kept: Iterable[KeptLoad], sightings: Iterable[Sighting]) -> lis
     """Return the loads to keep, the hardest first."""
     picks = [Pick(known.load, known.modelled, known) for known in kept]
     for sighting in sightings:
-        capacity, seen = _find_capacity(sighting, picks), sighting.load.occurrences[0]
-        is_overload = capacity is not None and has_new_failures(capacity.before, capacity.after)
-        if is_overload or not sighting.has_failed:
-            picks = _add(picks, Pick(sighting.load, seen, sighting))
-            picks = [
-                _learn(pick, capacity, sighting.load) if _has_alike_writes(pick.load, sighting.load) else pick
-                for pick in picks
-            ]
+        seen = _mark(sighting, picks)
+        new = Pick(replace(sighting.load, occurrences=(seen,)), seen, sighting)
+        picks = _add(picks, new) if seen.is_disturbed else _add_trial(picks, new, sighting)
     return picks
+
+
+def _mark(sighting: Sighting, picks: Iterable[Pick]) -> Occurrence:
+    """Return the occurrence of a sighting, marked if it is a burst that met a slow API server."""
+    load, seen = sighting.load, sighting.load.occurrences[0]
+    if seen.is_disturbed or not load.is_burst:
+        return seen
+    alike = (pick.load for pick in picks if _has_alike_writes(pick.load, load))
+    # A burst that goes on may grow to the size of any larger one.
+    same = (other for other in alike if _has_same_size(other, load) or (sighting.goes_on and other.size > load.size))
+    return mark_disturbed(seen, [earlier for other in same for earlier in other.occurrences], sighting.around)
+
+
+def _add_trial(picks: Sequence[Pick], new: Pick, sighting: Sighting) -> list[Pick]:
+    """Add a trial, and what it shows of the API server's capacity."""
+    capacity = _find_capacity(sighting, picks)
+    is_overload = capacity is not None and has_new_failures(capacity.before, capacity.after)
+    if sighting.has_failed and not is_overload:
+        return list(picks)
+    if sighting.goes_on and not is_overload:  # the first writes of a burst are often its slowest
+        return _add(picks, new)
+    picks = _add([_drop_capacity(pick, new) if _shows_more(new, pick) else pick for pick in picks], new)
+    return [
+        pick._replace(load=replace(pick.load, capacity=capacity))
+        if capacity is not None and _has_alike_writes(pick.load, new.load)
+        else pick
+        for pick in picks
+    ]
 
 
 def _has_alike_writes(load: HardLoad, other: HardLoad) -> bool:
@@ -69,15 +92,20 @@ def _find_capacity(sighting: Sighting, picks: Iterable[Pick]) -> Capacity | None
     return measure_capacity(load.occurrences[0], earlier, sighting.around) if load.is_burst else None
 
 
-def _learn(pick: Pick, capacity: Capacity | None, burst: HardLoad) -> Pick:
-    """Return a load with the capacity that a burst of its kind has met, or without one that it has exceeded."""
-    known = pick.load.capacity
+def _shows_more(new: Pick, known: Pick) -> bool:
+    """Whether a new burst shows more capacity than a kept load has met."""
+    load = known.load
     # A much smaller burst may be the load's own tail, whose writes are not Pods and pass no webhook.
-    is_comparable = _SAME_FACTOR * burst.size >= pick.load.size
-    is_refuted = known is not None and is_comparable and is_exceeded(known, burst.occurrences[0])
-    if capacity is None and not is_refuted:
-        return pick
-    return pick._replace(load=replace(pick.load, capacity=capacity))
+    is_comparable = _has_alike_writes(load, new.load) and _SAME_FACTOR * new.load.size >= load.size
+    return is_comparable and load.capacity is not None and has_risen(load.capacity, new.modelled, load.trials)
+
+
+def _drop_capacity(known: Pick, new: Pick) -> Pick:
+    """Return a load without its capacity, and without the trials of more workers, whose writes queued at that."""
+    load, workers = known.load, new.modelled.settings.get("concurrency", math.inf)
+    valid = tuple(seen for seen in load.occurrences if seen.settings.get("concurrency", 0.0) <= workers)
+    load = replace(load, capacity=None, capacity_rose_at=new.modelled.since, occurrences=valid or load.occurrences)
+    return known._replace(load=load)
 
 
 def pick_from_close(
@@ -92,7 +120,7 @@ def pick_from_close(
     """
     sightings = []
     for pick in (pick for pick in coarse if isinstance(pick.origin, Sighting)):
-        last = pick.load.occurrences[-1]
+        last = pick.load.trials[-1]
         for seen in (pick.modelled,) if is_same(last.settings, pick.modelled.settings) else (pick.modelled, last):
             around = Window(seen.since - _MARGIN_SECONDS, seen.until + _MARGIN_SECONDS)
             close = read_closely(around)
@@ -132,11 +160,12 @@ def make_kept(pick: Pick, *, simulates: bool) -> KeptLoad:
 
 
 def forget_old(kept: Iterable[KeptLoad], now: float) -> list[KeptLoad]:
-    """Return the loads without the occurrences that no longer count, and without those that have no other."""
+    """Return the loads without the occurrences that no longer count, and without those that have no other trial."""
     left = []
     for known in kept:
-        if recent := tuple(seen for seen in known.load.occurrences if now - seen.until < KEPT_SECONDS):
-            left.append(replace(known, load=replace(known.load, occurrences=recent)))
+        recent = tuple(seen for seen in known.load.occurrences if now - seen.until < KEPT_SECONDS)
+        if (load := replace(known.load, occurrences=recent)).trials:
+            left.append(replace(known, load=load))
     return left
 
 
@@ -154,12 +183,17 @@ def judge_again(known: KeptLoad, objective: Objective) -> KeptLoad:
 
 
 def _add(picks: Sequence[Pick], new: Pick) -> list[Pick]:
+    if new.modelled.is_disturbed:  # it is shown beside the trials of its load, and stands for none
+        is_same_load = (pick.load.kind is new.load.kind and _repeats(new, pick) for pick in picks)
+        return [_add_repeat(pick, new) if is_own else pick for pick, is_own in zip(picks, is_same_load, strict=True)]
     covering = [pick for pick in picks if _covers(pick, new)]
     if covering:
         return [_add_repeat(pick, new) if pick in covering and _repeats(new, pick) else pick for pick in picks]
     replaced = [pick for pick in picks if _is_no_harder(pick.load, new.load)]
     for pick in replaced:
-        new = new._replace(load=replace(new.load, capacity=new.load.capacity or pick.load.capacity))
+        rose_at = new.load.capacity_rose_at or pick.load.capacity_rose_at
+        learnt = replace(new.load, capacity=new.load.capacity or pick.load.capacity, capacity_rose_at=rose_at)
+        new = new._replace(load=learnt)
         if _repeats(pick, new) or _overlaps(pick.load.occurrences[-1], new.modelled):
             new = _add_repeat(new._replace(load=_take_history(new.load, pick.load)), new)
     others = [pick for pick in picks if pick not in replaced]
@@ -178,7 +212,8 @@ def _covers(known: Pick, new: Pick) -> bool:
     is_fading = new.modelled.until - known.load.occurrences[-1].until > KEPT_SECONDS / 2.0
     if is_fading and known.load.size > _SAME_FACTOR * new.load.size:
         return False
-    return not _needs_own_model(new.modelled, known.modelled)
+    is_outdated = known.modelled.since < (known.load.capacity_rose_at or 0.0)
+    return not (_needs_own_model(new.modelled, known.modelled) or (is_outdated and new.modelled.is_late))
 
 
 def _needs_own_model(latest: Occurrence, modelled: Occurrence) -> bool:
@@ -203,14 +238,14 @@ def _repeats(new: Pick, known: Pick) -> bool:
 
 
 def _add_repeat(known: Pick, new: Pick) -> Pick:
-    """Count another occurrence; it takes the place of one that went alike with the same settings."""
+    """Count another occurrence; it takes the place of one that went alike with the same settings, or was disturbed."""
     seen, load = new.modelled, known.load
-    others = [
-        other
-        for other in load.occurrences
-        if other.is_late is not seen.is_late or not is_same(other.settings, seen.settings)
-    ]
-    occurrences = (*others, seen)
+
+    def gives_way(other: Occurrence) -> bool:
+        went_alike = other.is_late is seen.is_late and not seen.is_disturbed
+        return (went_alike or other.is_disturbed) and is_same(other.settings, seen.settings)
+
+    occurrences = (*(other for other in load.occurrences if not gives_way(other)), seen)
     if len(occurrences) > _MAX_OCCURRENCES:
         occurrences = (load.worst, *(other for other in occurrences[1 - _MAX_OCCURRENCES :] if other != load.worst))
     goes_on = load.kind is LoadKind.STEADY or _overlaps(load.occurrences[-1], seen)

@@ -23,6 +23,7 @@ from advisor.analysis.diagnosing import Diagnosed, list_operating_points
 from advisor.analysis.inputs.loading import LoadedInput
 from advisor.analysis.options import Options
 from advisor.analysis.standing.bursts import Bursts
+from advisor.analysis.standing.outages import cut_request, find_outages
 from advisor.delay.measure import CALM_SECONDS, MIN_OBSERVED_SECONDS, LateWait, Measure
 from advisor.diagnosis import causes
 from advisor.diagnosis.case import Case
@@ -89,6 +90,11 @@ class Sighting:
     around: tuple[Writes, ...] = ()  # the writes before and after a burst, where there were enough
 
     @property
+    def goes_on(self) -> bool:
+        """Whether the data ends in it, so that its size is not known yet."""
+        return self.is_provisional and self.finder.is_near_end(self.window)
+
+    @property
     def window(self) -> Window:
         """When it was."""
         return Window(self.load.occurrences[0].since, self.load.occurrences[0].until)
@@ -107,6 +113,7 @@ class LoadFinder:
         self._bursts = Bursts(self._observed)
         self._runs = [] if diagnosed.measure is None else _list_late_runs(diagnosed.measure)
         self._now = self._whole.end if diagnosed.measure is None else diagnosed.measure.now
+        self.outages = find_outages(self._observed, diagnosed)
         self._loops = [loop for reason in loaded.reasons for loop in reason.loops]
 
     def list_sightings(self, seen: Seen) -> tuple[list[Sighting], Seen]:
@@ -132,6 +139,10 @@ class LoadFinder:
         """Return the late loads that no analysis has taken yet, as far as they have come."""
         sightings = (self._sight_late(run) for run in self._runs if not self._is_seen(run, seen))
         return [dataclasses.replace(sighting, is_provisional=True) for sighting in sightings if sighting]
+
+    def is_near_end(self, window: Window) -> bool:
+        """Whether a window ends with the last scrapes."""
+        return window.end + self._observed.usual_pause_seconds >= self._whole.end
 
     def _sight(self, load: HardLoad) -> Sighting:
         since, until = load.worst.since, load.worst.until
@@ -264,8 +275,20 @@ class LoadFinder:
         return sorted(free, key=self._bursts.creations.count)[-1:]
 
     def _sight_late(self, run: Incident) -> Sighting | None:
-        """Return the load behind late requests; None for a loop, a stop, and whatever else no setting decides."""
-        if (window := self._find_running_part(run)) is None or (load := self._describe(window, run)) is None:
+        """Return the load behind late requests. An outage in the middle of a backlog leaves the time before it."""
+        whole = self._sight_part(run, self._find_running_part(run))
+        if whole is not None and not (whole.has_failed or whole.load.worst.is_disturbed):
+            return whole
+        begins = (outage.start for outage in self.outages if outage.end > run.since)
+        if not run.since + CALM_SECONDS <= (cut := min(begins, default=run.since)) < run.last_late:
+            return whole
+        before = replace(run, last_late=cut, until=cut)
+        times = select_scrapes(self._observed.scrapes, Window(run.since - self._observed.usual_pause_seconds, cut))
+        return self._sight_part(before, Window(times[0], cut) if times[1:] else None) or whole
+
+    def _sight_part(self, run: Incident, window: Window | None) -> Sighting | None:
+        """Return the load of a late run's window; None for a loop, a stop, and whatever else no setting decides."""
+        if window is None or (load := self._describe(window, run)) is None:
             return None
         diagnosis = self._diagnose(window)
         (explained,), _ = explain_incidents((run,), (diagnosis,), self._loaded.reasons)
@@ -356,6 +379,7 @@ class LoadFinder:
             slow_seconds=get_slow_seconds(delays, objective),
             is_doubtful=may_be_late and not requests and run is None and self._has_new_objects(window),
             writes=writes,
+            is_disturbed=run is not None and writes is not None and writes.has_outage,
         )
         if (burst := self._bursts.describe(occurrence, requests)) is not None:
             return burst
@@ -374,7 +398,10 @@ class LoadFinder:
 
     def _list_requests(self, window: Window) -> list[Request]:
         """Return the requests that waited longest in a window; the last steps of a burst make no load after it."""
-        turns = ((request, request.get_longest_turn(self._now)) for request in self._requests)
+        requests = self._requests
+        if any(outage.start == window.end for outage in self.outages):
+            requests = list(filter(None, (cut_request(request, window.end) for request in requests)))
+        turns = ((request, request.get_longest_turn(self._now)) for request in requests)
         return [request for request, (start, end) in turns if start < window.end and end >= window.start]
 
     def _diagnose(self, window: Window) -> Diagnosis:

@@ -110,20 +110,23 @@ def _make_settings(recommendation: Recommendation) -> Iterator[Block]:
 
 def _make_load_row(load: HardLoad) -> Row:
     worst, last = load.worst, load.occurrences[-1]
-    measured = [_describe_measured(seen) for seen in ((worst,) if last is worst else (worst, last))]
+    shown = {seen.since: seen for seen in (worst, *load.trials[-1:], last)}
+    measured = [_describe_measured(seen) for seen in shown.values()]
+    is_best_case = load.meets_objective is None and load.then_seconds not in (None, load.now_seconds)
     verdicts = {True: "met", False: "missed", None: UNKNOWN if load.then_seconds is None else "unproven"}
     return (
         capitalise(naming.name_load(load)),
         f"{load.count} x",
         tuple(part for parts in measured for part in parts),
         _format_seconds(load.now_seconds),
-        _format_seconds(load.then_seconds),
+        _format_seconds(load.then_seconds) + (" at best" if is_best_case else ""),
         verdicts[load.meets_objective],
     )
 
 
 def _describe_measured(seen: Occurrence) -> tuple[str | Span, ...]:
     verdict = "late" if seen.is_late else "in time"
+    verdict += ", but disturbed" if seen.is_disturbed else ""
     result = verdict if seen.delay_seconds is None else f"{_format_seconds(seen.delay_seconds)}, {verdict}"
     about = f"{naming.format_time(seen.since)}; {naming.format_values(seen.settings)}"
     return (result, " ", Span(f"({about})", "note"), " ")

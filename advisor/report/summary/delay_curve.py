@@ -43,11 +43,11 @@ def draw_delay_curve(curve: DelayCurve, title: str, *, is_from_metrics: bool) ->
     def trace(pairs: Iterable[tuple[float, float]]) -> str:
         return "L".join(f"{number(across(value))} {number(up(seconds))}" for value, seconds in pairs)
 
-    highs = trace((point.value, point.high_seconds) for point in points)
-    lows = trace((point.value, point.low_seconds) for point in reversed(points))
     proven = [point for point in points if not point.is_unproven]
+    highs = trace((point.value, point.high_seconds) for point in proven)
+    lows = trace((point.value, point.low_seconds) for point in reversed(proven))
     lines = {"first": proven, "first unproven": points[max(0, len(proven) - 1) :] if proven != points else []}
-    paths = [element("path", class_="area first", d=f"M{highs}L{lows}Z")]
+    paths = [element("path", class_="area first", d=f"M{highs}L{lows}Z")] if proven[1:] else []
     paths += (
         element("path", class_=f"line {style}", d=f"M{trace((point.value, point.seconds) for point in part)}")
         for style, part in lines.items()
@@ -62,9 +62,9 @@ def draw_delay_curve(curve: DelayCurve, title: str, *, is_from_metrics: bool) ->
         *_draw_points(curve, measured, across, up, "at least " if is_from_metrics else ""),
     ]
     interval = "80% interval" if curve.is_simulated else "calculated range"
-    names = [("first", "predicted mean"), ("interval", interval)]
+    names = [("first", "predicted mean"), *([("interval", interval)] if proven[1:] else [])]
     if proven != points:
-        names.insert(1, ("first unproven", "unproven: beyond what was measured"))
+        names.insert(1, ("first unproven", "best case: beyond what was measured"))
     legend = element(
         "figcaption",
         element("span", title, class_="legend"),
@@ -100,9 +100,8 @@ def _draw_points(
         chosen = None  # the measurement takes the place of the forecast
     if chosen is not None:
         word = "predicted" if curve.recommended == curve.current else "recommended"
-        word += ", unproven" if chosen.is_unproven else ""
         is_below = chosen.value not in latest or latest[chosen.value].seconds >= chosen.seconds
-        label = f"{word}: {_format(chosen.seconds)}"
+        label = f"{word}: {_format(chosen.seconds)}{' at best' if chosen.is_unproven else ''}"
         yield _draw_point((across(chosen.value), up(chosen.seconds)), "chosen", label, label, is_below=is_below)
     for seen in measured:
         label = f"measured: {bound}{_format(seen.seconds)}"

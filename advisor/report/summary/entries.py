@@ -218,7 +218,8 @@ def _describe_gain(report: Report) -> str:
     now, then, low, high = (format_value(value, gain.unit) for value in (gain.now, gain.then, gain.low, gain.high))
     effect = f"{then} (simulated, 80 % interval {low} to {high})"
     effect = effect if gain.simulated else f"between {low} and {high} (a range from formulas)"
-    effect = f"{effect} {gain.condition}".strip()
+    if gain.condition:  # simulated runs say nothing about a server that was never tried
+        effect = f"{then} at best, {gain.condition}"
     return capitalise(f"{describe_quantity(gain.quantity)} {now} -> {effect}{describe_assumed(report.recommendation)}.")
 
 

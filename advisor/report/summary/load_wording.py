@@ -3,9 +3,9 @@
 from typing import Final
 
 from advisor.advice.loads.kept import is_late_with, is_served_with
-from advisor.advice.loads.naming import format_time
+from advisor.advice.loads.naming import format_time, format_values
 from advisor.advice.values import get_present_values
-from advisor.model.advice import Recommendation, Status
+from advisor.model.advice import Recommendation, RecommendationState, Status
 from advisor.model.formatting import capitalise, format_value
 from advisor.model.signal import Unit
 from advisor.report.report_wording import format_setting_changes
@@ -20,6 +20,9 @@ def describe_status(recommendation: Recommendation) -> str:
     condition = describe_assumed(recommendation)
     condition = f" {recommendation.condition}{condition}" if recommendation.condition else condition
     present = get_present_values(advice)
+    if recommendation.state is RecommendationState.HELD and recommendation.status is not Status.CHANGE:
+        needed = format_values(recommendation.needed)
+        return f"Change nothing yet: the loads need {needed}, but a finding forbids that for now."
     match recommendation.status:
         case Status.CHANGE:
             changes = format_setting_changes(advice)
@@ -40,17 +43,30 @@ def describe_status(recommendation: Recommendation) -> str:
         case Status.NEAREST:
             limit = advice.next_limit or f"Keep the concurrency: {advice.concurrency.reason}."
             reachable = _describe_reachable(recommendation)
-            return f"The present settings miss the objective, but no others do better on {loads}{reachable}. {limit}"
+            is_measured = recommendation.state is not RecommendationState.LATE
+            others = "no others do better" if is_measured else "nothing shows that others do better"
+            return f"The present settings miss the objective, but {others} on {loads}{reachable}. {limit}"
         case Status.PENDING:
             reason = next((knob.reason for _, knob in advice.knobs() if knob.should_change), "a load goes on")
             return f"A setting is too low, but no value can be recommended yet: {reason}."
-        case Status.UNKNOWN if recommendation.loads:
-            return (
-                "Change nothing: the metrics prove no late request, but a burst came close to the objective's limit. "
-                "The sidecar measures each request."
-            )
         case Status.UNKNOWN:
-            return "Change nothing: so far, the data shows no load by which the settings could be judged."
+            return _explain_unknown(recommendation)
+
+
+def _explain_unknown(recommendation: Recommendation) -> str:
+    if recommendation.state is RecommendationState.LATE:
+        return "Change nothing yet: requests are late now, and nothing shows so far that a setting is the reason."
+    if not recommendation.loads:
+        return "Change nothing: so far, the data shows no load by which the settings could be judged."
+    if any(load.occurrences[-1].is_disturbed for load in recommendation.loads):
+        return (
+            "Change nothing yet: the last such load met slower writes than the one before it. "
+            "The next will show whether the API server has changed."
+        )
+    return (
+        "Change nothing: the metrics prove no late request, but a burst came close to the objective's limit. "
+        "The sidecar measures each request."
+    )
 
 
 def _describe_effect(recommendation: Recommendation, loads: str) -> str:

@@ -27,13 +27,14 @@ from advisor.analysis.comparing.setting_changes import (
     remember_loads,
 )
 from advisor.analysis.fleet import summarise_report
+from advisor.model.advice import Recommendation
 from advisor.model.incident import LoadDelay
 from advisor.model.inputs.change import RELEASE, ChangedSetting, Rollout, format_changed
 from advisor.model.inputs.settings import Settings
 from advisor.model.report import Report
 from advisor.model.results.comparison import ChangeBasis, ChangeMeasurement, ChangePrediction, ChangeState, Outcome
 from advisor.model.results.fleet import FleetVerdict
-from advisor.service.state.service_state import decode_report
+from advisor.service.state.service_state import decode_report, read_recommendation
 from advisor.service.store.errors import StoreReadError
 from advisor.service.store.records import ChangeRow, ReportRow
 from advisor.service.store.store import Store
@@ -141,6 +142,18 @@ class ChangeLog:
         self.rules = rules
         self.installations: dict[str, Installation] = {}
         """How each operator runs, by its last analysis."""
+        self.published: dict[str, Recommendation] = {}
+        """That of each operator's last report, without its loads; on a full disk, memory has to do."""
+
+    def get_published(self, operator: str) -> Recommendation | None:
+        """Return the recommendation of an operator's last report; None if that has none, or cannot be read."""
+        if operator in self.published:
+            return self.published[operator]
+        try:
+            return read_recommendation(self._store, operator)
+        except StoreReadError as error:
+            _LOG.warning("%s: its last recommendation cannot be read: %s", operator, error)
+            return None
 
     def record(self, operator: str, time: float, report: Report, last: ReportRow) -> list[Change]:
         """Record the change since the last report, if any; return the changes whose outcome that settles."""
@@ -220,20 +233,23 @@ class ChangeLog:
 
     def recall(self, operator: str, time: float) -> ChangeHistory:
         """Return what the next analysis needs to know of an operator's changes; nothing if they cannot be read."""
+        published = self.get_published(operator)
         try:
             row = find_last_with_settings(self._store, operator)
             document = None if row is None else self._store.document(row.id)
             changes = list_changes(self._store, operator, time, self.rules, limit=_MAX_REMEMBERED)
         except StoreReadError as error:
             _LOG.warning("%s: its changes of settings cannot be read: %s", operator, error)
-            return ChangeHistory()
+            return ChangeHistory(recommendation=published)
         measured = tuple(
             MeasuredChange(change.time, change.changed, change.predicted, change.measured.comparison)
             for change in changes
             if change.measured is not None and time - change.time <= self.rules.memory_seconds
         )
         last, newest = decode_json(document or b"", Report), next(map(_make_last_change, changes), None)
-        return ChangeHistory(now=time, rules=self.rules, last=last, newest=newest, measured=measured)
+        return ChangeHistory(
+            now=time, rules=self.rules, last=last, newest=newest, measured=measured, recommendation=published
+        )
 
     def add_earlier_loads(self, operator: str, time: float, report: Report, last: ReportRow) -> Report:
         """Return a report with the delays of all loads since the last change, by which the next one is judged."""

@@ -74,12 +74,13 @@ def _choose_wait(predicted: ChangePrediction | None, measured: Set[str]) -> str:
 
 
 def describe_forecast(prediction: Prediction) -> str:
-    """Describe a forecast: a simulated one has a value and an 80 % interval, one from formulas only a range."""
+    """Describe a forecast: an 80 % interval if simulated, a range from formulas, or an unproven best case."""
     then, low, high = (
         format_value(value, prediction.unit) for value in (prediction.then, prediction.low, prediction.high)
     )
-    text = f"{then} (80 % interval: {low} to {high})" if prediction.simulated else f"{low} to {high} (calculated range)"
-    return f"{text} {prediction.condition}".strip()
+    if prediction.condition:
+        return f"{then} at best, {prediction.condition}"
+    return f"{then} (80 % interval: {low} to {high})" if prediction.simulated else f"{low} to {high} (calculated range)"
 
 
 def explain_verdict(change: Change) -> str:

@@ -12,7 +12,6 @@ from msgspec.structs import replace
 from advisor.analysis.comparing.setting_changes import ChangeRules
 from advisor.analysis.fleet import summarise_report
 from advisor.analysis.inputs.rollouts import NO_HISTORY, SettingsHistory
-from advisor.model.advice import Recommendation
 from advisor.model.inputs.source_data import (
     PROGRAM_SERIES,
     LogRecord,
@@ -34,7 +33,6 @@ from advisor.service.state.freshness import Health, Outdated
 from advisor.service.state.incident_notices import describe_phase, describe_turn, needs_phase_notice, summarise_missed
 from advisor.service.state.notice_wording import describe_verdict
 from advisor.service.state.notices import Notice, Notifier, SentNotice, is_notice_key
-from advisor.service.state.service_state import read_recommendation
 from advisor.service.store.errors import StoreReadError, StoreWriteError
 from advisor.service.store.recorded.tables import SavedIncident
 from advisor.service.store.store import Store
@@ -126,7 +124,6 @@ class StoreSink:
         self._notices = {name: msgspec.json.encode(sent) for name, sent in notifier.known.items()}
         self.changes = ChangeLog(store, ChangeRules())
         self._lost: set[str] = set()
-        self._published: dict[str, Recommendation] = {}
         self.write_failures = 0
         self.not_kept: dict[str, str] = {}
         """Last storage error by operator, until a result is stored again."""
@@ -186,14 +183,14 @@ class StoreSink:
         record = self._store.record
         saved = [] if entry is None else record.save(entry)
         record.explain(operator, report)
-        previous = self._get_published(operator)
+        previous = self.changes.get_published(operator)
         report, decided = self._keep(operator, time, report)
         notifier = self._notifier
         for change in decided:
             _LOG.info("%s: %s", operator, describe_verdict(report, change).summary)
         verdicts = [notice for change in decided for notice in notifier.announce(operator, time, report, change)]
         if report.recommendation is not None:
-            self._published[operator] = replace(report.recommendation, loads=(), days=())
+            self.changes.published[operator] = replace(report.recommendation, loads=(), days=())
             if report.recommendation.needed and report.recommendation.revision > (
                 0 if previous is None else previous.revision
             ):
@@ -205,16 +202,6 @@ class StoreSink:
             ongoing = (recorded.incident for recorded in record.get_ongoing(operator).values())
             notices += notifier.report(operator, time, replace(report, incidents=(*over, *ongoing)))
         return notices + verdicts
-
-    def _get_published(self, operator: str) -> Recommendation | None:
-        """Return the last recommendation; from memory if possible, so that a full disk repeats no notice."""
-        if operator in self._published:
-            return self._published[operator]
-        try:
-            return read_recommendation(self._store, operator)
-        except StoreReadError as error:
-            _LOG.warning("%s: its last recommendation cannot be read: %s", operator, error)
-            return None
 
     def has_failed(self, operator: str) -> bool:
         """Whether an operator's last analysis failed; raises a StoreReadError."""
@@ -235,7 +222,7 @@ class StoreSink:
     def _commit(self, operator: str, add: Callable[[], Sequence[Notice]], *, is_durable: bool = True) -> bool:
         """Store something together with its notices, or neither; return which."""
         with self._lock:
-            memories: tuple[dict[str, Any], ...] = (self._notifier.known, self._notices, self._published)
+            memories: tuple[dict[str, Any], ...] = (self._notifier.known, self._notices, self.changes.published)
             before = [{operator: memory[operator]} if operator in memory else {} for memory in memories]
             try:
                 with self._store.transaction(is_durable=is_durable):
@@ -292,11 +279,11 @@ class StoreSink:
     def forget(self) -> None:
         """Forget the notices and recommendations of operators that the store no longer has."""
         with self._lock:
-            gone = {*self._notifier.known, *self._published}.difference(self._store.operators())
+            gone = {*self._notifier.known, *self.changes.published}.difference(self._store.operators())
             self._notifier.forget(gone)
             for name in gone:
                 self._notices.pop(name, None)
-                self._published.pop(name, None)
+                self.changes.published.pop(name, None)
 
     def _store_notices(self, operator: str, sent: bytes | None) -> None:
         """Store the sent notices if they changed; a failure is retried next time."""

@@ -11,7 +11,7 @@ from typing import Final
 
 from advisor.knowledge.defaults import LEASE_WRITES_PER_SECOND, RAYJOB_POLL_SECONDS, RAYSERVICE_POLL_SECONDS
 from advisor.knowledge.reconcile_programs import WRITE_VERBS
-from advisor.model.advice import Writes
+from advisor.model.advice import OUTAGE_RATIO, Writes
 from advisor.model.inputs.source_data import Series, SeriesStore
 from advisor.model.signal import Window, divide
 from advisor.signals.metrics.client import ClientSeries
@@ -39,6 +39,11 @@ _MANY_POLLED: Final = 100
 """A time is steady if that share of its RayJobs runs throughout. Fewer than these are quick to simulate anyway."""
 _MAX_POSTS_PER_POLLED: Final = 5.0
 """A new RayJob takes about ten creations, so this is the work of half as many new jobs as are running."""
+_MIN_REFUSED: Final = 10.0
+"""Fewer server errors are no outage."""
+_MIN_TIMEOUT_MEAN_SECONDS: Final = 1.0 / 3.0
+"""A webhook's timeout is at least a second, and in an outage at least a third of the creations fail."""
+_MAX_RETRY_PAUSE_SECONDS: Final = 60.0
 _MIN_CREATIONS: Final = 20
 """Those of a few small clusters. Fewer may lack Pods, which admission makes the slowest."""
 _POLLS_PER_POST: Final = 3.0
@@ -110,6 +115,7 @@ class ActivitySeries:
             durations = self._client.list_creation_seconds(times)
         else:  # a worker that creates objects does little else
             durations = list(map(divide, main.busy_seconds_each(times), counts))
+        refused = sum(self._count_refused(times)) if any(failures) else 0.0
         rows = zip(durations, counts, pairwise(times), strict=True)
         intervals = sorted((seconds, count, end - start) for seconds, count, (start, end) in rows if seconds)
         totals = list(accumulate(count for _, count, _ in intervals))
@@ -121,7 +127,37 @@ class ActivitySeries:
             seconds=float(f"{seconds:.3g}"),
             count=round(totals[-1]),
             failed_count=round(sum(failures)),
+            has_outage=refused >= max(_MIN_REFUSED, sum(failures) / 2.0),
         )
+
+    def list_outages(self, times: Sequence[float]) -> list[Window]:
+        """Return the times in which the server refused the creation of Pods, whatever their number."""
+        if len(times) < 2:  # an interval has two ends
+            return []
+        runs: list[tuple[Window, float]] = []
+        for place, count in enumerate(self._count_refused(times)):
+            # The interval in which an outage begins has too few errors to show it.
+            start, end = times[max(0, place - 1)], times[place + 1]
+            if count and runs and start - runs[-1][0].end <= _MAX_RETRY_PAUSE_SECONDS:
+                runs[-1] = Window(runs[-1][0].start, end), runs[-1][1] + count
+            elif count:
+                runs.append((Window(start, end), count))
+        return [window for window, count in runs if count >= _MIN_REFUSED]
+
+    def _count_refused(self, times: Sequence[float]) -> list[float]:
+        """Return the server errors of each interval in which no Pod may have got through.
+
+        An overload fails as well, but only after a wait.
+        """
+        errors = self._client.list_creations(times, lambda code: code.startswith("5"))
+        if not (any(errors) and self._client.exposes_durations):
+            return [0.0] * len(errors)
+        counts = self._client.list_creations(times, lambda code: code.startswith("2"))
+        rows = zip(errors, counts, self._client.list_creation_seconds(times), strict=True)
+        return [
+            failed if failed >= OUTAGE_RATIO * count and (seconds or 0.0) < _MIN_TIMEOUT_MEAN_SECONDS else 0.0
+            for failed, count, seconds in rows
+        ]
 
     def find_worst_part(self, times: Sequence[float], max_posts: float) -> Window:
         """Return the part of a long load in which keys waited most, weighted by the creations that they held up.

@@ -10,6 +10,7 @@ from typing import Final
 
 import msgspec
 
+from advisor.model.advice import Status
 from advisor.simulator.parameters import OperatorSettings
 from benchmarks.regret.changing.stories import Story
 from benchmarks.regret.earlier_advisor import start_earlier
@@ -114,7 +115,7 @@ def score_rounds(story: Story, column: str, rounds: Sequence[Round], cache: Path
     claims = (
         not _can_be_helped(world, item.settings)
         for world, item in steps
-        if item.answer.says_nothing_helps and not item.has_outage and not world.run(item.settings).meets_objective
+        if _says_nothing_helps(item) and not world.run(item.settings).meets_objective
     )
     changes = ((world, item.answer.settings) for world, item in steps if item.answer.settings != item.settings)
     phases = ([item for item in rounds if item.is_after_change is is_after] for is_after in worlds)
@@ -129,6 +130,11 @@ def score_rounds(story: Story, column: str, rounds: Sequence[Round], cache: Path
         claims=tuple(claims),
         description=" -> ".join(_describe_round(world, item) for world, item in steps),
     )
+
+
+def _says_nothing_helps(item: Round) -> bool:
+    """Whether an answer says so of its load, in words or by its status."""
+    return not item.has_outage and (item.answer.says_nothing_helps or item.answer.status == Status.NEAREST)
 
 
 def _open_world(load: DrawnLoad, cache: Path) -> World:

@@ -4,6 +4,8 @@ from dataclasses import dataclass
 from random import Random
 from typing import Any, Final, Literal, get_args
 
+from msgspec.structs import replace
+
 from tests.lab.scenario import (
     Create,
     Existing,
@@ -76,6 +78,16 @@ def _make_first_step() -> Load:
 
 
 FIRST_STEP: Final = _make_first_step()
+MORE_CAPACITY: Final = "more_capacity"
+
+
+def add_capacity(settings: OperatorSettings) -> Load:
+    """Return `FIRST_STEP` as it starts with some settings, once its webhook has four times the replicas."""
+    webhook = FIRST_STEP.scenario.webhook
+    assert webhook is not None
+    webhook = replace(webhook, at_a_time=4 * webhook.at_a_time)
+    scenario = replace(FIRST_STEP.scenario, operator=settings, webhook=webhook, injected=_describe_webhook(webhook))
+    return Load(MORE_CAPACITY, FIRST_STEP.evidence, FIRST_STEP.pod_count, scenario)
 
 
 def select_loads(seeds: str | None) -> list[Load]:

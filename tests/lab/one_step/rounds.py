@@ -19,7 +19,7 @@ from advisor.service.state.notices import Notifier, NotifyRules
 from advisor.service.store.store import Store
 from tests.lab.laboratory import Laboratory
 from tests.lab.one_step.evidence import copy_evidence
-from tests.lab.one_step.loads import Evidence, Load
+from tests.lab.one_step.loads import FIRST_STEP, Evidence, Load, add_capacity
 from tests.lab.one_step.runs import Run, run_once
 from tests.lab.one_step.scores import Round, Trial, list_harms
 from tests.lab.one_step.table import format_settings
@@ -90,13 +90,18 @@ def follow_advice(load: Load, run: Callable[..., Run], ask: Callable[[Run], Roun
     return Trial(load, tuple(rounds), run(replace(start, concurrency=10), is_advised=False), check)
 
 
-def run_trial(load: Load, out: Path, get_lab: Callable[[], Laboratory], say: Callable[[str], None]) -> Trial:
-    """Follow the advice for a load, reusing the runs in ``out``."""
+def run_trials(load: Load, out: Path, get_lab: Callable[[], Laboratory], say: Callable[[str], None]) -> list[Trial]:
+    """Follow the advice for a load, reusing the runs in ``out``. After `FIRST_STEP`, its webhook gains capacity."""
 
-    def run(settings: OperatorSettings, *, is_advised: bool) -> Run:
-        say(f"{load.name}: workers, QPS, cores: {format_settings(settings)}")
-        return run_once(load, out, get_lab, settings, is_advised=is_advised)
+    def follow(load: Load, advisor: Advisor) -> Trial:
+        def run(settings: OperatorSettings, *, is_advised: bool) -> Run:
+            say(f"{load.name}: workers, QPS, cores: {format_settings(settings)}")
+            return run_once(load, out / load.name, get_lab, settings, is_advised=is_advised)
 
-    shutil.rmtree(out / "rounds", ignore_errors=True)
+        return follow_advice(load, run, advisor.ask)
+
+    shutil.rmtree(out / load.name / "rounds", ignore_errors=True)
     with Store.open(None, now=_START) as store:
-        return follow_advice(load, run, Advisor(store, load.evidence, out / "rounds").ask)
+        advisor = Advisor(store, load.evidence, out / load.name / "rounds")
+        trial = follow(load, advisor)
+        return [trial, follow(add_capacity(trial.rounds[-1].advised), advisor)] if load == FIRST_STEP else [trial]

@@ -8,7 +8,7 @@ from typing import Final
 from msgspec.structs import asdict
 
 from advisor.model.advice import Prediction, Status
-from tests.lab.one_step.loads import FIRST_STEP, Load
+from tests.lab.one_step.loads import FIRST_STEP, MORE_CAPACITY, Load
 from tests.lab.one_step.runs import Run
 from tests.lab.scenario import OperatorSettings
 
@@ -111,7 +111,12 @@ def count_misses(trials: Sequence[Trial]) -> dict[str, int]:
     """Return the counts that must all be zero."""
     rounds = [advice for trial in trials for advice in trial.rounds]
     fixed = [advice.run for trial in trials if trial.load == FIRST_STEP for advice in trial.rounds]
+    gained = [trial.rounds[0] for trial in trials if trial.load.name == MORE_CAPACITY]
+    stuck = sum(
+        advice.run.is_late and advice.advised.concurrency <= advice.run.settings.concurrency for advice in gained
+    )
     return {
+        **({"late with more capacity, and no step": stuck} if gained else {}),
         **({"timeouts in `first_step`": sum(run.effects.webhook_timeouts for run in fixed)} if fixed else {}),
         "harm that the next advice did not undo": sum(trial.list_undone().count(False) for trial in trials),
         "false `suffices`": sum(advice.status is Status.SUFFICES and advice.run.is_late for advice in rounds),

@@ -7,7 +7,7 @@ from advisor import RecordingSource
 from advisor.analysis import load_source
 from advisor.model.advice import Prediction, Status
 from tests.lab.one_step.evidence import copy_evidence
-from tests.lab.one_step.loads import FIRST_STEP, PUBLISHED_SEEDS, draw_load, select_loads
+from tests.lab.one_step.loads import FIRST_STEP, PUBLISHED_SEEDS, add_capacity, draw_load, select_loads
 from tests.lab.one_step.rounds import follow_advice
 from tests.lab.one_step.runs import Run, list_requests
 from tests.lab.one_step.scores import Round, count_misses, list_harms
@@ -93,6 +93,13 @@ def test_misses_are_counted(advised, timeouts, not_undone, false_suffices, retur
 
 def test_timeouts_are_a_miss_only_in_first_step():
     assert not any(count_misses([replace(follow(10, 4), load=draw_load(1))]).values())
+
+
+@pytest.mark.parametrize(("advised", "misses"), [((4,), 0), ((), 1)])
+def test_late_load_has_to_get_a_step_with_more_capacity(advised, misses):
+    trial = replace(follow(*advised), load=add_capacity(make_settings(1)))
+    assert trial.load.scenario.webhook.at_a_time == 12
+    assert count_misses([trial])["late with more capacity, and no step"] == misses
 
 
 def test_advice_is_applied_three_times_and_asked_once_more():

@@ -259,6 +259,6 @@ def test_values_of_an_overtaken_analysis_are_announced_when_they_replace_the_pub
     overtaken, standing = follow_operator(loaded, UNSIMULATED, None)
     assert overtaken.recommendation.revision == published.revision
 
-    later, _ = follow_operator(loaded, UNSIMULATED, Past(loaded, standing, ChangeHistory(last=last)))
+    later, _ = follow_operator(loaded, UNSIMULATED, Past(loaded, standing, ChangeHistory(recommendation=published)))
     assert later.recommendation.needed != published.needed
     assert later.recommendation.revision == published.revision + 1

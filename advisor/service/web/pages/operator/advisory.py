@@ -125,9 +125,9 @@ def _describe_effect(recommendation: Recommendation) -> tuple[str, str]:
         for point in curve.points:
             if point.value == curve.recommended:
                 figure = format_seconds(point.seconds)
-                note += ", unproven" if point.is_unproven else ""
                 low, high = format_seconds(point.low_seconds), format_seconds(point.high_seconds)
-                note += f"; {interval} {low} to {high}" if low != high else ""
+                spread = f"; {interval} {low} to {high}" if low != high else ""
+                note += " at best: more parallel writes than were measured" if point.is_unproven else spread
     if recommendation.status is Status.CHANGE and load.now_seconds is not None:
         figure = use_arrows(f"{format_seconds(load.now_seconds)} -> {figure}")
     return figure, note

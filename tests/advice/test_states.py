@@ -1,0 +1,330 @@
+"""The states of a recommendation: their table, each way through it, and drawn sequences with restarts."""
+
+import dataclasses
+import re
+
+import msgspec
+import pytest
+from hypothesis import settings as hypothesis_settings
+from hypothesis import strategies as st
+from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, rule
+from msgspec.structs import replace
+
+from advisor.advice.changes import HarmfulChange
+from advisor.advice.decision import Previous, advise, get_state
+from advisor.advice.loads.kept import KeptLoad, get_last_with
+from advisor.advice.results.choice import Choice
+from advisor.advice.states import TRANSITIONS, Evidence, find_next_state
+from advisor.model.advice import DAY_SECONDS, LoadKind, Recommendation, Status
+from advisor.model.advice import RecommendationState as State
+from advisor.model.incident import Objective
+from advisor.model.inputs.change import ChangedSetting
+from advisor.model.signal import Window
+from advisor.report.summary.load_wording import describe_status
+from tests.advice.trials import keep, make_hard, make_inputs, make_model, occur
+from tests.diagnosis.advising import get_changes, make_previous
+from tests.support import ROOT
+
+LATE = keep(occur(1))
+
+
+def shed_load(workers):
+    return make_model(float(workers), too_many_requests_ratio=0.3)
+
+
+def decide(loads, workers, last=None, **given):
+    return advise(make_inputs(loads, workers, **given), Previous(last)).recommendation
+
+
+def summarise(recommendation):
+    return recommendation.state, recommendation.needed, get_changes(recommendation.advice)
+
+
+def begin(loads):
+    return [replace(known, model=replace(known.model, has_just_begun=True)) for known in loads]
+
+
+@pytest.mark.parametrize(
+    ("state", "evidence", "then"),
+    [
+        (State.ADVISED, "", State.STEADY),
+        (State.AWAITING, "overload harm shortage full late", State.STEPPING_BACK),
+        (State.STEADY, "harm blind backlog shortage", State.GOING_BACK),
+        (State.ADVISED, "blind forbidden", State.ADVISED),
+        (State.AWAITING, "blind", State.AWAITING),
+        (State.STEPPING_BACK, "blind", State.STEPPING_BACK),
+        (State.GOING_BACK, "blind", State.STEADY),
+        (State.FIRST_STEP, "forbidden backlog", State.HELD),
+        (State.ADVISED, "forbidden shortage", State.HELD),
+        (State.HELD, "forbidden", State.HELD),
+        (State.STEADY, "forbidden late", State.LATE),
+        (State.STEADY, "backlog shortage gain behind", State.FIRST_STEP),
+        (State.AT_CAPACITY, "shortage gain full", State.ADVISED),
+        (State.STEADY, "gain behind", State.OFFERED),
+        (State.STEPPING_BACK, "full behind untried", State.AT_CAPACITY),
+        (State.ADVISED, "behind untried", State.LATE),
+        (State.ADVISED, "untried late", State.AWAITING),
+        (State.AWAITING, "late", State.LATE),
+    ],
+)
+def test_first_row_that_applies_gives_the_next_state(state, evidence, then):
+    assert find_next_state(state, set(map(Evidence, evidence.split()))) is then
+
+
+def test_manual_has_the_table_and_each_state():
+    text = (ROOT / "docs" / "recommendation.md").read_text(encoding="utf-8")
+    lines = text.partition("| From |")[2].partition("\n\n")[0].splitlines()[2:-1]
+    printed = [[re.findall(r"`([a-z-]+)`", cell) for cell in line.split("|")[1:4]] for line in lines]
+    assert printed == [
+        [[] if row.sources == tuple(State) else list(row.sources), [row.evidence], [row.target] if row.target else []]
+        for row in TRANSITIONS
+    ]
+    assert all(f"\n| `{state}` |" in text for state in State)
+
+
+def test_values_are_advised_then_awaited_and_stay_needed_once_they_suffice():
+    advised = decide(LATE, 1)
+    assert summarise(advised) == (State.ADVISED, {"concurrency": 10}, {"concurrency": 10})
+    awaiting = decide(LATE, 10, advised)
+    assert summarise(awaiting) == (State.AWAITING, {"concurrency": 10}, {})
+    steady = decide(keep(occur(10, day=1, delay_seconds=4.0), kept=LATE), 10, awaiting)
+    assert summarise(steady) == (State.STEADY, {"concurrency": 10}, {})
+    assert (steady.status, steady.meets_objective, steady.revision) == (Status.SUFFICES, True, 1)
+
+
+def test_load_that_is_late_again_gets_a_further_step():
+    loads = keep(occur(10, day=1), kept=LATE)
+    further = decide(loads, 10, decide(LATE, 10, decide(LATE, 1)))
+    assert (further.state, further.revision) == (State.ADVISED, 2)
+    assert further.needed["concurrency"] > 10
+
+
+def test_rest_of_partly_applied_values_stays_advised():
+    last = make_previous(concurrency=10.0, qps=200.0).recommendation
+    rest = decide(keep(occur(1, delay_seconds=400.0)), 10, last, is_quick=True)
+    assert (rest.state, rest.needed["concurrency"], rest.needed["qps"]) == (State.ADVISED, 10, 200)
+    assert "concurrency" not in get_changes(rest.advice)
+
+
+def test_one_load_in_time_does_not_turn_needed_values_into_an_offer():
+    seen = occur(1, delay_seconds=1.0)
+    served = KeptLoad(load=make_hard(seen, kind=LoadKind.RAYJOBS), modelled=seen, model=make_model(1.0, 0.5))
+    assert summarise(decide([*LATE, served], 1))[:2] == (State.ADVISED, {"concurrency": 10})
+
+
+def test_gain_for_a_load_in_time_is_offered():
+    offered = decide(keep(occur(1, delay_seconds=9.0)), 1)
+    assert (offered.state, offered.status, offered.needed) == (State.OFFERED, Status.CHANGE, {})
+
+
+def test_forbidden_values_are_held_until_the_finding_is_gone():
+    advised = decide(LATE, 1)
+    held = decide(LATE, 1, advised, episode=replace(shed_load(1), window=Window(1000.0, 1300.0)))
+    assert summarise(held) == (State.HELD, advised.needed, {})
+    assert "concurrency 10" in describe_status(held)
+    assert summarise(decide(LATE, 1, held, is_quick=True)) == summarise(advised)
+
+
+def test_first_step_stands_during_its_backlog_and_is_then_refined():
+    small = keep(occur(1, delay_seconds=12.0))
+    first = decide(begin(small), 1, is_quick=True)
+    assert (first.state, first.is_provisional, first.needed["concurrency"]) == (State.FIRST_STEP, True, 10)
+    earlier = replace(first, needed={"concurrency": 6.0}, advice=make_previous().recommendation.advice)
+    assert decide(begin(small), 1, earlier).needed == {"concurrency": 6}
+    assert summarise(decide(small, 1, earlier)) == summarise(decide(small, 1))
+    assert decide(small, 1, replace(earlier, state=State.ADVISED)).needed == {"concurrency": 6}
+
+
+def test_new_pod_without_settings_leaves_state_and_values():
+    advised = decide(LATE, 1)
+    blind = decide(LATE, None, advised)
+    assert (blind.state, blind.needed) == (advised.state, advised.needed)
+
+
+def test_new_objective_starts_anew():
+    served = keep(occur(10, day=1, delay_seconds=4.0), kept=LATE)
+    assert decide(served, 10, decide(LATE, 1), objective=Objective(delay_seconds=20.0)).needed == {}
+
+
+@pytest.mark.parametrize("loads", [LATE, keep(occur(10, delay_seconds=1.0)), ()])
+def test_nothing_suffices_while_late_requests_wait(loads):
+    behind = decide(loads, 10, decide(LATE, 1), is_behind=True)
+    assert (behind.state, behind.status, behind.meets_objective) == (State.LATE, Status.UNKNOWN, None)
+    assert "late now" in describe_status(behind)
+
+
+def test_overload_leads_back_to_the_capacity_and_more_capacity_to_another_step():
+    loads = keep(occur(1, 0.2), occur(8, 0.48, 1, delay_seconds=22.0))
+    back = decide(loads, 8)
+    assert summarise(back) == (State.STEPPING_BACK, {"concurrency": 4}, {"concurrency": 4})
+    loads = keep(occur(4, 0.27, 2, delay_seconds=26.0), kept=loads)
+    full = decide(loads, 4, back)
+    assert (*summarise(full), full.status) == (State.AT_CAPACITY, {"concurrency": 4}, {}, Status.NEAREST)
+    again = decide(keep(occur(4, 0.19, 3, delay_seconds=15.0), kept=loads), 4, full)
+    assert again.state is State.ADVISED
+    assert again.needed["concurrency"] > 4
+
+
+def test_going_back_stands_only_while_the_harm_does():
+    harmful, served = (
+        HarmfulChange(0.0, [ChangedSetting("qps", 200.0, 100.0)], is_blamed=True),
+        keep(occur(4, delay_seconds=0.2)),
+    )
+    back = decide(served, 4, make_previous(concurrency=4.0).recommendation, harmful=harmful)
+    assert summarise(back) == (State.GOING_BACK, {"concurrency": 4, "qps": 200}, {"qps": 200})
+    assert summarise(decide(served, 4, back, is_quick=True)) == (State.STEADY, {"concurrency": 4}, {})
+
+
+@pytest.mark.parametrize(
+    ("loads", "workers", "old_workers", "needed", "goes_back"),
+    [
+        pytest.param(keep(occur(8, delay_seconds=0.2)), 8, 4, {}, True, id="nothing else is advised"),
+        pytest.param(
+            keep(occur(8, delay_seconds=0.2)), 8, 4, {"concurrency": 8.0}, False, id="the old value is too low"
+        ),
+        pytest.param(keep(occur(2)), 2, 32, {}, False, id="other values are advised"),
+    ],
+)
+def test_change_that_only_did_worse_is_undone_if_nothing_better_is_known(
+    loads, workers, old_workers, needed, goes_back
+):
+    worse = HarmfulChange(0.0, [ChangedSetting("concurrency", old_workers, workers)], is_blamed=False)
+    state = decide(loads, workers, make_previous(**needed).recommendation, harmful=worse).state
+    assert (state is State.GOING_BACK) is goes_back
+
+
+@pytest.mark.parametrize(("old_workers", "goes_back"), [(8, False), (6, True)])
+def test_change_is_not_undone_to_workers_that_overloaded_the_server(old_workers, goes_back):
+    change = HarmfulChange(0.0, [ChangedSetting("concurrency", old_workers, 4)], is_blamed=True)
+    state = decide(keep(occur(1, 0.2), occur(8, 0.48, 1)), 4, harmful=change).state
+    assert (state is State.GOING_BACK) is goes_back
+
+
+@pytest.mark.parametrize(
+    ("fields", "state"),
+    [({}, State.ADVISED), ({"is_provisional": True}, State.FIRST_STEP), ({"needed": {}}, State.STEADY)],
+)
+def test_recommendation_of_an_earlier_release_gets_a_state(fields, state):
+    assert get_state(replace(decide(LATE, 1), state=None, **fields)) is state
+
+
+class Platform(RuleBasedStateMachine):
+    """One burst behind a webhook, and two services that advise on it. One of them restarts at any time."""
+
+    @initialize(seats=st.sampled_from([2, 4, 64]), work_seconds=st.sampled_from([8.0, 30.0, 120.0]))
+    def start(self, seats, work_seconds):
+        self.seats, self.work_seconds, self.workers, self.qps, self.day = seats, work_seconds, 1, 100.0, 0.0
+        self.loads, self.is_shedding = (), False
+        self.running = self.restarted = Previous()
+        self.analyse()
+
+    @property
+    def last(self):
+        return self.running.recommendation
+
+    def analyse(self, **given):
+        now = self.day * DAY_SECONDS + 1000.0
+        inputs = make_inputs(self.loads, self.workers, qps=self.qps, now=now, **given)
+        if self.is_shedding:
+            episode = replace(shed_load(self.workers), window=inputs.findings.window)
+            inputs = dataclasses.replace(inputs, findings=dataclasses.replace(inputs.findings, episode=episode))
+        before, decisions = self.last, [advise(inputs, previous) for previous in (self.running, self.restarted)]
+        # A quick analysis hands on only its report.
+        self.running, self.restarted = (
+            Previous(made.recommendation, previous.choice if inputs.is_quick else made.choice)
+            for made, previous in zip(decisions, (self.running, self.restarted), strict=True)
+        )
+        assert before is None or self.last.revision - before.revision in (0, 1)
+        again = advise(inputs, self.running).recommendation
+        assert (summarise(again), again.revision) == (summarise(self.last), self.last.revision)
+        if inputs.findings.is_behind:
+            assert self.last.status is not Status.SUFFICES
+
+    def add(self, seen):
+        self.loads = keep(seen, kept=self.loads)
+        self.analyse()
+
+    @rule()
+    def load_comes(self):
+        self.day += 0.1
+        seconds, delay_seconds = (
+            0.1 * max(1.0, self.workers / self.seats),
+            self.work_seconds / min(self.workers, self.seats),
+        )
+        self.add(
+            occur(
+                self.workers,
+                seconds,
+                self.day,
+                delay_seconds=delay_seconds,
+                qps=self.qps,
+                failed_count=9 * (seconds > 1.0),
+            )
+        )
+
+    @rule()
+    def load_meets_an_outage(self):
+        self.analyse()
+        self.day, before = self.day + 0.1, self.last
+        self.add(replace(occur(self.workers, 2.0, self.day, delay_seconds=300.0, qps=self.qps), is_disturbed=True))
+        assert summarise(self.last) == summarise(before)
+
+    @rule(seats=st.sampled_from([2, 4, 64]))
+    def capacity_changes(self, seats):
+        self.seats = seats
+
+    @rule(is_whole=st.booleans())
+    def user_applies_the_advice(self, is_whole):
+        values = get_changes(self.last.advice)
+        self.workers = round(values.get("concurrency", self.workers))
+        self.qps = values.get("qps", self.qps) if is_whole else self.qps
+        self.analyse()
+
+    @rule(workers=st.sampled_from([1, 4, 32]))
+    def user_sets_the_workers(self, workers):
+        self.workers = workers
+        self.analyse()
+
+    @rule(is_shedding=st.booleans(), is_behind=st.booleans(), is_quick=st.booleans())
+    def findings_change(self, is_shedding, is_behind, is_quick):
+        self.is_shedding = is_shedding
+        self.analyse(is_quick=is_quick, is_behind=is_behind)
+
+    @rule()
+    def service_restarts(self):
+        stored = (
+            replace(self.restarted.recommendation, loads=(), days=(), curve=None),
+            self.restarted.choice,
+            self.loads,
+        )
+        kinds = tuple[Recommendation, Choice, tuple[KeptLoad, ...]]
+        recommendation, choice, self.loads = msgspec.json.decode(msgspec.json.encode(stored), type=kinds)
+        self.restarted = Previous(recommendation, choice)
+
+    @invariant()
+    def restarts_change_nothing(self):
+        other = self.restarted.recommendation
+        assert (summarise(other), other.revision, other.why) == (
+            summarise(self.last),
+            self.last.revision,
+            self.last.why,
+        )
+
+    @invariant()
+    def status_and_values_agree_with_the_state(self):
+        state, changes = self.last.state, get_changes(self.last.advice)
+        if state is not State.HELD:
+            assert (self.last.status is Status.CHANGE) is (state in (State.OFFERED, State.ADVISED, State.STEPPING_BACK))
+        if state in (State.ADVISED, State.STEPPING_BACK):
+            assert changes.items() <= self.last.needed.items()
+        assert (changes.get("concurrency", self.workers) < self.workers) is (state is State.STEPPING_BACK)
+        assert not (self.is_shedding and changes.get("concurrency", 0) > self.workers)
+
+    @invariant()
+    def settings_do_not_suffice_after_a_late_trial(self):
+        trials = (get_last_with(known.load, {"concurrency": self.workers, "qps": self.qps}) for known in self.loads)
+        assert self.last.status is not Status.SUFFICES or not any(seen and seen.is_late for seen in trials)
+
+
+TestPlatform = Platform.TestCase
+TestPlatform.settings = hypothesis_settings(stateful_step_count=25)
