@@ -53,7 +53,8 @@ def _choose(inputs: AdviceInputs) -> Choice:
     models = [LoadModel(known.model, inputs, known) for known in inputs.loads]
     deciding = _select_deciding(models, inputs)
     sized, ceilings = _drop_parts(deciding), list_forbidden(inputs)
-    if (reaching := find_step_to_capacity(models, inputs)) is not None:
+    reaching, workers = find_step_to_capacity(models, inputs), inputs.current.concurrency
+    if reaching is not None and reaching.concurrency <= max(workers, ceilings["concurrency"].value):
         return make_choice(models, sized, reaching, ceilings, inputs, Method.CAPACITY)
     method, chosen = _find_values(deciding, ceilings, inputs)
     changes = inputs.valid_changes

@@ -80,7 +80,8 @@ def _add_needed(inputs: AdviceInputs, last: Recommendation | None) -> AdviceInpu
     if last is None or last.objective != inputs.objective:
         return inputs
     unapplied = select_open(list_needed(last), inputs.present)
-    applied = {name: value for name, value in last.needed.items() if name not in unapplied}
+    reached = ((name, value) for name, value in last.needed.items() if name not in unapplied)
+    applied = {name: value for name, value in reached if is_at_least(inputs.present, {name: value})}
     # Going back stands only while the harm does, and a first step while its backlog goes on. The search for the whole
     # load does not prefer that step, so that its result does not depend on the time of the first look.
     state, has_backlog = get_state(last), any(known.model.has_just_begun for known in inputs.loads)

@@ -79,7 +79,7 @@ def change_load(loads, **fields):
         pytest.param(keep(occur(8, 0.1), occur(4, 0.1, 1), is_slow=True), id="more workers were tried"),
         pytest.param(keep(occur(1, 0.05), occur(4, 0.2, 1), is_slow=True), id="a capacity"),
         pytest.param(change_load(keep(occur(4, 0.1), is_slow=True), kind=LoadKind.SLOW_API_SERVER), id="no burst"),
-        pytest.param(keep(occur(2, 0.1), is_slow=True), id="not tried with these workers"),
+        pytest.param(keep(occur(3, 0.1), is_slow=True), id="not tried with these workers"),
     ],
 )
 def test_other_loads_get_no_try(loads):

@@ -26,6 +26,7 @@ from tests.diagnosis.advising import get_changes, make_previous
 from tests.support import ROOT
 
 LATE = keep(occur(1))
+STEP = {"concurrency": 8, "qps": 200, "burst": 400}
 
 
 def shed_load(workers):
@@ -84,17 +85,17 @@ def test_manual_has_the_table_and_each_state():
 
 def test_values_are_advised_then_awaited_and_stay_needed_once_they_suffice():
     advised = decide(LATE, 1)
-    assert summarise(advised) == (State.ADVISED, {"concurrency": 10}, {"concurrency": 10})
-    awaiting = decide(LATE, 10, advised)
-    assert summarise(awaiting) == (State.AWAITING, {"concurrency": 10}, {})
-    steady = decide(keep(occur(10, day=1, delay_seconds=4.0), kept=LATE), 10, awaiting)
-    assert summarise(steady) == (State.STEADY, {"concurrency": 10}, {})
+    assert summarise(advised) == (State.ADVISED, STEP, STEP)
+    awaiting = decide(LATE, 10, advised, qps=200.0)
+    assert summarise(awaiting) == (State.AWAITING, STEP, {})
+    steady = decide(keep(occur(10, day=1, delay_seconds=4.0, qps=200.0), kept=LATE), 10, awaiting, qps=200.0)
+    assert summarise(steady) == (State.STEADY, STEP, {})
     assert (steady.status, steady.meets_objective, steady.revision) == (Status.SUFFICES, True, 1)
 
 
 def test_load_that_is_late_again_gets_a_further_step():
-    loads = keep(occur(10, day=1), kept=LATE)
-    further = decide(loads, 10, decide(LATE, 10, decide(LATE, 1)))
+    loads = keep(occur(10, day=1, qps=200.0), kept=LATE)
+    further = decide(loads, 10, decide(LATE, 10, decide(LATE, 1), qps=200.0), qps=200.0)
     assert (further.state, further.revision) == (State.ADVISED, 2)
     assert further.needed["concurrency"] > 10
 
@@ -109,7 +110,7 @@ def test_rest_of_partly_applied_values_stays_advised():
 def test_one_load_in_time_does_not_turn_needed_values_into_an_offer():
     seen = occur(1, delay_seconds=1.0)
     served = KeptLoad(load=make_hard(seen, kind=LoadKind.RAYJOBS), modelled=seen, model=make_model(1.0, 0.5))
-    assert summarise(decide([*LATE, served], 1))[:2] == (State.ADVISED, {"concurrency": 10})
+    assert summarise(decide([*LATE, served], 1))[:2] == (State.ADVISED, STEP)
 
 
 def test_gain_for_a_load_in_time_is_offered():
@@ -121,7 +122,7 @@ def test_forbidden_values_are_held_until_the_finding_is_gone():
     advised = decide(LATE, 1)
     held = decide(LATE, 1, advised, episode=replace(shed_load(1), window=Window(1000.0, 1300.0)))
     assert summarise(held) == (State.HELD, advised.needed, {})
-    assert "concurrency 10" in describe_status(held)
+    assert "concurrency 8" in describe_status(held)
     assert summarise(decide(LATE, 1, held, is_quick=True)) == summarise(advised)
 
 
@@ -146,9 +147,9 @@ def test_new_objective_starts_anew():
     assert decide(served, 10, decide(LATE, 1), objective=Objective(delay_seconds=20.0)).needed == {}
 
 
-@pytest.mark.parametrize("loads", [LATE, keep(occur(10, delay_seconds=1.0)), ()])
+@pytest.mark.parametrize("loads", [LATE, keep(occur(10, delay_seconds=0.2)), ()])
 def test_nothing_suffices_while_late_requests_wait(loads):
-    behind = decide(loads, 10, decide(LATE, 1), is_behind=True)
+    behind = decide(loads, 10, decide(LATE, 1), qps=200.0, is_behind=True)
     assert (behind.state, behind.status, behind.meets_objective) == (State.LATE, Status.UNKNOWN, None)
     assert "late now" in describe_status(behind)
 

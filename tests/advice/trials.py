@@ -40,10 +40,10 @@ def make_hard(*occurrences, **fields):
 
 
 @cache
-def make_model(workers, wait_seconds=20.0, *, is_slow=False, **client):
+def make_model(workers, wait_seconds=20.0, *, qps=100.0, is_slow=False, **client):
     """Return the model of a backlog, which ``is_slow`` if its finding is a slow API server."""
     busy = saturated(workers=workers, queue_wait_seconds_mean=wait_seconds, oldest_wait_seconds_peak=2 * wait_seconds)
-    built = case(busy, loaded_client(**client), settings(concurrency=workers))
+    built = case(busy, loaded_client(**client), settings(concurrency=workers, qps=qps, burst=2.0 * qps))
     diagnosis = Diagnosis(built, (a_finding(FindingCode.API_SERVER_SLOW),)) if is_slow else diagnose(built)
     return make_load(diagnosis, Policy(), is_late=True)
 
@@ -55,7 +55,7 @@ def keep(*occurrences, kept=(), around=(), **model):
         if isinstance(pick.origin, KeptLoad):
             return replace(pick.origin, load=pick.load)
         seen = pick.modelled
-        made = make_model(seen.settings["concurrency"], seen.delay_seconds / 2.0, **model)
+        made = make_model(seen.settings["concurrency"], seen.delay_seconds / 2.0, qps=seen.settings["qps"], **model)
         return KeptLoad(load=pick.load, modelled=seen, model=made)
 
     sightings = (Sighting(make_hard(seen), None, around=around) for seen in occurrences)
@@ -64,7 +64,7 @@ def keep(*occurrences, kept=(), around=(), **model):
 
 def make_inputs(loads, workers, *, now=0.0, qps=100.0, episode=None, is_behind=False, **given):
     """Return the inputs for some loads, while the operator is calm with these settings."""
-    present = settings(concurrency=None if workers is None else float(workers), qps=qps)
+    present = settings(concurrency=None if workers is None else float(workers), qps=qps, burst=2.0 * qps)
     episode = episode or Findings.for_planned_load(present).episode
     findings = Findings(window=Window(now - 300.0, now), episode=episode, is_behind=is_behind)
     defaults = {"objective": Objective(), "policy": Policy()}

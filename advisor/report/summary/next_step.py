@@ -271,9 +271,13 @@ def _is_advice_for_first_finding(report: Report) -> bool:
 
 def _explain_unchanged(report: Report) -> str:
     """Say why no setting is advised for a cause."""
-    resource = rule_for(report.findings[0].code).fixed_by
-    if resource is None:
-        return "" if rule_for(report.findings[0].code).has_own_setting else "No operator setting helps."
+    rule, standing = rule_for(report.findings[0].code), report.recommendation
+    if (resource := rule.fixed_by) is None:
+        # Only a step shows whether more workers help behind a slow API server.
+        is_untried = (
+            rule.is_about_capacity and standing is not None and not any(load.capacity for load in standing.loads)
+        )
+        return "" if rule.has_own_setting or is_untried else "No operator setting helps."
     name = _SETTINGS[resource]
     knob: KnobAdvice = getattr(report.advice, name)
     verb = "Do not change" if knob.direction is Direction.KEEP else "No value can be given for"
