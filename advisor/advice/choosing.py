@@ -151,7 +151,8 @@ def _search(
 ) -> Sizing:
     """Search, unless all late loads are now in time. Only a measurement withdraws the needed values."""
     if inputs.planned is None and all(model.was_late and not model.misses_objective for model in models):
-        return inputs.current if all(model.is_served_now for model in models) else needed
+        is_withdrawn = all(model.is_served_now and not model.is_doubtful_now for model in models)
+        return inputs.current if is_withdrawn else needed
     # Each load costs its own runs, and what serves the major ones mostly serves the minor ones too.
     simulated = [model.load for model in models if model.simulated]
     major = [model for model in models if not is_minor(model.load, simulated)]

@@ -16,7 +16,7 @@ from advisor.advice.changes import HarmfulChange, advise_going_back, get_old_val
 from advisor.advice.choosing import choose_values
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
-from advisor.advice.loads.kept import is_late_with, is_served_with
+from advisor.advice.loads.kept import is_late_with
 from advisor.advice.results.choice import Choice, Method, make_advice
 from advisor.advice.results.recommendation import make_recommendation, number_recommendation, recommend_going_back
 from advisor.advice.search import SETTINGS, Sizing
@@ -91,7 +91,7 @@ def _add_needed(inputs: AdviceInputs, last: Recommendation | None) -> AdviceInpu
 
 def _find_evidence(choice: Choice, advice: Advice, last: Recommendation | None, inputs: AdviceInputs) -> set[Evidence]:
     loads, present = [known.load for known in inputs.loads], inputs.present
-    is_in_time, has_values = all(is_served_with(load, present) for load in loads), bool(list_moves(advice))
+    is_in_time, has_values = inputs.is_in_time, bool(list_moves(advice))
     needed = inputs.applied | ({} if is_in_time else get_values(list_moves(choice.advice)))
     is_forbidden = select_allowed(inputs.unapplied, list_forbidden(inputs)) != inputs.unapplied
     found = {

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from advisor.advice.changes import HarmfulChange, MeasuredChange
 from advisor.advice.loads.findings import Findings
-from advisor.advice.loads.kept import KeptLoad
+from advisor.advice.loads.kept import KeptLoad, is_doubtful_with, is_served_with
 from advisor.advice.patches import Target
 from advisor.advice.search import SETTINGS, Model, Sizing
 from advisor.knowledge.profiles import KUBERAY
@@ -86,6 +86,13 @@ class AdviceInputs:
     def capacity(self) -> Capacity | None:
         """The latest capacity of the API server that a load has met."""
         return max(filter(None, (known.load.capacity for known in self.loads)), key=lambda met: met.time, default=None)
+
+    @property
+    def is_in_time(self) -> bool:
+        """Whether the present settings serve all loads. A doubtful trial does not withdraw values that are needed."""
+        loads, present = [known.load for known in self.loads], self.present
+        is_open = bool(self.unapplied) and any(is_doubtful_with(load, present) for load in loads)
+        return not is_open and all(is_served_with(load, present) for load in loads)
 
     @property
     def valid_changes(self) -> list[MeasuredChange]:

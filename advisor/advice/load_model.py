@@ -13,7 +13,7 @@ from msgspec.structs import replace
 
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.loads.capacity import CalculatedLoad, Queue
-from advisor.advice.loads.kept import KeptLoad, get_last_with, is_late_with, is_served_with
+from advisor.advice.loads.kept import KeptLoad, get_last_with, is_doubtful_with, is_late_with, is_served_with
 from advisor.advice.loads.load import Load
 from advisor.advice.loads.rulings import Effect
 from advisor.advice.loads.server_capacity import CLEAR_FACTOR, SAME_FACTOR
@@ -63,6 +63,7 @@ class LoadModel:
         self.was_late = kept is not None and kept.load.worst.is_late
         self.is_late_now = kept is not None and is_late_with(kept.load, inputs.present)
         self.is_served_now = kept is not None and is_served_with(kept.load, inputs.present)
+        self.is_doubtful_now = kept is not None and is_doubtful_with(kept.load, inputs.present)
         self._is_of_late_run = self.was_late and kept is not None and kept.modelled.is_late
         self.queues = [queue for queue in load.queues if causes.flag_reaches(target, queue.controller)]
         self.calculated = CalculatedLoad(self.queues, self.measured, load.delay_seconds, objective, policy)

@@ -107,6 +107,12 @@ def test_rest_of_partly_applied_values_stays_advised():
     assert "concurrency" not in get_changes(rest.advice)
 
 
+@pytest.mark.parametrize(("is_doubtful", "state"), [(True, State.ADVISED), (False, State.STEADY)])
+def test_only_a_clear_trial_withdraws_the_rest(is_doubtful, state):
+    loads = keep(replace(occur(8, day=1, delay_seconds=8.0), is_doubtful=is_doubtful), kept=LATE)
+    assert decide(loads, 8, decide(LATE, 1)).state is state
+
+
 def test_one_load_in_time_does_not_turn_needed_values_into_an_offer():
     seen = occur(1, delay_seconds=1.0)
     served = KeptLoad(load=make_hard(seen, kind=LoadKind.RAYJOBS), modelled=seen, model=make_model(1.0, 0.5))

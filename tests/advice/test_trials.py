@@ -96,6 +96,9 @@ def test_load_is_minor_beside_one_of_the_same_settings_that_lost_over_twice_the_
         pytest.param(occur(1, 0.1), occur(16, 0.6, failed_count=9), (3, True), id="or leave those that are served"),
         pytest.param(occur(6, 0.1), occur(10, 0.125, failed_count=9), (6, True), id="but not fewer than did no harm"),
         pytest.param(occur(8, 0.1, parallel=1), occur(8, 0.4), None, id="no lower settings"),
+        pytest.param(occur(8, 0.125), occur(8, 0.5, failed_count=9), (2, True), id="the capacity has fallen"),
+        pytest.param(occur(8, 0.125), occur(8, 0.18, failed_count=9), None, id="failures without a queue"),
+        pytest.param(occur(16, 0.125), occur(8, 0.5, failed_count=9), None, id="only higher settings"),
         pytest.param(disturbed(occur(1, 0.1)), occur(8, 0.4), None, id="no trial with them"),
     ],
 )

@@ -48,17 +48,27 @@ def measure_capacity(seen: Occurrence, earlier: Iterable[Occurrence], around: Se
         return None
     quiet = [writes for writes in around if CLEAR_FACTOR * writes.parallel <= after.parallel]
     quiet_seconds = min((writes.seconds for writes in quiet), default=0.0)
-    references = [
-        replace(other.writes, seconds=max(other.writes.seconds, quiet_seconds))
-        for other in earlier
-        if other.writes is not None and not other.is_disturbed and not is_at_least(other.settings, seen.settings)
-    ]
+    trials = (other for other in earlier if not other.is_disturbed)
+    found_before = filter(None, (_find_reference(other, seen, after) for other in trials))
+    references = [replace(writes, seconds=max(writes.seconds, quiet_seconds)) for writes in found_before]
     if not references and after.seconds >= _MIX_FACTOR * quiet_seconds:
         references = [writes for writes in quiet if has_new_failures(writes, after)]
     if any(map(is_outage, (after, *quiet))):
         return None
     found = filter(None, (_compare(before, after, workers, seen.since) for before in references))
     return min(found, key=lambda capacity: capacity.workers, default=None)
+
+
+def _find_reference(earlier: Occurrence, seen: Occurrence, after: Writes) -> Writes | None:
+    """Return the writes of an earlier trial, if they show the time of a write without a queue.
+
+    They do under lower settings. Under the same ones they do if writes have since got slower and begun to fail: the
+    capacity has fallen, and that time now takes fewer in parallel.
+    """
+    if (before := earlier.writes) is None or not is_at_least(earlier.settings, seen.settings):
+        return before
+    has_fallen = after.seconds >= CLEAR_FACTOR * before.seconds and has_new_failures(before, after)
+    return replace(before, parallel=1.0) if has_fallen and is_same(earlier.settings, seen.settings) else None
 
 
 def _compare(before: Writes, after: Writes, tried_workers: float, time: float) -> Capacity | None:

@@ -70,7 +70,13 @@ def estimate_loads(series: OperatorSeries, period: Window, episode: Window, obje
     if not any(window.overlap(episode.start, episode.end) for window in busy):
         windows.append(episode)
     steady = [part for window in dict.fromkeys(windows) if _is_enough(part := select_scrapes(times, window))]
-    return select_largest(bursts) + [_make_steady_load(series, part, objective) for part in steady]
+    loads = (_make_steady_load(series, part, objective) for part in steady)
+    return select_largest(bursts) + [load for load in loads if not _is_aftermath(load, busy)]
+
+
+def _is_aftermath(load: LoadDelay, bursts: Sequence[Window]) -> bool:
+    """Whether a late time follows a burst, whose further steps it may be: an upgrade, say, then moves the traffic."""
+    return load.is_late and any(0.0 <= load.since - burst.end < RECENT_SECONDS for burst in bursts)
 
 
 def list_late_bursts(series: OperatorSeries, period: Window, objective: Objective) -> Iterator[LateWait]:

@@ -33,7 +33,7 @@ class Story:
     change: Change
     level: str
     before: DrawnLoad
-    after: DrawnLoad
+    after: DrawnLoad  # harm is measured against its settings
     outage: DrawnLoad | None  # the one round that meets it
     earlier_rounds: int  # before the change, at most
     setting: str  # the one that is lowered, or the only one that is applied
@@ -78,11 +78,14 @@ def draw_story(seed: int) -> Story:
     # An outage meets the first round, which takes long, or the one after the first rollout.
     earlier_rounds = {Change.OUTAGE: 1 - seed % 2, Change.PARTLY_APPLIED: 1}
     since = random.uniform(2.0, 20.0 if seed % 2 else 5.0)
+    after = replace(before, admission=replace(webhook, seats=new_seats))
+    if change is Change.CAPACITY_FALLS and seed % 2:  # a step seldom has so many workers
+        before = replace(before, settings=replace(settings, concurrency=16, cpu_limit_cores=1.0))
     return Story(
         change=change,
         level=LEVELS[seed % len(LEVELS)],
         before=before,
-        after=replace(before, admission=replace(webhook, seats=new_seats)),
+        after=after,
         outage=replace(before, outage_seconds=(since, since + 90.0)) if change is Change.OUTAGE else None,
         earlier_rounds=earlier_rounds.get(change, 4),
         setting=random.choice(("concurrency", "concurrency", "qps", "cpu")),

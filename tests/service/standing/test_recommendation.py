@@ -9,7 +9,7 @@ import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
 from advisor import RecordingSource
-from advisor.advice import decision
+from advisor.advice import choosing
 from advisor.analysis import load_source
 from advisor.analysis.comparing.change_history import ChangeHistory
 from advisor.analysis.pipeline import Past, follow_operator
@@ -46,8 +46,8 @@ def simulations(monkeypatch: pytest.MonkeyPatch) -> list[str]:
 
         return noted
 
-    for function in (decision.search_within, decision.make_choice):
-        monkeypatch.setattr(decision, function.__name__, note(function))
+    for function in (choosing.search_within, choosing.make_choice):
+        monkeypatch.setattr(choosing, function.__name__, note(function))
     return calls
 
 
