@@ -6,7 +6,7 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from advisor.analysis.comparing.comparison import compare_reports
-from advisor.analysis.comparing.delays import judge_delays
+from advisor.analysis.comparing.delays import has_always_risen, judge_delays
 from advisor.analysis.options import ComparisonRules
 from advisor.model.incident import DelayOrigin, LoadDelay, RequestKind
 from advisor.model.results.comparison import Outcome, Trend
@@ -154,3 +154,13 @@ def test_calm_time_before_an_ongoing_incident_does_not_make_reports_equal() -> N
     incident = replace(example().incidents[0], since=2500.0, last_late=2600.0, until=None)
     assert compare_reports(calm, calm, RULES).delays
     assert not compare_reports(calm, replace(calm, incidents=(incident,)), RULES).delays
+
+
+def test_disturbed_load_gives_no_verdict() -> None:
+    assert judge([make_load(11.0)], [make_load(90.0, is_disturbed=True)]) is None
+
+
+@pytest.mark.parametrize(("first_seconds", "has_risen"), [(16.0, False), (40.0, True)])
+def test_one_slow_repeat_does_not_count_against_a_change_that_has_helped(first_seconds: float, has_risen: bool) -> None:
+    after = [make_load(first_seconds, since=5000.0), make_load(60.0, since=9000.0)]
+    assert has_always_risen([make_load(38.0)], after, RULES) is has_risen

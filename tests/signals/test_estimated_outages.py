@@ -101,3 +101,12 @@ def test_vanished_operator_has_the_time_of_its_last_trace(labels, vanished_at):
 def test_failed_scrapes_at_the_end_are_a_downtime(seen):
     (downtime,) = measure(*drop(IDLE, 20, 39), failed_scrapes(20, 39), seen=seen).downtimes
     assert (downtime.start, downtime.end) == (600, END)
+
+
+@pytest.mark.parametrize(("first", "is_load"), [(8, False), (20, True)])
+def test_late_time_soon_after_a_burst_is_no_load_of_its_own(first, is_load):
+    backlog = queue("raycluster", depth=during(first, first + 6, 60))
+    observed = observations([*backlog, writes("POST", "201", during(4, 5, 300, usual=1))], setup=Setup(end=END))
+    loads = observed.list_load_delays(Objective(), Window(TIMES[first], TIMES[first + 6]))
+    assert any(load.kind is not None for load in loads)
+    assert any(load.kind is None and load.is_late for load in loads) is is_load

@@ -101,3 +101,12 @@ def test_metrics_do_not_vouch_for_a_burst_with_failed_writes(refused_ratio, stat
     )
     with open_platform(settings=settings, rates=None, request_seconds=QUICK, faults=faults) as platform:
         assert platform.run(11, arrivals=make_sweep(200, 60, "RayCluster")).status is status
+
+
+def test_outage_in_the_middle_of_a_backlog_leaves_its_step():
+    webhook = AdmissionQueue(Webhook(seats=64, seconds=0.5, timeout_seconds=10.0), outage_seconds=(320.0, 1e6))
+    with open_platform(rates=None, request_seconds=QUICK, admit=webhook.admit) as platform:
+        assert platform.run(5, arrivals=make_sweep(100, 200, "RayCluster")).needed["concurrency"] > 1
+        during = platform.run(10)
+        assert during.needed["concurrency"] > 1
+        assert not any(load.capacity for load in during.loads)
