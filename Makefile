@@ -230,6 +230,7 @@ week: .venv-test/.stamp ## watch a simulated healthy week; fails unless the plat
 .PHONY: regret
 regret: .venv-test/.stamp ## follow the advice on drawn loads and write docs/validation/regret.md (the first run takes the longest)
 	$(TEST)/python -m benchmarks.regret
+	$(TEST)/python -m benchmarks.regret.changing
 
 # The lab: a real control plane and the real KubeRay controllers on loopback; CONTRIBUTING.md.
 LAB = $(TEST)/python -m tests.lab
@@ -259,7 +260,7 @@ lab-older: .venv-test/.stamp ## check verdicts, advice and forecasts on KubeRay 
 	$(if $(LAB_ARGS),,$(LAB).bugs)
 
 .PHONY: lab-one-step
-lab-one-step: .venv-test/.stamp ## follow the advice for up to three rounds on seven loads, and write the results (about 25 minutes)
+lab-one-step: .venv-test/.stamp ## follow the advice for up to three rounds on eight loads, and write the results (about half an hour)
 	$(LAB) one-step $(LAB_ARGS)
 
 SEEDS ?= 1
