@@ -112,7 +112,9 @@ def _find_values(
     """Return the values, and how they were found."""
     current, sized = inputs.current, _drop_parts(deciding)
     if (served := _find_served(deciding, ceilings, inputs)) is not None:
-        return Method.MEASURED, served
+        # No trial shows an unknown limit, which is taken to have been applied with the other values.
+        unknown = {name: value for name, value in inputs.unapplied.items() if name not in inputs.present}
+        return Method.MEASURED, raise_to(served, unknown)
     needed = raise_to(current, select_allowed(inputs.unapplied, ceilings))
     if backlog := next((model for model in sized if model.needs_first_step and model.measured == current), None):
         # Values that have been advised stay until the whole load is known.

@@ -47,6 +47,11 @@ def test_served_settings_do_not_overrule_a_finding():
     assert choose(SERVED, 1, episode=shed)[1] is None
 
 
+def test_served_settings_keep_the_value_for_an_unknown_limit():
+    choice = choose_values(make_inputs(SERVED, 1, unapplied={"concurrency": 8.0, "cpu_cores": 0.5}), None)
+    assert get_changes(choice.advice) == {"concurrency": 6, "cpu_cores": 0.5}
+
+
 def test_served_settings_lower_nothing():
     choice = choose_values(make_inputs(keep(occur(1), occur(6, day=1, delay_seconds=7.0, qps=50.0)), 1), None)
     assert get_changes(choice.advice) == {"concurrency": 6}

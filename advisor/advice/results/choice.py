@@ -91,8 +91,8 @@ def make_choice(
     leading = next(iter((*tried, *late, *short, *sized, *models)), episode)
     advice = _make_knobs(leading.load, chosen, ceilings, inputs)
     if method is Method.MEASURED:
-        served = {name: replace(knob, reason=_HAS_SERVED) for name in SETTINGS if (knob := getattr(advice, name)).moves}
-        advice = replace(advice, **served)
+        moved = ((name, knob) for name, knob in advice.knobs() if name in SETTINGS and knob.moves and knob.current)
+        advice = replace(advice, **{name: replace(knob, reason=_HAS_SERVED) for name, knob in moved})
     chosen = Sizing.after(advice)
     effects = {model: model.predict(current, chosen) for model in models}
     predictions, notes, forecast = effects.get(leading, Effects((), (), None))

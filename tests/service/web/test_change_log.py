@@ -187,7 +187,7 @@ class TestPage:
         assert f"change-{change.id}" in {found.get("id") for _, found in seen.elements}
         assert "concurrency 1 → 4" in seen.text
         wait = next(found for found in change.predicted.predictions if found.quantity == "queue_wait_seconds_mean")
-        assert f"{format_value(wait.low, 'seconds')} to {format_value(wait.high, 'seconds')}" in seen.text
+        assert f"{format_value(wait.then, 'seconds')} at best" in seen.text
         assert "as predicted" in seen.text
         assert "Pods created" in seen.text
         assert [found["class"] for tag, found in seen.elements if tag == "svg"]
@@ -198,17 +198,19 @@ class TestPage:
     def test_settling_change_shows_its_prediction(self) -> None:
         text = page(apply_advice().world(), "/changes/one").text
         assert "waits for a similar load" in text
-        assert "80 % interval" in text
+        assert "at best" in text
+        assert "80 %" not in text
 
-    def test_range_from_formulas_is_not_called_an_interval(self) -> None:
+    @pytest.mark.parametrize("is_simulated", [False, True])
+    def test_only_simulated_runs_give_an_interval(self, *, is_simulated: bool) -> None:
         watched, report = Watched(), before()
-        calculated = tuple(msgspec.structs.replace(prediction, simulated=False) for prediction in report.predictions)
-        watched.sees(BEGIN, msgspec.structs.replace(report, predictions=calculated))
+        proven = (msgspec.structs.replace(made, simulated=is_simulated, condition="") for made in report.predictions)
+        watched.sees(BEGIN, msgspec.structs.replace(report, predictions=tuple(proven)))
         for time in (SEEN, LATER):
             watched.sees(time, advised(time - 30.0))
             text = page(watched.world(), "/changes/one").text
-            assert "range" in text
-            assert "80 %" not in text
+            assert ("80 % interval" if is_simulated else "range") in text
+            assert is_simulated or "80 %" not in text
 
     def test_unadvised_change_is_shown_as_not_predicted(self) -> None:
         watched = Watched()
