@@ -128,6 +128,8 @@ class Settings:
     """Address to listen on."""
     port: int = 8090
     """Port to listen on; 0 for a free one."""
+    login_token_file: Path | None = None
+    """File with the token that requests and recordings need; None for no login."""
     most_series: int = 850
     """Limit of the series in ``/metrics``."""
     ray_logs: bool = False

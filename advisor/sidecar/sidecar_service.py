@@ -19,6 +19,7 @@ from advisor.sidecar.export.input_checks import (
     check_server_metrics,
     report_missing_operator,
 )
+from advisor.sidecar.export.login import check_login
 from advisor.sidecar.export.metrics_collector import SidecarCollector, SidecarView
 from advisor.sidecar.export.server import ServedData, Server
 from advisor.sidecar.log.file_follower import FileFollower, StreamFollower, stdin_chunks
@@ -102,7 +103,7 @@ class Sidecar:
         life.on_tick.append(self._data.mark_loops)
         life.on_tick.append(self._note_missing_operator)
         life.on_jump.append(lambda _jump: self._data.reset_clock(life.clock.wall()))
-        server = Server(settings.host, settings.port, self._make_served_data())
+        server = Server(settings.host, settings.port, self._make_served_data(), settings.login_token_file)
         server_scraper = self._server_scraper if settings.api_server_metrics else None
         parts = (self._log, self._object_watcher, self._reason_watcher, self._scraper, server_scraper, server)
         self.components: list[Component] = [part for part in parts if part is not None]
@@ -173,6 +174,7 @@ class Sidecar:
                 self._server_scraper.error, is_wanted=settings.api_server_metrics, is_injected=settings.is_injected
             ),
             check_capacity(self._make_self_view(now), self._overload.get_peak_seconds(now), settings),
+            *([] if settings.login_token_file is None else [check_login(settings.login_token_file)]),
         ]
 
     def _log_missing_seconds(self) -> float:

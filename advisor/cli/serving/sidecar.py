@@ -119,6 +119,12 @@ _option = functools.partial(click.option, show_default=True)
     metavar="ADDRESS",
     help="Address to listen on.",
 )
+@_option(
+    "--login-token-file",
+    type=PATH,
+    metavar="FILE",
+    help="Require this bearer token for requests and recordings; probes, checks and /metrics stay open.",
+)
 @_option("--max-series", type=click.IntRange(50, 100_000), default=850, help="Maximum number of exported series.")
 def sidecar(**requested: Any) -> int:
     """Watch a KubeRay operator: queue waits by priority, load by key, peaks; on /metrics, and for analyze --sidecar.

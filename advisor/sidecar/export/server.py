@@ -21,6 +21,7 @@ import threading
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from http import HTTPStatus
+from pathlib import Path
 from typing import Final
 from urllib.parse import parse_qs
 
@@ -32,6 +33,7 @@ from advisor.errors import OutputError
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, Series, Setup
 from advisor.model.measurements import Measurements
 from advisor.model.results.checks import Check, Outcome
+from advisor.sidecar.export.login import require_login
 from advisor.sidecar.keys.request_meter import is_known_to_earlier_releases
 from advisor.sources.metrics.openmetrics_writer import OPENMETRICS_TYPE, series_lines
 from advisor.sources.net.http_server import PLAIN_TYPE, Answer, BoundedServer, Request
@@ -55,6 +57,8 @@ from advisor.sources.recordings.sidecar import (
 _MAX_RECORDINGS: Final = 2
 """Limit of simultaneous recordings, as each copies the history."""
 _PATIENCE_SECONDS: Final = 2.0
+_OPEN_PATHS: Final = frozenset({"/", "/metrics", "/healthz", "/readyz", "/v1/check", CHECKS, LEADER})
+"""They need no login: the kubelet, Prometheus and ``check`` have no token."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -90,13 +94,15 @@ class ServedData:
 class Server:
     """The HTTP server as a component; it listens immediately.
 
+    With a ``token_file``, all paths but metrics, probes and checks need its token.
+
     Raises:
         OutputError: the address is in use or does not belong to this machine.
     """
 
     name = "server"
 
-    def __init__(self, host: str, port: int, data: ServedData) -> None:
+    def __init__(self, host: str, port: int, data: ServedData, token_file: Path | None = None) -> None:
         self._data = data
         self._collecting = threading.Lock()
         self._recordings = threading.BoundedSemaphore(_MAX_RECORDINGS)
@@ -121,6 +127,8 @@ class Server:
             answers[RECORDING + MEASUREMENTS] = self._make_recording_answer(
                 lambda: _json_lines([measure()]), JSON_OBJECT
             )
+        if token_file is not None:
+            answers |= {path: require_login(answers[path], token_file) for path in answers.keys() - _OPEN_PATHS}
         try:
             self._server = BoundedServer(host, port, answers)
         except OSError as error:

@@ -113,11 +113,12 @@ class ScrapeAccess:
         """Return every header of one request; a ScrapeFailedError without a readable token."""
         headers = {"Accept": _ACCEPT, "Accept-Encoding": "gzip", "User-Agent": "kuberay-advisor"}
         if self.token_file is not None:
-            headers["Authorization"] = f"Bearer {_token(self.token_file)}"
+            headers["Authorization"] = f"Bearer {read_token(self.token_file)}"
         return headers | self.headers
 
 
-def _token(path: Path) -> str:
+def read_token(path: Path) -> str:
+    """Return the bearer token in a file, or raise a ScrapeFailedError."""
     try:
         with path.open("rb") as file:
             token = decode_text(file.read(_LARGEST_TOKEN_BYTES)).strip()

@@ -126,6 +126,8 @@ class Request(BaseHTTPRequestHandler):
             self.send_header("Content-Encoding", "gzip")
         if status == HTTPStatus.METHOD_NOT_ALLOWED:
             self.send_header("Allow", ", ".join(_METHODS))
+        if status == HTTPStatus.UNAUTHORIZED:
+            self.send_header("WWW-Authenticate", "Bearer")
         self.end_headers()
         if self.command == "HEAD":
             return

@@ -53,6 +53,10 @@ _LEADER_TIMEOUT_SECONDS: Final = 1.0
 """For each replica; that of a lost node stays in the DNS for some minutes."""
 _SERVICE_DOMAIN: Final = "svc"
 """The third label of a Service's name, as in NAME.NAMESPACE.svc.cluster.local."""
+_LOGIN_HINT: Final = (
+    "give the token of its login: --bearer-token-file for a command, bearer_token_file in the service's configuration, "
+    "or watcher.login.existingSecret in the chart"
+)
 
 
 class Leadership(msgspec.Struct, frozen=True):
@@ -161,7 +165,8 @@ def read_checks(sidecar: Endpoint, access: ScrapeAccess) -> list[Check]:
 
 def _make_read_error(endpoint: Endpoint, error: ScrapeFailedError) -> InputNotFoundError:
     hint = error.hint or f"check the address; curl -v {endpoint.url} shows what it answers"
-    return InputNotFoundError(str(error), where=endpoint.url, hint=hint)
+    is_refused = error.status == HTTPStatus.UNAUTHORIZED
+    return InputNotFoundError(str(error), where=endpoint.url, hint=_LOGIN_HINT if is_refused else hint)
 
 
 class SidecarSource:
