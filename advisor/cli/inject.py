@@ -51,6 +51,11 @@ _option = functools.partial(click.option, show_default=True)
 )
 @click.option("--log-file-name", "log_name", metavar="NAME", help="Name of the log file.  [default: operator.log]")
 @click.option(
+    "--login-secret",
+    metavar="NAME[/KEY]",
+    help="Give the sidecar a login, with the token in this existing Secret; KEY is token by default.",
+)
+@click.option(
     "--sidecar-arg",
     "arguments",
     multiple=True,

@@ -10,13 +10,15 @@ from typing import Final
 
 from advisor.knowledge.defaults import METRICS_PORT
 from advisor.manifests.inject.operator import Mount, Workload
-from advisor.manifests.inject.options import SIDECAR_NAME, SIDECAR_PORT, Options, parse_mebibytes
+from advisor.manifests.inject.options import LOGIN_VOLUME, SIDECAR_NAME, SIDECAR_PORT, Options, parse_mebibytes
 from advisor.manifests.quantity import parse_kubernetes_quantity
 from advisor.manifests.yaml_tree import Value
 
 PORT_NAME: Final = "advisor"
 _ADDRESS: Final = re.compile(r"(?P<host>.*):(?P<port>[0-9]+)")
 _WILDCARD_HOSTS: Final = ("", "0.0.0.0", "[::]")  # noqa: S104 - the operator's bind address, not ours
+_LOGIN_FOLDER: Final = "/var/run/secrets/kuberay-advisor/login"
+_TOKEN: Final = "token"  # noqa: S105 - the name of a file, and the default key of its Secret
 _DEFAULT_MEMORY_MEBIBYTES: Final = 128
 _MEMORY_SHARE: Final = 2 / 3
 """Share of the container's memory limit at which the sidecar shortens its history."""
@@ -47,6 +49,9 @@ def container(
     mount: dict[str, Value] = {"name": log.mount.volume, "mountPath": log.mount.path, "readOnly": True}
     if log.mount.sub_path is not None:
         mount["subPath"] = log.mount.sub_path
+    mounts: list[Value] = [mount]
+    if options.login_secret is not None:
+        mounts.append({"name": LOGIN_VOLUME, "mountPath": _LOGIN_FOLDER, "readOnly": True})
     restart: dict[str, Value] = {"restartPolicy": "Always"} if options.native else {}
     quantities: Value = {"cpu": options.cpu, "memory": options.memory}
     return {
@@ -60,7 +65,17 @@ def container(
         "securityContext": _make_security_context(workload),
         "terminationMessagePath": "/dev/termination-log",
         "terminationMessagePolicy": "FallbackToLogsOnError",
-        "volumeMounts": [mount],
+        "volumeMounts": mounts,
+    }
+
+
+def make_login_volume(secret: str) -> Value:
+    """Build the volume of a Secret's NAME or NAME/KEY; optional, or a missing Secret would stop the operator."""
+    name, _, key = secret.partition("/")
+    items: Value = [{"key": key or _TOKEN, "path": _TOKEN}]
+    return {
+        "name": LOGIN_VOLUME,
+        "secret": {"secretName": name, "items": items, "defaultMode": 0o644, "optional": True},
     }
 
 
@@ -79,6 +94,8 @@ def _list_arguments(
     mebibytes = math.floor((parse_mebibytes(options.memory) or 0) * _MEMORY_SHARE)
     if mebibytes != _DEFAULT_MEMORY_MEBIBYTES:
         words.append(f"--memory-limit={mebibytes}")
+    if options.login_secret is not None:
+        words.append(f"--login-token-file={_LOGIN_FOLDER}/{_TOKEN}")
     return [*words, *options.arguments]
 
 

@@ -21,7 +21,7 @@ from advisor.manifests.inject.additions import (
     read_record,
     remove_addition,
 )
-from advisor.manifests.inject.container import PORT_NAME, container, metrics_port
+from advisor.manifests.inject.container import PORT_NAME, container, make_login_volume, metrics_port
 from advisor.manifests.inject.log_plan import LogPlan, add_log_file, get_configuration, plan_log, remove_log_file
 from advisor.manifests.inject.operator import (
     FoundOperator,
@@ -33,7 +33,7 @@ from advisor.manifests.inject.operator import (
     list_containers,
     read_workload,
 )
-from advisor.manifests.inject.options import ANNOTATION, SIDECAR_NAME, Options
+from advisor.manifests.inject.options import ANNOTATION, LOGIN_VOLUME, SIDECAR_NAME, Options
 from advisor.manifests.text_editor import REWRITE_HINT, Editor, get_child, get_items, get_scalar
 from advisor.manifests.yaml_tree import Mapping, Scalar, Sequence, Value, get_value
 
@@ -65,17 +65,18 @@ class InjectionResult:
 def inject(text: str, options: Options) -> InjectionResult:
     """Add the sidecar, replacing one from an earlier injection; errors name what the manifests lack."""
     original = Stream.read(text)
-    operator = find_operator(list(original.manifests), options)
-    record = read_record(operator.deployment)
-    base, missed = _remove_sidecar(original, operator, record)
+    record = read_record(find_operator(list(original.manifests), options).deployment)
+    base, missed = _remove_sidecar(original, options, record)
     if missed:
         raise InputFormatError(f"{missed}, which is not in the input", hint="add it to the input")
-    operator = find_operator(list(base.manifests), options)
+    traces = Traces()
+    with_login = _add_login_volume(base, options, traces)
+    operator = find_operator(list(with_login.manifests), options)
     _reject_conflicts(operator, options)
     workload = read_workload(operator)
-    plan = plan_log(operator, workload, list(base.manifests), options)
-    result, new_record = _add_sidecar(base, operator, workload, plan, options)
-    restored, _ = _remove_sidecar(result, find_operator(list(result.manifests), options), new_record)
+    plan = plan_log(operator, workload, list(with_login.manifests), options)
+    result, new_record = _add_sidecar(with_login, operator, plan, options, traces)
+    restored, _ = _remove_sidecar(result, options, new_record)
     if restored.text != base.text:
         raise _make_unsafe_error(operator.deployment)
     changed = not _has_same_content(original, result)
@@ -95,14 +96,13 @@ def remove(text: str, options: Options) -> InjectionResult:
     record = read_record(operator.deployment)
     if record is None:
         return InjectionResult(text, operator.deployment.title, changed=False, changes=(), warnings=())
-    result, missed = _remove_sidecar(original, operator, record)
+    result, missed = _remove_sidecar(original, options, record)
     deployment = find_operator(list(result.manifests), options).deployment
     if read_record(deployment) is not None or SIDECAR_NAME in _list_container_names(deployment):
         raise _make_unsafe_error(deployment)
     warnings = (f"{missed}, which is not in the input and keeps it",) if missed else ()
-    return InjectionResult(
-        result.text, deployment.title, changed=True, changes=removed_changes(record), warnings=warnings
-    )
+    changes = removed_changes(record, has_login=_has_login_volume(operator))
+    return InjectionResult(result.text, deployment.title, changed=True, changes=changes, warnings=warnings)
 
 
 def _make_unsafe_error(deployment: Manifest) -> InputFormatError:
@@ -138,15 +138,15 @@ def _list_container_names(deployment: Manifest) -> list[str | None]:
 
 
 def _add_sidecar(
-    base: Stream, operator: FoundOperator, workload: Workload, plan: LogPlan, options: Options
+    base: Stream, operator: FoundOperator, plan: LogPlan, options: Options, traces: Traces
 ) -> tuple[Stream, Record]:
     """Return the stream with the sidecar, and its record."""
     deployment, configuration = operator.deployment, plan.configuration
     template = deployment.get("spec", "template")
     assert isinstance(template, Mapping)
-    places = _list_additions(operator, plan, options, _make_sidecar(workload, plan, options))
+    places = _list_additions(operator, plan, options, _make_sidecar(read_workload(operator), plan, options))
     editors = _Editors(base)
-    editor, traces, aliased = editors.get(deployment.piece), Traces(), base.find_aliases(deployment.piece)
+    editor, aliased = editors.get(deployment.piece), base.find_aliases(deployment.piece)
     editor.step, editor.dash = _detect_indents(operator, editor)
     # A dry run on a copy: the annotation's text must record the parents that are created for the annotation.
     add_addition(Editor(editor.text), _make_annotation(template, ""), traces, aliased)
@@ -171,6 +171,29 @@ def _add_sidecar(
     if any(_values(result, piece) != value for piece, value in wanted.items()):
         raise _make_unsafe_error(deployment)
     return result, record
+
+
+def _add_login_volume(stream: Stream, options: Options, traces: Traces) -> Stream:
+    """Add the login's volume, in a step of its own, since the log's may need the same new list.
+
+    Its name identifies it. It is not in the record, since earlier releases refuse a record with unknown keys.
+    """
+    if options.login_secret is None:
+        return stream
+    operator = find_operator(list(stream.manifests), options)
+    deployment, piece = operator.deployment, operator.deployment.piece
+    addition = Addition(deployment.pod(), ("volumes",), item=make_login_volume(options.login_secret))
+    editor = Editor(stream.pieces[piece])
+    editor.step, editor.dash = _detect_indents(operator, editor)
+    add_addition(editor, addition, traces, stream.find_aliases(piece))
+    result = stream.replace({piece: editor.result()})
+    if _values(result, piece) != make_expected_content(_values(stream, piece), [(deployment.path + _POD, addition)]):
+        raise _make_unsafe_error(deployment)
+    return result
+
+
+def _has_login_volume(operator: FoundOperator) -> bool:
+    return any(get_scalar(volume, "name") == LOGIN_VOLUME for volume in get_items(operator.deployment.pod(), "volumes"))
 
 
 def _make_annotation(template: Mapping, text: str) -> Addition:
@@ -267,8 +290,19 @@ def _detect_indents(operator: FoundOperator, editor: Editor) -> tuple[int, int]:
     return (step if 1 < step <= 8 else 2), max(dash, 0)  # other widths are implausible
 
 
-def _remove_sidecar(stream: Stream, operator: FoundOperator, record: Record | None) -> tuple[Stream, str]:
-    """Return the stream without the recorded additions, and what could not be removed."""
+def _remove_sidecar(stream: Stream, options: Options, record: Record | None) -> tuple[Stream, str]:
+    """Return the stream without the recorded additions and the login's volume, and what could not be removed."""
+    stream, missed = _remove_recorded(stream, find_operator(list(stream.manifests), options), record)
+    operator = find_operator(list(stream.manifests), options)
+    if not _has_login_volume(operator):
+        return stream, missed
+    editor = Editor(stream.pieces[operator.deployment.piece])
+    traces = Traces() if record is None else Traces(list(record.created), record.was)
+    remove_addition(editor, operator.deployment.pod(), ("volumes",), traces, LOGIN_VOLUME, "name")
+    return stream.replace({operator.deployment.piece: editor.result()}), missed
+
+
+def _remove_recorded(stream: Stream, operator: FoundOperator, record: Record | None) -> tuple[Stream, str]:
     if record is None:
         return stream, ""
     deployment = operator.deployment
@@ -320,6 +354,13 @@ def _describe_container(record: Record, plan: LogPlan, workload: Workload, optio
         f"is read through the volume {plan.log.mount.volume}, mounted read-only",
         "the log file has every line, while standard output is sampled",
     )
+    if options.login_secret is not None:
+        yield Change(
+            f"{_POD_PATH}.volumes",
+            f"the Secret {options.login_secret} as {LOGIN_VOLUME}, mounted only in the sidecar",
+            "requests and recordings need its token; if it is missing, the operator still starts, and the sidecar "
+            "refuses everybody",
+        )
     own = {"runAsUser": workload.user, "runAsGroup": workload.group}
     ids = " and ".join(f"{key} {value}" for key, value in own.items() if value)
     if ids:
@@ -363,12 +404,13 @@ def _describe_log(record: Record, path: str) -> Iterator[Change]:
         )
 
 
-def removed_changes(record: Record) -> tuple[Change, ...]:
+def removed_changes(record: Record, *, has_login: bool = False) -> tuple[Change, ...]:
     """Describe what was removed."""
     why = "an earlier inject added it"
     places = [
         (f"{_POD_PATH}.{record.list}", SIDECAR_NAME),
         (f"{_POD_PATH}.volumes", record.volume),
+        (f"{_POD_PATH}.volumes", LOGIN_VOLUME if has_login else ""),
         (f"{record.container}.volumeMounts", record.mount),
         (f"{record.container}.args", record.argument),
         (f"ConfigMap {record.config}", f"logFile: {record.path}" if record.config else ""),

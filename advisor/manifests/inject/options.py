@@ -13,6 +13,9 @@ SIDECAR_NAME: Final = "kuberay-advisor-sidecar"
 SIDECAR_PORT: Final = 8090
 VOLUME: Final = "kuberay-logs"
 """Name of the log volume in KubeRay's chart."""
+LOGIN_VOLUME: Final = "kuberay-advisor-login"
+_SECRET: Final = re.compile(r"[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?(/(?!\.\.|\.$)[-._A-Za-z0-9]{1,253})?")
+"""A Secret's name, and optionally one of its keys (kubernetes/apimachinery, pkg/util/validation/validation.go)."""
 _MIN_MEBIBYTES: Final = 48
 """The sidecar's --memory-limit is two thirds of the container's, and must be at least 32 MiB."""
 _MAX_PORT: Final = 65_535
@@ -33,6 +36,7 @@ class Options:
     memory: str = "192Mi"  # likewise
     log_folder: str | None = None  # for an operator without a log file; None for /var/log/kuberay
     log_name: str | None = None  # None for operator.log
+    login_secret: str | None = None  # NAME or NAME/KEY of the Secret with the sidecar's token; None for no login
     arguments: tuple[str, ...] = ()  # extra arguments of the sidecar
 
     def __post_init__(self) -> None:
@@ -47,6 +51,8 @@ class Options:
         if mebibytes is None or mebibytes < _MIN_MEBIBYTES:
             message = f"{self.memory!r} is not a quantity such as 192Mi, or is below {_MIN_MEBIBYTES}Mi"
             raise SettingsError(message, where="--memory")
+        if self.login_secret is not None and not _SECRET.fullmatch(self.login_secret):
+            raise SettingsError(f"{self.login_secret!r} is not a Secret's NAME or NAME/KEY", where="--login-secret")
         folder, name = self.log_folder, self.log_name
         if folder is not None and (not re.fullmatch(r"/[^\s$]*[^\s$/]", folder) or ".." in folder.split("/")):
             raise SettingsError(f"{folder!r} is not the absolute path of a folder", where="--log-dir")

@@ -9,7 +9,7 @@ from advisor.manifests.inject.options import ANNOTATION, SIDECAR_NAME, Options
 from tests.manifests.inject.manifests import streams
 
 OPTIONS: Final = Options(image="advisor:1")
-NATIVE: Final = Options(image="mirror/advisor:2", native=True, port=9000, arguments=("--keys=5",))
+NATIVE: Final = Options(image="mirror/advisor:2", native=True, port=9000, login_secret="s/k", arguments=("--keys=5",))
 
 
 def load_documents(text: str) -> list[Any]:

@@ -344,6 +344,9 @@ class TestSidecar:
             {"log_folder": "logs"},
             {"log_folder": "/a/../b"},
             {"log_name": "a/b"},
+            {"login_secret": ""},
+            {"login_secret": "Upper"},
+            {"login_secret": "a/../b"},
         ],
     )
     def test_invalid_option_is_rejected_by_name(self, wrong: dict[str, Any]) -> None:
