@@ -102,6 +102,7 @@ class Advisor:
             options=lambda: self._options,
             reading=self.recorder.get_reading,
             deliveries=lambda: [sender.figures for sender in self._senders.values()],
+            is_watched=self._scheduler.is_watched,
         )
         self.objects = service.objects
         self._loads = service.loads

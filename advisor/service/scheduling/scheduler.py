@@ -143,6 +143,13 @@ class Scheduler:
         with self._lock:
             return tuple(self._known.values())
 
+    def is_watched(self, name: str) -> bool:
+        """Return whether an operator is a target, or may be found by a search that has not yet succeeded."""
+        with self._lock:
+            searches = (name[:place] for place, character in enumerate(name) if character == "/")
+            tallies = filter(None, map(self._tallies.get, searches))
+            return name in self._known or any(tally.last_success is None for tally in tallies)
+
     def hurry(self, name: str) -> None:
         """Start a target's next analysis as soon as possible."""
         with self._lock:

@@ -2,7 +2,7 @@
 
 import enum
 from collections.abc import Iterable, Mapping
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from advisor.model.finding import Severity
 from advisor.service.state.service_state import Service, find_outages
@@ -38,6 +38,12 @@ class Outdated(NamedTuple):
         return f"{self.reason}; {self.hint}"
 
 
+_NOT_WATCHED: Final = Outdated(
+    "it is not watched any more, or under another name",
+    "`kuberay-advisor docs tasks/rename` says how to continue its record",
+)
+
+
 def get_data_age_seconds(status: OperatorStatus, now: float) -> float | None:
     """Return the age of the newest report's data; None without a report."""
     row = status.report
@@ -50,19 +56,18 @@ def get_data_age_seconds(status: OperatorStatus, now: float) -> float | None:
 def explain_outdated(service: Service, statuses: Iterable[OperatorStatus]) -> Mapping[str, Outdated]:
     """Return the operators whose last report is out of date, each with the reason."""
     now, limit_seconds, outages = service.clock(), service.stale_after(), find_outages(service.scrapes())
-    watched = {target.name for target in service.targets()}
     reasons = {}
     for status in statuses:
         age_seconds = get_data_age_seconds(status, now)
         if age_seconds is None:
             continue
-        if status.operator in outages:
+        if not service.is_watched(status.operator):
+            reasons[status.operator] = _NOT_WATCHED
+        elif status.operator in outages:
             outage = outages[status.operator]
             reasons[status.operator] = Outdated(f"no data since, {outage.error}", f"from {outage.url}: {outage.hint}")
         elif age_seconds > limit_seconds or service.reading(status.operator).is_blind:
             why = "the last analysis failed" if status.failure is not None else "the source has too little new data"
-            if watched and status.operator not in watched:
-                why = "it is not watched any more, or under another name"
             reasons[status.operator] = Outdated(why, "the page Data has the state of the source")
     return reasons
 

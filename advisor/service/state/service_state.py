@@ -18,7 +18,7 @@ from advisor.service.state.load_history import LoadHistory
 from advisor.service.state.object_index import ObjectIndex
 from advisor.service.state.paste_runner import PasteRunner
 from advisor.service.store.errors import StoreReadError
-from advisor.service.store.records import ReportRow
+from advisor.service.store.records import OperatorStatus, ReportRow
 from advisor.service.store.store import Store
 
 _REPORT: "msgspec.json.Decoder[Report]" = msgspec.json.Decoder(Report)
@@ -142,11 +142,17 @@ class Service:
     """The configured options of analyses."""
     reading: Callable[[str], Reading] = lambda _: Reading()
     deliveries: Callable[[], Sequence[DeliveryFigures]] = tuple
+    is_watched: Callable[[str], bool] = lambda _: True
+    """False for an operator of the history that was removed or renamed."""
     loads: LoadHistory = field(init=False, repr=False, compare=False)
     """Histories of keys and priorities."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "loads", LoadHistory(self.store, self.clock))
+
+    def list_watched(self) -> list[OperatorStatus]:
+        """Return the stored state of the operators that are still watched; only they have a present state."""
+        return [status for status in self.store.statuses() if self.is_watched(status.operator)]
 
     def report(self, row: ReportRow) -> Report | None:
         """Load the whole report of a row; None if it is gone. A damaged one raises a StoreReadError."""

@@ -22,7 +22,13 @@ MAX_KEYS: Final = 20
 def make_status_list(service: Service, statuses: Sequence[OperatorStatus]) -> list[Mapping[str, Any]]:
     """Return each operator's name, state, last report and last failure, and why its report is out of date."""
     outdated = explain_outdated(service, statuses)
-    return [_make_status_values(status, outdated.get(status.operator)) for status in statuses]
+    return [
+        {
+            **_make_status_values(status, outdated.get(status.operator)),
+            "is_watched": service.is_watched(status.operator),
+        }
+        for status in statuses
+    ]
 
 
 def make_status_values(service: Service, status: OperatorStatus) -> Mapping[str, Any]:

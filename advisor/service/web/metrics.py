@@ -58,8 +58,8 @@ def _families(service: Service) -> Iterator[Metric]:
     """Yield all metric families, without the samples of `_collect_statuses`; their names must not change."""
     *advice, until, success = _collect_statuses(())
     yield from advice
-    yield _collect_prediction_errors(service.store.get_last_measured())
-    yield _collect_changes(service.store.get_last_changes())
+    yield _collect_prediction_errors([row for row in service.store.get_last_measured() if service.is_watched(row[0])])
+    yield _collect_changes([row for row in service.store.get_last_changes() if service.is_watched(row.operator)])
     yield from (until, success)
     took = _gauge("kuberay_advisor_analysis_duration_seconds", "Duration of the last analysis.", "source")
     failing = _gauge(
@@ -78,7 +78,7 @@ def _families(service: Service) -> Iterator[Metric]:
             took.add_metric(labels, target.last_duration_seconds)
     yield from (took, failing, errors)
     yield from _collect_scrapes(service)
-    yield from _collect_incidents(service, service.store.statuses())
+    yield from _collect_incidents(service, service.list_watched())
     yield from _collect_deliveries(service.deliveries())
     yield from _collect_storage(service.store)
 
@@ -278,7 +278,7 @@ class _EncodedFamilies:
     def answer(self, service: Service, encode: _Encode) -> bytes:
         """Return all families with all samples."""
         pieces: dict[str, tuple[object, dict[bytes, bytes]]] = {}
-        statuses = service.store.statuses()
+        statuses = service.list_watched()
         outdated = explain_outdated(service, statuses)
         for status in statuses:
             known, is_outdated = self._by_operator.get(status.operator), status.operator in outdated

@@ -266,6 +266,19 @@ def test_discovery_adds_and_removes_targets() -> None:
     assert imposter.begins == 0
 
 
+def test_operator_counts_as_watched_until_a_search_succeeds_without_it() -> None:
+    store = FakeDiscovery(
+        "eu/store", [FakeTarget("eu/store/kept", succeed)], error=InputNotFoundError("nobody answers")
+    )
+    names = ("eu/store/kept", "eu/store/removed", "eu/other")
+    with run_scheduler(store) as (scheduler, sink):
+        until(lambda: sink.failures)
+        assert [scheduler.is_watched(name) for name in names] == [True, True, False]
+        store.error = None
+        until(lambda: sink.reports)
+        assert [scheduler.is_watched(name) for name in names] == [True, False, False]
+
+
 def test_operator_with_an_incident_stays_when_a_search_no_longer_finds_it() -> None:
     down, other = FakeTarget("store/down", succeed), FakeTarget("store/other", succeed)
     store = FakeDiscovery("store", [down])

@@ -3,6 +3,7 @@
 import json
 import logging
 import os
+import re
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -121,3 +122,24 @@ def test_report_links_survive_renaming_the_operator(tmp_path: Path) -> None:
             until(lambda: get_newest_report_id(advisor, "new"))
             assert get(advisor, f"/reports/{report}")[0] == 200
             until(lambda: "not watched any more" in get(advisor, "/operators/op0")[1])
+
+
+def test_old_name_goes_quiet_and_keeps_its_record(tmp_path: Path) -> None:
+    flags = {"listen.port": 0, "store.path": tmp_path / "history.db", "schedule.interval": "1s"}
+    with serving(answer(OPERATOR_METRICS)) as server:
+        source = {"urls": [server.url], "interval": "1s"}
+        old, new = (
+            load_config(None, {}, {**flags, "operators": [{"name": name, "scrape": source}]}) for name in ("op0", "new")
+        )
+        with run_service(old) as advisor:
+            until(lambda: 'kuberay_advisor_finding{code="' in get(advisor, "/metrics")[1])
+        with run_service(new) as advisor:
+            until(lambda: get_newest_report_id(advisor, "new"))
+            assert set(re.findall(r'operator="(\w+)"', get(advisor, "/metrics")[1])) == {"new"}
+            page = get(advisor, "/")[1]
+            assert "1 in total" in page
+            assert 'href="/operators/op0"' in page.partition("No longer watched")[2]
+            listed = json.loads(get(advisor, "/api/v1/operators")[1])["operators"]
+            assert {found["name"]: found["is_watched"] for found in listed} == {"new": True, "op0": False}
+            advisor.apply(old)
+            assert set(re.findall(r'operator="(\w+)"', get(advisor, "/metrics")[1])) == {"op0"}

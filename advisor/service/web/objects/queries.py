@@ -50,7 +50,7 @@ class KnownObjects:
     @classmethod
     def read(cls, service: Service) -> "KnownObjects":
         """Return what the service knows now."""
-        statuses = service.store.statuses()
+        statuses = service.list_watched()
         return cls(service.objects.get_all(statuses, service.readable_report), explain_outdated(service, statuses))
 
     def find_or_404(self, key: str) -> Sequence[ListedObject]:

@@ -175,7 +175,7 @@ class _FleetQuery:
 def make_view(service: Service, rows: FleetRows) -> View:
     """Return the requested page of the list."""
     query, now = _FleetQuery(), service.clock()
-    statuses = service.store.statuses()
+    statuses = service.list_watched()
     outdated = explain_outdated(service, statuses)
     health = {
         status.operator: get_platform_health(status, is_outdated=status.operator in outdated) for status in statuses
@@ -197,12 +197,22 @@ def make_view(service: Service, rows: FleetRows) -> View:
     sections = [Section(title, parts, "operators")]
     if query.text:  # first if no operator matches
         sections.insert(len(shown), Section("Ray objects", list(list_matches(service, query.text)), "objects"))
+    sections += _list_unwatched(service, query.text)
 
     def data() -> Mapping[str, object]:
         totals = {"count": len(statuses), "fitting": len(matching), "page": page.number, "pages": page.count}
         return {**totals, "operators": make_status_list(service, shown)}
 
     return View(title="Operators", headline=Headline("Operators", blocks=[summary]), sections=sections, data=data)
+
+
+def _list_unwatched(service: Service, text: str) -> list[Section]:
+    """Return links to the history of the operators that were removed or renamed, if any has the text in its name."""
+    names = (status.operator for status in service.store.statuses() if not service.is_watched(status.operator))
+    matching = [name for name in names if text.casefold() in name.casefold()]
+    links = [Paragraph(Span(name, href=url_for("pages.operator", name=name))) for name in matching[:_ROWS]]
+    more = Paragraph(f"The filter finds {len(matching) - _ROWS} more." if matching[_ROWS:] else "", is_note=True)
+    return [Section("No longer watched", [*links, more], "unwatched")] if links else []
 
 
 def _content(query: _FleetQuery, rows: Sequence[Row]) -> list[Block]:
