@@ -4,6 +4,9 @@
 # different jobs, so job is not compared.
 # Alertmanager forgets sent notifications after --data.retention, 5 days by default, and sends them again, so a longer
 # repeat_interval has no effect.
+# Pages repeat every 5 minutes. Alertmanager does not note that a silenced alert has cleared, so if the alert returns,
+# only the next repetition pages (github.com/prometheus/alertmanager/issues/226). A pager adds repetitions to its open
+# incident; give a receiver that does not, such as a chat, a route of its own.
 route:
   receiver: default
   group_by:
@@ -21,7 +24,7 @@ route:
         - alertname=~"KubeRay.+"
         - severity="critical"
       group_interval: 30s
-      repeat_interval: 4h
+      repeat_interval: 5m
     - receiver: ticket
       matchers:
         - alertname=~"KubeRay.+"

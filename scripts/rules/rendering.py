@@ -34,6 +34,9 @@ _EXAMPLE_HEAD: Final = """\
 # different jobs, so job is not compared.
 # Alertmanager forgets sent notifications after --data.retention, 5 days by default, and sends them again, so a longer
 # repeat_interval has no effect.
+# Pages repeat every 5 minutes. Alertmanager does not note that a silenced alert has cleared, so if the alert returns,
+# only the next repetition pages (github.com/prometheus/alertmanager/issues/226). A pager adds repetitions to its open
+# incident; give a receiver that does not, such as a chat, a route of its own.
 """
 GUIDE: Final = "https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html"
 """KubeRay's public guide: the link where no runbooks are served. The annotation ``runbook`` has their text."""
@@ -266,7 +269,7 @@ def example() -> str:
                         "matchers": ['alertname=~"KubeRay.+"', 'severity="critical"'],
                         # A new alert in a group that has been notified waits this long; the default is 5 minutes.
                         "group_interval": "30s",
-                        "repeat_interval": "4h",
+                        "repeat_interval": "5m",
                     },
                     {
                         "receiver": "ticket",

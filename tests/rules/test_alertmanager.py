@@ -1,5 +1,7 @@
 """The example configuration in a real Alertmanager."""
 
+import time
+from datetime import UTC, datetime
 from itertools import combinations
 from typing import Any, Final
 
@@ -9,6 +11,8 @@ import yaml
 
 from scripts.rules import ALERTS
 from scripts.rules.rendering import seconds
+from tests.docs.pages import read_task_files
+from tests.prometheusserver.paging import paging
 from tests.prometheusserver.server import CLIENT, alertmanager
 from tests.support import ROOT, until
 
@@ -63,6 +67,43 @@ def test_repeat_interval_is_below_alertmanager_retention() -> None:
     """The default of --data.retention, 120h, would cut a longer interval short."""
     intervals = [route["repeat_interval"] for route in CONFIG["route"]["routes"]]
     assert all(seconds(interval) < seconds("120h") for interval in intervals)
+
+
+@pytest.mark.parametrize("page", ["example", "pagerduty", "maintenance"])
+def test_alert_that_cleared_in_a_silence_pages_again_when_it_returns(page: str, tmp_path) -> None:
+    """A minute of the route takes 0.2 s here. Another alert counts the time, by a page for each ten minutes."""
+    config = CONFIG if page == "example" else yaml.safe_load(read_task_files(page)["alertmanager.yaml"])
+    (route,) = (route for route in config["route"]["routes"] if 'severity="critical"' in route["matchers"])
+    intervals = {"group_wait": "30s", "group_interval": "5m", "repeat_interval": "4h"}  # Alertmanager's defaults
+
+    def make_route(matcher: str, stated: dict[str, str]) -> dict[str, object]:
+        scaled = {key: f"{seconds(stated.get(key, usual)) / 0.3:.0f}ms" for key, usual in intervals.items()}
+        return {"matchers": [matcher], **scaled}
+
+    ticking = {"group_interval": "10m", "repeat_interval": "1s"}
+    routes = [make_route('severity="critical"', route), make_route('alertname="Tick"', ticking)]
+    down = alert("KubeRayOperatorDown", "eu")
+    with (
+        paging(tmp_path, {"routes": routes}) as (address, pages),
+        httpx.Client(base_url=f"{address}/api/v2", **CLIENT) as api,
+    ):
+
+        def count(name: str) -> int:
+            return sum(sent["commonLabels"]["alertname"] == name for sent in pages)
+
+        api.post("/alerts", json=[down]).raise_for_status()
+        until(lambda: count("KubeRayOperatorDown"))
+        matchers = [{"name": "severity", "value": "critical", "isRegex": False}]
+        times = {"startsAt": "2000-01-01T00:00:00Z", "endsAt": "2100-01-01T00:00:00Z"}
+        silence = api.post("/silences", json={"matchers": matchers, "createdBy": "a", "comment": "b", **times}).json()
+        api.post("/alerts", json=[down | {"endsAt": datetime.now(UTC).isoformat()}]).raise_for_status()
+        until(lambda: not api.get("/alerts/groups").json())
+        time.sleep(0.3)  # the group is empty for some of its intervals
+        api.delete(f"/silence/{silence['silenceID']}").raise_for_status()
+        before = count("KubeRayOperatorDown")
+        api.post("/alerts", json=[down, {"labels": {"alertname": "Tick"}}]).raise_for_status()
+        until(lambda: count("KubeRayOperatorDown") > before or count("Tick") > 3)
+        assert count("KubeRayOperatorDown") > before
 
 
 def test_inhibitions_have_no_cycle() -> None:
