@@ -338,6 +338,14 @@ watcher:
   port: 8090
   # Listen address; use "::" if Pods have only IPv6 addresses.
   listenAddress: 0.0.0.0
+  # The login of the watcher, or of the injected sidecar. Without one, every Pod that reaches it can read the names and failure messages of
+  # all teams' Ray objects. The service sends the token; probes, checks and /metrics need none.
+  login:
+    # Name of an existing Secret with the token; no login if empty. An injected sidecar also needs `inject --login-secret`, and the Secret
+    # in the operator's namespace.
+    existingSecret: ""
+    # Key in the Secret.
+    key: token
   # The operator's log.
   log:
     # Whether to follow the log, which needs get on pods/log in the operator's namespace. Without it, load by key and the operator's errors

@@ -18,7 +18,18 @@ NOT_IN_VALUES: Final = ("enabled",)
 """Top-level keys that the chart does not use itself: parent charts disable it with ``enabled``."""
 _PARTIAL: Final = frozenset({"config", "resources", "strategy"})
 """Mappings in which keys are optional."""
-_OPTIONAL: Final = frozenset({"apiServerMetrics", "metricsPortName", "pathPrefix", "platform", "rayLogs", "useProxy"})
+_OPTIONAL: Final = frozenset(
+    {
+        "monitoring.platform",
+        "operator.metricsPortName",
+        "serve.notify.useProxy",
+        "serve.pathPrefix",
+        "watcher.apiServerMetrics",
+        "watcher.login",
+        "watcher.login.key",
+        "watcher.rayLogs",
+    }
+)
 """Keys that the templates do without, since `helm upgrade --reuse-values` of an earlier release lacks them."""
 
 
@@ -65,7 +76,8 @@ DURATION: Final = text(r"^([0-9]+(\.[0-9]+)?(ms|s|m|h|d|w))+$")
 """Duration in the form of the product's options."""
 PROMETHEUS_DURATION: Final = text(r"^([0-9]+(ms|s|m|h|d|w|y))*$")
 """Duration in the form of Prometheus, or empty."""
-QUANTITY: Final = text(r"^[0-9]+(\.[0-9]+)?(m|k|Ki|M|Mi|G|Gi|T|Ti|P|Pi|E|Ei)?$")
+QUANTITY: Final = text(r"^\+?([0-9]+\.?[0-9]*|\.[0-9]+)([numkMGTPE]|[KMGTPE]i|[eE][+-]?[0-9]+)?$")
+"""Any quantity of Kubernetes that is not negative."""
 CPU_CORES: Final = number(1024)
 _AMOUNTS: Final[Shape] = {
     "type": "object",
@@ -195,13 +207,13 @@ def schema(values: list[Value]) -> Shape:
     return {**head, **_ordered(whole)}
 
 
-def _require(shape: Shape, defaults: Mapping[str, Any]) -> None:
+def _require(shape: Shape, defaults: Mapping[str, Any], prefix: str = "") -> None:
     """Make keys required: Helm removes values that a user sets to null, and the templates need every key."""
-    shape["required"] = [key for key in defaults if key not in _OPTIONAL]
+    shape["required"] = [key for key in defaults if prefix + key not in _OPTIONAL]
     for key, value in defaults.items():
         inner = shape["properties"][key]
         if isinstance(value, dict) and "properties" in inner and key not in _PARTIAL:
-            _require(inner, value)
+            _require(inner, value, f"{prefix}{key}.")
 
 
 def _at(whole: Shape, path: tuple[str, ...]) -> Shape:
@@ -352,6 +364,7 @@ def _watcher() -> Shape:
         replicas=count(0, 1),
         port=PORT,
         listenAddress=_LISTEN_AT,
+        login=_SECRET,
         log=section(enabled=BOOLEAN),
         watch=section(enabled=BOOLEAN),
         rayLogs=section(enabled=BOOLEAN),

@@ -59,3 +59,10 @@ def test_operators_monitor_uses_the_stated_port(helm: Helm) -> None:
     manifests = helm.rendered({"monitoring.kubePrometheusStack": "prom", "operator.metricsPortName": "http-metrics"})
     (endpoint,) = named(manifests, "ServiceMonitor", "advisor-kuberay-advisor-operator")["spec"]["endpoints"]
     assert endpoint["targetPort"] == "http-metrics"
+
+
+def test_alerts_and_dashboards_alone_need_no_pod_role_or_image(helm: Helm) -> None:
+    values = "--set=monitoring.kubePrometheusStack=prom,serve.enabled=false,watcher.enabled=false"
+    kinds = {manifest["kind"] for manifest in helm.rendered({}, [values])}
+    assert kinds == {"PrometheusRule", "ConfigMap", "ServiceMonitor"}
+    assert "image" not in helm.notes("default", values)

@@ -394,6 +394,13 @@ def test_user_and_group_are_omitted_on_openshift(helm: Helm) -> None:
     assert "fsGroup" not in text
 
 
-@pytest.mark.parametrize(("container", "own"), [("256Mi", 128), ("512Mi", 340), ("1Gi", 340), (None, 340)])
-def test_watchers_own_memory_limit_stays_below_its_containers(helm: Helm, container: str | None, own: int) -> None:
+@pytest.mark.parametrize(
+    ("container", "own"),
+    [
+        *((limit, 128) for limit in ("256Mi", "0.25Gi", "+.25Gi", "262144Ki", "268435456000m", "268435456", 2**28)),
+        *((limit, 122) for limit in ("256M", "0.256G", "256000k", "256e6", "2.56E+8")),
+        *((limit, 340) for limit in ("512Mi", "1Gi", "1E", None)),
+    ],
+)
+def test_watchers_own_memory_limit_stays_below_its_containers(helm: Helm, container: object, own: int) -> None:
     assert f"'--memory-limit={own}'" in str(helm.rendered({"watcher.resources.limits.memory": container}))

@@ -14,7 +14,11 @@ spec:
       valuesObject:
         image:
           registry: registry.example.com
-        # Keeps the history when a sync replaces the Pod. It needs a default StorageClass, or storageClass here.
+        watcher:
+          login:
+            # Create this Secret first, with the key token: docs/install.md#the-watchers-login.
+            existingSecret: advisor-watcher
+        # Keeps the history when a sync replaces the Pod. It needs a default StorageClass of disks, or storageClass here.
         persistence:
           enabled: true
           annotations:

@@ -97,6 +97,7 @@ serve:
   extraContainers: [{name: beside, image: "registry.example.com/beside:1"}]
   initContainers: [{name: before, image: "registry.example.com/before:1"}]
 watcher:
+  login: {existingSecret: advisor-watcher, key: bearer}
   apiServerMetrics: {enabled: true}
   rayLogs: {enabled: true}
   scrapeInterval: 10s

@@ -5,6 +5,7 @@ operator:
   args: --qps=100 --burst=200
 watcher:
   enabled: false
+  login: {existingSecret: advisor-watcher}
 sidecar:
   enabled: true
   rbac:

@@ -2,6 +2,13 @@
 {{- define "kuberay-advisor.secrets" -}}/var/run/secrets/kuberay-advisor{{- end }}
 {{- define "kuberay-advisor.history" -}}/var/lib/kuberay-advisor{{- end }}
 
+{{/* The token of the watcher's or sidecar's login, as one of the files below in JSON; {} without a login. Earlier releases' values lack it. */}}
+{{- define "kuberay-advisor.watcherLogin" -}}
+{{- $login := .Values.watcher.login | default dict }}
+{{- $file := dict "name" "watcher-login" "kind" "secret" "from" $login.existingSecret "items" (list (dict "key" ($login.key | default "token") "path" "token")) }}
+{{- toJson (ternary dict $file (empty $login.existingSecret)) }}
+{{- end }}
+
 {{/*
 Files that the service needs of Secrets and ConfigMaps that exist: a list of dicts of name (of the volume and the folder), kind, from, items
 (key and file). As YAML below "files".
@@ -12,6 +19,11 @@ files:
 {{- with $serve.login }}
 {{- if .existingSecret }}
   - {name: login, kind: secret, from: {{ quote .existingSecret }}, items: [{key: {{ quote .key }}, path: token}]}
+{{- end }}
+{{- end }}
+{{- if and (include "kuberay-advisor.sidecarUrl" .) $serve.readFromSidecar }}
+{{- with include "kuberay-advisor.watcherLogin" . | fromJson }}
+  - {{ toJson . }}
 {{- end }}
 {{- end }}
 {{- range $name := list "slack" "webhook" }}
@@ -108,6 +120,9 @@ files:
 {{- if and $url $serve.readFromSidecar }}
 {{- $name := default (printf "%s/%s" (include "kuberay-advisor.operatorNamespace" .) .Values.operator.name) .Values.operator.title }}
 {{- $one := dict "name" $name "sidecar" (dict "url" $url "interval" $serve.sidecarInterval) }}
+{{- with include "kuberay-advisor.watcherLogin" . | fromJson }}
+{{- $_ := set $one.sidecar "bearer_token_file" (printf "%s/%s/token" (include "kuberay-advisor.secrets" $) .name) }}
+{{- end }}
 {{- with .Values.operator.version }}
 {{- $_ := set $one "version" . }}
 {{- end }}

@@ -97,6 +97,28 @@ resources:
 {{- end }}
 {{- end }}
 
+{{/* The mount and the volume of a Secret or ConfigMap. Both take only an item of kuberay-advisor.files. */}}
+{{- define "kuberay-advisor.fileMount" -}}
+- name: {{ .name }}
+  mountPath: {{ include "kuberay-advisor.secrets" . }}/{{ .name }}
+  readOnly: true
+{{- end }}
+
+{{- define "kuberay-advisor.fileVolume" -}}
+- name: {{ .name }}
+  {{- if eq .kind "secret" }}
+  secret:
+    secretName: {{ .from }}
+    {{- /* For the group, which fsGroup makes ours; where it is left to the namespace, likewise. */}}
+    defaultMode: 0440
+  {{- else }}
+  configMap:
+    name: {{ .from }}
+  {{- end }}
+    items:
+      {{- toYaml .items | nindent 6 }}
+{{- end }}
+
 {{/* Takes a list: path, port, times. */}}
 {{- define "kuberay-advisor.probe" -}}
 httpGet:

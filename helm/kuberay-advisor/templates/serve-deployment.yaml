@@ -40,9 +40,7 @@ spec:
             - name: tmp
               mountPath: /tmp
             {{- range $files }}
-            - name: {{ .name }}
-              mountPath: {{ include "kuberay-advisor.secrets" $ }}/{{ .name }}
-              readOnly: true
+            {{- include "kuberay-advisor.fileMount" . | nindent 12 }}
             {{- end }}
             {{- with $serve.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
@@ -66,18 +64,7 @@ spec:
           emptyDir:
             sizeLimit: {{ .Values.tmpSizeLimit }}
         {{- range $files }}
-        - name: {{ .name }}
-          {{- if eq .kind "secret" }}
-          secret:
-            secretName: {{ .from }}
-            {{- /* For the group, which fsGroup makes ours; where it is left to the namespace, likewise. */}}
-            defaultMode: 0440
-          {{- else }}
-          configMap:
-            name: {{ .from }}
-          {{- end }}
-            items:
-              {{- toYaml .items | nindent 14 }}
+        {{- include "kuberay-advisor.fileVolume" . | nindent 8 }}
         {{- end }}
         {{- with $serve.extraVolumes }}
         {{- toYaml . | nindent 8 }}

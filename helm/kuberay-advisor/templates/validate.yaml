@@ -1,8 +1,9 @@
 {{- include "kuberay-advisor.resolve" . }}
 {{/* Rejects combinations of values that the schema cannot check. Renders nothing. */}}
 {{- $serve := .Values.serve }}
-{{- if not (or $serve.enabled .Values.watcher.enabled .Values.sidecar.enabled) }}
-{{- fail "serve.enabled, watcher.enabled and sidecar.enabled are all false: nothing would be installed; enable one" }}
+{{- $hasMonitoring := or .Values.prometheusRule.enabled .Values.dashboards.enabled (include "kuberay-advisor.monitorsOperator" .) }}
+{{- if not (or $serve.enabled .Values.watcher.enabled .Values.sidecar.enabled $hasMonitoring) }}
+{{- fail "serve.enabled, watcher.enabled and sidecar.enabled are all false: nothing would be installed; enable one, or prometheusRule or dashboards" }}
 {{- end }}
 {{- if and .Values.watcher.enabled .Values.sidecar.enabled }}
 {{- fail "watcher.enabled and sidecar.enabled: both would tell the same series twice; set watcher.enabled=false to have the sidecar in the operator's Pod" }}

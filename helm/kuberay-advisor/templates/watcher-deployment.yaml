@@ -1,5 +1,6 @@
 {{- if .Values.watcher.enabled }}
 {{- $watcher := .Values.watcher }}
+{{- $login := include "kuberay-advisor.watcherLogin" . | fromJson }}
 {{- $common := dict "root" . "component" "watcher" "part" $watcher "port" "metrics" "recreate" "true" }}
 apiVersion: apps/v1
 kind: Deployment
@@ -19,6 +20,9 @@ spec:
           args:
             - sidecar
             - --listen={{ ternary (printf "[%s]" $watcher.listenAddress) $watcher.listenAddress (contains ":" $watcher.listenAddress) }}:{{ $watcher.port }}
+            {{- with $login }}
+            - --login-token-file={{ include "kuberay-advisor.secrets" $ }}/{{ .name }}/token
+            {{- end }}
             - --operator-metrics={{ include "kuberay-advisor.operatorMetrics" . }}
             {{- if and (not .Values.operator.metricsUrl) (or $watcher.log.enabled (include "kuberay-advisor.watches" .)) }}
             - --scrape-pods
@@ -54,7 +58,7 @@ spec:
             {{- end }}
             {{- end }}
             {{- /* Values that only lower the container's limit must not put the watcher's own limit out of reach. */}}
-            {{- $container := (($watcher.resources).limits).memory | toString | regexFind "^[0-9]+Mi$" | trimSuffix "Mi" | int }}
+            {{- $container := include "kuberay-advisor.mebibytes" ((($watcher.resources).limits).memory | default 0) | int }}
             - --memory-limit={{ if and $container (le $container (int $watcher.memoryLimit)) }}{{ max 32 (div $container 2) }}{{ else }}{{ $watcher.memoryLimit }}{{ end }}
             {{- with $watcher.extraArgs }}
             {{- toYaml . | nindent 12 }}
@@ -63,6 +67,9 @@ spec:
           volumeMounts:
             - name: tmp
               mountPath: /tmp
+            {{- with $login }}
+            {{- include "kuberay-advisor.fileMount" . | nindent 12 }}
+            {{- end }}
             {{- with $watcher.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -73,6 +80,9 @@ spec:
         - name: tmp
           emptyDir:
             sizeLimit: {{ .Values.tmpSizeLimit }}
+        {{- with $login }}
+        {{- include "kuberay-advisor.fileVolume" . | nindent 8 }}
+        {{- end }}
         {{- with $watcher.extraVolumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

@@ -361,7 +361,7 @@ data:
 
     [[operators]]
     name = "prod/eu"
-    sidecar = { interval = "15s", url = "http://advisor-watcher.ray.svc:8090" }
+    sidecar = { bearer_token_file = "/var/run/secrets/kuberay-advisor/watcher-login/token", interval = "15s", url = "http://advisor-watcher.ray.svc:8090" }
 
     [[operators]]
     name = "prod/eu by Prometheus"
@@ -636,7 +636,7 @@ spec:
         team: ray
         tier: tools
       annotations:
-        checksum/config: ce3dfe569149ebcdb878871cb56570bf0678d934b946c675700091f7265d73f1
+        checksum/config: e6c03b4c7bd8db0e92f0c948673c81848afb2b50ab1dbe9ac401cf30586a7cf2
         example.com/owner: tools
     spec:
       serviceAccountName: advisor
@@ -764,6 +764,9 @@ spec:
             - name: login
               mountPath: /var/run/secrets/kuberay-advisor/login
               readOnly: true
+            - name: watcher-login
+              mountPath: /var/run/secrets/kuberay-advisor/watcher-login
+              readOnly: true
             - name: slack
               mountPath: /var/run/secrets/kuberay-advisor/slack
               readOnly: true
@@ -796,6 +799,13 @@ spec:
             defaultMode: 0440
             items:
               - key: token
+                path: token
+        - name: watcher-login
+          secret:
+            secretName: advisor-watcher
+            defaultMode: 0440
+            items:
+              - key: bearer
                 path: token
         - name: slack
           secret:
@@ -889,6 +899,7 @@ spec:
           args:
             - sidecar
             - --listen=0.0.0.0:8090
+            - --login-token-file=/var/run/secrets/kuberay-advisor/watcher-login/token
             - --operator-metrics=http://kuberay-operator.ray-system.svc:8080/metrics
             - --scrape-pods
             - --operator-cpu-limit=0.1
@@ -967,6 +978,9 @@ spec:
           volumeMounts:
             - name: tmp
               mountPath: /tmp
+            - name: watcher-login
+              mountPath: /var/run/secrets/kuberay-advisor/watcher-login
+              readOnly: true
             - mountPath: /extra
               name: extra
         - image: registry.example.com/beside:1
@@ -975,6 +989,13 @@ spec:
         - name: tmp
           emptyDir:
             sizeLimit: 256Mi
+        - name: watcher-login
+          secret:
+            secretName: advisor-watcher
+            defaultMode: 0440
+            items:
+              - key: bearer
+                path: token
         - emptyDir: {}
           name: extra
 ---

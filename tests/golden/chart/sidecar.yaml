@@ -41,7 +41,7 @@ data:
     [[operators]]
     args = "--qps=100 --burst=200"
     name = "ray-system/kuberay-operator"
-    sidecar = { interval = "15s", url = "http://advisor-kuberay-advisor-sidecar.ray-system.svc:8090" }
+    sidecar = { bearer_token_file = "/var/run/secrets/kuberay-advisor/watcher-login/token", interval = "15s", url = "http://advisor-kuberay-advisor-sidecar.ray-system.svc:8090" }
     version = "1.7.0"
 ---
 # Source: kuberay-advisor/templates/rbac.yaml
@@ -184,7 +184,7 @@ spec:
         app.kubernetes.io/part-of: kuberay-advisor
         app.kubernetes.io/version: 0.1.0
       annotations:
-        checksum/config: c9c03caea7efacbb963743e459d1d1b78dcd1cf83c91d30952059debec223e6f
+        checksum/config: 3672620c34c3e5be7b7cad959e9e1b2296205055ca0eb84dd0bea6245cdbea3c
     spec:
       serviceAccountName: advisor-kuberay-advisor
       automountServiceAccountToken: false
@@ -272,6 +272,9 @@ spec:
               mountPath: /var/lib/kuberay-advisor
             - name: tmp
               mountPath: /tmp
+            - name: watcher-login
+              mountPath: /var/run/secrets/kuberay-advisor/watcher-login
+              readOnly: true
       volumes:
         - name: config
           configMap:
@@ -282,6 +285,13 @@ spec:
         - name: tmp
           emptyDir:
             sizeLimit: 256Mi
+        - name: watcher-login
+          secret:
+            secretName: advisor-watcher
+            defaultMode: 0440
+            items:
+              - key: token
+                path: token
 ---
 # Source: kuberay-advisor/templates/podmonitor.yaml
 apiVersion: monitoring.coreos.com/v1

@@ -1,4 +1,4 @@
-{{- if .Values.tests.enabled }}
+{{- if and .Values.tests.enabled (or .Values.serve.enabled (include "kuberay-advisor.sidecarUrl" .)) }}
 {{- $urls := list }}
 {{- if .Values.serve.enabled }}
 {{- $urls = append $urls (printf "http://%s.%s.svc:%v/healthz" (include "kuberay-advisor.fullname" .) (include "kuberay-advisor.namespace" .) .Values.serve.service.port) }}
