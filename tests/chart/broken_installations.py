@@ -59,9 +59,9 @@ def expire_lease(cluster):
     cluster.get("Lease", "ray-operator-leader")["spec"]["renewTime"] = format_time(cluster.now - 7200)
 
 
-def inject(cluster):
+def inject(cluster, args=("sidecar", "--login-token-file=/token")):
     ports = [{"name": "advisor", "containerPort": 8090}]
-    sidecar = {"name": "kuberay-advisor-sidecar", "image": "kuberay-advisor", "ports": ports}
+    sidecar = {"name": "kuberay-advisor-sidecar", "image": "kuberay-advisor", "args": list(args), "ports": ports}
     cluster.get("Pod", f"{OPERATOR}-0")["spec"]["initContainers"] = [sidecar]
 
 
@@ -83,7 +83,7 @@ BROKEN: Final = {
         {"scrape", "rules"},
         "release=monitoring",
         select_nothing,
-        {"monitoring.kubePrometheusStack": "monitoring"},
+        {**STACK, "monitoring.kubePrometheusStack": "monitoring"},
         mended_by="monitoring.kubePrometheusStack=prom",
     ),
     "only KubeRay's monitor, without the label": Broken(

@@ -19,7 +19,8 @@ from tests.sources.kubernetes.operator_cluster import format_time
 from tests.support import ROOT
 
 NAMESPACE: Final = "kuberay"
-STACK: Final = {"monitoring.kubePrometheusStack": "prom"}
+LOGIN: Final = {"watcher.login.existingSecret": "advisor-watcher"}
+STACK: Final = {"monitoring.kubePrometheusStack": "prom", **LOGIN}
 OPERATOR, SERVICE, WATCHER = "kuberay-operator", "advisor-kuberay-advisor", "advisor-kuberay-advisor-watcher"
 _PORTS: Final = {OPERATOR: 8080, SERVICE: 8095, WATCHER: 8090}
 _UNREAD_KINDS: Final = ("ServiceAccount", "Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding")
@@ -107,7 +108,9 @@ class CheckedCluster:
         """Put objects and answers into a server."""
         for obj in self.objects:
             api.put(obj | {"metadata": {"namespace": ""} | obj["metadata"]})
-        pods = {pod["metadata"]["name"].removesuffix("-0"): pod for pod in self.list("Pod")}
+        # Of Pods with the same name, that in the operator's namespace answers.
+        listed = sorted(self.list("Pod"), key=lambda pod: pod["metadata"]["namespace"] == NAMESPACE)
+        pods = {pod["metadata"]["name"].removesuffix("-0"): pod for pod in listed}
         targets = [
             {
                 "scrapePool": f"serviceMonitor/{NAMESPACE}/{name}/{number}",
@@ -116,8 +119,8 @@ class CheckedCluster:
                 "health": "down" if "error" in stated else "up",
                 "lastError": stated.get("error", ""),
             }
-            for name, listed in self.targets.items()
-            for number, stated in enumerate(listed)
+            for name, own in self.targets.items()
+            for number, stated in enumerate(own)
             if name in pods
         ]
         data = {
@@ -150,3 +153,15 @@ def use_openshift(cluster: CheckedCluster) -> None:
     ruler = {"ruleSelector": {}, "ruleNamespaceSelector": allowed, "enforcedNamespaceLabel": "namespace"}
     cluster.objects.append(make_object("ThanosRuler", place, "ruler", queryEndpoints=["querier:9091"], **ruler))
     cluster.objects += [make_object("Namespace", "", name) for name in (NAMESPACE, "tools")]
+
+
+def select(checks, outcome):
+    return [check for check in checks if check["outcome"] == outcome]
+
+
+def list_links(checks, outcome):
+    return {check["link"] for check in select(checks, outcome)}
+
+
+def refuse_pods(request):
+    return 403 if "/proxy/" in request.path or request.path.endswith("/portforward") else None

@@ -4,11 +4,9 @@ import json
 import shlex
 import time
 
-import jsonschema
 import pytest
 
 from advisor.model.results.checks import Link
-from advisor.report.rendering.json_report import check_schema
 from tests.chart.broken_installations import (
     BROKEN,
     SIDECAR,
@@ -19,59 +17,17 @@ from tests.chart.broken_installations import (
     use_old_prometheus,
 )
 from tests.chart.checked_cluster import (
+    LOGIN,
     NAMESPACE,
     OPERATOR,
     SERVICE,
     STACK,
     CheckedCluster,
+    list_links,
+    refuse_pods,
+    select,
     use_openshift,
 )
-from tests.sources.kubernetes.fake_api_server import ApiServer, served, write_kubeconfig
-from tests.support import run
-
-
-@pytest.fixture
-def install(helm):
-    def render(values=STACK, *more, namespace=NAMESPACE):
-        return CheckedCluster(helm.rendered(values, more, namespace=namespace), time.time())
-
-    return render
-
-
-@pytest.fixture
-def check(tmp_path, capsys):
-    """Run the command, and return its checks, or its text in another form."""
-
-    def call(cluster, *arguments, code=0, refuse=lambda _: None, unserved=(), form="json"):
-        api = ApiServer()
-        api.refuse, api.unserved = refuse, unserved
-        cluster.fill(api)
-        with served(api) as address, pytest.MonkeyPatch.context() as patch:
-            patch.setenv("KUBECONFIG", str(write_kubeconfig(tmp_path / "kubeconfig", address)))
-            exit_code = run("check", "--output", form, *arguments)
-        output = capsys.readouterr()
-        assert exit_code == code, output
-        assert api.verbs == {"GET"}
-        assert not any("secrets" in request.path for request in api.requests)
-        if form != "json" or code > 1:
-            return output.out + output.err
-        report = json.loads(output.out)
-        jsonschema.Draft202012Validator(check_schema()).validate(report)
-        return report["checks"]
-
-    return call
-
-
-def select(checks, outcome):
-    return [check for check in checks if check["outcome"] == outcome]
-
-
-def list_links(checks, outcome):
-    return {check["link"] for check in select(checks, outcome)}
-
-
-def refuse_pods(request):
-    return 403 if "/proxy/" in request.path or request.path.endswith("/portforward") else None
 
 
 def test_working_installation_passes_every_link(install, check):
@@ -88,7 +44,7 @@ def test_static_target_with_the_services_name_counts_as_a_scrape(install, check)
 
 
 def test_parts_that_are_not_enabled_are_no_fault(install, check):
-    checks = check(install({}))
+    checks = check(install(LOGIN))
     assert list_links(checks, "off") == {"scrape", "rules", "alertmanager", "dashboards"}
     assert "monitoring.kubePrometheusStack=prom" in select(checks, "off")[0]["command"]
 
@@ -175,7 +131,7 @@ def test_install_line_gives_an_installation_without_failures(install, check, cha
     empty = CheckedCluster([], time.time())
     change(empty)
     (missing,) = select(check(empty, "--image-registry", "registry.example.com", code=1), "failed")
-    words = shlex.split(missing["command"])
+    words = shlex.split(missing["command"].splitlines()[-1])
     assert words[:2] == ["helm", "install"]
     assert {NAMESPACE, value, "image.registry=registry.example.com", "operator.watchNamespaces={team-a,team-b}"} <= {
         *words
@@ -187,16 +143,67 @@ def test_install_line_gives_an_installation_without_failures(install, check, cha
     assert [check["text"].startswith("No ") for check in checks if check["link"] == "scrape"] == [False] * 3
 
 
-@pytest.mark.parametrize(("is_default", "status"), [("true", None), ("false", None), ("true", 403)])
+def add_storage_class(cluster, name, *, is_default=True, **fields):
+    annotations = {"storageclass.kubernetes.io/is-default-class": json.dumps(is_default)}
+    metadata = {"name": name, "annotations": annotations}
+    cluster.objects.append({"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": metadata, **fields})
+
+
+@pytest.mark.parametrize(("is_default", "status"), [(True, None), (False, None), (True, 403)])
 def test_install_line_keeps_the_history_where_a_claim_will_bind(check, is_default, status):
     cluster = CheckedCluster([], time.time())
-    metadata = {"name": "standard", "annotations": {"storageclass.kubernetes.io/is-default-class": is_default}}
-    cluster.objects.append({"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": metadata})
+    add_storage_class(cluster, "standard", is_default=is_default)
     checks = check(cluster, code=1, refuse=lambda request: status if "storageclasses" in request.path else None)
     (missing,) = select(checks, "failed")
-    will_bind = is_default == "true" and status is None
+    will_bind = is_default and status is None
     assert ("persistence.enabled=true" in missing["command"]) is will_bind
     assert ("StorageClass" in missing["fix"]) is not will_bind
+
+
+@pytest.mark.parametrize(
+    ("provisioner", "more", "is_disk"),
+    [
+        ("nfs.csi.k8s.io", {}, False),
+        ("cluster.local/nfs-subdir-external-provisioner", {}, False),
+        ("fuseim.pri/ifs", {"parameters": {"archiveOnDelete": "false"}}, False),
+        ("efs.csi.aws.com", {}, False),
+        ("file.csi.azure.com", {}, False),
+        ("filestore.csi.storage.gke.io", {}, False),
+        ("rook-ceph.cephfs.csi.ceph.com", {}, False),
+        ("csi.trident.netapp.io", {"parameters": {"backendType": "ontap-nas"}}, False),
+        ("csi.vsphere.vmware.com", {"parameters": {"csi.storage.k8s.io/fstype": "nfs4"}}, False),
+        ("csi.example.com", {"mountOptions": ["hard", "nfsvers=4.1"]}, False),
+        ("csi.trident.netapp.io", {"parameters": {"backendType": "ontap-san"}}, True),
+        ("ebs.csi.aws.com", {"parameters": {"csi.storage.k8s.io/fstype": "xfs"}}, True),
+        ("zfs.csi.openebs.io", {}, True),
+        ("rook-ceph.rbd.csi.ceph.com", {}, True),
+        ("rancher.io/local-path", {}, True),
+    ],
+)
+def test_install_line_keeps_no_history_on_a_network_file_system(check, provisioner, more, is_disk):
+    cluster = CheckedCluster([], time.time())
+    add_storage_class(cluster, "standard", provisioner=provisioner, **more)
+    add_storage_class(cluster, "fast-disk", is_default=False, provisioner="pd.csi.storage.gke.io")
+    (missing,) = select(check(cluster, code=1), "failed")
+    assert ("persistence" in missing["command"]) is is_disk
+    assert provisioner in missing["fix"]
+    assert ("fast-disk" in missing["fix"]) is not is_disk
+
+
+@pytest.mark.parametrize(("name", "warned"), [("share", ["service"]), ("disk", [])])
+def test_history_on_a_network_file_system_gets_a_warning(install, check, name, warned):
+    cluster = install({**STACK, "persistence.enabled": True, "persistence.storageClass": name})
+    add_storage_class(cluster, "share", provisioner="nfs.csi.k8s.io")
+    add_storage_class(cluster, "disk", is_default=False, provisioner="ebs.csi.aws.com")
+    assert [found["link"] for found in check(cluster) if found["is_warning"]] == warned
+
+
+def test_alerts_and_dashboards_work_without_service_and_watcher(install, check):
+    cluster = install({**STACK, "serve.enabled": False, "watcher.enabled": False})
+    assert [deployment["metadata"]["name"] for deployment in cluster.list("Deployment")] == [OPERATOR]
+    checks = check(cluster)
+    assert list_links(checks, "ok") >= {"release", "scrape", "rules", "alertmanager", "dashboards"}
+    assert list_links(checks, "off") == {"watcher", "service"}
 
 
 def test_install_line_needs_no_monitoring(check):

@@ -211,3 +211,13 @@ def test_central_service_reads_a_fleet_without_any_role(helm: Helm, tmp_path: Pa
     assert source.fleet is not None
     assert named(manifests, "Service", "fleet-kuberay-advisor")
     assert not any("Role" in manifest["kind"] for manifest in manifests)
+
+
+def test_renamed_operator_keeps_the_name_of_its_record(helm: Helm, tmp_path: Path) -> None:
+    (before,) = configuration(helm.rendered({}, namespace="kuberay"), tmp_path)[1].operators
+    manifests = render(helm, "rename")
+    (after,) = configuration(manifests, tmp_path)[1].operators
+    assert after.name == before.name
+    assert (
+        "//ray-operator." in sidecar_settings(get_main_container(*deployments(manifests, "watcher"))).operator_metrics
+    )

@@ -26,3 +26,9 @@ def read_task_files(task: str) -> dict[str, str]:
     """The blocks of a task's page that are marked as files, by their names."""
     blocks = BLOCK.findall((ROOT / "docs" / "tasks" / f"{task}.md").read_text(encoding="utf-8"))
     return {comment.removeprefix("file: "): text for comment, _, text in blocks if comment.startswith("file: ")}
+
+
+def read_readme_installation() -> str:
+    """README's commands that create the login's Secret and install the chart."""
+    readme = (ROOT / "README.md").read_text(encoding="utf-8")
+    return "\n".join(re.findall(r"^(?:kubectl .* create secret|helm install) .*", readme, re.MULTILINE))

@@ -158,6 +158,7 @@ class _Installation:
 
     def install(self) -> None:
         """Run the manual's commands up to ``helm install``."""
+        self._run('kubectl --namespace "$namespace" create secret')
         self._run("helm install")
 
     def start_service_alone(self) -> None:

@@ -29,7 +29,7 @@ def test_the_commands_of_the_manual_work(seen: Seen) -> None:
     documented = commands()
     assert [command for command in documented if not command.startswith((*NOT_SHOWN, "namespace="))] == list(seen.ran)
     assert sum(command.startswith(NOT_SHOWN) for command in documented) == len(NOT_SHOWN)
-    installation = next(iter(seen.ran.values()))
+    installation = next(output for command, output in seen.ran.items() if command.startswith("helm install"))
     # The chart's notes print the manual's port-forward command.
     (forwarded,) = [command for command in documented if "port-forward" in command]
     assert forwarded.replace('"$namespace"', "kuberay").removesuffix(" 8095") in installation

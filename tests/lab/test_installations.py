@@ -1,145 +1,29 @@
-"""The chart's default watcher beside the usual installations of KubeRay, with a real API server and operator.
+"""The chart's default watcher beside the usual installations of KubeRay, with a real API server and operator."""
 
-The operator's Deployment and Pod have the labels, names and ports of each installation; its process is the lab's.
-"""
-
-import contextlib
-import os
-import sys
 from collections.abc import Iterator
-from typing import Any, Final
-from urllib.parse import urlsplit
+from typing import Final
 
-import httpx
 import pytest
 import yaml
 
 from advisor.analysis.installation.checking import CheckRequest, check_installation
 from advisor.cli import main
 from advisor.sources.kubernetes.api.client import ClientSettings
-from tests.chart.helm import named
 from tests.docs.pages import TASKS, read_task_files
-from tests.lab.binaries import KUBERAY_RELEASES, toolbox
+from tests.lab.binaries import toolbox
 from tests.lab.control_plane import OPERATOR_NAMESPACE
-from tests.lab.laboratory import Laboratory, laboratory
-from tests.lab.load import take_step
-from tests.lab.manifests import Objects, rendered
-from tests.lab.processes import Process, wait_until
-from tests.lab.scenario import Create, OperatorSettings, Step
-from tests.ports import free_ports
-from tests.sources.kubernetes.fake_api_server import write_kubeconfig
+from tests.lab.laboratory import laboratory
+from tests.lab.manifests import rendered
+from tests.lab.processes import wait_until
+from tests.lab.watched_operator import INSTALLATIONS, NEEDED, WAIT_SECONDS, Platform, wait_for
 from tests.support import ROOT
 
-_RELEASE: Final = KUBERAY_RELEASES[-1]
-_MISSING: Final = toolbox().missing(("kube-apiserver", "kwok", "faultproxy", "helm", f"operator-{_RELEASE}"))
+_MISSING: Final = toolbox().missing(NEEDED)
 pytestmark = [
     pytest.mark.release,
     pytest.mark.skipif(bool(_MISSING), reason=f"the lab is not built ({', '.join(_MISSING)}); make lab-build"),
     pytest.mark.timeout(600),
 ]
-_WAIT_SECONDS: Final = 120.0
-_INSTALLATIONS: Final = {
-    "chart": ("kuberay-operator", "http", {"name": "kuberay-operator", "component": "kuberay-operator"}),
-    "kustomize": ("kuberay-operator", "http", {"name": "kuberay", "component": "kuberay-operator"}),
-    "bitnami": ("ml-operator", "http-metrics", {"name": "kuberay", "part-of": "kuberay", "component": "operator"}),
-}
-"""The names of Deployment and port, and the labels below app.kubernetes.io/."""
-
-
-class Platform:
-    """An operator that watches two namespaces, and the chart's objects."""
-
-    def __init__(self, lab: Laboratory) -> None:
-        self.lab = lab
-        self.objects = Objects(lab.cluster, OPERATOR_NAMESPACE)
-        settings = OperatorSettings(release=_RELEASE, concurrency=2, args=("--watch-namespace=team-a,team-b",))
-        self.operator = lab.start_operator(settings)
-        chart = rendered(toolbox(), namespace=OPERATOR_NAMESPACE)
-        self.objects.apply(manifest for manifest in chart if manifest["kind"] != "Pod")
-        self._watcher = named(tuple(chart), "Deployment", "advisor-kuberay-advisor-watcher")
-        self._run_pod(self._watcher)
-
-    @contextlib.contextmanager
-    def show_operator(self, installation: str) -> Iterator[None]:
-        name, port_name, short = _INSTALLATIONS[installation]
-        labels = {f"app.kubernetes.io/{key}": value for key, value in short.items()}
-        ports = [{"name": port_name, "containerPort": urlsplit(self.operator.metrics).port}]
-        container = {"name": "kuberay-operator", "image": f"operator:v{_RELEASE}", "args": self.operator.args[1:]}
-        template = {"metadata": {"labels": labels}, "spec": {"containers": [container | {"ports": ports}]}}
-        deployment = {
-            "apiVersion": "apps/v1",
-            "kind": "Deployment",
-            "metadata": {"name": name, "labels": labels},
-            "spec": {"selector": {"matchLabels": labels}, "template": template},
-        }
-        self.objects.apply([deployment])
-        pod = self._run_pod(deployment)
-        try:
-            yield
-        finally:
-            self.lab.cluster.delete(pod, gracePeriodSeconds=0)
-            self.lab.cluster.delete(self.objects.path(deployment))
-
-    @contextlib.contextmanager
-    def watch(self) -> Iterator[str]:
-        """Run the watcher with the chart's arguments and rights; a closed port stands for the operator's Service."""
-        spec, (port, closed) = self._watcher["spec"]["template"]["spec"], free_ports(2)
-        kubeconfig = self.lab.folder / "watcher-kubeconfig"
-        token = self.lab.cluster.token(OPERATOR_NAMESPACE, spec["serviceAccountName"])
-        write_kubeconfig(kubeconfig, self.lab.plane.api_address, token)
-        local = (f"--listen=127.0.0.1:{port}", f"--operator-metrics=http://127.0.0.1:{closed}/metrics")
-        with self._run("watcher", *spec["containers"][0]["args"], *local, f"--kubeconfig={kubeconfig}"):
-            wait_for(f"http://127.0.0.1:{port}/v1/checks", "are watched")
-            yield f"http://127.0.0.1:{port}"
-
-    @contextlib.contextmanager
-    def serve(self, watcher: str) -> Iterator[str]:
-        (port,) = free_ports(1)
-        config = self.lab.folder / "service.toml"
-        config.write_text(
-            f'listen.port = {port}\nstore.path = "{self.lab.folder}/{port}.db"\n'
-            f'[[operators]]\nname = "kuberay"\nsidecar = {{url = "{watcher}", interval = "2s"}}\n'
-        )
-        with self._run("service", "serve", f"--config={config}"):
-            yield f"http://127.0.0.1:{port}"
-
-    def create(self, namespace: str, count: int) -> None:
-        take_step(self.lab, Step(create=Create(count=count, workers=1, namespaces=(namespace,))))
-
-    @contextlib.contextmanager
-    def _run(self, name: str, *words: str) -> Iterator[None]:
-        command = (sys.executable, "-c", "from advisor.cli import main; main()", *words)
-        environ = {"PATH": os.environ["PATH"], "PYTHONPATH": str(ROOT)}
-        self.lab.plane.processes.start(Process(name, command, self.lab.folder / f"{name}.log", environ))
-        try:
-            yield
-        finally:
-            self.lab.plane.processes.stop(name)
-
-    def _run_pod(self, deployment: dict[str, Any]) -> str:
-        """Create a ready Pod with a loopback address, on no node of kwok; return its path."""
-        template, name = deployment["spec"]["template"], f"{deployment['metadata']['name']}-0"
-        pods = f"/api/v1/namespaces/{OPERATOR_NAMESPACE}/pods"
-        pod = {"metadata": template["metadata"] | {"name": name}, "spec": template["spec"] | {"nodeName": "system"}}
-        self.lab.cluster.post(pods, pod)
-        status = {"phase": "Running", "podIP": "127.0.0.1", "conditions": [{"type": "Ready", "status": "True"}]}
-        if deployment is self._watcher:
-            del status["podIP"]  # nothing listens at the port in its spec
-        self.lab.cluster.patch(f"{pods}/{name}/status", {"status": status})
-        return f"{pods}/{name}"
-
-
-def wait_for(url: str, text: str) -> str:
-    """Return a page once it has a text."""
-    pages = [""]
-
-    def has_text() -> bool:
-        with contextlib.suppress(httpx.HTTPError):
-            pages.append(httpx.get(url, trust_env=False, timeout=30.0).text)
-        return text in pages[-1]
-
-    wait_until(f"{text!r} at {url}", has_text, _WAIT_SECONDS, pause=1.0)
-    return pages[-1]
 
 
 def wait_for_output(capsys: pytest.CaptureFixture[str], text: str, *words: str) -> str:
@@ -152,7 +36,7 @@ def wait_for_output(capsys: pytest.CaptureFixture[str], text: str, *words: str) 
         outputs.append(" ".join("".join(capsys.readouterr()).split()))
         return text in outputs[-1]
 
-    wait_until(f"{text!r} from {words[0]}", has_text, _WAIT_SECONDS, pause=3.0)
+    wait_until(f"{text!r} from {words[0]}", has_text, WAIT_SECONDS, pause=3.0)
     return outputs[-1]
 
 
@@ -162,7 +46,7 @@ def platform() -> Iterator[Platform]:
         yield Platform(lab)
 
 
-@pytest.mark.parametrize("installation", _INSTALLATIONS)
+@pytest.mark.parametrize("installation", INSTALLATIONS)
 def test_watcher_finds_the_operator_and_check_prints_its_labels(platform: Platform, installation: str) -> None:
     with platform.show_operator(installation), platform.watch() as watcher:
         wait_for(f"{watcher}/v1/checks", f"metrics are read from {platform.operator.metrics}")
@@ -181,7 +65,7 @@ def test_hidden_operator_has_a_delay_and_is_reported_as_not_found(platform: Plat
         with platform.serve(watcher) as service:
             wait_for(f"{service}/operators/kuberay", "only its delay is measured")
             wait_for(f"{service}/operators/kuberay", "finds no operator")
-    assert "finds no operator" in (platform.lab.folder / "watcher.log").read_text()
+    assert "finds no operator" in (platform.lab.folder / f"watcher-{OPERATOR_NAMESPACE}.log").read_text()
     assert "cannot be known" in report
 
 

@@ -4,36 +4,36 @@ import threading
 from collections.abc import Iterable, Iterator
 from contextlib import closing
 from dataclasses import dataclass
+from functools import partial
 from typing import Final
 
 from advisor.analysis.installation import delivery_checks, pod_checks
-from advisor.analysis.installation.commands import Commands, Values
+from advisor.analysis.installation.commands import LOGIN_VALUES, Commands, Values
 from advisor.analysis.installation.installation import Installation, make_operator_values
 from advisor.analysis.installation.monitoring import make_monitoring_values
-from advisor.analysis.installation.release import find_release
+from advisor.analysis.installation.release import Release, find_release
 from advisor.analysis.installation.scrape_checks import check_scrapes
-from advisor.errors import AdvisorError, NothingToAnalyseError
+from advisor.analysis.installation.storage import check_volume, make_storage_values
+from advisor.errors import AdvisorError, NothingToAnalyseError, UnknownNameError
 from advisor.model.results.checks import Check, CheckReport, Link, Outcome
 from advisor.sources.kubernetes.api.client import ClientSettings, connect
 from advisor.sources.kubernetes.api.permissions import is_forbidden
 from advisor.sources.kubernetes.api.reader import KubeError
-from advisor.sources.kubernetes.installation.objects import STORAGE_CLASSES, NamedObject
 from advisor.sources.kubernetes.installation.reader import InstallationReader, NotReadError
 from advisor.sources.kubernetes.operators import InstalledOperator, find_operator
 
-_DEFAULT_CLASS: Final = (
-    "storageclass.kubernetes.io/is-default-class",
-    "storageclass.beta.kubernetes.io/is-default-class",
-)
 _RELEASE_CHECKS: Final = (
     ((Link.WATCHER,), pod_checks.check_collector),
+    ((), pod_checks.check_login),
     (pod_checks.INPUT_LINKS, pod_checks.check_inputs),
     ((Link.SERVICE,), pod_checks.check_service),
+    ((), check_volume),
     ((Link.SCRAPE,), check_scrapes),
     ((Link.RULES,), delivery_checks.check_rules),
     ((Link.ALERTMANAGER,), delivery_checks.check_alertmanager),
     ((Link.DASHBOARDS,), delivery_checks.check_dashboards),
 )
+"""Each check with the links that are not checked if it cannot read; one that only warns has none."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,14 +90,29 @@ def _report_missing_operator(error: AdvisorError, outcome: Outcome) -> Check:
 def _check_release(
     reader: InstallationReader, commands: Commands, operator: InstalledOperator, request: CheckRequest
 ) -> Iterator[Check]:
-    release = find_release(reader, request.release, (operator.namespace, reader.client.namespace))
+    is_foreign = partial(_watches_other_operator, reader, operator)
+    release = find_release(reader, request.release, (operator.namespace, reader.client.namespace), is_foreign)
     if release is None:
         yield _suggest_installation(reader, commands, operator, request.image_registry)
         return
-    yield Check(Link.RELEASE, Outcome.OK, f"The chart is installed as {release.namespace}/{release.name}.")
+    yield Check(Link.RELEASE, Outcome.OK, f"The chart is installed as {release.title}.")
     installation = Installation(reader, commands, operator, release)
     for links, check in _RELEASE_CHECKS:
         yield from _attempt(links, check(installation))
+
+
+def _watches_other_operator(reader: InstallationReader, operator: InstalledOperator, release: Release) -> bool:
+    """Return whether a release looks into another namespace that has an operator; if none is there, it is misplaced."""
+    namespace, _ = release.get_watched_pods()
+    if namespace in ("", operator.namespace):
+        return False
+    try:
+        find_operator(reader.client, namespace=namespace)
+    except UnknownNameError:  # it has several
+        return True
+    except (NothingToAnalyseError, KubeError):
+        return False
+    return True
 
 
 def _suggest_installation(
@@ -109,23 +124,12 @@ def _suggest_installation(
         note = "" if monitoring else " No Prometheus looks for monitors in this namespace, so it has no alerts."
     except NotReadError as error:
         note = f" It has no alerts, because the cluster's monitoring is not known. {error.message}"
-    storage, storage_note = _make_storage_values(reader)
+    storage, storage_note = make_storage_values(reader)
     values = {"image.registry": registry or "REGISTRY", **make_operator_values(operator), **monitoring, **storage}
     if not operator.watched_namespaces:  # otherwise the chart needs no ClusterRole, and its user may have no such right
         values["watcher.apiServerMetrics.enabled"] = True
+    values |= LOGIN_VALUES
     placeholder = "" if registry else ", with the registry of your image for REGISTRY"
-    fix = f"Run this command in a checkout{placeholder}.{note}{storage_note}"
-    command = commands.install(operator.namespace, values)
-    return Check(Link.RELEASE, Outcome.FAILED, "kuberay-advisor is not installed.", fix, command)
-
-
-def _make_storage_values(reader: InstallationReader) -> tuple[Values, str]:
-    """Return the values that keep the history, or else a note; without a default class the claim would never bind."""
-    loss = "so the history ends with the service's Pod; persistence.enabled=true keeps it on a volume."
-    try:
-        classes = reader.list_objects(STORAGE_CLASSES, NamedObject)
-    except NotReadError:
-        return {}, f" The StorageClasses cannot be read, {loss}"
-    if any((found.metadata.annotations or {}).get(key) == "true" for found in classes for key in _DEFAULT_CLASS):
-        return {"persistence.enabled": True}, ""
-    return {}, f" There is no default StorageClass, {loss}"
+    fix = f"Run these commands in a checkout{placeholder}.{note} {storage_note}"
+    command = f"{commands.create_login_secret(operator.namespace)}\n{commands.install(operator.namespace, values)}"
+    return Check(Link.RELEASE, Outcome.FAILED, "kuberay-advisor is not installed for this operator.", fix, command)

@@ -6,13 +6,16 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final
 
-from advisor.analysis.installation.release import Release
+from advisor.analysis.installation.release import ReleaseName
 from advisor.sources.kubernetes.api.client import ClientSettings
 
 Values = Mapping[str, str | bool | list[str] | dict[str, str]]
 """Values of the chart by path."""
 _CHART: Final = "helm/kuberay-advisor"
 """In a checkout, since no chart is published."""
+_DRAW_TOKEN: Final = "$(openssl rand -hex 32)"  # noqa: S105 - for the user's shell
+LOGIN_SECRET: Final = "advisor-watcher"  # noqa: S105 - the name of a Secret
+LOGIN_VALUES: Final[Values] = {"watcher.login.existingSecret": LOGIN_SECRET}
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,9 +28,16 @@ class Commands:
         """Return the command that installs the chart."""
         return self._helm(("install", "kuberay-advisor", _CHART, "--namespace", namespace), values)
 
-    def upgrade(self, release: Release, values: Values) -> str:
+    def upgrade(self, release: ReleaseName, values: Values) -> str:
         """Return the command that changes values of a release."""
         return self._helm(("upgrade", release.name, _CHART, "--namespace", release.namespace, "--reuse-values"), values)
+
+    def create_login_secret(self, *namespaces: str) -> str:
+        """Return the lines that put one random token into namespaces; they leave an existing Secret as it is."""
+        creations = [self.kubectl(namespace, "create", "secret", "generic", LOGIN_SECRET) for namespace in namespaces]
+        if len(creations) == 1:
+            return f'{creations[0]} --from-literal=token="{_DRAW_TOKEN}"'
+        return "\n".join((f"token={_DRAW_TOKEN}", *(f'{line} --from-literal=token="$token"' for line in creations)))
 
     def kubectl(self, namespace: str, *words: str) -> str:
         """Return a kubectl command in a namespace."""

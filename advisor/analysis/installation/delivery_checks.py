@@ -1,11 +1,13 @@
 """Checks of what reaches people: rules, the Alertmanager and dashboards."""
 
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import PurePosixPath
 from typing import Final
 
 from advisor.analysis.installation import monitoring
 from advisor.analysis.installation.installation import Installation
+from advisor.analysis.installation.release import identify, list_all_dashboards
 from advisor.model.results.checks import Check, Link, Outcome
 from advisor.sources.kubernetes.installation.objects import ConfigMap, LivePod
 from advisor.sources.kubernetes.installation.prometheus import (
@@ -45,20 +47,35 @@ def check_rules(installation: Installation) -> Iterator[Check]:
     if rules is None:
         yield Check(Link.RULES, Outcome.OFF, "The release has no rules, so there are no alerts.")
         return
+    if repetition := _check_repetition(installation, rules):
+        yield repetition
+        return
     server = _find_evaluator(installation, rules)
     if (rejection := monitoring.explain_rejection(reader, server, rules)) is not None:
-        command = installation.upgrade(rejection.values) if rejection.values else ""
+        command = installation.upgrade(rejection.values, rules) if rejection.values else ""
         yield Check(Link.RULES, Outcome.FAILED, rejection.text, rejection.fix, command)
         return
     if (values := monitoring.make_version_values(server)) and _reads_native_histograms(rules):
         text = f"{server.title} has the release {server.spec.version}, which cannot load queries of native histograms."
-        yield Check(Link.RULES, Outcome.FAILED, text, "Leave them out:", installation.upgrade(values))
+        yield Check(Link.RULES, Outcome.FAILED, text, "Leave them out:", installation.upgrade(values, rules))
         return
     try:
         answer = monitoring.ask_prometheus(reader, server, "rules", Response[RuleGroups], exclude_alerts="true")[0]
     except NotReadError as error:
         raise NotReadError(f"{server.title} selects {rules.title}. {error.message}", hint=error.hint) from error
     yield _check_loaded(installation, rules, server, answer)
+
+
+def _check_repetition(installation: Installation, rules: PrometheusRule) -> Check | None:
+    """Fail if other rules read the same jobs. The alerts add up recorded samples, and would count each twice."""
+    pattern = monitoring.find_job_pattern(rules)
+    covering = monitoring.list_covering_rules(installation.reader, installation.operator)
+    alike = [other.title for other in covering if monitoring.find_job_pattern(other) == pattern]
+    if len(alike) <= 1:
+        return None
+    text = f"{' and '.join(alike)} have the same rules for all operators, so alerts can fire too early."
+    command = installation.upgrade({"prometheusRule.enabled": False}, rules)
+    return Check(Link.RULES, Outcome.FAILED, text, "Keep the rules of one release:", command)
 
 
 def _reads_native_histograms(rules: PrometheusRule) -> bool:
@@ -109,11 +126,18 @@ def check_alertmanager(installation: Installation) -> Iterator[Check]:
 def check_dashboards(installation: Installation) -> Iterator[Check]:
     """Check that a Grafana's loader selects the dashboards' ConfigMaps."""
     reader, release = installation.reader, installation.release
-    maps = reader.search(CONFIG_MAPS.select(release.selector), ConfigMap, [release.namespace])
-    dashboards = [found for found in maps if any(key.endswith(".json") for key in found.data or ())]
-    if not dashboards:
+    maps = reader.search(CONFIG_MAPS.select(release.selector), ConfigMap, [release.title.namespace])
+    own, others = [found for found in maps if found.has_dashboard and release.owns(found)], []
+    with suppress(NotReadError):
+        others = [found for found in list_all_dashboards(reader) if not release.owns(found)]
+    if not (dashboards := own or others):
         yield Check(Link.DASHBOARDS, Outcome.OFF, "The release has no dashboards.")
         return
+    if own and others:
+        text = f"The release {identify(others[0].metadata)} has the same dashboards, with the same UIDs."
+        fix = "One set shows all operators, and in one Grafana two replace each other. Keep one:"
+        command = installation.upgrade({"dashboards.enabled": False})
+        yield Check(Link.DASHBOARDS, Outcome.OK, text, fix, command, is_warning=True)
     checks = [
         _check_loader(
             installation, dashboards, pod, {variable.name: variable.value for variable in container.env or ()}
@@ -135,11 +159,11 @@ def _check_loader(
     label, value = variables.get("LABEL", ""), variables.get("LABEL_VALUE", "")
     if label not in first.labels or value not in ("", first.labels[label]):
         text = f"{title} loads ConfigMaps with the label {label}{value and '='}{value}, which {first.title} lacks."
-        command = installation.upgrade({"dashboards.label": label, "dashboards.labelValue": value or "1"})
+        command = installation.upgrade({"dashboards.label": label, "dashboards.labelValue": value or "1"}, first)
         return Check(Link.DASHBOARDS, Outcome.FAILED, text, "Set that label:", command)
     namespaces = (variables.get("NAMESPACE") or grafana.metadata.namespace).split(",")
     if namespaces != ["ALL"] and first.metadata.namespace not in namespaces:
         text = f"{title} looks only into {', '.join(namespaces)}, but the dashboards are in {first.metadata.namespace}."
-        command = installation.upgrade({"dashboards.namespace": namespaces[0]})
+        command = installation.upgrade({"dashboards.namespace": namespaces[0]}, first)
         return Check(Link.DASHBOARDS, Outcome.FAILED, text, "Move them:", command)
     return Check(Link.DASHBOARDS, Outcome.OK, f"{title} selects the {len(dashboards)} ConfigMaps.")

@@ -5,10 +5,10 @@ from dataclasses import dataclass
 from typing import Final
 
 from advisor.analysis.installation.commands import Commands, Values
-from advisor.analysis.installation.release import Release
+from advisor.analysis.installation.release import Release, identify
 from advisor.knowledge.defaults import CONTAINER_NAME
 from advisor.sources.kubernetes.deployment import Deployment
-from advisor.sources.kubernetes.installation.objects import LivePod
+from advisor.sources.kubernetes.installation.objects import LivePod, NamedObject
 from advisor.sources.kubernetes.installation.reader import InstallationReader
 from advisor.sources.kubernetes.operators import InstalledOperator
 
@@ -40,9 +40,10 @@ class Installation:
     operator: InstalledOperator
     release: Release
 
-    def upgrade(self, values: Values) -> str:
-        """Return the command that changes values of the release."""
-        return self.commands.upgrade(self.release, values)
+    def upgrade(self, values: Values, obj: NamedObject | None = None) -> str:
+        """Return the command that changes values of the release, or of the one that has installed an object."""
+        title = self.release.title if obj is None or self.release.owns(obj) else identify(obj.metadata)
+        return self.commands.upgrade(title, values)
 
     def read_collector(self) -> Part | None:
         """Return the watcher, or the operator's Pods that have the sidecar; None if neither is enabled."""

@@ -1,10 +1,13 @@
 """The cluster's monitors and Prometheus servers, and which server selects what."""
 
+import re
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import Final, NamedTuple, TypeVar
 
 from advisor.analysis.installation.commands import Values
 from advisor.analysis.installation.installation import Installation, Part, read_operator
+from advisor.analysis.installation.release import list_all_dashboards, list_all_rules
 from advisor.knowledge.versions import parse_release
 from advisor.sources.kubernetes.deployment import Selector
 from advisor.sources.kubernetes.installation import monitors as kinds
@@ -34,6 +37,7 @@ _VALUE_SECTIONS: Final = {
 }
 _NATIVE_HISTOGRAMS_RELEASE: Final = (2, 40, 0)
 """The first Prometheus with histogram_sum (prometheus/prometheus, CHANGELOG.md)."""
+_OPERATOR_JOB: Final = re.compile(r'\bworkqueue_depth\{job=~"([^"]*)"')
 
 
 class Rejection(NamedTuple):
@@ -66,11 +70,41 @@ def filter_covering(reader: InstallationReader, monitors: Sequence[Monitor], par
 
 
 def find_rules(installation: Installation) -> PrometheusRule | None:
-    """Return the release's rules; None if it has none."""
-    reader, release = installation.reader, installation.release
-    rules = reader.search(PROMETHEUS_RULES.select(release.selector), PrometheusRule, [release.namespace])
+    """Return the release's rules, or else those of another release that cover its operator; None without any."""
+    reader, release, namespace = installation.reader, installation.release, installation.release.title.namespace
+    rules = reader.search(PROMETHEUS_RULES.select(release.selector), PrometheusRule, [namespace])
     rules = rules or list(reader.list_objects(CLUSTER_RULES.select(release.selector), ClusterRules))
-    return min(rules, key=lambda rule: rule.metadata.namespace != release.namespace, default=None)
+    rules = list(filter(release.owns, rules)) or list_covering_rules(reader, installation.operator)
+    return min(rules, key=lambda rule: rule.metadata.namespace != namespace, default=None)
+
+
+def list_covering_rules(reader: InstallationReader, operator: InstalledOperator) -> list[PrometheusRule]:
+    """Return the rules of all releases that are evaluated for an operator's namespace, as far as the user can see.
+
+    Rules select no namespace, unless their server enforces that of the rules, as OpenShift's does.
+    """
+    namespace = operator.namespace
+
+    def is_covering(server: Prometheus, rules: PrometheusRule) -> bool:
+        is_confined = bool(server.spec.enforced_namespace_label) and rules.metadata.namespace != namespace
+        is_scraping = _looks_into(reader, server, "ServiceMonitor", namespace)
+        return is_scraping and not is_confined and explain_rejection(reader, server, rules) is None
+
+    try:
+        return [
+            rules
+            for rules in list_all_rules(reader)
+            if isinstance(rules, ClusterRules)
+            or any(is_covering(server, rules) for server in reader.list_objects(PROMETHEUSES, Prometheus))
+        ]
+    except NotReadError:
+        return []
+
+
+def find_job_pattern(rules: PrometheusRule) -> str:
+    """Return the value of prometheusRule.operatorJob in rendered rules; "" if none of them has it."""
+    matches = (_OPERATOR_JOB.search(str(rule.expr)) for group in rules.spec.groups or () for rule in group.rules or ())
+    return next((match[1] for match in matches if match is not None), "")
 
 
 def choose_prometheus(reader: InstallationReader, objects: Sequence[NamedObject]) -> Prometheus:
@@ -169,7 +203,15 @@ def make_monitoring_values(reader: InstallationReader, operator: InstalledOperat
     else:
         return {}
     # Explicit, since the chart's own search knows neither the server's selectors nor, under Argo CD, the cluster.
-    return {**values, "monitoring.operatorMonitor": not scraping}
+    return {**values, "monitoring.operatorMonitor": not scraping, **_make_sharing_values(reader, operator)}
+
+
+def _make_sharing_values(reader: InstallationReader, operator: InstalledOperator) -> Values:
+    """Return the values that leave out the rules and dashboards that a release has installed for all operators."""
+    is_installed = {"prometheusRule.enabled": bool(list_covering_rules(reader, operator))}
+    with suppress(NotReadError):
+        is_installed["dashboards.enabled"] = bool(list_all_dashboards(reader))
+    return {path: False for path, exists in is_installed.items() if exists}
 
 
 def make_version_values(server: Prometheus) -> Values:

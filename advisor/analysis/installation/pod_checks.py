@@ -6,7 +6,7 @@ from typing import Final
 
 import msgspec
 
-from advisor.analysis.installation.commands import Commands
+from advisor.analysis.installation.commands import LOGIN_SECRET, LOGIN_VALUES, Commands
 from advisor.analysis.installation.installation import (
     Installation,
     Part,
@@ -17,9 +17,10 @@ from advisor.analysis.installation.installation import (
 )
 from advisor.knowledge.command_line import flag_values, without_program
 from advisor.knowledge.defaults import LEASE_NAME
+from advisor.manifests.inject.options import SIDECAR_NAME
 from advisor.model.formatting import format_age
 from advisor.model.results.checks import Check, Link, Outcome
-from advisor.sources.kubernetes.deployment import Deployment
+from advisor.sources.kubernetes.deployment import Container, Deployment
 from advisor.sources.kubernetes.installation.objects import LEASES, Lease
 from advisor.sources.kubernetes.installation.reader import InstallationReader, NotReadError
 from advisor.sources.kubernetes.operators import InstalledOperator
@@ -31,6 +32,7 @@ INPUT_LINKS: Final = (Link.METRICS, Link.LOG, Link.RBAC)
 _CLOCK_ERROR_SECONDS: Final = 5.0
 """A Lease has the time of the leader's clock, and the API server's is known only to a few seconds."""
 _SIDECAR_MANUAL: Final = "docs/install.md#inject-the-sidecar"
+_LOGIN_VARIABLE: Final = "KUBERAY_ADVISOR_SIDECAR_LOGIN_TOKEN_FILE"
 
 
 def check_operator(reader: InstallationReader, commands: Commands, operator: InstalledOperator) -> Iterator[Check]:
@@ -110,9 +112,7 @@ def _check_watcher(installation: Installation, part: Part, watcher: Deployment) 
         return _explain_unready(Link.WATCHER, part, installation.commands, metadata.namespace, metadata.name)
     operator = installation.operator
     pods = read_operator(installation.reader, operator).pods
-    container = next(container for container in watcher.spec.template.spec.containers if container.name == part.name)
-    flags = flag_values((container.args or ())[1:])
-    namespace, _, selector = (flags.get("log-pod") or flags.get("operator-pod") or "").partition("/")
+    namespace, selector = installation.release.get_watched_pods()
     tried = [parse_labels(labels).items() for labels in ((selector,) if selector else OPERATOR_SELECTORS)]
     is_selected = all(any(labels <= (pod.metadata.labels or {}).items() for labels in tried) for pod in pods)
     if namespace and not (namespace == operator.namespace and is_selected):
@@ -129,6 +129,32 @@ def _check_watcher(installation: Installation, part: Part, watcher: Deployment) 
         fix = "It finds the operator by itself, but the chart's monitors and network policies need these values:"
         return Check(Link.WATCHER, Outcome.OK, f"{watcher.title} is ready.", fix, installation.upgrade(values))
     return Check(Link.WATCHER, Outcome.OK, f"{watcher.title} is ready.")
+
+
+def check_login(installation: Installation) -> Iterator[Check]:
+    """Warn of a watcher or sidecar without a login. Its Pod shows that, also if it is of an earlier release."""
+    part, commands = installation.read_collector(), installation.commands
+    if part is None:
+        return
+    containers = (container for pod in part.pods for container in pod.all_containers)
+    if all(_has_login(container) for container in containers if container.name in ("watcher", SIDECAR_NAME)):
+        return
+    release = installation.release
+    readers = () if release.service is None else (release.service.metadata.namespace,)
+    namespaces = dict.fromkeys((part.pods[0].metadata.namespace, *readers))
+    text = (
+        f"The {part.name} has no login. Every Pod that reaches it can read the names and failure messages of all "
+        "teams' Ray objects."
+    )
+    injection = f" Then inject the sidecar with --login-secret={LOGIN_SECRET}." if release.watcher is None else ""
+    fix = f"Create a token, and name its Secret in the chart.{injection}"
+    command = f"{commands.create_login_secret(*namespaces)}\n{installation.upgrade(LOGIN_VALUES)}"
+    yield Check(Link.WATCHER, Outcome.OFF, text, fix, command, is_warning=True)
+
+
+def _has_login(container: Container) -> bool:
+    has_variable = any(variable.name == _LOGIN_VARIABLE for variable in container.env or ())
+    return has_variable or any(word.partition("=")[0] == "--login-token-file" for word in container.args or ())
 
 
 def check_inputs(installation: Installation) -> Iterator[Check]:

@@ -5,7 +5,6 @@ Prometheus' own targets decide. Monitors and selectors explain them, and show a 
 
 import re
 from collections.abc import Iterator, Sequence
-from typing import Final
 from urllib.parse import urlsplit
 
 from advisor.analysis.installation import monitoring
@@ -15,9 +14,6 @@ from advisor.sources.kubernetes.installation.monitors import Monitor
 from advisor.sources.kubernetes.installation.objects import SERVICES, LivePod, Service
 from advisor.sources.kubernetes.installation.prometheus import ClusterRules, PrometheusRule, Response, Target, Targets
 from advisor.sources.kubernetes.installation.reader import NotReadError
-
-_OPERATOR_JOB: Final = re.compile(r'\bworkqueue_depth\{job=~"([^"]*)"')
-"""Finds the value of prometheusRule.operatorJob in the rendered rules."""
 
 
 def check_scrapes(installation: Installation) -> Iterator[Check]:
@@ -31,7 +27,7 @@ def check_scrapes(installation: Installation) -> Iterator[Check]:
         if isinstance(rules, ClusterRules) or any(map(release.owns, google)):
             yield from (_check_google(installation, google, part) for part in _list_parts(installation))
             return
-        if rules is None:
+        if rules is None or not release.owns(rules):
             values = monitoring.make_monitoring_values(reader, installation.operator)
             fix, command = ("To get alerts and dashboards:", installation.upgrade(values)) if values else ("", "")
             yield Check(Link.SCRAPE, Outcome.OFF, "The release has no monitors.", fix, command)
@@ -152,18 +148,15 @@ class _Scrapes:
             text = f"{self._server.title} cannot scrape the {part.name}: {target.last_error}"
             fix = "Check that no NetworkPolicy blocks Prometheus, and that the monitor has the login's Secret, if any."
             return Check(Link.SCRAPE, Outcome.FAILED, text, fix)
-        if part.name == "operator" and (pattern := self._find_job_pattern()) and not _can_match(pattern, job):
+        pattern = "" if self._rules is None else monitoring.find_job_pattern(self._rules)
+        if part.name == "operator" and pattern and not _can_match(pattern, job):
             text = f"The operator is scraped as the job {job}, but the rules read only jobs that match {pattern}."
-            command = self._installation.upgrade({"prometheusRule.operatorJob": job})
-            return Check(Link.SCRAPE, Outcome.FAILED, text, "Name the job:", command)
+            # The rules may cover other operators too.
+            command = self._installation.upgrade({"prometheusRule.operatorJob": f"{pattern}|{job}"}, self._rules)
+            return Check(Link.SCRAPE, Outcome.FAILED, text, "Add the job:", command)
         if target.health != "up":
             return Check(Link.SCRAPE, Outcome.NOT_CHECKED, f"The first scrape of the {part.name} is still to come.")
         return Check(Link.SCRAPE, Outcome.OK, f"The {part.name} is scraped once, as the job {job}.")
-
-    def _find_job_pattern(self) -> str:
-        groups = () if self._rules is None else self._rules.spec.groups or ()
-        matches = (_OPERATOR_JOB.search(str(rule.expr)) for group in groups for rule in group.rules or ())
-        return next((match[1] for match in matches if match is not None), "")
 
     def _report_unscraped(self, part: Part, covering: Sequence[Monitor]) -> Check:
         installation, text = self._installation, f"The {part.name} is not scraped."

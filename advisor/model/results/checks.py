@@ -33,13 +33,17 @@ class Outcome(StrEnum):
 
 
 class Check(msgspec.Struct, frozen=True):
-    """What was seen of one link, what to do about it, and a command for that; this program never runs the command."""
+    """What was seen of one link, what to do about it, and a command for that; this program never runs the command.
+
+    A command may have several lines. ``is_warning`` marks a risk in a link that does not fail.
+    """
 
     link: Link
     outcome: Outcome
     text: str
     fix: str = ""
     command: str = ""
+    is_warning: bool = False
 
 
 class CheckReport(msgspec.Struct, frozen=True, kw_only=True):

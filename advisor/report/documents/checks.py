@@ -11,6 +11,8 @@ _TONES: Final = {Outcome.OK: "info", Outcome.FAILED: "critical", Outcome.NOT_CHE
 
 def make_outcome_span(check: Check) -> Span:
     """Return the outcome of a check as a coloured word."""
+    if check.is_warning:
+        return Span("WARNING", "strong", "warning")
     return Span(_LABELS[check.outcome], "strong", _TONES.get(check.outcome, ""))
 
 
@@ -31,8 +33,12 @@ def make_check_document(report: CheckReport) -> Document:
 def _make_headline(report: CheckReport) -> Headline:
     failed, unchecked = report.count(Outcome.FAILED), report.count(Outcome.NOT_CHECKED)
     counts = f"Checks: {failed} failed, {report.count(Outcome.OK)} ok, {unchecked} not checked."
+    warnings = sum(check.is_warning for check in report.checks)
+    counts += f" Warnings: {warnings}." if warnings else ""
     if failed:
         return Headline(f"{counts} Begin with the first failure.", "critical", badge="not working")
     if unchecked:
         return Headline(counts, "warning", badge="unconfirmed")
+    if warnings:
+        return Headline(counts, "warning", badge="working")
     return Headline(counts, "info", badge="all working")

@@ -127,9 +127,14 @@ class _ConfigMapVolume(ObjectPart, frozen=True):
     items: tuple[_KeyToPath, ...] | None = None
 
 
+class _ClaimVolume(ObjectPart, frozen=True):
+    claim_name: str = ""
+
+
 class _Volume(ObjectPart, frozen=True):
     name: str
     config_map: _ConfigMapVolume | None = None
+    persistent_volume_claim: _ClaimVolume | None = None
 
 
 class _PodSpec(ObjectPart, frozen=True):

@@ -1,16 +1,20 @@
 """From a cluster with KubeRay and the stack to data, with the two commands of the manual."""
 
 import json
-import shlex
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Any, Final
 
+from advisor import __version__
+from advisor.analysis.installation.commands import LOGIN_SECRET
+from advisor.sources.recordings.sidecar import LOG, MEASUREMENTS, METRICS, OBJECTS, RECORDING, SETUP
 from scripts.dashboards.build import flat_panels
 from tests.dashboards.panels import filled
+from tests.docs.pages import read_readme_installation
 from tests.lab.binaries import Module, build_module, cache_folder
-from tests.lab.node.deploy import IN_OPERATOR_NAMESPACE, RELEASE
+from tests.lab.control_plane import OPERATOR_NAMESPACE
+from tests.lab.node.deploy import IN_OPERATOR_NAMESPACE, RELEASE, apply, create_namespace
 from tests.lab.node.machine import REGISTRY, Node
 from tests.lab.node.runner import fetch_latest_report
 from tests.lab.node.stack import query_prometheus
@@ -33,6 +37,21 @@ _PANELS_WITH_DATA: Final = (
     "Peaks between scrapes",
 )
 """Some of the service, the operator and the watcher, which need no load."""
+_TEAM: Final = "other-team"
+_STATUSES: Final = {
+    **dict.fromkeys(("/metrics", "/healthz", "/v1/checks"), 200),
+    "/requests?all=true": 401,
+    **{RECORDING + name: 401 for name in (METRICS, SETUP, MEASUREMENTS, LOG, OBJECTS)},
+}
+"""What the watcher must answer without a token."""
+_PRINT_STATUSES: Final = """
+import sys, urllib.error, urllib.request
+for path in sys.argv[2:]:
+    try:
+        print(urllib.request.urlopen(sys.argv[1] + path, timeout=30).status)
+    except urllib.error.HTTPError as error:
+        print(error.code)
+"""
 
 
 def run_check(node: Node) -> list[dict[str, Any]]:
@@ -42,36 +61,87 @@ def run_check(node: Node) -> list[dict[str, Any]]:
     return checks
 
 
-def list_open_checks(node: Node) -> list[str]:
-    """Return the checks that are not ok, except that of Grafana, which the node lacks."""
-    expected = {"dashboards": "not-checked"}
+def list_open_checks(node: Node, others: Mapping[str, str] | None = None) -> list[str]:
+    """Return the checks that are not ok, except that of Grafana, which the node lacks, and ``others`` by link."""
+    expected = {"dashboards": "not-checked", **(others or {})}
     return [
         f"check: {check['link']} is {check['outcome']}: {check['text']}"
         for check in run_check(node)
-        if check["outcome"] != expected.get(check["link"], "ok")
+        if check["outcome"] != expected.get(check["link"], "ok") or check["is_warning"]
     ]
 
 
 def try_two_commands(node: Node, out: Path, say: Callable[[str], None]) -> list[str]:
-    """Run the line that ``check`` prints, and return what is missing afterwards."""
-    node.run("helm", "uninstall", RELEASE, IN_OPERATOR_NAMESPACE, "--ignore-not-found", "--wait")
-    command = run_check(node)[-1]["command"]
-    say(command)
+    """Install as README does, and then as ``check`` says; return what is missing or open afterwards."""
+    faults = _try_readme(node, say)
+    _uninstall(node)
+    commands = run_check(node)[-1]["command"]
+    say(commands)
     begin = time.monotonic()
-    (out / "helm-install.txt").write_text(node.run("env", f"--chdir={ROOT}", *shlex.split(command)), encoding="utf-8")
+    (out / "helm-install.txt").write_text(_run_in_checkout(node, commands), encoding="utf-8")
+    if missing := _wait_for_faults(lambda: list_open_checks(node) or _list_missing_data(node)):
+        return [*faults, *missing]
+    say(f"service, alerts and dashboards have data after {time.monotonic() - begin:.0f} s")
+    (out / "check.txt").write_text(node.run("kubectl", "kuberay-advisor", "check"), encoding="utf-8")
+    return [*faults, *_run_helm_tests(node, say), *_try_other_namespace(node, say)]
+
+
+def _try_readme(node: Node, say: Callable[[str], None]) -> list[str]:
+    """Run README's commands; without a StorageClass, README says to leave out the volume."""
+    _uninstall(node)
+    commands = read_readme_installation().replace("registry.example.com", REGISTRY)
+    say(commands := commands.replace(" --set persistence.enabled=true", ""))
+    _run_in_checkout(node, commands)
+    monitoring = dict.fromkeys(("scrape", "rules", "alertmanager", "dashboards"), "off")
+
+    def list_faults() -> list[str]:
+        return list_open_checks(node, monitoring) or ["the service has no report"] * (not fetch_latest_report(node))
+
+    return _wait_for_faults(list_faults) or _try_other_namespace(node, say)
+
+
+def _uninstall(node: Node) -> None:
+    node.run("helm", "uninstall", RELEASE, IN_OPERATOR_NAMESPACE, "--ignore-not-found", "--wait")
+    node.run("kubectl", "delete", "secret", LOGIN_SECRET, IN_OPERATOR_NAMESPACE, "--ignore-not-found")
+
+
+def _run_in_checkout(node: Node, commands: str) -> str:
+    return node.run("env", f"--chdir={ROOT}", "sh", "-euc", commands)
+
+
+def _wait_for_faults(list_faults: Callable[[], list[str]]) -> list[str]:
+    """Wait until there are none, or return those that stay."""
     faults: list[str] = []
 
     def is_working() -> bool:
-        faults[:] = list_open_checks(node) or _list_missing_data(node)
+        faults[:] = list_faults()
         return not faults
 
     try:
         wait_until("a working installation", is_working, _DATA_SECONDS, pause=15.0)
     except LabError as error:
         return [str(error), *faults]
-    say(f"service, alerts and dashboards have data after {time.monotonic() - begin:.0f} s")
-    (out / "check.txt").write_text(node.run("kubectl", "kuberay-advisor", "check"), encoding="utf-8")
-    return list(_run_helm_tests(node, say))
+    return []
+
+
+def _try_other_namespace(node: Node, say: Callable[[str], None]) -> list[str]:
+    """Ask the watcher from a team's Pod, which has no token, and return the paths with a wrong status."""
+    apply(node, [create_namespace(_TEAM)])
+    in_team = f"--namespace={_TEAM}"
+    wait_until(
+        "its service account", lambda: bool(node.try_run("kubectl", "get", "sa/default", in_team)), 60, pause=1.0
+    )
+    watcher = f"http://{RELEASE}-watcher.{OPERATOR_NAMESPACE}.svc:8090"
+    command = ("python", "-c", _PRINT_STATUSES, watcher, *_STATUSES)
+    image = f"--image={REGISTRY}/{RELEASE}:{__version__}"
+    node.run("kubectl", "run", "reader", in_team, image, "--restart=Never", "--command", "--", *command)
+    try:
+        node.run("kubectl", "wait", "pod/reader", in_team, "--for=jsonpath={.status.phase}=Succeeded", "--timeout=100s")
+        seen = dict(zip(_STATUSES, map(int, node.run("kubectl", "logs", "reader", in_team).split()), strict=True))
+    finally:
+        node.run("kubectl", "delete", "pod/reader", in_team)
+    say(f"a Pod of {_TEAM} gets from the watcher: {seen}")
+    return [f"another namespace gets {status} for {path}" for path, status in seen.items() if status != _STATUSES[path]]
 
 
 def _list_missing_data(node: Node) -> list[str]:

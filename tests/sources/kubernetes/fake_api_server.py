@@ -16,13 +16,14 @@ from wsproto.events import BytesMessage
 
 from advisor.sources.kubernetes.api.client import ClientSettings, KubeClient, connect
 from advisor.sources.kubernetes.installation import monitors, prometheus
-from advisor.sources.kubernetes.installation.objects import LEASES, NAMESPACES, STORAGE_CLASSES
+from advisor.sources.kubernetes.installation.objects import CLAIMS, LEASES, NAMESPACES, STORAGE_CLASSES
 from advisor.sources.kubernetes.kinds import CONFIG_MAPS, DEPLOYMENTS, KINDS, PULL_EVENTS, WORKLOADS
 from tests.sources.kubernetes.port_forward_server import DATA, ERROR, accept_port_forward
 
 TOKEN: Final = "a-made-up-token"
 _CHECKED_KINDS: Final = (
-    *(LEASES, NAMESPACES, STORAGE_CLASSES, monitors.SERVICE_MONITORS, monitors.POD_MONITORS, monitors.POD_MONITORINGS),
+    *(CLAIMS, LEASES, NAMESPACES, STORAGE_CLASSES),
+    *(monitors.SERVICE_MONITORS, monitors.POD_MONITORS, monitors.POD_MONITORINGS),
     *(prometheus.PROMETHEUSES, prometheus.THANOS_RULERS, prometheus.PROMETHEUS_RULES, prometheus.CLUSTER_RULES),
 )
 _KINDS: Final = {

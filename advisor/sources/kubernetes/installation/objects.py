@@ -12,7 +12,12 @@ ALL_PODS: Final = Kind(name="Pod", group="", plural="pods")
 SERVICES: Final = Kind(name="Service", group="", plural="services")
 LEASES: Final = Kind(name="Lease", group="coordination.k8s.io", plural="leases")
 STORAGE_CLASSES: Final = Kind(name="StorageClass", group="storage.k8s.io", plural="storageclasses")
+CLAIMS: Final = Kind(name="PersistentVolumeClaim", group="", plural="persistentvolumeclaims")
 NAMESPACES: Final = Kind(name="Namespace", group="", plural="namespaces", is_metadata_only=True)
+_DEFAULT_CLASS: Final = (
+    "storageclass.kubernetes.io/is-default-class",
+    "storageclass.beta.kubernetes.io/is-default-class",
+)
 
 
 class NamedObject(ObjectPart, frozen=True):
@@ -36,6 +41,34 @@ class ConfigMap(NamedObject, frozen=True):
     """A ConfigMap; only the keys of its data are used."""
 
     data: dict[str, msgspec.Raw] | None = None
+
+    @property
+    def has_dashboard(self) -> bool:
+        """Whether it has a file that Grafana's sidecar would load."""
+        return any(key.endswith(".json") for key in self.data or ())
+
+
+class StorageClass(NamedObject, frozen=True):
+    """A StorageClass."""
+
+    provisioner: str = ""
+    parameters: dict[str, str] | None = None
+    mount_options: tuple[str, ...] | None = None
+
+    @property
+    def is_default(self) -> bool:
+        """Whether claims without a class may get this one."""
+        return any((self.metadata.annotations or {}).get(key) == "true" for key in _DEFAULT_CLASS)
+
+
+class _ClaimSpec(ObjectPart, frozen=True):
+    storage_class_name: str | None = None
+
+
+class Claim(NamedObject, frozen=True):
+    """A PersistentVolumeClaim."""
+
+    spec: _ClaimSpec = _ClaimSpec()
 
 
 class _Statement(ObjectPart, frozen=True):
