@@ -23,11 +23,11 @@ _SKEW_SECONDS: Final = 0.5
 
 
 class Attribution(NamedTuple):
-    """Who is responsible, and the words that show it; ``policy`` names the policy or webhook that refuses."""
+    """Who is responsible, and the words that show it; ``policies`` are the admission policies that refuse."""
 
     blame: Blame
     quote: str = ""
-    policy: str = ""
+    policies: frozenset[str] = frozenset()
     first_at: float | None = None  # Unix times of the evidence
     last_at: float | None = None
 

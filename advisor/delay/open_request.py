@@ -75,7 +75,7 @@ class OpenRequest:
         if wait.attribution is not None and not wait.is_charged and attribution.blame is Blame.OPERATOR:
             wait.since = max(wait.since, attribution.last_at or now)  # until this failure it was not the operator's
             wait.refusal = wait.attribution if wait.attribution.blame is Blame.TEAM else None
-        if wait.is_widespread and attribution.blame is not Blame.OPERATOR and not attribution.policy:
+        if wait.is_widespread and attribution.blame is not Blame.OPERATOR and not attribution.policies:
             self.interrupt(now)
         wait.attribution = attribution
         is_first = self.passed_over is None or self.passed_over.actor.id == wait.owed.actor.id
@@ -150,7 +150,7 @@ class OpenRequest:
         attribution = self.wait.attribution
         if attribution is None:
             return Blame.UNEXPLAINED
-        return Blame.PLATFORM if self.wait.is_widespread and attribution.policy else attribution.blame
+        return Blame.PLATFORM if self.wait.is_widespread and attribution.policies else attribution.blame
 
     def _end_turn(self, time: float) -> None:
         if self.turn_since is None:

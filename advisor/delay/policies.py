@@ -53,8 +53,8 @@ class PolicyOutages:
         """Return the waits for a policy that stops the platform."""
         groups: dict[tuple[Step, str], list[Wait]] = {}
         for wait in waits:
-            if wait.attribution is not None and wait.attribution.policy:
-                groups.setdefault((wait.owed.step, wait.attribution.policy), []).append(wait)
+            for policy in () if wait.attribution is None else wait.attribution.policies:
+                groups.setdefault((wait.owed.step, policy), []).append(wait)
         return {
             wait
             for group in groups.values()

@@ -276,7 +276,7 @@ def _is_quoted(reason: Reason, incident: Incident) -> bool:
     )
     if own is None or quoted is None:
         return incident.quote in reason.message
-    return (own.blame, own.policy) == (quoted.blame, quoted.policy)
+    return own.blame is quoted.blame and (own.policies == quoted.policies or bool(own.policies & quoted.policies))
 
 
 def _covers(reason: Reason, incident: Incident) -> bool:

@@ -25,7 +25,7 @@ from advisor.model.reason import ReasonKind, Statement, StatementSource
 from advisor.reasons.component import Component, Pattern, Stage
 from advisor.reasons.components import COMPONENTS
 from advisor.reasons.kinds import PAGES
-from advisor.reasons.policy_names import name_policy
+from advisor.reasons.policy_names import name_policies
 
 _MAX_SEARCHED_CHARACTERS: Final = 5000
 """More than the readers keep of a message. Of a longer text, the beginning and the end are searched."""
@@ -143,7 +143,7 @@ def find_fault(statement: Statement) -> Attribution | None:
     if match.stops_operator or match.kind in _STOP_WRITES or is_failing_server:
         return attribution._replace(blame=Blame.OPERATOR)
     if match.kind is ReasonKind.ADMISSION_DENIED:
-        return attribution._replace(policy=name_policy(_shorten(statement.text), dict(match.values)))
+        return attribution._replace(policies=name_policies(_shorten(statement.text), dict(match.values)))
     return None if match.is_vague else attribution
 
 

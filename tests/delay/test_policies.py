@@ -17,16 +17,69 @@ KYVERNO = (
 )
 GATEKEEPER = DENIED + "[{policy}] container <{pod}> is wrong"
 OTHER_ENGINE = DENIED + "Pod {pod} in namespace {team} has no {policy}"
+WARDEN = (
+    DENIED + "GKE Warden rejected the request because it violates one or more constraints.\n"
+    'Violations details: {{"[denied by autogke-{policy}]":["container {team} is wrong."]}}\n'
+    "Requested by user: 'system:serviceaccount:ray:kuberay-operator', groups: 'system:serviceaccounts'."
+)
+VALIDATING_POLICY = (
+    'admission webhook "vpol.validate.kyverno.svc-fail" denied the request: Policy {policy} failed: {team} has none'
+)
+SAME_NAME = DENIED + "\n\nresource Pod/{team}/{pod} was blocked due to the following policies \n\nhouse-rules:\n"
+OTHER_RULE = SAME_NAME + "  {policy}: no\n"
+OTHER_TEXT = SAME_NAME + "  check: 'validation error: Container {team} needs\n    {policy}. rule check failed'\n"
+OTHER_PATH = SAME_NAME + "  check: 'validation error: rule check failed at path\n    /metadata/labels/{policy}/'\n"
+BINDING = "pods \"{pod}\" is forbidden: ValidatingAdmissionPolicy 'owner' with binding '{policy}' denied request: no"
+MUTATING = "policy '{policy}' with binding 'all' denied request: expression 'a' resulted in error: no such key: {team}"
+MENTIONS_QUOTA = DENIED + "Pods need {policy}, so that the quota is not exceeded"
 SCALING = Scaling(groups=(NodeGroup(name=HEAD_GROUP), NodeGroup(name="g")))
 
 
-@pytest.mark.parametrize("form", [KYVERNO, GATEKEEPER, OTHER_ENGINE])
-@pytest.mark.parametrize(("second", "blame"), [("labels", Blame.PLATFORM), ("limits", Blame.TEAM)])
-def test_policies_behind_one_webhook_are_judged_apart(form, second, blame):
-    log = reconcile(11, form.format(team="team", pod="a-head-bcdfg", policy="labels"))
-    log += reconcile(21, form.format(team="second", pod="a-head-x2x2x", policy=second), "second")
+def refuse_two_teams(first_form, second_form, second_policy="labels"):
+    log = reconcile(11, first_form.format(team="team", pod="a-head-bcdfg", policy="labels"))
+    log += reconcile(21, second_form.format(team="second", pod="a-head-x2x2x", policy=second_policy), "second")
     changes = (cluster(10, "ADDED"), cluster(20, "ADDED", namespace="second"))
-    assert [request.blame for request in follow(*changes, log=log, series=metrics(), until=300)] == [blame] * 2
+    return [request.blame for request in follow(*changes, log=log, series=metrics(), until=300)]
+
+
+@pytest.mark.parametrize(
+    "form",
+    [
+        *(KYVERNO, GATEKEEPER, OTHER_ENGINE, WARDEN, VALIDATING_POLICY),
+        *(OTHER_RULE, OTHER_TEXT, OTHER_PATH, BINDING, MUTATING, MENTIONS_QUOTA),
+    ],
+)
+@pytest.mark.parametrize(("second", "blame"), [("labels", Blame.PLATFORM), ("limits", Blame.TEAM)])
+def test_two_teams_are_an_outage_only_if_the_same_policy_refuses_them(form, second, blame):
+    assert refuse_two_teams(form, form, second) == [blame] * 2
+
+
+@pytest.mark.parametrize(
+    ("form", "with_another"),
+    [
+        (KYVERNO, KYVERNO + "probes:\n  check: no\n"),
+        (KYVERNO, KYVERNO + "  other-rule: the GPU quota is used up\n"),
+        (GATEKEEPER, GATEKEEPER.replace("[{policy}]", "[probes] none\n[{policy}]")),
+        (WARDEN, WARDEN.replace("{{", '{{"[denied by autogke-no-host-port]":["port 80"],')),
+        (VALIDATING_POLICY, VALIDATING_POLICY.replace("Policy", "Policy probes error: no such key; Policy")),
+    ],
+)
+def test_team_that_also_breaks_another_policy_is_part_of_the_outage(form, with_another):
+    assert refuse_two_teams(form, with_another) == [Blame.PLATFORM] * 2
+
+
+@pytest.mark.parametrize(
+    "form",
+    [
+        VALIDATING_POLICY.replace("vpol", "nvpol"),
+        KYVERNO.replace("{policy}", "{team}/{policy}"),
+        KYVERNO.replace("{policy}", "gpu-quota"),
+        GATEKEEPER + ": it would exceed the team's GPU quota",
+        BINDING + " more, the quota of 8 GPUs is reached",
+    ],
+)
+def test_policies_of_a_namespace_and_used_up_quotas_stay_the_teams(form):
+    assert refuse_two_teams(form, form) == [Blame.TEAM] * 2
 
 
 def refuse_one_team(error=POLICY, worker="same", names="bc", until=300, has_heads=False, later=()):

@@ -12,6 +12,7 @@ _FAILED_CALL: Final = (
     r'failed calling (?:admission )?webhook "(?P<webhook>[^"]+)"'
     r"(?:.*?https://(?P<service>[^\s./]+)\.(?P<service_namespace>[^\s./]+)\.svc)?"
 )
+_BINDING: Final = r"(?: with binding '(?P<binding>[^']+)')?"
 _FAILS: Final = FindingCode.ERROR_RETRIES
 CREATE_ACCOUNT: Final = "Create the service account that the message names, or correct the Pod template."
 _KINDS: Final = {
@@ -93,7 +94,15 @@ _PATTERNS: Final = {
         Pattern(Kind.WEBHOOK_UNREACHABLE, _FAILED_CALL, detail=5),
         Pattern(Kind.WEBHOOK_UNREACHABLE, r"conversion webhook for .* failed", detail=4),
         Pattern(Kind.ADMISSION_DENIED, r'admission webhook "(?P<webhook>[^"]+)" denied the request', detail=4),
-        Pattern(Kind.ADMISSION_DENIED, r"ValidatingAdmissionPolicy '(?P<policy>[^']+)'", detail=4),
+        Pattern(Kind.ADMISSION_DENIED, rf"ValidatingAdmissionPolicy '(?P<policy>[^']+)'{_BINDING}", detail=4),
+        Pattern(
+            Kind.ADMISSION_DENIED,
+            rf"""\bpolicy ['"](?P<policy>[^'"\s]+)['"]{_BINDING} denied request""",
+            detail=4,
+            meaning="a MutatingAdmissionPolicy fails on what the operator writes",
+            fix="Correct the policy's expression, or give the object the field that the expression reads.",
+            commands=("kubectl describe mutatingadmissionpolicy {policy}",),
+        ),
     ),
     "kubernetes/apiserver pkg/endpoints/handlers/responsewriters/errors.go": (
         # The operator's own pattern matches further left.
