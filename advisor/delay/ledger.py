@@ -18,6 +18,7 @@ from advisor.delay.health import SETTLE_SECONDS, Scrape
 from advisor.delay.measure import MIN_OBSERVED_SECONDS
 from advisor.delay.open_request import OpenRequest, begin_wait
 from advisor.delay.policies import PolicyOutages
+from advisor.delay.recent_namespaces import RecentNamespaces
 from advisor.delay.state import Family, is_ray_pod
 from advisor.delay.steps import Behaviour, Owed, Step, list_owed
 from advisor.delay.steps.owed import get_details, get_spec_time
@@ -55,7 +56,7 @@ class Ledger:
         self._timers: dict[ObjectId, float] = {}
         self._next_timer = math.inf
         self._finished: list[Request] = []
-        self._served_namespaces: set[str] = set()
+        self._served_namespaces = RecentNamespaces()
         self._worked_at = -math.inf  # the operator's last work before the observation, by the objects
         self._blind_since: float | None = None
 
@@ -308,7 +309,7 @@ class Ledger:
         refusals = (
             attribution for attribution in attributions if attribution is not None and attribution.blame is Blame.TEAM
         )
-        return next((attribution._replace(policy="") for attribution in refusals), None)
+        return next((attribution._replace(policies=frozenset()) for attribution in refusals), None)
 
     def _date(self, request: OpenRequest, attribution: Attribution) -> None:
         """Set the begin of a wait that was found, or not known to be owed, when its first evidence comes."""

@@ -11,6 +11,7 @@ from bisect import bisect_right
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
+from advisor.delay.recent_namespaces import RecentNamespaces
 from advisor.delay.reconciles import ReconcileAssembler
 from advisor.model.inputs.source_data import LogRecord, Subject
 from advisor.model.reason import ObjectId
@@ -49,7 +50,7 @@ class ReconcileLog:
         self._assembler = ReconcileAssembler()
         self._keys: dict[tuple[str, str, str], _KeyLog] = {}
         self.since, self.until = math.inf, -math.inf
-        self.namespaces: set[str] = set()
+        self.namespaces = RecentNamespaces()
 
     def add(self, record: LogRecord) -> None:
         """Add a record, in the order of the log."""
@@ -61,8 +62,8 @@ class ReconcileLog:
         log = self._keys.get(reconcile.key)
         if log is None:
             log = self._keys[reconcile.key] = _KeyLog()
-            self.namespaces.add(record.namespace)
         if reconcile.is_new or not log.begins:
+            self.namespaces.add(record.namespace)
             if len(log.ends) < len(log.begins):
                 log.ends.append(record.time)
             log.begins.append(reconcile.began)

@@ -17,6 +17,7 @@ from advisor.sources.kubernetes.kinds import ObservedObject
 
 _ONE_START_SECONDS = 10.0
 """Sources of one controller that start within this time belong to the same start."""
+_SWEEP_SECONDS = 600.0
 
 
 class EventCorrelator:
@@ -36,6 +37,7 @@ class EventCorrelator:
         self._objects: dict[str, dict[str, ObservedObject]] = {}
         self._started: dict[str, float] = {}
         self._has_priorities = True
+        self._swept_at = 0.0
         self._on_ended = on_ended
         self._awaited = set(awaited)
 
@@ -110,6 +112,11 @@ class EventCorrelator:
         self._apply(self.tracker.tick(now))
         for controller in self.controllers.values():
             controller.tick(now)
+        if abs(now - self._swept_at) >= _SWEEP_SECONDS:
+            self._swept_at = now
+            objects = {kind.lower(): known for kind, known in self._objects.items()}
+            for name, controller in self.controllers.items():
+                controller.drop_orphans(now, objects.get(name, {}))
 
     def add_restart(self, since: float) -> None:
         """Reset the controllers of an operator that has restarted."""

@@ -8,10 +8,11 @@ when they are handed out. If the two disagree, an event was missed:
   shortly afterwards is the late cause of this reconcile, and does not queue the key again.
 - A ready key that was overtaken by keys of lower rank, while the operator reports a smaller depth, was handed out
   without a log line. It is dropped and counted as unseen.
+- So is a key that has long been ready and has no object: without log lines or scrapes, nothing else would remove it.
 """
 
 from collections import Counter, defaultdict, deque
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Container, Iterable, Mapping
 from typing import NamedTuple
 
 from advisor.sidecar.log.log_reader import QueueItem
@@ -32,6 +33,8 @@ _SETTLED_NS = 1_000_000_000
 """Tolerance between the times of log lines, watch events and scrapes."""
 _LATE_EVENT_NS = 50_000_000
 """Longest delay of a watch event that counts as the cause of an unexplained reconcile."""
+_ORPHAN_NS = 3600 * NANOSECONDS_PER_SECOND
+"""A real queue may still hold a deleted object's key for as long as its backlog lasts."""
 _RESULTS = ("success", "error", "requeue", "requeue_after")
 _LOW = AddOptions(priority=LOW_PRIORITY)
 
@@ -273,9 +276,21 @@ class ShadowController:
             and (before_ns is not None or record.key not in self._in_progress)
         ]
         for _, _, record in sorted(candidates)[:surplus]:
-            self._queue.drop(record)
-            self._raised_ns.pop(record.key, None)
-            self.unseen += 1
+            self._drop_unseen(record)
+
+    def drop_orphans(self, now: float, existing: Container[str]) -> None:
+        """Drop the keys without an object that have been ready for an hour."""
+        before_ns = to_ns(now) - _ORPHAN_NS
+        for record in list(self._queue.ready()):
+            if record.ready_since_ns < before_ns and record.key not in existing:
+                self._drop_unseen(record)
+        self._had = {key for key in self._had if key in existing}
+
+    def _drop_unseen(self, record: Record) -> None:
+        self._queue.drop(record)
+        self._queue.forget(record.key)  # a failure would have been logged
+        self._raised_ns.pop(record.key, None)
+        self.unseen += 1
 
     def count_waiting(self, now: float) -> int:
         """Count the keys ready for longer than a second, without blocked ones."""

@@ -10,7 +10,7 @@ import tempfile
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, contextmanager
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -80,11 +80,24 @@ def replay(
         return _run_service(shift, source, configure, sidecar)
 
 
+@contextmanager
+def serve_virtually(config: Config, now: float, said: list[Said]) -> Iterator[tuple[Advisor, VirtualClock]]:
+    """Yield a started service and its clock; its notices are added to ``said``."""
+    others = set(threading.enumerate())
+    clock = VirtualClock(now, lambda one: one not in others and not one.name.startswith(_UNTIMED_THREADS))
+    with ExitStack() as stack:
+        stack.enter_context(mock.patch.object(targets, "run_in_background", partial(_take_virtual_time, clock)))
+        advisor = _ReplayedAdvisor(config, clock, said)
+        stack.callback(advisor.stop)
+        stack.callback(clock.release)
+        advisor.start()
+        yield advisor, clock
+
+
 def _run_service(
     shift: Shift, source: str, configure: Callable[[OperatorSettings], Config], sidecar: ReplayedSidecar | None
 ) -> list[Said]:
-    others, installed = set(threading.enumerate()), shift.start + INSTALL_SECONDS
-    clock = VirtualClock(installed, lambda one: one not in others and not one.name.startswith(_UNTIMED_THREADS))
+    installed = shift.start + INSTALL_SECONDS
     said: list[Said] = []
     rollouts = list(shift.settings)
     # The service spreads its analyses at random.
@@ -93,14 +106,10 @@ def _run_service(
         for now in _count_seconds(shift.start - INSTALL_SECONDS, installed):
             sidecar.advance(now)
     with ExitStack() as stack:
-        stack.enter_context(mock.patch.object(targets, "run_in_background", partial(_take_virtual_time, clock)))
-        advisor = _ReplayedAdvisor(configure(rollouts.pop(0)[1]), clock, said)
-        stack.callback(advisor.stop)
-        stack.callback(clock.release)
+        advisor, clock = stack.enter_context(serve_virtually(configure(rollouts.pop(0)[1]), installed, said))
         client = stack.enter_context(
             httpx.Client(base_url=advisor.address, trust_env=False, verify=False, timeout=HANG_SECONDS)
         )
-        advisor.start()
         for step, now in enumerate(_count_seconds(installed, shift.end)):
             clock.advance(now)
             if sidecar is not None:
