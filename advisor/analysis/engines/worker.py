@@ -10,6 +10,7 @@ import sys
 import threading
 import time
 from contextlib import suppress
+from importlib import import_module
 from typing import IO, Final, cast
 
 from advisor.analysis.engines.base import pack_outcome, run_task
@@ -56,13 +57,22 @@ def serve(requests: IO[bytes], results: IO[bytes]) -> None:
             place: int = pickle.load(requests)  # noqa: S301 - as above
             results.write(pack_outcome(run_task(function, tasks[place])))
             results.flush()
-    except (EOFError, BrokenPipeError):
+    except (EOFError, pickle.UnpicklingError):  # a parent that is stopped may leave half a request
         return
 
 
+def run_module(module: str) -> None:
+    """Run the ``main`` of a module as the whole life of a worker process."""
+    try:
+        import_module(module).main()
+    except BrokenPipeError:
+        # The parent is gone. An ordinary exit would try to write the rest of the answer, and print that failure.
+        os._exit(1)
+
+
 _PROGRAM: Final = (
-    "import json, sys; from importlib import import_module; "
-    "sys.path[:] = json.loads(sys.argv[1]); import_module(sys.argv[2]).main()"
+    "import json, sys; sys.path[:] = json.loads(sys.argv[1]); "
+    f"from {__name__} import run_module; run_module(sys.argv[2])"
 )
 
 

@@ -76,10 +76,9 @@ def main() -> None:
         answers.write(msgspec.json.encode(message) + b"\n")
         answers.flush()
 
-    try:
-        run(_TASK.decode(requests.readline()), report)
-    except BrokenPipeError:
-        return
+    line = requests.readline()
+    if line.endswith(b"\n"):  # a parent that is stopped may leave half a task
+        run(_TASK.decode(line), report)
 
 
 def run(task: WhatIfTask, report: Callable[[WorkerMessage], None], clock: Callable[[], float] = time.monotonic) -> None:
