@@ -23,7 +23,7 @@ from advisor.sources.forms import FileSpec
 from advisor.sources.specs import SourceSpec
 from advisor.sources.text.json_text import JSON_ERRORS
 from advisor.sources.text.masking import mask_result
-from advisor.sources.text.text_stream import make_read_error, plain_text
+from advisor.sources.text.text_stream import make_read_error, read_whole_text
 
 
 @click.command()
@@ -68,7 +68,7 @@ def load_report(path: Path, options: Options, progress: Progress, overrides: Set
 
 def _read_report(path: Path) -> Report:
     try:
-        report = msgspec.json.decode(mask_result(plain_text(path.read_bytes())), type=Report)
+        report = msgspec.json.decode(mask_result(read_whole_text(path)), type=Report)
     except OSError as error:
         raise make_read_error(path, error) from error
     except JSON_ERRORS as error:

@@ -21,6 +21,8 @@ from advisor.signals.samples.curves import LONGEST_PAUSE, Gauge, get_usual_pause
 
 _REQUEST_PAUSE_SECONDS: Final = 5.0
 """Time between two assumed requests. An ordinary hour in the lab's shifts has a turn of the operator every 8 s."""
+_MAX_BLOCKED_WAITS: Final = 1000
+"""In a stop of more than a day, each assumed wait stands for more requests."""
 _GAP_PAUSES: Final = 5.0
 """With long steps between samples, a gap is at least this many of them: a few may be missing by chance."""
 _CALM_SCRAPES: Final = 2
@@ -274,7 +276,9 @@ def _list_blocked_waits(stop: Window, now: float, allowed_seconds: float) -> Ite
 
     After failures, back-off can make it up to twice as long.
     """
-    step_seconds = max(_REQUEST_PAUSE_SECONDS, min(CALM_SECONDS, stop.seconds / 100.0))
+    step_seconds = max(
+        _REQUEST_PAUSE_SECONDS, min(CALM_SECONDS, stop.seconds / 100.0), stop.seconds / _MAX_BLOCKED_WAITS
+    )
     since = stop.start
     while (seconds := stop.end - since) > allowed_seconds:
         yield LateWait(

@@ -10,7 +10,6 @@ import zlib
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import closing
-from datetime import datetime
 from itertools import filterfalse, islice
 from pathlib import Path, PurePosixPath
 from shutil import rmtree
@@ -27,11 +26,12 @@ from advisor.sources.logs.log_envelope import LOG_LIMIT, oldest_first
 from advisor.sources.logs.operator_log import LogParser
 from advisor.sources.metrics.metrics_export import sample_lines
 from advisor.sources.metrics.openmetrics_reader import read_openmetrics
+from advisor.sources.recordings.measurement_checks import decode_measurements
 from advisor.sources.recordings.object_export import SNAPSHOT_NOTE, ChangeLines, ChangeParser
 from advisor.sources.text.json_text import JSON_ERRORS, JsonLineParser
 from advisor.sources.text.log_time import SECONDS_BELOW
 from advisor.sources.text.masking import mask_secrets
-from advisor.sources.text.text_stream import LineLimit, LineReader, make_read_error, plain_text
+from advisor.sources.text.text_stream import LineLimit, LineReader, make_read_error, read_whole_text
 
 _TAIL_LINES: Final = 2000
 _METRICS = ("metrics.om.gz", "metrics.om")
@@ -79,20 +79,6 @@ class _RecordParser(JsonLineParser[LogRecord]):
         return msgspec.structs.replace(record, detail=mask_secrets(record.detail)) if record.detail else record
 
 
-def _check_measurements(measured: Measurements) -> Measurements:
-    """Return measurements, or raise a ValueError if no watcher can have written them."""
-    turns = (turn for request in (*measured.finished, *measured.unfinished) for turn in request.list_turns(0.0))
-    times = [time for span in (*turns, *measured.unwatched, *measured.downtimes) for time in span]
-    for reason in measured.reasons:
-        if not (reason.objects and reason.summary):
-            raise ValueError("a reason has no object or no summary")
-        instants = (reason.first_seen, reason.last_seen, reason.retry_by or reason.last_seen)
-        times += (datetime.fromisoformat(instant).timestamp() for instant in instants)
-    if not all(0.0 <= time < SECONDS_BELOW for time in (*times, measured.requests_since, measured.objects_since)):
-        raise ValueError("a time is not in Unix seconds")
-    return measured
-
-
 def _can_parse(path: Path, parser: _Parser[LogRecord]) -> bool:
     """Whether one of the file's first lines is readable."""
     try:
@@ -128,6 +114,7 @@ class RecordingSource:
         self.log_lines = 0
         self.log_tail = deque[bytes](maxlen=_TAIL_LINES)  # as they were written, for signs of known bugs
         self.object_changes = 0
+        self._ends: list[float] = []  # of the observation, by the files read so far
         try:
             path.stat()
         except (FileNotFoundError, NotADirectoryError, ValueError) as error:
@@ -173,6 +160,8 @@ class RecordingSource:
             return SeriesStore(origin=self._metrics.name)
         store, notes = read_openmetrics(self._metrics, selection, sample_lines)
         self.notes.extend(notes)
+        if (window := store.window()) is not None:
+            self._ends.append(window.end)
         return store
 
     def log(self) -> Iterator[LogRecord]:
@@ -229,7 +218,7 @@ class RecordingSource:
         if path is None:
             return Setup()
         try:
-            members = msgspec.json.decode(plain_text(path.read_bytes()), type=dict[str, msgspec.Raw])
+            members = msgspec.json.decode(read_whole_text(path), type=dict[str, msgspec.Raw])
         except (OSError, *JSON_ERRORS) as error:
             self._note(path, f"skipped: {error}")
             return Setup()
@@ -242,6 +231,7 @@ class RecordingSource:
                     self._note(path, f"{field.encode_name} skipped: {error}")
         # Earlier releases did not write the key, and named the Deployment only in recordings of a cluster.
         known["has_live_log"] = self._log is None and known.get("has_live_log", bool(known.get("deployment")))
+        self._ends += filter(None, [known.get("end")])
         return Setup(**known)
 
     def measurements(self) -> Measurements | None:
@@ -250,7 +240,7 @@ class RecordingSource:
         if path is None or self._log is not None:
             return None
         try:
-            return _check_measurements(msgspec.json.decode(plain_text(path.read_bytes()), type=Measurements))
+            return decode_measurements(read_whole_text(path), max(self._ends, default=None))
         except (OSError, ValueError, *JSON_ERRORS) as error:
             self._note(path, f"skipped, so log and objects were measured again: {error}")
             return None

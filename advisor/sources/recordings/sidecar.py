@@ -23,6 +23,7 @@ from advisor.model.measurements import Measurements
 from advisor.model.results.checks import Check
 from advisor.sources.net.endpoint import OPENMETRICS, Endpoint, ScrapeAccess, ScrapeFailedError, fetch
 from advisor.sources.net.http_url import HttpUrl
+from advisor.sources.recordings.measurement_checks import check_requests
 from advisor.sources.recordings.recording import RecordingSource
 from advisor.sources.text.json_text import decode_json
 
@@ -150,6 +151,12 @@ def read_requests(sidecar: Endpoint, access: ScrapeAccess, since: float = 0.0) -
     if recent is None:
         hint = "check that this is the address of a sidecar, and that it is not of a newer release"
         raise InputFormatError("the answer is no list of requests", where=endpoint.url, hint=hint)
+    try:
+        check_requests(recent.requests, recent.downtimes, recent.time)
+    except ValueError as error:
+        raise InputFormatError(
+            f"the answer is impossible: {error}", where=endpoint.url, hint="restart the watcher"
+        ) from error
     return recent
 
 

@@ -1,5 +1,6 @@
 """Streaming reader of lines from plain, gzip or damaged files."""
 
+import errno
 import zlib
 from codecs import BOM_UTF8, BOM_UTF16_BE, BOM_UTF16_LE, getincrementaldecoder
 from collections.abc import Iterable, Iterator
@@ -23,6 +24,8 @@ _NEAR_LIMIT = 0.8
 """If the first lines predict more than this share of the limit, all lines are counted before parsing continues."""
 MAX_PIPE_BYTES = 1 << 30
 """A pipe is copied to the temporary folder, which may be in memory."""
+MAX_WHOLE_BYTES = 64 << 20
+"""As much as is accepted from a watcher or another server."""
 _CHECK_FILE = "check that it is the right file: zcat -f FILE | head -c 1000"
 _OVERLONG = b"\0"
 _GZIP_MAGIC = b"\x1f\x8b"
@@ -217,6 +220,15 @@ def copy_stream(stream: IO[bytes], target: Path) -> None:
 def plain_text(data: bytes) -> bytes:
     """Return a text as UTF-8 without a byte order mark."""
     return b"".join(_convert_to_utf8(iter((data,))))
+
+
+def read_whole_text(path: Path) -> bytes:
+    """Return the `plain_text` of a file that is decoded as a whole; an OSError also if it is too large for that."""
+    with path.open("rb") as file:
+        data = file.read(MAX_WHOLE_BYTES + 1)
+    if len(data) > MAX_WHOLE_BYTES:
+        raise OSError(errno.EFBIG, f"larger than {MAX_WHOLE_BYTES >> 20} MiB")
+    return plain_text(data)
 
 
 def _salvage(decoder: "zlib._Decompress", data: bytes) -> bytes:

@@ -118,7 +118,12 @@ def test_damaged_measurements_are_noted_and_measured_again(outage):
     path, whole = outage / sidecar.MEASUREMENTS, analyse(RecordingSource(outage), UNSIMULATED)
     known = json.loads(path.read_text())
     reasons = ({"reasons": [known["reasons"][0] | part]} for part in ({"objects": []}, {"first_seen": "today"}))
-    for text in ("", "{}", *(json.dumps(known | part) for part in (*reasons, {"objects_since": 1e300}))):
+    request = (known["finished"] or known["unfinished"])[0]
+    changes = ({"pod_count": -1000}, {"pod_count": 10**400}, {"turns": [[0, 9e10]]}, {"held_since": 1e300})
+    requests = ({"finished": [request | change]} for change in changes)
+    downtimes = ({"downtimes": spans} for spans in ([[0, 9e10]], [[9, 1]], [[0, 1e9]] * 2, [[0, 0]] * 1000))
+    parts = (*reasons, *requests, *downtimes, {"objects_since": 1e300})
+    for text in ("", "{}", *(json.dumps(known | part) for part in parts)):
         path.write_text(text)
         report = analyse(RecordingSource(outage), UNSIMULATED)
         assert report.incidents == whole.incidents
