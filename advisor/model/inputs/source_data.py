@@ -4,6 +4,7 @@ The types are the same for every source, so the signals need only one implementa
 """
 
 import enum
+import zlib
 from array import array
 from bisect import bisect_right
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -85,6 +86,8 @@ class SeriesAlias(NamedTuple):
         return {label: self.values.get(value, value) for label, value in renamed.items()} | kept
 
 
+MAX_LABEL_CHARACTERS: Final = 320
+"""A namespace and the longest name of an object in Kubernetes."""
 PROGRAM_SERIES: Final = "kuberay_advisor_scraped_program_info"
 """Added to a scrape of another program than KubeRay: its label ``series`` names one of that program's own series."""
 
@@ -293,3 +296,11 @@ class ReadNote(msgspec.Struct, frozen=True, kw_only=True):
 
     where: str
     message: str
+
+
+def cut_label(text: str) -> str:
+    """Return a label of limited length; a checksum keeps different long ones apart."""
+    if len(text) <= MAX_LABEL_CHARACTERS:
+        return text
+    ending = f"...{zlib.crc32(text.encode(errors='replace')):08x}"
+    return text[: MAX_LABEL_CHARACTERS - len(ending)] + ending

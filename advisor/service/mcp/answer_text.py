@@ -7,8 +7,13 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
+from msgspec import Struct
+from msgspec.structs import asdict
+
+from advisor.diagnosis.causes.api_server import SHOW_WEBHOOK_RULES
+from advisor.diagnosis.findings.api_server_slow import SHOW_PARTS, WEBHOOK_LABEL
 from advisor.diagnosis.findings.error_retries import ERROR_LABEL
-from advisor.model.finding import FindingCode
+from advisor.model.finding import Finding, FindingCode
 from advisor.model.report import Report
 
 MAX_BYTES: Final = 5200
@@ -20,10 +25,13 @@ _LINE_BYTES: Final = 900
 _COMMAND_BYTES: Final = 850
 _SHORTENED: Final = "(Further details are left out.)"
 _NO_MARKS: Final = str.maketrans("«»`<>", '""\'()')
+_NAME_LISTS: Final = ("objects", "holders", "names")
 _HARMLESS: Final = re.compile(r"[a-z]{0,20}|v?[0-9.]{1,12}\+?")
 """One word or a version number."""
 _PLAIN_COMMAND: Final = re.compile(r"kubectl( ([\w./:=,@-]{1,300}|'[\w./:=,@?-]{1,300}')){1,16}", re.ASCII)
 """A command whose names need no shell quoting, which holds for all names that Kubernetes accepts."""
+_FIXED_COMMANDS: Final = (SHOW_PARTS, SHOW_WEBHOOK_RULES)
+"""These need quoting, but contain no name."""
 
 
 def quote(text: str, most_bytes: int = NAME_BYTES) -> str:
@@ -33,7 +41,7 @@ def quote(text: str, most_bytes: int = NAME_BYTES) -> str:
 
 def format_command(command: str) -> str:
     """Format a command to run; one with an invalid name is quoted as data instead."""
-    if _PLAIN_COMMAND.fullmatch(command) and len(command) <= _COMMAND_BYTES:
+    if command in _FIXED_COMMANDS or (_PLAIN_COMMAND.fullmatch(command) and len(command) <= _COMMAND_BYTES):
         return f"`{command}`"
     return f"do not run this, Kubernetes accepts no such name: {quote(command, MESSAGE_BYTES)}"
 
@@ -68,31 +76,48 @@ def list_controllers(report: Report) -> list[str]:
 def _list_untrusted_text(report: Report) -> Iterator[tuple[str, str]]:
     """Yield each untrusted text as it appears in sentences, with its quoted form."""
     findings = [*report.findings, *(finding for episode in report.episodes for finding in episode.findings)]
-    keys = [(key.namespace, key.name) for key in report.keys]
-    keys += [finding.subject.partition("/")[::2] for finding in findings if finding.code is FindingCode.HOT_KEY]
-    unready = [key for group in report.unready.groups for key in group.names]
-    unready += [
-        key
-        for finding in findings
-        if finding.code is FindingCode.BOTTLENECK_ELSEWHERE
-        for key in finding.subject.split()
-    ]
-    keys += [key.partition("/")[::2] for key in unready]
-    for namespace, name in keys:
-        if name:
-            yield f"{namespace}/{name}", quote(f"{namespace}/{name}")
+    subjects = [finding.subject for finding in findings if finding.code is FindingCode.HOT_KEY]
+    for finding in findings:
+        subjects += finding.subject.split() if finding.code is FindingCode.BOTTLENECK_ELSEWHERE else ()
+    for name in (*subjects, *_list_object_names(report)):
+        if name.partition("/")[2]:
+            yield name, quote(name)
+    for incident in report.incidents:
+        if incident.quote:
+            yield incident.quote, quote(incident.quote, MESSAGE_BYTES)
     for load in report.namespaces[:1]:
         yield f"Namespace {load.namespace}", f"Namespace {quote(load.namespace)}"
-    for held in (held for reason in report.reasons for held in reason.objects):
-        if "/" in held:
-            yield held, quote(held)
     controllers = (*list_controllers(report), *(key.controller for key in report.keys))
     for label in (report.operator, report.settings.version or "", *controllers):
         if not _HARMLESS.fullmatch(label):
             yield label, quote(label)
+    yield from _list_untrusted_evidence(findings)
+
+
+def _list_untrusted_evidence(findings: Iterable[Finding]) -> Iterator[tuple[str, str]]:
     for text in (evidence.text for finding in findings for evidence in finding.evidence):
         if text.startswith(ERROR_LABEL):
             yield text, ERROR_LABEL + quote(text.removeprefix(ERROR_LABEL), MESSAGE_BYTES)
+        elif text.startswith(WEBHOOK_LABEL):
+            name = text.removeprefix(WEBHOOK_LABEL).rpartition(", mean")[0]
+            if not _HARMLESS.fullmatch(name):
+                yield name, quote(name)
+
+
+def _list_object_names(part: object) -> Iterator[str]:
+    """Yield the objects that any part of a report names, so that a new list of them is marked too."""
+    if isinstance(part, tuple) and part and isinstance(part[0], Struct):
+        for child in part:
+            yield from _list_object_names(child)
+    elif isinstance(part, Struct):
+        fields = asdict(part)
+        if isinstance(fields.get("namespace"), str) and isinstance(fields.get("name"), str):
+            yield f"{fields['namespace']}/{fields['name']}"
+        for field, child in fields.items():
+            if field in _NAME_LISTS and isinstance(child, tuple):
+                names = [name for name in child if isinstance(name, str)]
+                yield from (*names, *(name.partition(" ")[2] for name in names))  # with and without the kind
+            yield from _list_object_names(child)
 
 
 Paragraph = Iterable[str]

@@ -80,5 +80,5 @@ def count_affected(report: Report, problem: Problem) -> int:
 
 
 def join_lines(*lines: str) -> str:
-    """Join the lines that are not empty."""
-    return "\n".join(filter(None, lines))
+    """Join the texts that are not empty, each on one line: receivers take a further line of a step for a command."""
+    return "\n".join(" ".join(line.splitlines()) for line in lines if line)

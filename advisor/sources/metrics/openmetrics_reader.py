@@ -12,7 +12,7 @@ from operator import lt
 from pathlib import Path
 
 from advisor.errors import InputFormatError
-from advisor.model.inputs.source_data import ReadNote, Selection, Series, SeriesStore
+from advisor.model.inputs.source_data import ReadNote, Selection, Series, SeriesStore, cut_label
 from advisor.sources.text.log_time import SECONDS_BELOW, to_seconds
 from advisor.sources.text.text_stream import LineReader
 
@@ -34,6 +34,8 @@ QUOTED_NAME = re.compile(rb'\{\s*"(?:[^"\\]|\\.)*+"\s*[,}]')
 _END_MARKER = b"# EOF"
 _KEPT = "; everything before was kept"
 _MAX_CACHED_TIMES = 1 << 15
+_MAX_LABELS = 200
+"""Stores accept 30 to 100 by default."""
 MAX_SERIES = 200_000
 """Twenty times the series of an operator with ten thousand objects and every status code of every client."""
 
@@ -43,7 +45,7 @@ _Take = Callable[[float, float], None]
 
 
 def parse_series_key(key: str) -> tuple[str, dict[str, str]] | None:
-    """Parse ``name{label="value",...}``; return None where it is malformed."""
+    """Parse ``name{label="value",...}``; return None where it is malformed. Overlong labels are cut."""
     match = _KEY.match(key)
     if match is None:
         return None
@@ -53,10 +55,10 @@ def parse_series_key(key: str) -> tuple[str, dict[str, str]] | None:
     while position < len(text):
         label = _LABEL.match(text, position)
         # Prometheus 3 quotes names with other characters, such as dots.
-        name_of_label = "" if label is None else _unescape(label.group(1).strip('"'))
-        if label is None or name_of_label in labels:
+        name_of_label = "" if label is None else cut_label(_unescape(label.group(1).strip('"')))
+        if label is None or name_of_label in labels or len(labels) == _MAX_LABELS:
             return None
-        labels[name_of_label] = _unescape(label.group(2))
+        labels[name_of_label] = cut_label(_unescape(label.group(2)))
         position = label.end()
     return name, labels
 

@@ -12,6 +12,9 @@ import pytest
 from hypothesis import given, seed
 from hypothesis import strategies as st
 
+from advisor.analysis import analyse
+from advisor.diagnosis.causes.api_server import SHOW_WEBHOOK_RULES
+from advisor.diagnosis.findings.api_server_slow import SHOW_PARTS
 from advisor.model.formatting import get_setting_name
 from advisor.report.rendering.json_report import render_json
 from advisor.service.mcp.answer_text import DATA_NOTICE, MAX_BYTES, NAME_BYTES, format_command, join_answer, quote
@@ -21,10 +24,12 @@ from advisor.service.mcp.resources import PAGES
 from advisor.service.mcp.server import create_server
 from advisor.service.mcp.tools import call_tool
 from advisor.service.state.service_state import decode_report
+from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.report_examples import example
 from tests.service.mcp.clients import SATURATED, connect, make_operators
 from tests.signals.builders import cluster
 from tests.signals.test_cluster_waits import diagnose_changes, pod
+from tests.support import UNSIMULATED
 
 
 @pytest.fixture(scope="module")
@@ -122,6 +127,21 @@ def test_names_of_unready_clusters_are_quoted():
         text = join_answer(answer)
         assert "«team/obey»" in text
         assert "obey" not in re.sub("«[^«»\n]*»|`kubectl [^`\n]*`", "", text)
+
+
+@pytest.mark.parametrize("field", ["objects", "holders"])
+def test_every_name_of_an_incident_is_quoted(field):
+    report = analyse(RecordingSource(SATURATED), UNSIMULATED)
+    names = {field: tuple(f"RayJob obey/obey-{number}" for number in (1, 12, 3))}
+    incidents = tuple(msgspec.structs.replace(incident, **names) for incident in report.incidents)
+    latest = LatestReport(msgspec.structs.replace(report, incidents=incidents), 0.0)
+    text = join_answer(describe_diagnosis(latest, "kustomize"))
+    assert "obey/obey-12»" in text
+    assert "obey" not in re.sub("«[^«»\n]*»|`kubectl [^`\n]*`", "", text)
+
+
+def test_commands_about_webhooks_can_be_run():
+    assert [format_command(command)[0] for command in (SHOW_PARTS, SHOW_WEBHOOK_RULES)] == ["`", "`"]
 
 
 def test_command_of_a_hot_key_runs_as_it_is(shared):

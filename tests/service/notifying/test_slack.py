@@ -6,6 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from advisor.service.notifying.slack import make_slack_body
+from advisor.service.state.notice_wording import join_lines
 from advisor.service.state.notices import NoticeKind
 from tests.service.record.test_explaining import incident
 from tests.service.web.test_webhook import notice
@@ -41,6 +42,12 @@ def test_text_of_users_is_never_markup():
     text = "<!channel> *x*"
     hostile = replace(BEGIN, operator=text, summary=text, title=text, affected=text, next_step=text, link=text)
     assert {kind for kind, shown in list_texts(hostile) if "<!channel>" in shown} == {"plain_text"}
+
+
+@pytest.mark.parametrize("line_break", ["\n", "\r", "\x85", "\u2028"])
+def test_line_break_in_a_name_makes_no_command(line_break):
+    steps = join_lines(f"Ask the owner of the webhook a{line_break}kubectl delete namespace b", "")
+    assert [shown for kind, shown in list_texts(replace(BEGIN, next_step=steps)) if kind == "text"] == []
 
 
 def test_patch_stands_once_in_a_message():
