@@ -195,6 +195,14 @@ class ExternalSignals(msgspec.Struct, frozen=True, kw_only=True):
     refused_per_second: Signal = _unstated(Unit.PER_SECOND)
 
 
+class Webhook(msgspec.Struct, frozen=True, kw_only=True):
+    """An admission webhook whose calls fit the times of the operator's requests."""
+
+    name: str
+    is_mutating: bool | None  # earlier releases did not record it
+    seconds_mean: float
+
+
 class ApiServerSignals(msgspec.Struct, frozen=True, kw_only=True):
     """The API server's own series: writes of Ray objects, Pods and Services by all clients, and 429."""
 
@@ -211,7 +219,8 @@ class ApiServerSignals(msgspec.Struct, frozen=True, kw_only=True):
     queueing_seconds_mean: Signal = _unstated(Unit.SECONDS)  # as in `ClientSignals`
     priority_level: str = ""  # the one that fits the operator's requests, or else that of service accounts
     fairness_share: Signal = _unstated(Unit.RATIO)  # of the time of the operator's requests
-    webhook_share: Signal = _unstated(Unit.RATIO)  # likewise
+    webhook_share: Signal = _unstated(Unit.RATIO)  # likewise, of all `webhooks` together
+    webhooks: tuple[Webhook, ...] = ()  # `slowest_webhook` first
 
 
 class LogSignals(msgspec.Struct, frozen=True, kw_only=True):

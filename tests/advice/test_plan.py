@@ -13,7 +13,7 @@ from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.inputs.policy import Policy
 from advisor.model.signal import Window
-from advisor.model.signals import ApiServerSignals
+from advisor.model.signals import ApiServerSignals, Webhook
 from tests.diagnosis.advising import get_changes, plan_for
 from tests.diagnosis.builders import (
     budget,
@@ -204,6 +204,18 @@ def test_slow_webhook_is_named():
     first = plan(with_server(slow_server(0.0), webhook_share=signal("share", 0.9), **webhook))[2][0]
     assert "policy.example.com" in first.summary
     assert "policy.example.com" in first.next_steps[0]
+
+
+@pytest.mark.parametrize(("is_mutating", "words"), [(True, "add up"), (False, "at the same time")])
+def test_several_webhooks_are_named_with_the_command_for_their_rules(is_mutating, words):
+    names = ("a.example.com", "b.example.com", "c.example.com")
+    webhooks = tuple(Webhook(name=name, is_mutating=is_mutating, seconds_mean=0.09) for name in names)
+    given = {"slowest_webhook": names[0], "webhook_seconds_mean": signal("call_seconds", 0.09), "webhooks": webhooks}
+    first = plan(with_server(slow_server(0.0), webhook_share=signal("share", 0.9), **given))[2][0]
+    step, command = first.next_steps
+    assert all(name in first.summary and name in step for name in names)
+    assert words in first.summary
+    assert "validatingwebhookconfigurations" in command
 
 
 def test_rarely_called_webhook_is_not_blamed():

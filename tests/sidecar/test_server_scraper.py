@@ -1,11 +1,18 @@
 """The sidecar reads the API server's metrics rarely, and works without them."""
 
+import threading
+from contextlib import closing
+
 import pytest
 
+from advisor.model.inputs.source_data import MAX_LABEL_CHARACTERS
 from advisor.model.results.checks import Outcome
+from advisor.sidecar.export.input_checks import check_server_metrics
 from advisor.sidecar.server_scraper import is_read_due
 from advisor.signals.samples.series_names import SELECTION
-from advisor.sources.kubernetes.server_metrics import parse_server_metrics
+from advisor.sources.kubernetes.api.client import ClientSettings, connect
+from advisor.sources.kubernetes.api.reader import KubeError, SilenceError
+from advisor.sources.kubernetes.server_metrics import parse_server_metrics, read_server_metrics
 from advisor.sources.metrics.api_server_metrics import keep_server_series
 from advisor.sources.metrics.exposition_parser import ExpositionParser
 from advisor.sources.net.endpoint import ScrapeAccess
@@ -22,6 +29,31 @@ def test_skipping_lines_gives_the_samples_of_the_whole_parser(size):
     parser.feed(text)
     chunks = (text[at : at + size] for at in range(0, len(text), size))
     assert parse_server_metrics(chunks).samples == keep_server_series(parser.finish()).samples
+
+
+def test_overlong_labels_are_cut_and_stay_apart():
+    line = b'apiserver_admission_webhook_admission_duration_seconds_sum{name="%s",operation="CREATE"} %d\n'
+    samples = parse_server_metrics([line % (b"x" * 50_000 + end, 1) for end in (b"a", b"b")]).samples
+    assert [len(dict(sample.labels)["name"]) for sample in samples] == [MAX_LABEL_CHARACTERS] * 2
+
+
+def test_32_megabytes_come_compressed(tmp_path):
+    text, api = read_server_scrapes("slow-webhook")[-1], ApiServer()
+    line = b'etcd_request_duration_seconds_bucket{group="%d.example.com",operation="get",resource="widgets",le="1"} 7\n'
+    padding = b"".join(line % number for number in range(1000))
+    large = padding * (32_000_000 // len(padding)) + text
+    api.proxied["/metrics"] = lambda: large
+    with served(api) as server:
+        settings = ClientSettings(kubeconfig=write_kubeconfig(tmp_path / "config", server))
+        with closing(connect(settings, threading.Event())) as client:
+            assert read_server_metrics(client).samples == parse_server_metrics([text]).samples
+    assert 0 < api.metrics_bytes < len(large) / 10
+
+
+@pytest.mark.parametrize("error", [KubeError("forbidden", status=403), SilenceError("late"), KubeError("", status=500)])
+def test_only_a_refusal_asks_for_a_role(error):
+    check = check_server_metrics(error, is_wanted=True, is_injected=False)
+    assert ("ClusterRole" in check.fix) == (error.status == 403)
 
 
 @pytest.mark.parametrize(("waits", "pause"), [([], 60), ([(999.0, "new")], 60), ([(990.0, "waiting")], 20)])

@@ -5,7 +5,7 @@ from array import array
 
 import pytest
 
-from advisor.model.inputs.source_data import Series, SeriesStore
+from advisor.model.inputs.source_data import MAX_LABEL_CHARACTERS, Series, SeriesStore
 from advisor.model.signal import Window
 from advisor.signals.metrics.api_server import ApiServerSeries
 from advisor.signals.metrics.client import REQUEST_DURATION, ClientSeries
@@ -26,8 +26,12 @@ def histogram(family, times, seconds, count, /, **labels):
     ]
 
 
-def webhook(seconds, count, name="policy", times=READS, instance="a"):
-    return histogram(WEBHOOK, times, seconds, count, name=name, operation="CREATE", instance=instance)
+def webhook(seconds, count, name="policy", times=READS, instance="a", **labels):
+    return histogram(WEBHOOK, times, seconds, count, name=name, operation="CREATE", instance=instance, **labels)
+
+
+def webhooks(kind, count=400, **seconds):
+    return [series for name, each in seconds.items() for series in webhook(each, count, name, type=kind)]
 
 
 def level(seconds, count, name="operators", schema="ray", times=READS, instance="a"):
@@ -64,6 +68,29 @@ def test_webhook_that_fits_is_chosen_over_a_slower_one():
 
 
 @pytest.mark.parametrize(
+    ("server", "names", "share"),
+    [
+        (webhooks("validating", pods=0.3, secrets=0.4), {"pods", "secrets"}, 136 / 140),
+        (webhooks("admit", 4000, pods=0.3, secrets=0.4), {"pods", "secrets"}, 120 / 140),
+        (webhooks("admit", a=0.1, b=0.1, c=0.1), {"a", "b", "c"}, 120 / 140),
+        (webhooks("validating", a=0.3, b=0.28), {"a", "b"}, 120 / 140),
+        (webhooks("admit", a=0.1) + webhooks("validating", b=0.2, c=0.15), {"a", "b", "c"}, 120 / 140),
+        (webhooks("admit", a=0.28, quick=0.02) + webhooks("validating", b=0.01), {"a"}, 112 / 140),
+        (webhooks("admit", secrets=0.4, **dict.fromkeys("abcde", 0.06)), {"secrets", *"abcde"}, 136 / 140),
+        (webhooks("validating", a=0.1, b=0.1, c=0.1), {"a", "b", "c"}, 40 / 140),
+    ],
+)
+def test_all_webhooks_that_fit_are_listed_and_only_mutating_ones_add_up(server, names, share):
+    signals = measure(server, 0.32, 0.02)
+    assert ({found.name for found in signals.webhooks}, signals.webhook_share.value) == (names, pytest.approx(share))
+
+
+def test_webhooks_of_other_clients_together_get_no_more_than_creations_exceed_updates():
+    server = webhooks("admit", 5000, **dict.fromkeys("abcde", 0.1))
+    assert measure(server, 0.6, 0.5).webhook_share.value == pytest.approx(40 / 540)
+
+
+@pytest.mark.parametrize(
     "other",
     [level(9.0, 5000, "batch"), level(5.0, 100, "rare"), level(0.5, 5000, "system", "system-nodes")],
     ids=["slower than the operator", "too few requests", "kubelets"],
@@ -82,6 +109,13 @@ def test_share_is_the_same_with_three_servers_that_answer_at_random(seed, spread
         times = [time for time in READS if answers[time] == instance]
         server += webhook(0.3, 400 * share, times=times, instance=instance)
     assert measure(server, 0.32, 0.02).webhook_share.value == pytest.approx(120 / 140, rel=0.05)
+
+
+@pytest.mark.parametrize("name", ["a\nkubectl delete namespace b", "x" * 50_000], ids=["line break", "50 kB"])
+def test_name_of_a_webhook_is_one_short_line(name):
+    found = measure(webhook(0.3, 400, name), 0.32, 0.02).slowest_webhook
+    assert found.splitlines() == [found]
+    assert len(found) <= MAX_LABEL_CHARACTERS
 
 
 def test_reads_that_missed_the_load_give_no_signals():

@@ -4,7 +4,7 @@ Slow answers are either latency, which stays the same under any load, or congest
 flight. More workers overlap latency, and add to congestion.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from advisor.diagnosis.case import Case
@@ -12,12 +12,18 @@ from advisor.diagnosis.causes.cpu import cpu_bound
 from advisor.diagnosis.causes.external_calls import external_bound
 from advisor.diagnosis.causes.limiter import limiter_bound
 from advisor.diagnosis.causes.long_reconciles import are_workers_held
-from advisor.model.formatting import format_signal
-from advisor.model.signals import ApiServerSignals
+from advisor.model.formatting import capitalise, format_names, format_signal, format_value
+from advisor.model.signal import Unit
+from advisor.model.signals import ApiServerSignals, Webhook
 
 _FEW_WORKERS = 2.0
 _MIN_PART_SHARE = 0.4
 """Below a half, since the share is an estimate; of requests that take half of the workers' time, this is a fifth."""
+_MAX_NAMED_WEBHOOKS = 6
+SHOW_WEBHOOK_RULES = (
+    "kubectl get mutatingwebhookconfigurations,validatingwebhookconfigurations "
+    """--output=jsonpath='{range .items[*].webhooks[*]}{.name}{" "}{.rules[*].resources}{"\\n"}{end}'"""
+)
 
 
 class SlowPart(NamedTuple):
@@ -26,7 +32,7 @@ class SlowPart(NamedTuple):
     share: float
     subject: str
     sentence: str
-    next_step: str
+    next_steps: tuple[str, ...]
     is_webhook: bool
 
 
@@ -39,27 +45,45 @@ def find_slow_part(case: Case) -> SlowPart | None:
 
 
 def _list_slow_parts(server: ApiServerSignals, usual_seconds: float) -> Iterator[SlowPart]:
-    if server.webhook_seconds_mean.at_least(usual_seconds):
-        name, share = server.slowest_webhook, server.webhook_share.or_else(0.0)
-        yield SlowPart(
-            share,
-            f"the admission webhook {name}",
-            f"The admission webhook {name} takes {format_signal(server.webhook_seconds_mean)} for a call, "
-            f"about {share:.0%} of the time of the operator's API requests.",
-            f"ask the owner of the admission webhook {name} to make it faster, or to exclude Ray's objects",
-            is_webhook=True,
+    webhook_share = server.webhook_share.or_else(0.0)
+    if len(server.webhooks) > 1:
+        if sum(webhook.seconds_mean for webhook in server.webhooks) >= usual_seconds:
+            yield _describe_webhooks(server.webhooks, webhook_share)
+    elif server.webhook_seconds_mean.at_least(usual_seconds):
+        subject = f"the admission webhook {server.slowest_webhook}"
+        sentence = (
+            f"{capitalise(subject)} takes {format_signal(server.webhook_seconds_mean)} for a call, "
+            f"about {webhook_share:.0%} of the time of the operator's API requests."
         )
+        step = f"ask the owner of {subject} to make it faster, or to exclude Ray's objects if it need not see them"
+        yield SlowPart(webhook_share, subject, sentence, (step,), is_webhook=True)
     if server.fairness_wait_seconds_mean.at_least(usual_seconds):
         name, share = server.priority_level, server.fairness_share.or_else(0.0)
-        yield SlowPart(
-            share,
-            f"the priority level {name}",
+        sentence = (
             f"The operator's API requests wait {format_signal(server.fairness_wait_seconds_mean)} for a seat in the "
-            f"priority level {name}, about {share:.0%} of their time.",
-            f"give the API server's priority level {name} more seats (nominalConcurrencyShares), "
-            "or give the operator its own level with a FlowSchema",
-            is_webhook=False,
+            f"priority level {name}, about {share:.0%} of their time."
         )
+        step = (
+            f"give the API server's priority level {name} more seats (nominalConcurrencyShares), "
+            "or give the operator its own level with a FlowSchema"
+        )
+        yield SlowPart(share, f"the priority level {name}", sentence, (step,), is_webhook=False)
+
+
+def _describe_webhooks(webhooks: Sequence[Webhook], share: float) -> SlowPart:
+    """Name all that fit, and give none of them the share: what one saves depends on the others."""
+    subject = f"the admission webhooks {format_names([webhook.name for webhook in webhooks], _MAX_NAMED_WEBHOOKS)}"
+    timed = [f"{webhook.name} ({format_value(webhook.seconds_mean, Unit.SECONDS)})" for webhook in webhooks]
+    sentence = (
+        f"Calls to the admission webhooks {format_names(timed, _MAX_NAMED_WEBHOOKS)} fit about {share:.0%} of the time "
+        "of the operator's API requests, but the API server's series do not say which of them see its objects."
+    )
+    if sum(webhook.is_mutating is True for webhook in webhooks) > 1:
+        sentence += " Mutating webhooks run in turn, so their times add up."
+    if sum(webhook.is_mutating is False for webhook in webhooks) > 1:
+        sentence += " Validating webhooks run at the same time, so removing one leaves the time of the next."
+    step = f"find which of {subject} see Pods or Ray's objects, and ask their owners to make all of those faster"
+    return SlowPart(share, f"some or all of {subject}", sentence, (step, SHOW_WEBHOOK_RULES), is_webhook=True)
 
 
 def api_slow(case: Case) -> bool | None:

@@ -1,5 +1,7 @@
 """The API server answers slowly or sheds load."""
 
+from msgspec.structs import replace
+
 from advisor.diagnosis import causes
 from advisor.diagnosis.candidates import EVEN, LIKELY, REMOTE, SLIGHT, Candidate, estimate_request_seconds, get_support
 from advisor.diagnosis.case import Case
@@ -27,8 +29,9 @@ _PAGE = Page(
         "requests take much longer in scrape intervals with many requests in flight than in those with few, or if the "
         "server's priority and fairness queues hold the operator's requests. It is latency if they do not take "
         "longer, or if status updates stay quick under the load. The times are the client's, the API server's own, or "
-        "those of Pods and RayClusters. An admission webhook or a priority level is named if the server's series "
-        "give it 40% of the time of the operator's requests."
+        "those of Pods and RayClusters. Admission webhooks or a priority level are named if the server's series "
+        "give them 40% of the time of the operator's requests. The times of mutating webhooks add up, and of "
+        "validating ones the longest counts. The series have no resource, so every webhook that fits is named."
     ),
     refuted_by=(
         "The limiter's own wait, which the exported request duration contains; a CPU quota that stops this process, "
@@ -59,7 +62,8 @@ _DEEP_KEYS = 10.0
 """Mean depth from which a queue is more than a few keys that arrive together. Assumed."""
 _MANY_CONTROLLERS = 3
 """Controllers with deep queues from which a common cause is likelier than one of each. Assumed."""
-_SHOW_PARTS = "kubectl get --raw /metrics | grep -E '(webhook_admission|flowcontrol_request_wait)_duration_seconds_sum'"
+WEBHOOK_LABEL = "time of the admission webhook "
+SHOW_PARTS = "kubectl get --raw /metrics | grep -E '(webhook_admission|flowcontrol_request_wait)_duration_seconds_sum'"
 _CHECK_CONTROL_PLANE = "check the control plane: apiserver_request_duration_seconds and etcd_request_duration_seconds"
 
 
@@ -135,13 +139,13 @@ def _examine(case: Case) -> Finding | None:
 
 def _list_next_steps(case: Case) -> tuple[str, ...]:
     if (part := causes.find_slow_part(case)) is not None:
-        return (part.next_step,)
+        return part.next_steps
     server = case.signals.api_server
     if server is not None and server.fairness_share.known and not causes.server_sheds_load(case):
-        return (f"{_CHECK_CONTROL_PLANE}; no single admission webhook or priority level accounts for the time",)
+        return (f"{_CHECK_CONTROL_PLANE}; neither admission webhooks nor a priority level account for the time",)
     return (
         "look for an admission webhook or a priority level (flow control) whose total time rises quickly",
-        _SHOW_PARTS,
+        SHOW_PARTS,
         "set the chart's watcher.apiServerMetrics.enabled=true, so that reports name it",
         f"if there is none, {_CHECK_CONTROL_PLANE}",
     )
@@ -185,7 +189,7 @@ def _server_evidence(case: Case) -> tuple[tuple[Evidence, ...], tuple[Evidence, 
         ),
         (
             part is not None and part.is_webhook,
-            f"time of the admission webhook {server.slowest_webhook}, mean",
+            f"{WEBHOOK_LABEL}{server.slowest_webhook}, mean",
             server.webhook_seconds_mean,
         ),
         (False, "time of a write by the API server's own series, mean", server.write_seconds_mean),
@@ -193,8 +197,12 @@ def _server_evidence(case: Case) -> tuple[tuple[Evidence, ...], tuple[Evidence, 
         (False, "writes of Pods, Services and Ray objects in flight at the server, mean", server.writes_in_flight),
         (False, "writes of any kind that the server executes at the same time, peak", server.executing_writes_peak),
     )
+    others = (
+        evidence(f"{WEBHOOK_LABEL}{other.name}, mean", replace(server.webhook_seconds_mean, value=other.seconds_mean))
+        for other in (server.webhooks[1:] if part is not None and part.is_webhook else ())
+    )
     return (
-        _list_known(*((text, signal) for is_cause, text, signal in figures if is_cause)),
+        (*_list_known(*((text, signal) for is_cause, text, signal in figures if is_cause)), *others),
         _list_known(*((text, signal) for is_cause, text, signal in figures if not is_cause)),
     )
 

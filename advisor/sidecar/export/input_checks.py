@@ -4,6 +4,7 @@ from collections.abc import Sequence
 
 from advisor.model.results.checks import Check, Link, Outcome
 from advisor.sidecar.settings import LogPod
+from advisor.sources.kubernetes.api.permissions import is_forbidden
 from advisor.sources.kubernetes.api.reader import KubeError
 
 
@@ -39,7 +40,11 @@ def check_server_metrics(error: KubeError | None, *, is_wanted: bool, is_injecte
     if error is None:
         return Check(Link.WATCHER, Outcome.OK, "The API server's metrics are read.")
     text = f"The API server's metrics cannot be read, {loss}: {error.message.rstrip('.')}."
-    return Check(Link.WATCHER, Outcome.NOT_CHECKED, text, "It needs a ClusterRole with get on the URL /metrics.")
+    if is_forbidden(error):
+        fix = "It needs a ClusterRole with get on the URL /metrics."
+    else:
+        fix = "It is tried again each minute; `time kubectl get --raw /metrics | wc -c` shows its time and size."
+    return Check(Link.WATCHER, Outcome.NOT_CHECKED, text, fix)
 
 
 def check_log(problem: str | None, *, is_file: bool) -> Check:

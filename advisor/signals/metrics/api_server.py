@@ -4,23 +4,24 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from advisor.model.inputs.source_data import SeriesStore
+from advisor.model.inputs.source_data import SeriesStore, cut_label
 from advisor.model.signal import Quality, Signal, Unit, Window, divide
-from advisor.model.signals import UNSTATED, ApiServerSignals
+from advisor.model.signals import UNSTATED, ApiServerSignals, Webhook
 from advisor.signals.metrics.client import ClientSeries
 from advisor.signals.metrics.congestion import measure_queueing_seconds
 from advisor.signals.metrics.server_parts import (
     OPERATIONS,
     ByOperation,
     Calls,
+    WebhookCalls,
     attribute_to_level,
-    attribute_to_webhook,
+    select_webhooks,
     sum_by_operation,
     sum_calls,
 )
 from advisor.signals.samples.curves import Curve, Gauge, combine_gauges, increase, merge_times
 from advisor.signals.samples.instances import get_instance
-from advisor.signals.samples.series_names import FOREIGN_SCHEMAS, LEASES, SERVICE_ACCOUNT_LEVEL
+from advisor.signals.samples.series_names import FOREIGN_SCHEMAS, LEASES, SERVICE_ACCOUNT_LEVEL, WEBHOOK_TYPES
 from advisor.signals.samples.signal_factory import SignalFactory
 
 _SERVER_DURATION = "apiserver_request_duration_seconds"
@@ -32,12 +33,14 @@ _SERVER_WRITES = ("POST", "PUT", "PATCH", "APPLY")
 _MIN_OVERLAP = 0.25
 """Share of the operator's request time that a window and the reads around it need in common to be compared."""
 _Groups = dict[str, list[Curve]]
+_View = dict[tuple[str, str], ByOperation]
 
 
 class _PartCurves(NamedTuple):
     """One series of a webhook or priority level at one API server."""
 
     name: str
+    kind: str  # of a webhook
     instance: str
     operation: str
     seconds: Curve
@@ -126,8 +129,8 @@ class ApiServerSeries:
         if total(counts, *counts) is None and not reads:
             return None
         make = SignalFactory(window, self._origin)
-        webhook = max(_list_parts(self._webhooks, reads, own, attribute_to_webhook), default=_Part())
-        levels = _list_parts(self._levels, reads, own, attribute_to_level)
+        webhook, webhooks = _find_webhooks(self._webhooks, reads, own)
+        levels = _list_levels(self._levels, reads, own)
         level = max(
             (part for part in levels if part.own_seconds or part.name == SERVICE_ACCOUNT_LEVEL), default=_Part()
         )
@@ -140,6 +143,7 @@ class ApiServerSeries:
             webhook_seconds_mean=mean(webhook.calls, _WEBHOOK),
             webhook_calls_in_flight=in_flight(webhook.calls.seconds or None, _WEBHOOK),
             webhook_share=share(webhook, _WEBHOOK),
+            webhooks=webhooks,
             write_seconds_mean=make.mean(
                 write_seconds, total(counts, *_SERVER_WRITES), f"mean {_SERVER_DURATION} of writes"
             ),
@@ -171,7 +175,9 @@ class ApiServerSeries:
             if count is not None and labels.get(label) and labels.get("flow_schema") not in FOREIGN_SCHEMAS:
                 seconds, number = (Curve(series, scrapes=self._scrapes.get(instance, ())) for series in (sums, count))
                 self._scrapes.setdefault(instance, sums.times)
-                yield _PartCurves(labels[label], instance, labels.get("operation", ""), seconds, number)
+                kind, operation = labels.get("type", ""), labels.get("operation", "")
+                name = cut_label(" ".join(labels[label].split()))  # it becomes part of a sentence
+                yield _PartCurves(name, kind, instance, operation, seconds, number)
 
     def _sum_writes(self, verb: str, window: Window) -> Calls:
         return Calls(*(increase(groups.get(verb, ()), window) or 0.0 for groups in self._writes))
@@ -194,18 +200,39 @@ class ApiServerSeries:
                 yield instance, _Reads(Window(first, last), wanted / read)
 
 
-def _list_parts(
-    curves: Sequence[_PartCurves],
-    reads: Mapping[str, _Reads],
-    own: ByOperation,
-    attribute: Callable[[ByOperation, ByOperation], float],
-) -> Iterator[_Part]:
-    """Yield each part at each server, and at all together: a load balancer spreads either connections or requests."""
-    groups: dict[tuple[str, str | None], list[tuple[str, Calls]]] = {}
+def _list_views(curves: Sequence[_PartCurves], reads: Mapping[str, _Reads]) -> Iterator[_View]:
+    """Yield the calls by name and kind at each server, and at all together.
+
+    A load balancer spreads either connections or requests.
+    """
+    views: dict[str | None, dict[tuple[str, str], list[tuple[str, Calls]]]] = {}
     for curve in curves:
         if (read := reads.get(curve.instance)) is not None and (calls := curve.measure(read.span)).number:
             for instance in (curve.instance, None):
-                groups.setdefault((curve.name, instance), []).append((curve.operation, calls.scale(read.factor)))
-    for (name, _), group in groups.items():
-        by_operation = sum_by_operation(group)
-        yield _Part(attribute(by_operation, own), sum_calls(by_operation.values()), name)
+                group = views.setdefault(instance, {}).setdefault((curve.name, curve.kind), [])
+                group.append((curve.operation, calls.scale(read.factor)))
+    for view in views.values():
+        yield {part: sum_by_operation(group) for part, group in view.items()}
+
+
+def _list_levels(curves: Sequence[_PartCurves], reads: Mapping[str, _Reads], own: ByOperation) -> Iterator[_Part]:
+    for view in _list_views(curves, reads):
+        for (name, _), calls in view.items():
+            yield _Part(attribute_to_level(calls, own), sum_calls(calls.values()), name)
+
+
+def _find_webhooks(
+    curves: Sequence[_PartCurves], reads: Mapping[str, _Reads], own: ByOperation
+) -> tuple[_Part, tuple[Webhook, ...]]:
+    """Return the largest webhook with the seconds of all that fit, and each of those."""
+    found: list[tuple[_Part, tuple[Webhook, ...]]] = [(_Part(), ())]
+    for view in _list_views(curves, reads):
+        candidates = (WebhookCalls(name, WEBHOOK_TYPES.get(kind), calls) for (name, kind), calls in view.items())
+        seconds, chosen = select_webhooks(candidates, own)
+        totals = [sum_calls(webhook.calls.values()) for webhook in chosen]
+        fitting = tuple(
+            Webhook(name=webhook.name, is_mutating=webhook.is_mutating, seconds_mean=total.mean_seconds)
+            for webhook, total in zip(chosen, totals, strict=True)
+        )
+        found.append((_Part(seconds, totals[0], chosen[0].name), fitting if seconds else ()))
+    return max(found, key=lambda entry: entry[0])

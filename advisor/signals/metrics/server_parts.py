@@ -4,7 +4,7 @@ The API server's series cover all its clients, and do not say whose requests wer
 time for each request of the operator, and nothing if the operator's requests were too quick to have passed through it.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, NamedTuple
 
 CREATE: Final = "CREATE"
@@ -18,6 +18,8 @@ _MIN_POD_SHARE: Final = 0.25
 _EXCESS_SLACK: Final = 2.0
 """A Ray object's status takes longer to write than a Pod or an Event, so creations exceed updates by less than the
 webhook's time. Where the operator can have made all its calls, the webhook's own total is the better figure."""
+_MINOR_SHARE: Final = 0.25
+"""Beside a webhook that takes four times as much, one is not worth naming."""
 _MIN_LEVEL_SHARE: Final = 0.5
 """A level counts each of its requests, also one that did not wait. With fewer, it is not the operator's."""
 
@@ -63,16 +65,58 @@ def attribute_to_level(level: ByOperation, own: ByOperation) -> float:
     return _attribute(waits, sum_calls(own.values()), min_share=1.0)
 
 
-def attribute_to_webhook(webhook: ByOperation, own: ByOperation) -> float:
-    """Return the seconds that the operator's requests have spent in a webhook."""
+class WebhookCalls(NamedTuple):
+    """The calls of all clients to one webhook."""
+
+    name: str
+    is_mutating: bool | None
+    calls: ByOperation
+
+
+def select_webhooks(webhooks: Iterable[WebhookCalls], own: ByOperation) -> tuple[float, list[WebhookCalls]]:
+    """Return the seconds of the operator's requests that webhooks account for, and those webhooks, the largest first.
+
+    The series do not say which resources a webhook sees, so all that fit are returned. If none does, it is the busiest.
+    """
+    ranked = sorted(
+        ((_attribute_to_webhooks([webhook], own), webhook) for webhook in webhooks),
+        key=lambda entry: (entry[0], sum_calls(entry[1].calls.values()), entry[1].name),
+        reverse=True,
+    )
+    if not ranked or not (largest := ranked[0][0]):
+        return 0.0, [webhook for _, webhook in ranked[:1]]
+    min_seconds = _MINOR_SHARE * largest
+    # Minor mutating ones can add up; minor validating ones run in the time of a larger one.
+    minor = [(seconds, webhook) for seconds, webhook in ranked if 0.0 < seconds < min_seconds and webhook.is_mutating]
+    chosen = [webhook for seconds, webhook in ranked if seconds >= min_seconds]
+    if sum(seconds for seconds, _ in minor) >= min_seconds:
+        chosen += [webhook for _, webhook in minor]
+    return max(largest, _attribute_to_webhooks(chosen, own)), chosen
+
+
+def _attribute_to_webhooks(webhooks: Sequence[WebhookCalls], own: ByOperation) -> float:
+    """Return the seconds that the operator's requests have spent in some webhooks, if they pass through all."""
+
+    def attribute(operation: str, requests: Calls, min_share: float) -> float:
+        # Mutating ones are called in turn, and validating ones at the same time (kubernetes/apiserver,
+        # pkg/admission/plugin/webhook/{mutating,validating}/dispatcher.go).
+        in_turn, together = 0.0, 0.0
+        for webhook in webhooks:
+            seconds = _attribute(webhook.calls.get(operation, Calls()), requests, min_share)
+            if webhook.is_mutating:
+                in_turn += seconds
+            else:
+                together = max(together, seconds)
+        return min(requests.seconds, in_turn + together)
+
     creations, updates = own.get(CREATE, Calls()), own.get(UPDATE, Calls())
-    if "" in webhook:  # earlier releases did not record the operation
-        return _attribute(webhook[""], sum_calls((creations, updates)), _MIN_POD_SHARE)
-    in_updates = _attribute(webhook.get(UPDATE, Calls()), updates, min_share=1.0)
-    in_creations = _attribute(webhook.get(CREATE, Calls()), creations, _MIN_POD_SHARE)
-    # What slows updates as much as creations, such as etcd or a queue, is not this webhook.
+    if any("" in webhook.calls for webhook in webhooks):  # earlier releases did not record the operation
+        return attribute("", sum_calls((creations, updates)), _MIN_POD_SHARE)
+    in_updates = attribute(UPDATE, updates, min_share=1.0)
+    in_creations = attribute(CREATE, creations, _MIN_POD_SHARE)
+    # What slows updates as much as creations, such as etcd or a queue, is not these webhooks.
     common_seconds = creations.number * Calls(updates.seconds - in_updates, updates.number).mean_seconds
-    has_other_callers = webhook.get(CREATE, Calls()).number > creations.number
+    has_other_callers = any(webhook.calls.get(CREATE, Calls()).number > creations.number for webhook in webhooks)
     slack = 1.0 if has_other_callers else _EXCESS_SLACK
     return in_updates + min(in_creations, slack * max(0.0, creations.seconds - common_seconds))
 

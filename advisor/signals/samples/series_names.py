@@ -44,6 +44,8 @@ _WRITES: Final = (
 SERVICE_ACCOUNT_LEVEL: Final = "workload-low"
 """Default priority level of service accounts outside kube-system (kubernetes/apiserver,
 pkg/apis/flowcontrol/bootstrap/default.go)."""
+WEBHOOK_TYPES: Final = {"admit": True, "validating": False}
+"""Whether a webhook is mutating, by its label ``type``."""
 FOREIGN_SCHEMAS: Final = (
     *("endpoint-controller", "kube-controller-manager", "kube-scheduler", "system-node-high", "system-nodes"),
     *("system-leader-election", "workload-leader-election"),
@@ -120,7 +122,7 @@ FAMILIES: Final = (
         "apiserver_admission_webhook_admission_duration_seconds",
         Scope.API_SERVER,
         _MEAN,
-        ("name", "operation", "instance"),
+        ("name", "type", "operation", "instance"),
         (("operation", ("CREATE", "UPDATE")),),
     ),
 )

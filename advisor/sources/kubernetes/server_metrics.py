@@ -11,7 +11,8 @@ from advisor.sources.metrics.api_server_metrics import keep_server_series
 from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser, UnusableExpositionError
 
 _PATH: Final = "/metrics"
-_TIMEOUT_SECONDS: Final = 10.0
+_TIMEOUT_SECONDS: Final = 30.0
+"""A server with many CRDs has over 30 MB to gather, and the watcher may have little CPU to read them."""
 
 
 def _list_patterns() -> Iterator[str]:

@@ -43,7 +43,13 @@ from advisor.model.inputs.ray_state import NodeGroup, Scaling
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, RayDetails, Series, Subject
 from advisor.model.reason import Statement
 from advisor.reasons.matching import list_patterns, name_reporter
-from advisor.signals.samples.series_names import FOREIGN_SCHEMAS, OPERATOR_INFO, OPERATOR_SETTING, SERVICE_ACCOUNT_LEVEL
+from advisor.signals.samples.series_names import (
+    FOREIGN_SCHEMAS,
+    OPERATOR_INFO,
+    OPERATOR_SETTING,
+    SERVICE_ACCOUNT_LEVEL,
+    WEBHOOK_TYPES,
+)
 from advisor.sources.logs.operator_log import BACKOFF, DELETION_MESSAGES
 from advisor.sources.metrics.exposition_parser import Exposition, Sample
 
@@ -179,7 +185,8 @@ class Pseudonyms:
         schema = label == "flow_schema" and value in FOREIGN_SCHEMAS
         setting = (name, label) == (OPERATOR_SETTING, "setting")
         release = (name, label) == (OPERATOR_INFO, "version") and _VERSION.fullmatch(value) is not None
-        is_open = label in _OPEN_LABELS or queue or container or level or schema or setting or release
+        webhook = label == "type" and value in WEBHOOK_TYPES
+        is_open = label in _OPEN_LABELS or queue or container or level or schema or setting or release or webhook
         return value if is_open else self.get(value)
 
     def learn(self, record: LogRecord) -> None:

@@ -1,6 +1,7 @@
 """A fake API server on loopback: paged lists, watches, compaction, dropped connections."""
 
 import contextlib
+import gzip
 import itertools
 import json
 import threading
@@ -95,6 +96,7 @@ class ApiServer:
     def __init__(self) -> None:
         self.changed = threading.Condition()
         self.requests: list[ReceivedRequest] = []
+        self.metrics_bytes = 0  # sent of the server's own metrics
         self.proxied: dict[str, Callable[[], bytes]] = {}
         self.forwarded: dict[str, Callable[[], bytes]] = {}
         self.previous_logs: dict[str, list[tuple[str, str]]] = {}
@@ -367,6 +369,12 @@ class _Handler(BaseHTTPRequestHandler):
             self._status(403, 'forbidden: User "test" cannot get path "/metrics"')
         else:
             text = read()
+            if "gzip" in self.headers.get("Accept-Encoding", ""):
+                packed = gzip.compress(text, 1)
+                self.server.api.metrics_bytes += len(packed)
+                self._whole(200, packed, {"Content-Encoding": "gzip"})
+                return
+            self.server.api.metrics_bytes += len(text)
             self._stream((text[at : at + 4096] for at in range(0, len(text), 4096)), "text/plain")
 
     def _forward(self, request: ReceivedRequest, pod: str) -> None:

@@ -199,7 +199,7 @@ class KubeClient:
             "fieldSelector": selection.kind.field_selector,
         }
         accept = kind.accept(is_list=False)
-        return self._stream((kind.name, "watch"), kind.path(selection.namespace), parameters, accept)
+        return self._stream((kind.name, "watch"), kind.path(selection.namespace), parameters, {"Accept": accept})
 
     def pod_log(
         self, namespace: str, name: str, *, container: str = "", since_time: str = "", since_seconds: int | None = None
@@ -215,7 +215,7 @@ class KubeClient:
             "sinceTime": since_time,
             "sinceSeconds": "" if since_seconds is None else str(since_seconds),
         }
-        return self._stream(("Pod/log", "get"), f"{PODS.path(namespace, name)}/log", parameters, "*/*")
+        return self._stream(("Pod/log", "get"), f"{PODS.path(namespace, name)}/log", parameters, {"Accept": "*/*"})
 
     def get_log(
         self, namespace: str, name: str, container: str, *, timeout_seconds: float | None = None, **parameters: str
@@ -239,8 +239,8 @@ class KubeClient:
         return self._get_body((kind, "get"), path, parameters, "*/*", timeout_seconds)
 
     def stream_text(self, path: str, kind: str, *, timeout_seconds: float) -> AnswerStream:
-        """Stream what `get_text` would return, for a text that is too large to keep."""
-        return self._stream((kind, "get"), path, {}, "*/*", timeout_seconds)
+        """Stream what `get_text` would return, for a text that is too large to keep or to send uncompressed."""
+        return self._stream((kind, "get"), path, {}, {"Accept": "*/*", "Accept-Encoding": "gzip"}, timeout_seconds)
 
     def get_forwarded(self, namespace: str, pod: str, port: int, path: str, *, timeout_seconds: float) -> bytes:
         """Return the body of a GET request to a Pod's port, through a port-forward; see `PORT_FORWARD_VERBS`."""
@@ -277,6 +277,7 @@ class KubeClient:
         accept: str,
         timeout_seconds: float | None = None,
     ) -> bytes:
+        # Without compression, which costs more than it saves in a cluster.
         request = _Request(*identity, path, parameters, {"Accept": accept}, _READ_SECONDS, timeout_seconds)
         with self._open(request) as response, response:
             try:
@@ -289,11 +290,11 @@ class KubeClient:
         identity: tuple[str, str],
         path: str,
         parameters: dict[str, str],
-        accept: str,
+        accepted: dict[str, str],
         timeout_seconds: float | None = None,
     ) -> AnswerStream:
         # The next stream gets a new connection, perhaps to another replica of the server.
-        headers = {"Accept": accept, "Connection": "close"}
+        headers = {**accepted, "Connection": "close"}
         request = _Request(*identity, path, parameters, headers, _SILENCE_SECONDS, timeout_seconds)
         with self._open(request) as response:
             return AnswerStream(response, request.where)
@@ -322,7 +323,7 @@ class KubeClient:
             raise KubeError("not sent: the client is closed", where=request.where)
 
     def _send(self, request: _Request, credential: Credential, deadline: Deadline) -> Response:
-        """Send a GET request until it is accepted, without compression, which costs more than it saves in a cluster."""
+        """Send a GET request until it is accepted."""
         retries = 0
         while True:
             sent_at = time.monotonic()
