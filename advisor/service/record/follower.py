@@ -39,6 +39,8 @@ CONTEXT_SECONDS: Final = MAX_BACKOFF_SECONDS + _SETTLING_SECONDS + CALM_SECONDS
 """The data before an unsettled wait that can decide it: a failed request may be retried only after the back-off."""
 MAX_NAMED_REQUESTS: Final = 500
 """An incident keeps this many of its requests, and only counts the others."""
+_MAX_REPEATED_SECONDS: Final = 3600.0
+"""An incident waits this long for a clock that was set back. Its end and its next phase are late by as much."""
 _GROUPS_PER_DOUBLING: Final = 8
 _ROUNDING_SECONDS: Final = 0.001
 """The times of an incident are rounded to this."""
@@ -100,6 +102,8 @@ class Follower:
         self._progress = progress or Progress()
         self._requests = KnownRequests(requests or {})
         self._last = last
+        self.is_repeating_time = False
+        """Whether the last reading came from a clock that was set back in an incident, and has not caught up."""
 
     @property
     def ongoing(self) -> Incident | None:
@@ -137,8 +141,8 @@ class Follower:
     def add_requests(self, recent: RecentRequests) -> Entry:
         """Take a sidecar's answer to the question for its requests since `answered_at`."""
         progress, now, counter = self._progress, recent.time, IntervalCounter()
-        if self._is_set_back(now):
-            return self._start_again()
+        if (entry := self._follow_clock(now)) is not None:
+            return entry
         before = progress.answered_at
         for request in self._requests.add_answer(recent, before, progress.watched_since):
             counter.add_request(request, now, self.objective)
@@ -164,8 +168,8 @@ class Follower:
     ) -> Entry | None:
         """Take the delay that metrics show; None if they show nothing new. Intervals end at ``until``."""
         progress, now = self._progress, measure.now
-        if self._is_set_back(now):
-            return self._start_again()
+        if (entry := self._follow_clock(now)) is not None:
+            return entry
         observed = self._select_conclusive(measure)
         if now <= self.observed_until or not observed:
             return None
@@ -197,8 +201,17 @@ class Follower:
             closed.append(MeasuredIncident(self._last, is_end_observed=False))
         return self._make_entry(closed, (), self._settle_estimates())
 
-    def _is_set_back(self, now: float) -> bool:
-        return now < self.observed_until - _SETTLING_SECONDS
+    def _follow_clock(self, now: float) -> Entry | None:
+        """Return the entry of a reading whose clock was set back; None for any other.
+
+        The record has that time already. So an incident stands as it is until the clock has caught up, as in a gap.
+        """
+        behind_seconds = self.observed_until - now
+        is_set_back = behind_seconds > (0.0 if self.is_repeating_time else _SETTLING_SECONDS)
+        self.is_repeating_time = is_set_back and self.ongoing is not None and behind_seconds <= _MAX_REPEATED_SECONDS
+        if self.is_repeating_time:
+            return self._make_entry((), (), ())
+        return self._start_again() if is_set_back else None
 
     def _start_again(self) -> Entry:
         """Forget the times of a clock that was set back, which would hide all that follows."""
@@ -323,7 +336,7 @@ class Follower:
 def _count_estimates(windows: Iterable[Window], measure: Measure, ranges: Sequence[DelayRange]) -> list[IntervalRow]:
     counter = IntervalCounter()
     for window in windows:
-        counter.add_estimates(window, measure.late, ranges)
+        counter.add_estimates(window, measure.late, ranges, measure.delay.objective)
     return counter.list_rows()
 
 

@@ -26,6 +26,8 @@ MAX_INTERVALS: Final = 480
 _BUCKETS_PER_DOUBLING: Final = 8
 """Percentiles are then within 4.5 % of the true value."""
 _SHORTEST_SECONDS: Final = 0.001
+_MIXED_LIMITS: Final = (0.0, 0.0)
+"""Those of an interval in which the objective was changed; no objective has them."""
 
 _Key = TypeVar("_Key")
 
@@ -42,9 +44,12 @@ class Interval(msgspec.Struct, omit_defaults=True):
     late_seconds: float = 0.0  # the part of it in which a request would have been late
     low_seconds: float = 0.0
     high_seconds: float = 0.0
+    limits: tuple[float, float] | None = None  # of the objective that decided what is late; earlier releases have none
 
     def add(self, other: "Interval") -> None:
         """Add another part of the same interval, or another interval."""
+        if other.limits is not None:
+            self.limits = other.limits if self.limits in (None, other.limits) else _MIXED_LIMITS
         _add_counts(self.requests, other.requests)
         _add_counts(self.late, other.late)
         _add_counts(self.delays, other.delays)
@@ -104,7 +109,9 @@ class IntervalCounter:
         _, end = request.get_longest_turn(now)
         seconds, one = request.get_delay_seconds(now), {request.category: 1}
         late = one if objective.is_late(request, now) else {}
-        counted = Interval(one, late, {_get_bucket(seconds): 1}, longest_seconds=round(seconds, 3))
+        counted = Interval(
+            one, late, {_get_bucket(seconds): 1}, longest_seconds=round(seconds, 3), limits=_get_limits(objective)
+        )
         for resolution in RESOLUTIONS_SECONDS:
             self._intervals[resolution, (math.ceil(end / resolution) - 1) * resolution].add(counted)
 
@@ -123,14 +130,16 @@ class IntervalCounter:
             # Its whole delay shows where the longest wait ends, and must not show again with a short one after that.
             earlier_seconds = 0.0 if (start, end) == longest else earlier_seconds + end - start
 
-    def add_estimates(self, window: Window, late: Sequence[LateWait], ranges: Iterable[DelayRange]) -> None:
+    def add_estimates(
+        self, window: Window, late: Sequence[LateWait], ranges: Iterable[DelayRange], objective: Objective
+    ) -> None:
         """Count a time that metrics have observed."""
         for interval, part in self._cut(window):
             waits = [wait for wait in late if wait.since < part.end and wait.until > part.start]
             # An operator that is down has no scrapes, and so no ranges.
             seconds = round(max((min(wait.until, part.end) - wait.since for wait in waits), default=0.0), 3)
             interval.add(Interval(estimated_seconds=part.seconds, late_seconds=sum_late_seconds(waits, part)))
-            interval.add(Interval(low_seconds=seconds, high_seconds=seconds))
+            interval.add(Interval(low_seconds=seconds, high_seconds=seconds, limits=_get_limits(objective)))
         for scraped, low_seconds, high_seconds in ranges:
             for interval, _ in self._cut(Window(max(scraped.start, window.start), min(scraped.end, window.end))):
                 interval.add(Interval(low_seconds=round(low_seconds, 3), high_seconds=round(high_seconds, 3)))
@@ -185,10 +194,27 @@ def make_chart(starts: range, by_start: Mapping[int, Interval], gaps: Iterable[W
     )
 
 
-def make_history(chart: DelayChart, intervals: Iterable[Interval], objective: Objective) -> DelayHistory:
-    """Return a chart with the figures of all its intervals."""
-    total = sum_intervals(intervals)
-    return DelayHistory(chart, total.make_delay(objective), _find_percentile(total.delays, 0.95, total.longest_seconds))
+def sum_judged(by_start: Mapping[int, Interval], objective: Objective) -> tuple[Interval, int | None]:
+    """Return the intervals since the objective was last changed as one, and the start of the last one before them.
+
+    A count of late requests cannot be judged again: the allowance for each request's Pods is not kept.
+    """
+    others = (start for start, interval in by_start.items() if interval.limits not in (None, _get_limits(objective)))
+    last = max(others, default=None)
+    return sum_intervals(interval for start, interval in by_start.items() if last is None or start > last), last
+
+
+def make_history(chart: DelayChart, by_start: Mapping[int, Interval], objective: Objective) -> DelayHistory:
+    """Return a chart with the figures of the intervals that the objective has judged."""
+    total, last_other = sum_judged(by_start, objective)
+    since = None if last_other is None else chart.bounds[chart.bounds.index(last_other) + 1]
+    p95_seconds = _find_percentile(total.delays, 0.95, total.longest_seconds)
+    return DelayHistory(chart, total.make_delay(objective), p95_seconds, since)
+
+
+def _get_limits(objective: Objective) -> tuple[float, float]:
+    """Return what decides whether a request is late; the ratio is applied when the counts are read."""
+    return objective.delay_seconds, objective.seconds_per_pod
 
 
 def _add_counts(counts: dict[_Key, int], more: Mapping[_Key, int]) -> None:

@@ -108,6 +108,7 @@ class DelayHistory(NamedTuple):
     chart: DelayChart
     delay: Delay | None
     p95_seconds: float | None
+    objective_since: float | None = None  # the figures begin here, if another objective has judged the time before
 
 
 class IncidentDetails(msgspec.Struct, frozen=True, kw_only=True):

@@ -133,6 +133,7 @@ class Recorder:
         known, analysed = follower.ongoing, self._take_report(name, watch, now)
         watch.heard_at = watch.heard_at or follower.observed_until
         entry = self._ask(target, watch, follower)
+        analysed = None if follower.is_repeating_time else analysed  # its data ends before the incident's present
         was_silent, watch.is_silent = watch.is_silent, entry is None
         if was_silent and entry is not None and watch.catch_up_at is not None:
             watch.catch_up_at = now  # the source is back, so the pause after its failure is over

@@ -27,7 +27,7 @@ from advisor.service.record.intervals import (
     list_starts,
     make_chart,
     make_history,
-    sum_intervals,
+    sum_judged,
 )
 from advisor.service.record.known_requests import KnownRequest
 from advisor.service.record.timelines import get_chart_window, join_timelines
@@ -115,12 +115,12 @@ class Record:
         gaps = list_gaps(observed, window)
         if observed and gaps and gaps[-1].end == newest and gaps[-1].seconds < _PENDING_SECONDS:
             gaps.pop()  # the time since the last reading
-        return make_history(make_chart(starts, by_start, gaps), by_start.values(), objective)
+        return make_history(make_chart(starts, by_start, gaps), by_start, objective)
 
     def read_share(self, operator: str, window: Window, objective: Objective) -> Delay | None:
         """Return the ``delay`` of `read_delay` alone, for a window that ends now."""
         starts = list_starts(window, choose_resolution_seconds(window.seconds))
-        return sum_intervals(self._read_intervals(operator, starts).values()).make_delay(objective)
+        return sum_judged(self._read_intervals(operator, starts), objective)[0].make_delay(objective)
 
     def list_days(self, operator: str, now: float) -> tuple[Day, ...]:
         """Return the share in time of each of the last days in UTC."""

@@ -1,14 +1,15 @@
 """The page of an operator's recommendation: what to set, why, at what cost and risk."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from flask import url_for
 
 from advisor.advice.loads.kept import get_last_with
 from advisor.advice.values import get_present_values
-from advisor.model.advice import Advice, Knob, Recommendation, Status
-from advisor.model.formatting import UNKNOWN, capitalise, format_setting
+from advisor.model.advice import KEPT_SECONDS, Advice, Day, Knob, Recommendation, Status
+from advisor.model.formatting import UNKNOWN, capitalise, format_clock, format_instant, format_setting
+from advisor.model.signal import Window
 from advisor.report.document_model import Block, Bullets, Fold, Headline, Paragraph, Row, Section, Span, Table
 from advisor.report.documents import recommendation as document
 from advisor.report.summary import load_wording
@@ -83,7 +84,7 @@ def make_view(service: Service, name: str) -> View:
         Section("Settings", list(_list_settings(name, recommendation.advice)), "settings", "third"),
         Section("What earlier changes did", [_list_changes(service, name)], "earlier"),
         Section("The loads behind it", [*document.list_load_blocks(recommendation), standing], "loads"),
-        Section("The objective, day by day", [document.make_day_table(days, recommendation.objective)], "days"),
+        Section("The objective, day by day", list(_list_days(service, name, days, recommendation)), "days"),
     ]
     context = (name, ", as of ", make_minute_span(status.report.time))
     tone, badge = ("", "optional") if load_wording.is_offer(recommendation) else _BADGES[recommendation.status]
@@ -91,6 +92,15 @@ def make_view(service: Service, name: str) -> View:
         summarise_recommendation(recommendation), tone, badge, [context], blocks=[make_export_menu(), *doubts]
     )
     return View(title=title, headline=headline, sections=sections, data=recommendation, operator=name)
+
+
+def _list_days(service: Service, name: str, days: Sequence[Day], recommendation: Recommendation) -> Iterator[Block]:
+    yield document.make_day_table(days, recommendation.objective)
+    now = service.clock()
+    history = service.store.record.read_delay(name, Window(now - KEPT_SECONDS, now), service.options().objective)
+    if history.objective_since is not None:
+        since = format_clock(format_instant(min(now, history.objective_since)), now)
+        yield Paragraph(f"Until about {since}, requests were judged by another objective.", is_note=True)
 
 
 def _list_tiles(recommendation: Recommendation) -> Iterator[Section]:

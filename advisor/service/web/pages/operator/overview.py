@@ -9,7 +9,7 @@ from flask import url_for
 
 from advisor.diagnosis.time_wording import describe_room
 from advisor.model.advice import Recommendation
-from advisor.model.formatting import UNKNOWN, format_age, format_setting
+from advisor.model.formatting import UNKNOWN, format_age, format_clock, format_instant, format_setting
 from advisor.model.incident import Delay, DelayOrigin
 from advisor.model.report import Report
 from advisor.model.signal import Window
@@ -68,6 +68,8 @@ def make_view(service: Service, name: str) -> View:
     )
     picture = layout_charts([replace(chart, width=_CHART_WIDTH, height=_CHART_HEIGHT)], "delay")
     words = span.words if window == whole else f"{format_age(window.seconds)} on record"
+    if history.objective_since is not None:
+        words = f"since the objective changed at {format_clock(format_instant(min(now, history.objective_since)), now)}"
     room = "" if report is None or outdated or report.ongoing_incident else describe_room(report.poll_loads)
     sections = [
         _make_share_tile(history.delay, words),
