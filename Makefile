@@ -19,11 +19,13 @@ SELECTION ?= -m "not release"
 # `make lock UPGRADE=--upgrade` moves every pin to the newest release; otherwise valid pins stay.
 UPGRADE ?=
 DASHBOARDS_ARGS ?=
+# For example: make mutants MUTANTS_ARGS="--seed 7 --count 20 advisor/delay"
+MUTANTS_ARGS ?=
 FUZZ_ROUNDS ?= 20000
 # `make image IMAGE=registry.example/kuberay-advisor IMAGE_ARGS="--build-arg BASE_IMAGE=python:3.13-slim-bookworm@sha256:..."`
 IMAGE ?= kuberay-advisor
 IMAGE_ARGS ?=
-# The pip command that verifies a new environment; .venv-dashboards overrides it.
+# The pip command that verifies a new environment; two environments override it.
 PIP_CHECK := check
 VENV_PYTHON = $(PYTHON)
 VENV_ARGS :=
@@ -47,6 +49,7 @@ BUILD := .venv-build/bin
 LOCK := .venv-lock/bin
 SBOM := .venv-sbom/bin
 BUILDER := .venv-dashboards/bin
+MUTATOR := .venv-mutants/bin
 COMPILE := .venv-compile/bin
 BROWSER := tests/browser
 SUMMARY := .venv-test/summary.txt
@@ -232,6 +235,10 @@ regret: .venv-test/.stamp ## follow the advice on drawn loads and write docs/val
 	$(TEST)/python -m benchmarks.regret
 	$(TEST)/python -m benchmarks.regret.changing
 
+.PHONY: mutants
+mutants: .venv-test/.stamp .venv-mutants/.stamp ## put drawn mistakes into the modules that decide, and list those that their tests miss
+	$(MUTATOR)/python -m scripts.mutants $(MUTANTS_ARGS)
+
 # The lab: a real control plane and the real KubeRay controllers on loopback; CONTRIBUTING.md.
 LAB = $(TEST)/python -m tests.lab
 LAB_ARGS ?=
@@ -405,6 +412,7 @@ lock: .venv-lock/.stamp ## pin the dependencies again (UPGRADE=--upgrade for the
 	compile requirements/build.in --output-file requirements/build.txt; \
 	compile requirements/sbom.in --output-file requirements/sbom.txt; \
 	compile --no-deps requirements/dashboards.in --output-file requirements/dashboards.txt; \
+	compile --no-deps requirements/mutants.in --output-file requirements/mutants.txt; \
 	compile pyproject.toml requirements/dev.in --constraint requirements/runtime.txt --output-file requirements/dev.txt; \
 	compile pyproject.toml --extra kubernetes --extra mcp --constraint requirements/dev.txt --output-file requirements/image.txt; \
 	compile requirements/ray.in --constraint requirements/dev.txt --output-file requirements/ray.txt; \
@@ -423,7 +431,7 @@ system-deps: ## as root or in CI, install the Debian packages that tests need; o
 ##@ Everyday
 .PHONY: clean
 clean: ## remove environments, builds and caches
-	rm -rf .venv .venv-{test,build,compile,lock,sbom,dashboards,python,ray,tools} $(BROWSER)/node_modules build dist htmlcov lab-recordings \
+	rm -rf .venv .venv-{test,build,compile,lock,sbom,dashboards,mutants,python,ray,tools} $(BROWSER)/node_modules build dist htmlcov lab-recordings \
 	  .coverage .coverage.* .hypothesis \
 	  .import_linter_cache .mypy_cache .pytest_cache .ruff_cache
 	find . -name __pycache__ -type d -prune -exec rm -rf {} +
@@ -438,15 +446,16 @@ clean: ## remove environments, builds and caches
 .venv-lock/.stamp: requirements/lock.txt
 .venv-sbom/.stamp: requirements/sbom.txt
 .venv-dashboards/.stamp: requirements/dashboards.txt
+.venv-mutants/.stamp: requirements/mutants.txt
 # The compiled wheel must fit the Python that tests it.
 .venv-test/.stamp .venv-compile/.stamp: private VENV_PYTHON = $(TEST_PYTHON)
-# Installing pip takes longer than installing these two, so they use that of .venv-build.
-.venv-sbom/.stamp .venv-dashboards/.stamp: | .venv-build/.stamp
-.venv-sbom/.stamp .venv-dashboards/.stamp: private VENV_ARGS := --without-pip
-.venv-sbom/.stamp .venv-dashboards/.stamp: private VENV_PIP = $(BUILD)/python -m pip --python $(@D)/bin/python
-# `pip check` would fail: the lock file omits the builder's upload client and Kerberos, which we do not use.
-.venv-dashboards/.stamp: private PIP_CHECK := --version
-.venv/.stamp .venv-test/.stamp .venv-build/.stamp .venv-compile/.stamp .venv-lock/.stamp .venv-sbom/.stamp .venv-dashboards/.stamp:
+# Installing pip takes longer than installing these three, so they use that of .venv-build.
+.venv-sbom/.stamp .venv-dashboards/.stamp .venv-mutants/.stamp: | .venv-build/.stamp
+.venv-sbom/.stamp .venv-dashboards/.stamp .venv-mutants/.stamp: private VENV_ARGS := --without-pip
+.venv-sbom/.stamp .venv-dashboards/.stamp .venv-mutants/.stamp: private VENV_PIP = $(BUILD)/python -m pip --python $(@D)/bin/python
+# `pip check` would fail: these lock files omit dependencies that we do not use, such as the builder's upload client.
+.venv-dashboards/.stamp .venv-mutants/.stamp: private PIP_CHECK := --version
+.venv/.stamp .venv-test/.stamp .venv-build/.stamp .venv-compile/.stamp .venv-lock/.stamp .venv-sbom/.stamp .venv-dashboards/.stamp .venv-mutants/.stamp:
 	rm -rf $(@D)
 	$(VENV_PYTHON) -m venv $(VENV_ARGS) $(@D)
 	$(VENV_PIP) install --quiet --disable-pip-version-check --no-deps --no-compile --require-hashes --requirement $<

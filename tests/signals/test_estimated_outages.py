@@ -8,8 +8,9 @@ from advisor.model.incident import Objective
 from advisor.model.inputs.source_data import Setup
 from advisor.model.signal import Window
 from advisor.signals.requests.combining import cut_unwatched
+from tests.delay.test_measure import job, ordinary
 from tests.signals.builders import observations, requests, series
-from tests.signals.test_operator_delay import TIMES, during, job, ordinary, queue
+from tests.signals.test_operator_delay import TIMES, during, queue
 
 END = TIMES[-1]
 IDLE = queue("raycluster")

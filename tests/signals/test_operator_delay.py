@@ -1,97 +1,13 @@
-"""Incidents from requests, and the operator delay that metrics alone show."""
+"""The operator delay that metrics alone show."""
 
-from itertools import accumulate, pairwise
+from itertools import accumulate
 
 import pytest
-from hypothesis import given
-from hypothesis import strategies as st
 
-from advisor.delay.measure import CALM_SECONDS, measure_requests
-from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
-from advisor.model.incident import DelayOrigin, Objective, Request, RequestKind
+from advisor.model.incident import DelayOrigin, Objective
 from advisor.model.signal import Window
 from advisor.signals.requests.estimate import list_observed
 from tests.signals.builders import controller, observations, requests, series
-
-HOUR = 3600.0
-
-
-def job(time, seconds=0.5, kind=RequestKind.RAYJOB):
-    """A request that waits for some seconds, or for ever."""
-    turn = {"waiting_since": time} if seconds is None else {"turns": ((time, time + seconds),)}
-    return Request(kind=kind, subject=f"RayJob team/job-{time:g}", **turn)
-
-
-def ordinary(start=0, end=3600, pause=15):
-    return [job(time) for time in range(start, end, pause)]
-
-
-def find(*found, now=HOUR, objective=None):
-    return measure_requests(found, 0.0, now, objective or Objective()).find_incidents()
-
-
-def test_sweep_is_one_incident_with_its_own_times_and_delay():
-    (incident,) = find(*ordinary(), *(job(600 + number / 10, 20 + number) for number in range(61)))
-    assert (incident.since, incident.until, incident.request_count) == (600, 686, 61)
-    assert (incident.delay_seconds, incident.longest_seconds, incident.total_seconds) == (50, 80, 61 * 50)
-    assert incident.objects[0] == "RayJob team/job-606"
-
-
-@pytest.mark.parametrize(
-    "late",
-    [[], [job(600, 900)], [job(600, None)], [job(600, 17), job(602, 15), job(605, 12)]],
-    ids=["none", "one slow request", "one stuck request", "a restart of the operator"],
-)
-def test_ordinary_hour_has_no_incident(late):
-    assert find(*ordinary(), *late) == ()
-
-
-def test_requests_that_are_all_a_little_late_are_an_incident_after_a_minute():
-    late = [job(time, 11) for time in range(600, 900, 15)]
-    assert find(*ordinary(end=600), *late[:3], now=645) == ()
-    assert [incident.since for incident in find(*ordinary(end=600), *late[:5], now=675)] == [600]
-
-
-def test_few_late_requests_among_very_many_meet_the_objective():
-    late = [job(600 + number, 40) for number in range(10)]
-    assert find(*ordinary(pause=1), *late) == ()
-    assert len(find(*ordinary(pause=1), *late, objective=Objective(ratio=0.999))) == 1
-
-
-def test_outage_is_found_while_its_requests_still_wait():
-    (incident,) = find(*ordinary(end=600), job(600, None), job(615, None), job(630, None), now=670)
-    assert (incident.since, incident.until, incident.waiting_count, incident.delay_seconds) == (600, None, 3, 55)
-
-
-def test_incident_ends_with_its_last_late_request_once_a_calm_time_has_passed():
-    found = (*ordinary(end=600), job(600, 60), job(610, 60))
-    assert find(*found, now=670 + CALM_SECONDS - 1)[0].until is None
-    assert find(*found, now=670 + CALM_SECONDS)[0].until == 670
-
-
-def test_stuck_requests_keep_an_incident_open_only_until_others_have_been_served_for_a_whole_backoff():
-    stuck = (*ordinary(end=600), job(600, None), job(605, None))
-    assert find(*stuck)[0].until is None
-    assert find(*stuck, job(700, kind=RequestKind.DELETION))[0].until is None
-    assert find(*stuck, *ordinary(start=700))[0].until == 700 + MAX_BACKOFF_SECONDS
-
-
-def test_summary_counts_only_the_requests_of_the_observation():
-    delay = measure_requests([job(0, 99), *ordinary(600, 885), job(890, 30)], 600.0, 1000.0, Objective()).delay
-    assert (delay.request_count, delay.late_count, delay.met_ratio, delay.median_seconds) == (20, 1, 0.95, 0.5)
-    assert measure_requests([job(0)], 600.0, 1000.0, Objective()) is None
-
-
-@given(st.lists(st.tuples(st.integers(0, 2000), st.integers(0, 200)), min_size=1, max_size=60), st.integers(0, 2400))
-def test_incident_that_has_ended_never_changes(drawn, now):
-    def seen_at(time):
-        known = [job(start, seconds if start + seconds <= time else None) for start, seconds in drawn if start <= time]
-        return find(job(0), *known, now=float(time))
-
-    final = seen_at(10_000)
-    assert all(incident in final for incident in seen_at(now) if incident.until is not None)
-    assert all(earlier.until < later.until for earlier, later in pairwise(final))
-
 
 TIMES = [30.0 * number for number in range(40)]
 
