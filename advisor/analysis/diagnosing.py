@@ -62,7 +62,14 @@ def diagnose_input(loaded: LoadedInput, options: Options, recorded: Sequence[Kno
         incidents = [found if is_fixed.get(found.since) else finder.add_phases(found) for found in incidents]
     cases, tail = _make_cases(observed, make_case, incidents, options)
     diagnoses, verdict, present = diagnose_observation(
-        cases, tail, loaded.reasons, loaded.all_clear, measure=measure, incidents=incidents, recorded=is_fixed.keys()
+        cases,
+        tail,
+        loaded.reasons,
+        loaded.all_clear,
+        remedy=loaded.remedy,
+        measure=measure,
+        incidents=incidents,
+        recorded=is_fixed.keys(),
     )
     decisive = find_decisive(diagnoses, verdict, present)
     explained = (_add_outlook(incident, measure) for incident in present.incidents)

@@ -65,6 +65,7 @@ def diagnose_observation(
     reasons: Sequence[Reason],
     all_clear: str = "",
     *,
+    remedy: str = "",
     measure: "Measure | None" = None,
     incidents: Sequence[Incident] = (),
     recorded: Container[float] = (),
@@ -95,7 +96,8 @@ def diagnose_observation(
         index = next(warned, index)
     verdict, last = rated[index], rated[-1]
     if all_clear and not reasons and verdict.primary.code is FindingCode.INSUFFICIENT_DATA and not verdict.candidates:
-        present = Present((rate(_make_all_clear(all_clear), grounds),), None, verdict, is_all_clear=True)
+        finding = _make_all_clear(all_clear, remedy, verdict.case)
+        present = Present((rate(finding, grounds),), None, verdict, is_all_clear=True)
     elif explained and explained[-1].incident.until is None:
         present = _lead_with_incident(explained[-1], rate_diagnosis(explained[-1].diagnosis), grounds)
     else:
@@ -181,8 +183,13 @@ def judge_present(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis, grounds:
     return Present(findings, state, basis, overrules=overrules)
 
 
-def _make_all_clear(title: str) -> Finding:
+def _make_all_clear(title: str, remedy: str, case: Case) -> Finding:
     """Return the finding for a log or a paste that has no reason, and no figure that points to a cause."""
+    steps = (
+        "if a Ray object is stuck, give `kubectl describe` of it and of its Pods",
+        "if the operator is slow, run `kubectl kuberay-advisor analyze` while users wait",
+    )
+    for_other_operator = "if the operator is slow, give its metrics meanwhile: `kuberay-advisor analyze --scrape URL`"
     return Finding(
         code=FindingCode.INSUFFICIENT_DATA,
         severity=Severity.INFO,
@@ -190,10 +197,7 @@ def _make_all_clear(title: str) -> Finding:
         title=title,
         summary="The input is too little to say whether the operator is fast enough.",
         evidence=(),
-        next_steps=(
-            "if a Ray object is stuck, give `kubectl describe` of it and of its Pods",
-            "if the operator is slow, run `kubectl kuberay-advisor analyze` while users wait",
-        ),
+        next_steps=(remedy,) if remedy else steps if case.signals.profile.is_kuberay else (for_other_operator,),
         refuses=True,
     )
 

@@ -3,6 +3,9 @@
 import re
 from typing import Final, NamedTuple
 
+from advisor.model.inputs.ray_state import AUTOSCALER_ENVIRONMENT
+from advisor.model.reason import OPERATOR_ENVIRONMENT
+
 
 class KnownError(NamedTuple):
     """An error in a log; ``ends_job`` if a failed job's status has it too."""
@@ -18,6 +21,11 @@ class KnownError(NamedTuple):
     fix_with_address: str = ""  # if the message names a host and a port
 
 
+CHECK_CLUSTER_DOMAIN: Final = (
+    "If it runs, check DNS. If the cluster's domain is not cluster.local, set CLUSTER_DOMAIN in "
+    f"{OPERATOR_ENVIRONMENT}."
+)
+"""ray-project/kuberay, ray-operator/controllers/ray/utils/util.go."""
 _RAY_LOGS: Final = "/tmp/ray/session_latest/logs"  # noqa: S108 - a path in Ray's Pods
 _OWN_GCS: Final = (
     "the head cannot reach its own GCS",
@@ -84,6 +92,13 @@ ERRORS: Final = {
             on_head=_OWN_GCS,
         ),
         KnownError(
+            r"(?:DNS resolution failed|errors resolving)[^\n]{0,150}\.svc\.cluster\.local:6379\b",
+            "Ray cannot reach the GCS on its head, whose name is not found",
+            f"Look at the head first. {CHECK_CLUSTER_DOMAIN}",
+            is_about_head=True,
+            on_head=_OWN_GCS,
+        ),
+        KnownError(
             r"(?:Failed|Unable) to connect to GCS|Did GCS start successfully"
             r"|Failed to get cluster ID from GCS|Timed out while waiting for GCS|RpcError: failed to connect to all"
             r"|(?:failed to connect to all addresses|DNS resolution failed for)[^\n]{0,150}:6379\b",
@@ -145,10 +160,29 @@ ERRORS: Final = {
             "Set num-cpus in that group's rayStartParams, or a CPU limit for its Ray container.",
         ),
         KnownError(
-            r"40[13] Client Error.*/(?:rayclusters|pods)|No such file.*/serviceaccount/(?:token|ca\.crt)",
+            r"401 Client Error.*/(?:rayclusters|pods)",
+            "the Kubernetes API no longer accepts the autoscaler's token",
+            "The token has expired, or the head's service account was deleted or created anew. Check that the account "
+            "exists, then delete the head Pod, so that the next one gets a new token.",
+            is_distinct=False,
+        ),
+        KnownError(
+            r"403 Client Error.*/(?:rayclusters|pods)",
             "the autoscaler may not use the Kubernetes API",
-            "The head's service account needs its token mounted, get and patch on rayclusters, and get, list, "
-            "watch and patch on pods.",
+            "The head's service account needs get and patch on rayclusters, and get, list, watch and patch on pods.",
+            is_distinct=False,
+        ),
+        KnownError(
+            r"No such file.*/serviceaccount/(?:token|ca\.crt)",
+            "the autoscaler has no token for the Kubernetes API",
+            "Set automountServiceAccountToken to true in the head's Pod template.",
+            is_distinct=False,
+        ),
+        KnownError(
+            r"host='kubernetes\.default[^\n]{0,60}Read timed out",
+            "the Kubernetes API does not answer the autoscaler in time",
+            "Check the API server's load, and the head's way to it. To wait longer, raise KUBERAY_REQUEST_TIMEOUT_S "
+            f"(60) in {AUTOSCALER_ENVIRONMENT}.",
             is_distinct=False,
         ),
         KnownError(
@@ -252,6 +286,14 @@ ERRORS: Final = {
             r"No module named|(?:Import|ModuleNotFound)Error[:)]",
             "Python cannot import a module",
             "Install it in the image or the runtime environment. For your own code, check working_dir and its path.",
+            ends_job=True,
+            is_distinct=False,
+        ),
+        KnownError(
+            r"sh: [^\n]{0,20}\bray: (?:command )?not found",
+            "the container does not have a command that it runs: ray",
+            "Install Ray in the image, and put it on the image's PATH. If only a shell's profile does that, set "
+            f"ENABLE_LOGIN_SHELL=true in {OPERATOR_ENVIRONMENT}: from 1.4 on, KubeRay starts no login shell.",
             ends_job=True,
             is_distinct=False,
         ),

@@ -6,6 +6,7 @@ from typing import Final, NamedTuple
 import msgspec
 
 SCOPE_FLAG: Final = "--watch-namespace"
+OPERATOR_ENVIRONMENT: Final = "the operator's environment (env in its chart's values)"
 OPERATOR_KIND: Final = "Operator"
 """Kind under which the operator's own Pods are recorded, so that they are not counted as Ray's."""
 WORKLOAD_KIND: Final = "Workload"
@@ -232,7 +233,7 @@ class Reason(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def may_need_setting(self) -> bool:
         """Whether a setting of the operator may help."""
-        return self.kind.may_follow_from_load or SCOPE_FLAG in self.fix
+        return self.kind.may_follow_from_load or SCOPE_FLAG in self.fix or OPERATOR_ENVIRONMENT in self.fix
 
 
 class KnownBug(msgspec.Struct, frozen=True, kw_only=True):

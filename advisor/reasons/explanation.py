@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 from msgspec import structs
 
 from advisor.model.formatting import format_age
+from advisor.model.inputs.ray_state import INIT_CONTAINER
 from advisor.model.reason import OPERATOR_KIND, WORKLOAD_KIND, ObjectId, Owner, Reason, ReasonKind, StatementSource
 from advisor.reasons.component import HEAD_ITSELF, OTHER_CONTAINER, WITH_ADDRESS, Stage, Wording
 from advisor.reasons.holds import Hold
@@ -102,6 +103,8 @@ def _is_failed_ray_pod(hold: Hold) -> bool:
 def list_places(hold: Hold, top: ObjectId, log_place: str = "") -> Iterator[str]:
     """Yield where a fault is, the most specific first: "autoscaler", "RayService worker", "worker", "RayService"."""
     container = _PLACE_BY_CONTAINER.get(hold.container, hold.container and OTHER_CONTAINER)
+    if hold.container == INIT_CONTAINER:
+        yield INIT_CONTAINER
     if container in ("autoscaler", "submitter"):  # they may run in the head's Pod
         yield container
     elif hold.role == "head":

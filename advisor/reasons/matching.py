@@ -14,7 +14,7 @@ A harmless match covers only its own line, since KubeRay joins the errors of a r
 """
 
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Container, Iterable, Iterator, Mapping
 from functools import lru_cache
 from typing import Final, NamedTuple
 
@@ -151,6 +151,12 @@ def explain_harmless(statement: Statement) -> str | None:
     """Return why a statement is harmless; None if it is not."""
     pattern = _search(_get_key(statement), statement.reporter, _shorten(statement.text)).pattern
     return pattern.meaning if pattern.kind is None else None
+
+
+def find_remedy(meanings: Container[str]) -> str:
+    """Return the first fix of the harmless statements that have these meanings; "" if none has one."""
+    harmless = (pattern for pattern in list_patterns() if pattern.kind is None and pattern.meaning in meanings)
+    return next((pattern.fix for pattern in harmless if pattern.fix), "")
 
 
 def list_explained_kinds(statement: Statement) -> Mapping[ReasonKind, str]:

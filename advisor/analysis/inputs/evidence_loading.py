@@ -165,7 +165,8 @@ def load_contents(contents: Contents, setup: Setup, progress: Progress = ignore_
         from advisor.reasons.explanation import reword_for_other_operator  # a slow import
 
         reasons = tuple(reword_for_other_operator(reason, pasted.other_operator) for reason in reasons)
-    return LoadedInput(name, observed, setup.args, info, reasons=reasons, all_clear=all_clear, signs=pasted.signs)
+    loaded = LoadedInput(name, observed, setup.args, info, reasons=reasons, signs=pasted.signs)
+    return replace(loaded, all_clear=all_clear, remedy=pasted.remedy)
 
 
 def _recognise_other_operator(groups: set[str], pasted: "Pasted | None") -> ProfileChoice | None:

@@ -103,6 +103,7 @@ class LoadedInput:
     placement: Placement = UNKNOWN_PLACEMENT
     chains: tuple[Chain, ...] = ()
     all_clear: str = ""  # the verdict on logs and pastes that have neither reasons nor figures
+    remedy: str = ""  # and the first step then, if their lines have one
     signs: Mapping[str, str] = field(default_factory=dict)  # of known bugs, by object
     list_all_chains: Callable[[], tuple[Chain, ...]] = tuple  # of every Ray object; only the service needs them
     read_closely: "Callable[[Window], LoadedInput] | None" = None  # reads a part again, if the samples are coarse

@@ -202,13 +202,14 @@ def _suspect(case: Case) -> Candidate | None:
     request_seconds = estimate_request_seconds(case)
     are_requests_slow = request_seconds >= case.thresholds.slow_write_seconds
 
+    sent_rate = case.signals.client.requests_per_second.or_else(0.0)
     if qps:
         workers = sum(controller.max_concurrent_reconciles.or_else(1.0) for controller in case.signals.controllers)
-        max_rate = max(1.0, workers) / case.thresholds.usual_write_seconds
+        max_rate = max(sent_rate, max(1.0, workers) / case.thresholds.usual_write_seconds)
         weight = _MAX_WEIGHT * max_rate / (max_rate + qps)
-        reason = (
-            f"{workers:.0f} reconcile workers can send some {max_rate:.0f} API requests a second, and QPS is {qps:g}"
-        )
+        can_send = f"{workers:.0f} reconcile worker{'' if workers == 1.0 else 's'} can send some"
+        sends = "the client sends" if sent_rate == max_rate else can_send
+        reason = f"{sends} {max_rate:.0f} API requests a second, and QPS is {qps:g}"
     else:
         are_requests_quick = request_seconds > 0.0 and not are_requests_slow
         weight = SLIGHT if are_requests_quick else EVEN

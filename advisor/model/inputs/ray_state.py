@@ -7,6 +7,7 @@ import msgspec
 
 HEAD_GROUP: Final = "headgroup"
 AUTOSCALER_CONTAINER: Final = "autoscaler"
+AUTOSCALER_ENVIRONMENT: Final = "the RayCluster's autoscalerOptions.env"
 INIT_CONTAINER: Final = "wait-gcs-ready"
 
 
@@ -26,10 +27,12 @@ class RayReason(enum.StrEnum):
     REQUEST = "Request"
     NO_POD = "NoPod"
     UNJOINED = "Unjoined"
+    JOIN_TIMED_OUT = "JoinTimedOut"
     STUCK = "Stuck"
     PENDING_NODE = "PendingNode"
     REMOVAL = "Removal"
     ROUND_FAILED = "RoundFailed"
+    REMOVED_AFTER_FAILURE = "RemovedAfterFailure"  # workers, as idle, just after a round has failed
     IDLE = "Idle"
     IDLE_TIME = "IdleTime"
     JOB_ENDED = "JobEnded"  # by the submitter

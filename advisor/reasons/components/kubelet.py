@@ -2,7 +2,8 @@
 
 from typing import Final
 
-from advisor.model.reason import Owner
+from advisor.model.inputs.ray_state import INIT_CONTAINER
+from advisor.model.reason import OPERATOR_ENVIRONMENT, Owner
 from advisor.model.reason import ReasonKind as Kind
 from advisor.reasons.component import (
     EMPTY_LOG,
@@ -30,6 +31,11 @@ _SERVE_PROBE: Final = "KubeRay's own probe keeps a RayService's worker unready u
 _REJECTED: Final = (
     r"(?:status|event) (?:OutOf\S+|NodeAffinity|NodePorts|\w+A(?:dmission|ffinity|lignment)Error|AppArmor)"
 )
+_REPLACE_INIT_CONTAINER: Final = (
+    f"KubeRay adds {INIT_CONTAINER} with a fixed limit of 256Mi. Set ENABLE_INIT_CONTAINER_INJECTION=false in "
+    f"{OPERATOR_ENVIRONMENT}, and give the workers of every RayCluster an init container of your own."
+)
+"""ray-project/kuberay, ray-operator/controllers/ray/common/pod.go."""
 _NO_OUTPUT: Final = Wording(
     fix="The program has printed nothing, so check the container's command. In a head or a worker, KubeRay runs "
     "`ray start` only after a command of your own has ended with success."
@@ -106,6 +112,7 @@ _KINDS: Final = {
         places={
             "autoscaler": Wording(fix="Raise the memory limit in autoscalerOptions.resources."),
             "submitter": Wording(fix="Raise the memory limit in submitterPodTemplate."),
+            INIT_CONTAINER: Wording(fix=_REPLACE_INIT_CONTAINER),
         },
         needs_new_pod=True,
     ),
@@ -356,6 +363,11 @@ _PATTERNS: Final = {
         ),
         Pattern(Kind.CONTAINER_OOM_KILLED, r"container init was OOM-killed", detail=2),
         Pattern(Kind.CONTAINER_CONFIG, r"CreateContainer\w*Error|RunContainerError|StartError|ContainerCannotRun"),
+        Pattern(
+            Kind.CONTAINER_OOM_KILLED,
+            r"^Init:OOMKilled\b",
+            places={"worker": Wording(fix=f"Raise the limit of an init container of yours. {_REPLACE_INIT_CONTAINER}")},
+        ),
         Pattern(Kind.CONTAINER_OOM_KILLED, r"\bOOMKilled\b"),
         Pattern(
             Kind.CONTAINER_CRASHES,
@@ -390,7 +402,8 @@ _PATTERNS: Final = {
             detail=2,
             usual_seconds=60.0,
             meaning="a container's probe runs a command that the image lacks",
-            fix="Add that command to the image, or give the container a probe of its own.",
+            fix="Add that command to the image, or give the container a probe of its own. With "
+            f"ENABLE_PROBES_INJECTION=false in {OPERATOR_ENVIRONMENT}, KubeRay adds no probes to any Pod.",
             commands=("kubectl describe pod {pod} --namespace {namespace}",),
         ),
         *(

@@ -11,8 +11,9 @@ from advisor.knowledge.logs import (
     LEADER_LOST_TEXT,
     LIMITER_REFUSAL_PATTERN,
 )
+from advisor.knowledge.ray_errors import CHECK_CLUSTER_DOMAIN
 from advisor.model.finding import FindingCode
-from advisor.model.reason import Owner
+from advisor.model.reason import OPERATOR_ENVIRONMENT, Owner
 from advisor.model.reason import ReasonKind as Kind
 from advisor.reasons.component import ONLY_IF_PASTED, WITH_ADDRESS, Component, KindPage, Pattern, Stage, Wording
 from advisor.reasons.components.kubelet import LAST_LOGS
@@ -203,6 +204,7 @@ _PATTERNS: Final = {
             None,
             rf"^(?:Throttling request took|Waited (?:for|before sending request)).*{re.escape(DISCOVERY_QUERY)}$",
             meaning="the discovery of APIs only delays the start, unless a probe ends the operator meanwhile",
+            fix="to shorten its start, raise the burst of its client to 300, or use a newer release of it",
             explains={
                 Kind.PROBE_FAILS: "Its log shows throttled discovery of the cluster's API groups, and it may answer "
                 "no probe before that has ended. Give it a startup probe or a longer initialDelaySeconds; a newer "
@@ -249,7 +251,15 @@ _PATTERNS: Final = {
     "kubernetes/apimachinery pkg/api/meta/errors.go; kubernetes-sigs/controller-runtime pkg/internal/source": (
         Pattern(
             Kind.CRD_MISSING,
-            r'no matches for kind "(?P<missing>PodGroup|Gateway|HTTPRoute|Certificate|Issuer|Route)"',
+            r'no matches for kind "(?P<missing>Route)"',
+            detail=3,
+            fix="Install the CRD for OpenShift's {missing}, or have KubeRay create an Ingress instead: set "
+            f"USE_INGRESS_ON_OPENSHIFT=true in {OPERATOR_ENVIRONMENT}.",
+            commands=("kubectl get customresourcedefinitions",),
+        ),
+        Pattern(
+            Kind.CRD_MISSING,
+            r'no matches for kind "(?P<missing>PodGroup|Gateway|HTTPRoute|Certificate|Issuer)"',
             detail=3,
             fix="Install the component that has the CRD for {missing}, or turn off the operator's use of it.",
             commands=("kubectl get customresourcedefinitions",),
@@ -270,6 +280,13 @@ _PATTERNS: Final = {
             r"|(?i:get job info|serve details).*invalid character",
             detail=2,
             usual_seconds=30.0,
+        ),
+        Pattern(
+            Kind.DASHBOARD_UNREACHABLE,
+            r"(?:/api/(?:jobs|serve)\b|:8265\b|:52365\b).*lookup \S+\.svc\.cluster\.local\b.*no such host",
+            usual_seconds=60.0,
+            is_symptom=True,
+            fix=f"Look at the head first: its Service has no address without a Pod. {CHECK_CLUSTER_DOMAIN}",
         ),
         Pattern(
             Kind.DASHBOARD_UNREACHABLE,

@@ -6,6 +6,7 @@ from typing import Final
 
 from advisor.knowledge.ray_errors import ERRORS, KnownError
 from advisor.model.chain import LinkKind
+from advisor.model.inputs.ray_state import AUTOSCALER_ENVIRONMENT
 from advisor.model.reason import Owner
 from advisor.model.reason import ReasonKind as Kind
 from advisor.reasons.component import (
@@ -102,6 +103,14 @@ _make_unjoined: Final = partial(
 )
 _AUTOSCALER: Final = (
     Pattern(Kind.AUTOSCALER_FAILS, on="ray RoundFailed", usual_seconds=_ROUNDS_SECONDS),
+    # ray-project/ray, issue 58933
+    _make_pasted(
+        Kind.AUTOSCALER_FAILS,
+        on="ray RemovedAfterFailure",
+        meaning="Ray's autoscaler has removed workers as idle just after one of its rounds had failed",
+        fix="They may have been busy: version 1 of the autoscaler is known for that. Use version 2, with "
+        "autoscalerOptions.version: v2, and find out why the round failed.",
+    ),
     # Only version 1 has a message of its own for a request that no group fits.
     Pattern(
         Kind.DEMAND_UNMET,
@@ -131,6 +140,12 @@ _AUTOSCALER: Final = (
         on="ray Demand",
         meaning="Serve's replicas wait for resources, or for their runtime environment",
     ),
+    # Unlike the demands in a status, these say that the program itself waits.
+    _make_pasted(
+        Kind.DEMAND_UNMET,
+        "Waiting for creating a placement group|cannot be scheduled right now|infeasible resource requests",
+        on="ray Demand",
+    ),
     _make_pasted(Kind.DEMAND_UNMET, on="ray Demand", is_symptom=True),
     Pattern(
         Kind.AUTOSCALER_WAITS,
@@ -157,6 +172,15 @@ _AUTOSCALER: Final = (
         usual_seconds=30.0,
         is_routine=True,
         meaning="Ray's autoscaler has asked for a worker of the group {group}, and has seen no Pod for it",
+    ),
+    _make_unjoined(
+        r"type=(?P<group>[\w.-]+).*timeout=(?P<seconds>\d+)s",
+        on="ray JoinTimedOut",
+        detail=3,
+        meaning="Ray's autoscaler removes workers of the group {group} that have not joined within {seconds} s",
+        fix="The Pods' Events say whether they wait for a node or their image. If that has to take so long, raise "
+        f"RAY_AUTOSCALER_RECONCILE_ALLOCATE_STATUS_TIMEOUT_S in {AUTOSCALER_ENVIRONMENT}.",
+        owner=Owner.WORKLOAD,
     ),
     _make_unjoined(r"type=(?P<group>[\w.-]+)", on="ray Unjoined", usual_seconds=120.0, is_routine=True),
     _make_pasted(Kind.AUTOSCALER_WAITS, on="ray Stuck", detail=0),

@@ -4,7 +4,7 @@ import math
 from functools import partial
 from typing import Final
 
-from advisor.model.reason import Owner
+from advisor.model.reason import OPERATOR_ENVIRONMENT, Owner
 from advisor.model.reason import ReasonKind as Kind
 from advisor.reasons.component import ONLY_IF_PASTED, WITH_ADDRESS, Component, KindPage, Pattern, Stage, Wording
 from advisor.reasons.components.api_server import CREATE_ACCOUNT
@@ -48,6 +48,13 @@ _make_head_wait: Final = partial(Pattern, Kind.WAITS_FOR_HEAD, usual_seconds=120
 _make_suspension: Final = partial(Pattern, Kind.QUEUED, usual_seconds=ONLY_IF_PASTED)
 _make_loss: Final = partial(Pattern, detail=0, usual_seconds=math.inf, is_routine=True)
 """One replaced Pod is no reason; `sequences.lost_pods` counts them."""
+_make_redis_wait: Final = partial(
+    Pattern,
+    Kind.FINALIZER_STAYS,
+    fix="Read the log of the RayCluster's Job redis-cleanup, which has to reach Redis; remove the finalizer by hand "
+    "only if its data may stay there. For new RayClusters, ENABLE_GCS_FT_REDIS_CLEANUP=false in "
+    f"{OPERATOR_ENVIRONMENT} turns that clean-up off.",
+)
 _DELETED: Final = r"Deleted (?:head|worker) Pod [^\s/]+/(?P<lost_pod>[^\s;]+); Pod status: "
 
 _KINDS: Final = {
@@ -188,10 +195,17 @@ _PATTERNS: Final = {
         Pattern(
             Kind.VOLUME_FAILED, r"Storage\.ClaimName \S+ not found", detail=3, usual_seconds=10.0, fix=CREATE_CLAIM
         ),
-        Pattern(Kind.FINALIZER_STAYS, r"^The Redis cleanup Job has failed", on="log ", detail=2),
+        _make_redis_wait(r"^The Redis cleanup Job has failed", on="log ", detail=2),
+        *(
+            _make_redis_wait(text, on=on, usual_seconds=300.0, is_symptom=True)
+            for text, on in (
+                (r"^Redis cleanup Job already exists", "log "),
+                (r"ray\.io/gcs-ft-redis-cleanup-finalizer", "finalizer .*"),
+            )
+        ),
         Pattern(
             Kind.FINALIZER_STAYS,
-            r"^(?:Redis cleanup Job already exists|Wait for the head Pod to be terminated)",
+            r"^Wait for the head Pod to be terminated",
             on="log ",
             usual_seconds=300.0,
             is_symptom=True,

@@ -4,7 +4,7 @@ from functools import partial
 from typing import Final
 
 from advisor.model.chain import LinkKind
-from advisor.model.reason import Owner
+from advisor.model.reason import OPERATOR_ENVIRONMENT, Owner
 from advisor.model.reason import ReasonKind as Kind
 from advisor.reasons.component import Component, Pattern, Stage
 from advisor.reasons.components.operator import REPORTERS
@@ -59,7 +59,17 @@ _PATTERNS: Final = {
             on="status JobStatusCheckTimeoutExceeded",
             link=LinkKind.HEAD,
             meaning="the operator could not read the job's status from Ray's dashboard for too long",
-            fix="Find out whether the head failed, or the operator could not reach its port 8265.",
+            fix="Find out whether the head failed, or the operator could not reach its port 8265. To wait longer, "
+            f"raise RAYJOB_STATUS_CHECK_TIMEOUT_SECONDS (300) in {OPERATOR_ENVIRONMENT}.",
+        ),
+        _make_failure(
+            "does not transition to Complete or Failed",
+            on="status JobDeploymentStatusTransitionGracePeriodExceeded",
+            link=LinkKind.SUBMITTER,
+            meaning="the job and its submitter did not end together",
+            fix="Read the submitter's log: it went on after the job had ended. If it needs that time, raise "
+            f"RAYJOB_DEPLOYMENT_STATUS_TRANSITION_GRACE_PERIOD_SECONDS (300) in {OPERATOR_ENVIRONMENT}.",
+            commands=("kubectl logs {job} --namespace {namespace} --tail 50",),
         ),
         _make_failure(
             on="status JobDeploymentStatusTransitionGracePeriodExceeded",

@@ -20,7 +20,7 @@ from advisor.reasons import pasted
 from advisor.reasons.chains.observations import is_unjudged_event, list_other_warnings
 from advisor.reasons.explanation import reword_for_other_operator
 from advisor.reasons.judge import Judge
-from advisor.reasons.matching import explain_harmless, match_statement
+from advisor.reasons.matching import explain_harmless, find_remedy, match_statement
 from advisor.signals.objects.bug_signs import Signs, find_known_bugs, list_object_signs
 from advisor.sources.logs.log_envelope import LOG_LIMIT, EnvelopeRemover, is_newest_first, oldest_first
 from advisor.sources.logs.log_excerpt import LogExcerpt, summarise_log
@@ -66,6 +66,7 @@ _ASK_FOR_MORE: Final = (
     "give it with the output of `kubectl describe rayclusters,rayjobs,rayservices,pods` and `kubectl logs` of the "
     "Pod that fails, which say who reports it and about what"
 )
+_FIGURE: Final = re.compile(r"(?<!\S)\d[\d.,]*(?:ms|s|m|h|%|/s)?(?!\w)")
 _DATED: Final = re.compile(rf"({STAMP})|\b(1\d{{9}}\.\d+|1\.\d+e\+09)".encode())
 _MAX_TIME: Final = 1e10
 
@@ -80,6 +81,7 @@ class Pasted(NamedTuple):
     all_clear: str  # what to say if there is no reason
     signs: Signs
     other_operator: ObjectId | None = None  # the Pod or Deployment of the log, if nothing in the texts is about Ray
+    remedy: str = ""  # for lines that are no fault, but cost time
 
 
 class _Harmless(NamedTuple):
@@ -229,7 +231,8 @@ class PasteReader:
             all_clear = "The manifest has no status, and apart from a few contradictions its spec is not checked"
             notes.insert(0, ReadNote(where=where, message=_CHECK_MANIFEST))
         notes = [*_describe_harmless(self._harmless, joined), *self._notes, *notes]
-        return Pasted(joined, tuple(notes), facts, self._log_lines, all_clear, signs, other)
+        remedy = find_remedy({lines.meaning for lines in self._harmless})
+        return Pasted(joined, tuple(notes), facts, self._log_lines, all_clear, signs, other, remedy)
 
     def _describe_all_clear(self, snapshot: PastedState, *, has_unread_error: bool) -> str:
         """Return what to say if neither a reason nor a figure shows a cause."""
@@ -255,6 +258,8 @@ def _make_refusal(
         return InputFormatError("only says that kubectl found nothing", where=str(path), hint=hint)
     count, error = describe_unread(lines)
     hint = "`kuberay-advisor docs analyze` lists the inputs"
+    if any(_FIGURE.search(line) for line, _ in lines):
+        hint = f"figures are read from a facts file, which `kuberay-advisor docs formats` describes; {hint}"
     message = "is in no form that can be analysed" if has_text else "has no text"
     if count:
         message += f": its {'line was' if count == 1 else f'{count:,} lines were'} not understood"

@@ -4,6 +4,7 @@ The wording is that of ray-project/ray 2.9 to 2.61, python/ray/autoscaler. Versi
 _private/kuberay/node_provider.py. Version 2: v2/{event_logger,monitor,utils}.py and v2/instance_manager.
 """
 
+import math
 import re
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
@@ -50,7 +51,9 @@ _FAILED_ROUND: Final = re.compile(
 )
 _ROUND_TRACEBACK: Final = re.compile(r"Invalid status transition from|File \".*, in update_autoscaling_state$")
 """Shows a failed round if the log's own line about it is missing."""
+_IDLE_REMOVAL: Final = re.compile(r"StandardAutoscaler: Terminating the node with id .*\(idle\)")
 _INSTANCE: Final = re.compile(r"(?:New|Update) instance (?:(\w+)->)?(\w+) \(id=([\w-]+), type=([\w.-]*)[^)]*\):? ?(.*)")
+_JOIN_TIMEOUT: Final = re.compile(r"timeout=\d+s at status ALLOCATED")
 _REQUEST: Final = re.compile(r"Adding \d+ node\(s\) of type [\w.-]+|StandardAutoscaler: Queue \d+ new nodes for launch")
 _WAITING_STATES: Final = {
     RayReason.NO_POD: ("QUEUED", "REQUESTED"),
@@ -169,14 +172,27 @@ def _list_status(lines: Sequence[LogLine]) -> Iterator[Statement]:
 
 
 def _list_failure(lines: Sequence[LogLine], end: float) -> Iterator[Statement]:
-    """Yield the error of an autoscaler whose last rounds have failed."""
+    """Yield the error of an autoscaler whose last rounds have failed, or that has removed workers right after one."""
     failed = [index for index, line in enumerate(lines) if _FAILED_ROUND.match(line.text)]
     failed = failed or [index for index, line in enumerate(lines) if _ROUND_TRACEBACK.search(line.text)][-1:]
     run = _keep_last_run(lines, failed, end)
-    if run and not _has_gone_on(lines, run):
-        errors = [line.text for line in find_error(lines[max(0, run[-1] - _CURRENT_LINES) :], has_failed=True)]
-        texts = errors or [lines[run[-1]].text]
+    if failed and (removals := _list_removals_after(lines, failed[-1])):
+        texts = [*_quote_failure(lines, failed[-1]), removals[0].text]
+        yield _make_statement(RayReason.REMOVED_AFTER_FAILURE, texts, lines[failed[-1]], removals[-1], len(removals))
+    elif run and not _has_gone_on(lines, run):
+        texts = _quote_failure(lines, run[-1])
         yield _make_statement(RayReason.ROUND_FAILED, texts, lines[run[0]], lines[run[-1]], len(run))
+
+
+def _quote_failure(lines: Sequence[LogLine], index: int) -> list[str]:
+    errors = find_error(lines[max(0, index - _CURRENT_LINES) :], has_failed=True)
+    return [line.text for line in errors or [lines[index]]]
+
+
+def _list_removals_after(lines: Sequence[LogLine], index: int) -> list[LogLine]:
+    """Return the lines about workers that were removed as idle within the default idle time after a line."""
+    until = (lines[index].time or -math.inf) + _CURRENT_SECONDS
+    return [line for line in lines[index:] if _IDLE_REMOVAL.match(line.text) and (line.time or math.inf) <= until]
 
 
 def _list_requests(lines: Sequence[LogLine]) -> Iterator[Statement]:
@@ -186,6 +202,7 @@ def _list_requests(lines: Sequence[LogLine]) -> Iterator[Statement]:
         firsts = [b for a, b in pairwise(requests) if (b.time or 0.0) - (a.time or 0.0) > _ROUNDS_SECONDS]
         yield _make_statement(RayReason.REQUEST, [requests[-1].text], (requests[0], *firsts)[-1], requests[-1])
     instances: dict[str, tuple[LogLine, LogLine, str, str]] = {}
+    timed_out: dict[str, tuple[LogLine, str]] = {}  # by group, until one of its workers joins
     for line in lines:
         if update := _INSTANCE.match(line.text):
             before, state, identity, group, details = update.groups()
@@ -193,6 +210,12 @@ def _list_requests(lines: Sequence[LogLine]) -> Iterator[Statement]:
             if "timeout=" not in text or "timeout=" in details or state == "ALLOCATED":
                 text = f"instance {f'{before}->' if before else ''}{state} (type={group}): {details}"
             instances[identity] = first, line, state, text
+            if _JOIN_TIMEOUT.search(details):
+                timed_out[group] = line, text
+            elif state == "RAY_RUNNING":
+                timed_out.pop(group, None)
+    for line, text in list(timed_out.values())[-1:]:
+        yield _make_statement(RayReason.JOIN_TIMED_OUT, [text], line, line)
     for reason, states in _WAITING_STATES.items():
         waiting = [entry for entry in instances.values() if entry[2] in states and "type=headgroup" not in entry[3]]
         if waiting:

@@ -59,7 +59,7 @@ def list_ray_statements(lines: Sequence[str], container: str = "", *, is_log: bo
     statements = [_make_relative(statement) for name, statement in stated.items() if name not in omitted]
     own = [line for line in parsed if line.level]
     is_ray = is_log or bool(own) or any(map(_RAY.search, lines))
-    if RayReason.ROUND_FAILED not in stated:
+    if stated.keys().isdisjoint((RayReason.ROUND_FAILED, RayReason.REMOVED_AFTER_FAILURE)):
         errors = list(filter(None, _list_errors(blocks, is_ray=is_ray, has_waits=bool(statements))))
         if message := next(filter(ANY_KNOWN.search, errors), errors[0] if errors else ""):
             reason = RayReason.WAITS_FOR_HEAD.value if container == INIT_CONTAINER else ""
