@@ -139,21 +139,24 @@ def main() -> None:
     parser.add_argument("--python", default=".venv-test/bin/python", help="the Python that runs the tests")
     arguments = parser.parse_args()
     mutants = [mutant for path in list_modules(arguments.paths) for mutant in list_mutants(path)]
-    drawn = sorted(Random(arguments.seed).sample(mutants, min(arguments.count, len(mutants))))
-    caught_count = 0
+    drawn = Random(arguments.seed).sample(mutants, min(arguments.count, len(mutants)))
+    survivors = []
     with tempfile.TemporaryDirectory(prefix="kuberay-mutants-") as folder:
         copy = Path(folder)
         shutil.copytree(ROOT / "advisor", copy / "advisor")
-        for tests in sorted({_get_test_folder(mutant.path) for mutant in drawn}):
-            if _do_tests_fail(arguments.python, copy, [tests]):
-                sys.exit(f"mutants: {tests} fails without any mutant")
         for mutant in drawn:
             has_failed = is_caught(mutant, arguments.python, copy)
-            caught_count += has_failed
+            survivors += [] if has_failed else [mutant]
             sys.stdout.write(
                 f"caught   {mutant.path}:{mutant.line}\n" if has_failed else f"SURVIVED {mutant.describe()}\n"
             )
             sys.stdout.flush()
+        # Tests that always fail would catch every mutant. A survivor has shown that those of its package pass.
+        passed = {_get_test_folder(mutant.path) for mutant in survivors}
+        for tests in sorted({_get_test_folder(mutant.path) for mutant in drawn} - passed):
+            if _do_tests_fail(arguments.python, copy, [tests]):
+                sys.exit(f"mutants: {tests} fails without any mutant")
+    caught_count = len(drawn) - len(survivors)
     sys.stdout.write(f"{caught_count} of {len(drawn)} caught; drawn from {len(mutants)} with seed {arguments.seed}\n")
 
 

@@ -4,7 +4,7 @@ import pytest
 
 from tests.sources.pastes.pasting import read
 
-TRACEBACK = 'Traceback (most recent call last):\n  File "a.py", line 1\n'
+TRACEBACK = 'Traceback (most recent call last):\n  File "a.py", line 1\n    raise error\n'
 LOG = f"$ kubectl logs a-head-x7k2p -c autoscaler -n team\n{TRACEBACK}"
 NO_NAME = "DNS resolution failed for a-head-svc.team.svc.cluster.local:6379"
 URL = "for url: https://kubernetes.default:443/apis/ray.io/v1/namespaces/team/rayclusters/a"
