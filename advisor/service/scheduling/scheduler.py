@@ -144,7 +144,12 @@ class Scheduler:
             return tuple(self._known.values())
 
     def is_watched(self, name: str) -> bool:
-        """Return whether an operator is a target, or may be found by a search that has not yet succeeded."""
+        """Return whether an operator is a target, or may be found by a search that has not yet succeeded.
+
+        Before the start all count as watched: the demo serves its replayed past until then.
+        """
+        if self._loop is None:
+            return True
         with self._lock:
             searches = (name[:place] for place, character in enumerate(name) if character == "/")
             tallies = filter(None, map(self._tallies.get, searches))

@@ -271,6 +271,7 @@ def test_operator_counts_as_watched_until_a_search_succeeds_without_it() -> None
         "eu/store", [FakeTarget("eu/store/kept", succeed)], error=InputNotFoundError("nobody answers")
     )
     names = ("eu/store/kept", "eu/store/removed", "eu/other")
+    assert Scheduler(QUICK, RecordingSink(), lambda: 0.0).is_watched("eu/other")
     with run_scheduler(store) as (scheduler, sink):
         until(lambda: sink.failures)
         assert [scheduler.is_watched(name) for name in names] == [True, True, False]
