@@ -110,7 +110,7 @@ from advisor.model.results.gate import AllowedRange, AllowedRanges, CheckedFigur
 from advisor.model.results.load_history import Buckets
 from advisor.model.results.whatif import Advised
 from advisor.model.signal import Quality, Signal, Unit, Window, measured, missing
-from advisor.model.signals import ApiServerSignals, Episode, EpisodeKind, Figures, KeyLoad, NamespaceLoad
+from advisor.model.signals import ApiServerSignals, Episode, EpisodeKind, Figures, KeyLoad, NamespaceLoad, Webhook
 from advisor.model.start import ClusterStart, PodStart, StartPhase, UnreadyClusters, UnreadyGroup
 from advisor.model.worker_time import PollLoad, TimeShare, WorkerTime
 from advisor.signals.operator_signals import OperatorSignals
@@ -407,6 +407,7 @@ EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
         recording="r", quantity="makespan_seconds", predicted=1.0, low=0.5, high=2.0, measured=1.5, relative_error=None
     ),
     whatif_examples.example(),
+    Webhook(name="verify.example.com", is_mutating=True, seconds_mean=0.3),
     ApiServerSignals(
         write_seconds_mean=measured(0.05, Unit.SECONDS, origin="o", window=WINDOW),
         rejected_per_second=missing(Unit.PER_SECOND, "none"),

@@ -30,13 +30,14 @@ _PAGE = Page(
         "server's priority and fairness queues hold the operator's requests. It is latency if they do not take "
         "longer, or if status updates stay quick under the load. The times are the client's, the API server's own, or "
         "those of Pods and RayClusters. Admission webhooks or a priority level are named if the server's series "
-        "give them 40% of the time of the operator's requests. The times of mutating webhooks add up, and of "
-        "validating ones the longest counts. The series have no resource, so every webhook that fits is named."
+        "give them 40% of the time of the operator's requests."
     ),
     refuted_by=(
         "The limiter's own wait, which the exported request duration contains; a CPU quota that stops this process, "
         "which makes every request look longer than it is. A webhook or priority level is not named if the "
-        "operator's requests were too quick to have passed through it: the server's series cover all clients."
+        "operator's requests were too quick to have passed through it: the server's series cover all clients. They "
+        "have no resource, so every webhook that fits is named. The times of mutating webhooks add up, and of "
+        "validating ones the longest counts."
     ),
     what_to_do=(
         "Look at the API server and etcd: latency by verb and resource, priority and fairness, admission webhooks, "
