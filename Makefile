@@ -239,7 +239,7 @@ regret: .venv-test/.stamp ## follow the advice on drawn loads and write docs/val
 mutants: .venv-test/.stamp .venv-mutants/.stamp ## put drawn mistakes into the modules that decide, and list those that their tests miss
 	$(MUTATOR)/python -m scripts.mutants $(MUTANTS_ARGS)
 
-# The lab: a real control plane and the real KubeRay controllers on loopback; CONTRIBUTING.md.
+# The lab: a real control plane and the real KubeRay controllers on loopback; tests/lab/README.md.
 LAB = $(TEST)/python -m tests.lab
 LAB_ARGS ?=
 REPEAT ?= 1

@@ -16,7 +16,11 @@ from benchmarks.regret.table import format_tables
 from benchmarks.regret.trial import ADVICE, describe_outcome, run_trial
 
 PUBLISHED_SEEDS: Final = range(799047, 799137)
-"""The first was drawn at random. docs/validation/regret.md lists the seeds with which the advice was developed."""
+"""The first was drawn at random. Draw new ones after a change that was made with these in view.
+
+The advice was developed with these seeds, so they are not unseen: below 135, 8415 to 8474, 75030 to 75059,
+96648 to 96692, 333327 to 333416, 433887 to 433976, 686230 to 686319, and 985491 to 985580.
+"""
 
 
 def main() -> None:

@@ -6,7 +6,7 @@ from typing import Final
 from advisor.cli.manual import split_sections
 from tests.support import ROOT
 
-PAGES: Final = sorted([*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md")])
+PAGES: Final = sorted([*ROOT.glob("*.md"), ROOT / "tests" / "lab" / "README.md", *(ROOT / "docs").rglob("*.md")])
 TASKS: Final = sorted(page.stem for page in (ROOT / "docs" / "tasks").glob("*.md"))
 BLOCK: Final = re.compile(r"^(?:<!-- ([^\n]+) -->\n)?```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 """The comment before a code block, its language and its text."""

@@ -1,4 +1,4 @@
-"""Scenarios: one YAML file each in ``scenarios/``, with the keys that CONTRIBUTING.md describes."""
+"""Scenarios: one YAML file each in ``scenarios/``, with the keys that tests/lab/README.md describes."""
 
 from collections.abc import Iterator
 from pathlib import Path

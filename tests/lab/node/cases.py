@@ -1,6 +1,6 @@
 """The node's cases as data, and the checks of a report against them.
 
-A case is one YAML file in ``cases/``; ``CONTRIBUTING.md`` describes its keys.
+A case is one YAML file in ``cases/``; ``tests/lab/README.md`` describes its keys.
 """
 
 import json
