@@ -251,7 +251,7 @@ groups:
         annotations:
           summary: Keys are ready, but no worker takes them.
           description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanize }} keys are ready, and no worker has taken one for 15 minutes. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
-          runbook: First save the operator's log, whose last lines name the objects that hold the workers. If they are creating Pods, raise the concurrency, so that other objects can pass. Otherwise a restart frees the workers, but only until they reach those objects again.
+          runbook: First save the operator's log, whose last lines name the objects that hold the workers. If they are creating Pods, they are not stuck, and the advisor's report says how to let the others pass. Otherwise a restart frees the workers, but only until they reach those objects again.
           runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
       - alert: KubeRayOneReconcileTakesLong
         expr: |-

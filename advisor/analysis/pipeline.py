@@ -78,7 +78,7 @@ def follow_operator(loaded: LoadedInput, options: Options, past: Past | None) ->
     report, inputs = _add_changes(report, inputs, loaded, options, past)
     decision = advise(inputs, Previous(None if past is None else past.changes.recommendation, standing.forecast))
     standing = replace(standing, forecast=decision.choice, needed=list_needed(decision.recommendation))
-    return _conclude(report, decision, loaded), standing
+    return _conclude(report, decision, loaded, max(loaded.observed.starts, default=0.0)), standing
 
 
 def _accept_recommended(options: Options, past: Past | None) -> Options:
@@ -130,7 +130,7 @@ def _add_loads(
 ) -> tuple["Standing", AdviceInputs]:
     """Add the hardest loads of this observation and of earlier ones."""
     # Imported here: facts have no loads over time, and their reports are faster without.
-    from advisor.analysis.standing.collecting import Standing, add_provisional, collect_loads
+    from advisor.analysis.standing.collecting import Standing, add_provisional, collect_loads, follow_changes
     from advisor.analysis.standing.days import list_days
     from advisor.analysis.standing.sightings import LoadFinder
 
@@ -140,14 +140,16 @@ def _add_loads(
         loaded = apply_settings(past.whole, options)
         diagnosed = diagnose_input(loaded, _accept_recommended(options, past))
     finder = LoadFinder(loaded, diagnosed, options, is_last=past is None or kept is None or past.is_last)
+    # Where no loads are kept, passing over those before a change would also drop the advice for them.
+    change = None if past is None or kept is None else past.changes.newest
+    followed = follow_changes(standing, loaded, options, change)
     if not is_quick:
-        # Where no loads are kept, passing over those before a change would also drop the advice for them.
-        change = None if past is None or kept is None else past.changes.newest
-        standing = collect_loads(standing, finder, loaded, options, change)
+        standing = collect_loads(followed, finder, loaded, options)
+    loads = add_provisional(standing, finder, since=followed.seen.incidents)
     days = () if past is None else past.days
     if not days and diagnosed.measure is not None:
         days = list_days(diagnosed.measure, loaded.info.window.start)
-    return standing, dataclasses.replace(inputs, loads=add_provisional(standing, finder), days=days, is_quick=is_quick)
+    return standing, dataclasses.replace(inputs, loads=loads, days=days, is_quick=is_quick)
 
 
 def _mark_delays(report: Report, inputs: AdviceInputs, observed: "Observations", diagnosed: Diagnosed) -> Report:
@@ -206,8 +208,8 @@ def _describe(loaded: LoadedInput, diagnosed: Diagnosed, target: Target, options
     )
 
 
-def _conclude(report: Report, decision: Decision, loaded: LoadedInput) -> Report:
-    """Put the decision into a report, and give that its headline."""
+def _conclude(report: Report, decision: Decision, loaded: LoadedInput, started_at: float = 0.0) -> Report:
+    """Put the decision into a report, and give that its headline; ``started_at`` is the operator's last start."""
     is_missed = report.delay is not None and not report.delay.is_met
     report = replace(
         report,
@@ -218,7 +220,7 @@ def _conclude(report: Report, decision: Decision, loaded: LoadedInput) -> Report
         recommendation=decision.recommendation,
     )
     report = replace(report, known_bugs=find_report_bugs(report, loaded.signs, loaded.args))
-    return add_steps(replace(report, verdict=make_headline(report)))
+    return add_steps(replace(report, verdict=make_headline(report)), started_at)
 
 
 def _list_load_delays(observed: Observation, episode: Episode, options: Options) -> tuple[LoadDelay, ...]:

@@ -104,8 +104,8 @@ _QUEUE: Final = (
         description=(f"{_OF}: {{{{ $value | humanize }}}} keys are ready, and no worker has taken one for 15 minutes."),
         runbook=(
             "First save the operator's log, whose last lines name the objects that hold the workers. If they are"
-            " creating Pods, raise the concurrency, so that other objects can pass. Otherwise a restart frees the"
-            " workers, but only until they reach those objects again."
+            " creating Pods, they are not stuck, and the advisor's report says how to let the others pass. Otherwise a"
+            " restart frees the workers, but only until they reach those objects again."
         ),
         labels=_CONTROLLER,
         findings=(FindingCode.HOT_KEY, FindingCode.EXTERNAL_CALL_SLOW),

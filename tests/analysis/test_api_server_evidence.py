@@ -62,19 +62,24 @@ def test_fairness_queue_is_named_and_gets_no_more_workers(tmp_path):
     assert report.advice.concurrency.direction is Direction.KEEP
 
 
-@pytest.mark.parametrize(("run", "direction"), DIRECTIONS)
 @pytest.mark.parametrize(
     "missing",
     [{"without_series": b"apiserver_"}, {"without_series": b"apiserver_flowcontrol", "has_objects": False}],
     ids=["times of objects", "request times of the server"],
 )
-def test_one_kind_of_evidence_distinguishes_latency_from_congestion(run, direction, missing, tmp_path):
-    assert analyse_recording(run, tmp_path, **missing).advice.concurrency.direction is direction
+def test_one_kind_of_evidence_distinguishes_latency_from_congestion(missing, tmp_path):
+    """A queue that the server does not report itself proves no capacity, so it gets the smallest step."""
+    latency, congestion = (analyse_recording(run, tmp_path / run, **missing) for run, _ in DIRECTIONS)
+    assert latency.advice.concurrency.value > 1.5 * latency.advice.concurrency.current
+    assert congestion.advice.concurrency.value == 1.5 * congestion.advice.concurrency.current
+    assert (bool(latency.predictions), bool(congestion.predictions)) == (True, False)
 
 
-def test_latency_is_not_guessed_without_evidence(tmp_path):
+def test_without_evidence_slow_writes_get_a_small_step_and_no_forecast(tmp_path):
     report = analyse_recording("slow-webhook", tmp_path, without_series=b"apiserver_", has_objects=False)
-    assert report.advice.concurrency.direction is not Direction.RAISE
+    workers = report.advice.concurrency
+    assert workers.current < workers.value <= 2.0 * workers.current
+    assert report.predictions == ()
 
 
 @pytest.mark.parametrize(("run", "direction"), DIRECTIONS)

@@ -35,29 +35,34 @@ class Standing(msgspec.Struct, frozen=True, kw_only=True):
     needed: dict[str, Knob] = {}  # a copy from the recommendation, which only earlier releases read
 
 
-def collect_loads(
-    standing: Standing, finder: LoadFinder, loaded: LoadedInput, options: Options, change: "LastChange | None" = None
-) -> Standing:
-    """Add the loads that earlier analyses have not seen, and forget the old ones; ``change`` is the newest recorded."""
+def follow_changes(standing: Standing, loaded: LoadedInput, options: Options, change: "LastChange | None") -> Standing:
+    """Take in a new objective and new stated settings; ``change`` is the newest recorded."""
+    observed = loaded.observed
+    assert isinstance(observed, Observations)
+    settings = observed.settings(loaded.info.window)
+    return _follow_stated(_follow_objective(standing, options.objective), settings, observed.starts, change)
+
+
+def collect_loads(standing: Standing, finder: LoadFinder, loaded: LoadedInput, options: Options) -> Standing:
+    """Add the loads that earlier analyses have not seen, and forget the old ones."""
     observed, whole = loaded.observed, loaded.info.window
     assert isinstance(observed, Observations)
-    settings = observed.settings(whole)
-    standing = _follow_stated(_follow_objective(standing, options.objective), settings, observed.starts, change)
     sightings, seen = finder.list_sightings(standing.seen)
     kept = hardest.forget_old(standing.loads, whole.end)
     picks = hardest.pick_hardest(kept, sightings)
     if loaded.read_closely is not None:
         picks = hardest.pick_from_close(kept, picks, loaded.read_closely, options)
     if finder.is_last:
-        loads = _simulate_deciding(picks, get_known_values(settings))
+        loads = _simulate_deciding(picks, get_known_values(observed.settings(whole)))
     else:  # any of them may decide once the settings change, when its samples are gone
         loads = tuple(hardest.make_kept(pick, simulates=True) for pick in picks)
     return replace(standing, loads=loads, seen=seen)
 
 
-def add_provisional(standing: Standing, finder: LoadFinder) -> tuple[KeptLoad, ...]:
-    """Return the kept loads with the late ones that go on. These are neither simulated nor handed on."""
-    picks = hardest.pick_hardest(standing.loads, finder.list_provisional(standing.seen))
+def add_provisional(standing: Standing, finder: LoadFinder, since: float) -> tuple[KeptLoad, ...]:
+    """Return the kept loads with the late ones that go on after a time. These are neither simulated nor handed on."""
+    late = (sighting for sighting in finder.list_provisional(standing.seen) if sighting.window.end > since)
+    picks = hardest.pick_hardest(standing.loads, late)
     return tuple(hardest.make_kept(pick, simulates=False) for pick in picks)
 
 

@@ -325,10 +325,10 @@ class LoadFinder:
         # The first and the last requests of a burst may be in time.
         for burst in [burst for burst in self._bursts.windows if burst.overlap(first, last)]:
             first, last = min(first, burst.start), max(last, burst.end)
-        restarts = (start for start in self._observed.starts if first < start < last)
+        restarts = (start for start in self._observed.starts if first < start <= last)
         parts = (Window(*bounds) for bounds in pairwise((first, *restarts, last)))
         part = max(parts, key=lambda part: part.overlap(run.since, run.last_late))
-        times = select_scrapes(scrapes, part)
+        times = [time for time in select_scrapes(scrapes, part) if time < part.end or time not in self._observed.starts]
         if not times[1:]:
             return None
         window = Window(times[0], times[-1])

@@ -105,7 +105,7 @@ def describe_account(incident: Incident) -> str:
     if not incident.holders:
         return incident.account
     verb = "occupied" if incident.until is not None else "occupy" if incident.holders[1:] else "occupies"
-    return f"{name_holders(incident)} {verb} the workers. {incident.account}".rstrip()
+    return f"{name_holders(incident)} {verb} the reconcile workers. {incident.account}".rstrip()
 
 
 def _count(count: int, noun: str) -> str:

@@ -9,14 +9,18 @@ from advisor.report.summary.headline import get_leading_incident
 from advisor.report.summary.next_step import NextStep, is_command, list_steps, make_next_step, make_sentence
 
 
-def add_steps(report: Report) -> Report:
-    """Return a report whose present phase has its next step. Past phases keep theirs, or get that of their finding."""
-    return replace(report, incidents=tuple(_add_to_incident(incident, report) for incident in report.incidents))
+def add_steps(report: Report, started_at: float) -> Report:
+    """Return a report whose present phase has its next step. Past phases keep theirs, or get that of their finding.
+
+    A phase is also past if no request has been late since the operator's last start, at the Unix time ``started_at``.
+    """
+    incidents = (_add_to_incident(incident, report, started_at) for incident in report.incidents)
+    return replace(report, incidents=tuple(incidents))
 
 
-def _add_to_incident(incident: Incident, report: Report) -> Incident:
+def _add_to_incident(incident: Incident, report: Report, started_at: float) -> Incident:
     def add_step(phase: IncidentPhase) -> IncidentPhase:
-        is_present = phase is incident.leading_phase and incident.until is None
+        is_present = phase is incident.leading_phase and incident.until is None and phase.until >= started_at
         if phase.next_step and not is_present:
             return phase
         is_leading = phase is incident.leading_phase and incident is get_leading_incident(report)

@@ -141,10 +141,13 @@ def test_notices_of_each_incident(moments: list[Moment]) -> None:
         for incident in moment.incidents:
             page = f"incident {incident['id']}"
             sent = [notice for notice in moment.notices if notice["incident_id"] == incident["id"]]
-            assert [notice["kind"] for notice in sent] == ["new", "resolved"][: 1 if incident["until"] is None else 2]
+            ends = [] if incident["until"] is None else sent[-1:]
+            further = ["worse"] * (len(sent) - len(ends) - 1)
+            assert [notice["kind"] for notice in sent] == ["new", *further, *["resolved"] * len(ends)]
+            assert len(further) < len(incident["phases"])
             assert moment.get_figure(page, "notices") == f"{len(sent)} delivered"
             assert all(f"/incidents/{incident['id']}?began=" in notice["link"] for notice in sent)
-            for end in sent[1:]:
+            for end in ends:
                 for fact in ("since", "until", "cause", "request_count", "delay_seconds"):
                     assert end["incident"][fact] == incident[fact]
                 assert f"for {moment.get_figure(page, 'length')} (over)" in end["summary"]

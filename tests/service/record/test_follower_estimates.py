@@ -44,13 +44,21 @@ def test_source_that_has_lost_its_past_leaves_the_unsettled_estimates_as_they_ar
     assert list_times(entry) == [(9800, 10_000, 10_000)]
 
 
-@pytest.mark.parametrize(("now", "is_new", "is_set_back"), [(10_001, 1, 0), (10_000, 0, 0), (9620, 0, 0), (9619, 1, 1)])
-def test_older_estimate_is_ignored_unless_the_clock_was_set_back(now, is_new, is_set_back):
+@pytest.mark.parametrize(("now", "is_new"), [(10_001, True), (10_000, False), (9620, False)])
+def test_older_estimate_is_ignored(now, is_new):
     follower = Follower("eu", OBJECTIVE)
     follower.add_estimate(estimate(10_000.0, (9800.0, 10_000.0)))
     entry = follower.add_estimate(estimate(float(now), (9800.0, now)))
-    assert (entry is not None, follower.observed_until == 0.0) == (is_new, is_set_back)
-    assert not is_set_back or [found.is_end_observed for found in entry.incidents] == [False]
+    assert (entry is not None, follower.is_repeating_time) == (is_new, False)
+
+
+@pytest.mark.parametrize(("now", "goes_on"), [(9619, True), (6400, True), (6399, False)])
+def test_incident_waits_up_to_an_hour_for_a_clock_that_was_set_back(now, goes_on):
+    follower = Follower("eu", OBJECTIVE)
+    follower.add_estimate(estimate(10_000.0, (9800.0, 10_000.0)))
+    entry = follower.add_estimate(estimate(float(now), (now - 200.0, now)))
+    assert (follower.ongoing is not None, follower.observed_until) == (goes_on, 10_000.0 if goes_on else 0.0)
+    assert [found.is_end_observed for found in entry.incidents] == ([] if goes_on else [False])
 
 
 @pytest.mark.parametrize("step", [30, 379, 380, 1000])

@@ -47,7 +47,7 @@ def test_request_that_never_waited_is_not_counted():
 def test_history_has_the_shares_by_category_and_percentiles_within_a_bucket():
     starts = [make_request((1000.0, 1000.0 + seconds)) for seconds in (*[0.0] * 3, *[1.0] * 6, 2.0, 3.0, *[4.0] * 7)]
     repairs = [make_request((1000.0, 1000.0 + seconds), category=Category.REPAIR) for seconds in (16.0, 50.0)]
-    history = intervals.make_history(None, by_start(count(*starts, *repairs)).values(), OBJECTIVE)
+    history = intervals.make_history(None, by_start(count(*starts, *repairs)), OBJECTIVE)
     delay = history.delay
     assert (delay.origin, delay.request_count, delay.late_count, delay.met_ratio) == (DelayOrigin.REQUESTS, 20, 2, 0.9)
     assert (delay.median_seconds, history.p95_seconds) == (3.084, 49.351)
@@ -88,8 +88,8 @@ def test_estimates_are_cut_at_the_intervals():
     counter = IntervalCounter()
     late = [LateWait(19.87659, 45.0, 25.0, 10.0, is_waiting=False), LateWait(75.0, 99.0, 24.0, 10.0, is_waiting=False)]
     ranges = [DelayRange(Window(0.0, 15.0), 1.12341, 2.12341), DelayRange(Window(65.0, 200.0), 0.0, 0.5)]
-    counter.add_estimates(Window(10.0, 80.0), late, ranges)
-    counter.add_estimates(Window(500.0, 500.0), late, ranges)
+    counter.add_estimates(Window(10.0, 80.0), late, ranges, OBJECTIVE)
+    counter.add_estimates(Window(500.0, 500.0), late, ranges, OBJECTIVE)
     found = {
         start: (part.estimated_seconds, part.low_seconds, part.high_seconds)
         for start, part in by_start(counter).items()

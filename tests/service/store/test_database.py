@@ -130,6 +130,8 @@ sys.path += sys.argv[2:]
 from advisor.service.store.store import Store
 from advisor.service.store.errors import StoreWriteError
 from tests.service.store.store_examples import FAILURE, NOW
+with Store.open(Path(sys.argv[1]).parent.with_name("other.db"), now=NOW):
+    pass  # loads the lazy imports, which another user may not be allowed to read
 if os.getuid() == 0:
     os.setgid(65534)
     os.setuid(65534)
