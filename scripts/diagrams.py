@@ -108,15 +108,13 @@ def _deployment() -> str:
         900,
         370,
         "Where the advisor's parts run",
-        "The sidecar reads the operator's log and metrics, and objects from the API server. Prometheus scrapes the "
-        "operator and the sidecar. The command and the service read the operator, the sidecar or Prometheus.",
+        "The watcher reads the operator's log and metrics, and objects from the API server. Prometheus scrapes the "
+        "operator and the watcher. The command and the service read the operator, the watcher or Prometheus.",
     )
     drawing.box((20, 30, 180, 90), ("KubeRay operator", "metrics and log"))
     drawing.box((20, 220, 180, 100), ("API server", "Ray objects and Pods"))
     drawing.box((330, 85, 210, 70), ("Prometheus (optional)", "alerts and dashboards"))
-    drawing.box(
-        (330, 205, 210, 76), ("sidecar (optional)", "in the operator's Pod, or", "in its own as watcher"), "queue"
-    )
+    drawing.box((330, 205, 210, 76), ("watcher (optional)", "in its own Pod, or", "in the operator's"), "queue")
     drawing.box((670, 30, 210, 290), ("",))
     drawing.box((685, 50, 180, 115), ("service", "in the cluster:", "pages, API, history"), "queue")
     drawing.box((685, 185, 180, 115), ("command", "on your machine or in CI:", "one report"), "queue")
@@ -272,7 +270,7 @@ def _decision() -> str:
     questions: tuple[tuple[str, str, str, str, str], ...] = (
         ("Do keys or clusters wait?", "workqueue_queue_duration_seconds", "no", "healthy: keep all", "plain"),
         ("Are all workers busy?", "active_workers, depth", "no", "hot key, timer or pending Pods: keep", "bad"),
-        ("Is it mainly one key?", "the log, or the sidecar", "yes", "hot-key: find its writer", "bad"),
+        ("Is it mainly one key?", "the log, or the watcher", "yes", "hot-key: find its writer", "bad"),
         (
             "Do requests wait for tokens?",
             "rest_client_rate_limiter_duration_seconds",
