@@ -14,12 +14,11 @@ from random import Random
 
 from advisor.simulator.parameters import OperatorSettings, QueueKind, WorldParameters
 from advisor.simulator.queueing.classic_queue import ClassicQueue
-from advisor.simulator.queueing.expectations import CREATE_TIMEOUT_NS, ScaleExpectations
 from advisor.simulator.queueing.handlers import LOW_PRIORITY
 from advisor.simulator.queueing.pending_keys import PLACE_WAITING, Record
 from advisor.simulator.queueing.priority_queue import PriorityQueue
 from advisor.simulator.queueing.rate_limiters import OVERALL_BURST
-from advisor.simulator.queueing.types import IMMEDIATE, AddOptions, WorkQueue
+from advisor.simulator.queueing.types import AddOptions
 from advisor.simulator.run_result import ControllerResult, RunResult
 from advisor.simulator.simulation import simulate
 from advisor.simulator.workload import Arrival, Existing, Restart, Workload, Writer
@@ -145,11 +144,10 @@ class _ByHand:
         self.queue = PriorityQueue()
         self.rows: list[tuple[str, ...]] = []
 
-    def add(self, now: int, key: str, *, after: int = 0, priority: int | None = None) -> None:
+    def add(self, now: int, key: str, *, after: int = 0) -> None:
         words = f"add `{key}`"
         words += f" after {after} s" if after else ""
-        words += f" at {priority}" if priority is not None else ""
-        options = AddOptions(after_ns=after * _SECOND_NS, priority=priority)
+        options = AddOptions(after_ns=after * _SECOND_NS)
         self.queue.add(now * _SECOND_NS, options, key)
         self._note(now, words)
 
@@ -161,10 +159,6 @@ class _ByHand:
         self.queue.done(now * _SECOND_NS, key)
         self._note(now, f"`{key}` is done")
 
-    def tick(self, now: int, words: str) -> None:
-        self.queue.tick(now * _SECOND_NS)
-        self._note(now, words)
-
     def table(self) -> str:
         return _table(("at", "what happens", "handed out", "ready, in order", "waiting", "being reconciled"), self.rows)
 
@@ -174,7 +168,7 @@ class _ByHand:
         queue.handoffs.clear()
         ready = sorted(
             (item for item in queue.pending() if item.place != PLACE_WAITING),
-            key=lambda item: (-item.priority, item.sequence),
+            key=lambda item: item.sequence,
         )
         waiting = [
             f"`{item.key}` till {item.ready_at_ns // _SECOND_NS} s"
@@ -185,8 +179,7 @@ class _ByHand:
         self.rows.append((f"{now} s", words, *(", ".join(column) for column in lists)))
 
     def _ready_key(self, record: Record) -> str:
-        at = f" at {record.priority}" if record.priority else ""
-        return f"`{record.key}`{at}" + (" (locked)" if record.key in self.queue.started_ns else "")
+        return f"`{record.key}`" + (" (locked)" if record.key in self.queue.started_ns else "")
 
 
 def _queue_by_hand() -> str:
@@ -206,22 +199,6 @@ def _queue_by_hand() -> str:
     hand.add(4, "b", after=2)
     hand.done(5, "b")
     hand.get(6, "2")
-    return hand.table()
-
-
-def _timers_and_priorities() -> str:
-    """Show delays, merged adds and priorities."""
-    hand = _ByHand()
-    hand.add(0, "timer", after=10)
-    hand.add(0, "old-1", priority=LOW_PRIORITY)
-    hand.add(0, "old-2", priority=LOW_PRIORITY)
-    hand.add(1, "new")
-    hand.add(2, "old-2")
-    hand.add(3, "timer")
-    for at, worker in enumerate("1234", start=4):
-        hand.get(at, worker)
-    assert [row[2].split("`")[1] for row in hand.rows[-4:]] == ["timer", "new", "old-2", "old-1"]
-    hand.tick(10, "nothing: the timer is gone")
     return hand.table()
 
 
@@ -245,22 +222,6 @@ def _events_become_reconciles() -> str:
         for workers, result in results.items()
     ]
     return _table(("workers", "events, timers and retries", "merged by the queue", "reconciles", "per cluster"), rows)
-
-
-def _depth_over_time() -> str:
-    """Show queue depth and ready clusters over time with one worker."""
-    result = _burst(1)
-    first, _, last = _ready(result)
-    assert first > 0.75 * last, "the first one is ready late"
-    samples = {round(sample.at_seconds, 1): sum(sample.depth_by_priority.values()) for sample in result.depth_samples}
-    assert all(depth >= _CLUSTERS - 2 for at, depth in samples.items() if 1.0 <= at < first - 1.0)
-    header = ("after", "keys ready for a worker", "clusters ready")
-    times = [1, *range(4, int(last), 4), *range(int(first) + 1, int(last) + 2)]
-    rows = [
-        (f"{at} s", _figure(samples[at]), str(sum(ready <= at for ready in result.ready_seconds)))
-        for at in sorted(set(times))
-    ]
-    return _table(header, rows)
 
 
 def _burst_and_pace() -> str:
@@ -311,24 +272,6 @@ def _conflicts() -> str:
     assert [conflicts[1] for conflicts in seen] == [0, 0, 0]
     assert all(few[at] < many[at] for few, many in pairwise(seen) for at in (0, 2))
     return _table(("cache lag", "1 cluster, 1 worker", "100 clusters, 1 worker", "100 clusters, 4 workers"), rows)
-
-
-def _expectations() -> str:
-    """Show how unseen creations and deletions hold back a worker group."""
-    cluster, group, pod = "team/cluster-000", "workers", "team/pod-0"
-    rows = []
-    for at in (0, 1, 29, 31, 3600):
-        now_ns = at * _SECOND_NS
-        answers = []
-        for create, cache_view in ((True, {pod}), (True, set()), (False, set()), (False, {pod})):
-            expectations = ScaleExpectations()
-            expect = expectations.expect_create if create else expectations.expect_delete
-            expect(0, cluster, group, pod)
-            answers.append(expectations.is_satisfied(now_ns, cluster, group, cache_view))
-        assert answers == [True, now_ns > CREATE_TIMEOUT_NS, True, False]
-        rows.append((f"{at} s", *("proceeds" if proceeds else "held" for proceeds in answers)))
-    header = ("after", "created, and seen", "created, never seen", "deleted, and gone", "deleted, still Terminating")
-    return _table(header, rows)
 
 
 def _buckets() -> str:
@@ -407,19 +350,6 @@ def _restarted(queue: QueueKind) -> RunResult:
     return _run(load, OperatorSettings(queue=queue), _SLOW)
 
 
-def _restart_depth() -> str:
-    """Show queue depth by priority after a restart."""
-    result = _restarted(_PRIORITY)
-    low = str(LOW_PRIORITY)
-    depths = {sample.at_seconds: sample.depth_by_priority for sample in result.depth_samples}
-    assert depths[7].get("0", 0) > 0, "new clusters wait as well"
-    assert depths[7][low] - depths[8][low] <= 1, "and hold the list up"
-    end = next(at for at in range(_NEW_AT + 1, 60) if not sum(depths[at].values()))
-    times = [_UP_AT, 6, 7, 8, 10, 12, *range(16, end, 4), end]
-    rows = [(f"{at - _UP_AT} s", _figure(depths[at].get(low, 0)), _figure(depths[at].get("0", 0))) for at in times]
-    return _table(("after the start", f"depth at {low}", "depth at 0"), rows)
-
-
 def _restart_waits() -> str:
     """Show the queue waits after a restart, with either queue."""
     rows = []
@@ -435,33 +365,6 @@ def _restart_waits() -> str:
 
 
 # The classic queue.
-
-
-def _runs(queue: WorkQueue) -> list[int]:
-    """Return when a key runs that is added with a 10 s delay, and again without delay a second later."""
-    queue.add(0, AddOptions(after_ns=10 * _SECOND_NS), "a")
-    queue.get(0, "worker")
-    queue.add(1 * _SECOND_NS, IMMEDIATE, "a")
-    found = []
-    for at in range(1, 31):
-        now_ns = at * _SECOND_NS
-        queue.tick(now_ns)
-        while queue.handoffs:
-            found.append(at)
-            queue.done(now_ns, queue.handoffs.popleft().key or "")
-            queue.get(now_ns, "worker")
-    return found
-
-
-def _double_run() -> str:
-    """Show a timer and an event of the same key."""
-    priority, classic = _runs(PriorityQueue()), _runs(ClassicQueue())
-    assert (priority, classic) == ([1], [1, 10])
-    rows = [
-        (name, str(len(runs)), ", ".join(f"{at} s" for at in runs))
-        for name, runs in (("priority", priority), ("classic", classic))
-    ]
-    return _table(("queue", "reconciles of the key", "at"), rows)
 
 
 def _retry_bucket() -> str:
@@ -484,18 +387,13 @@ def _retry_bucket() -> str:
 
 STORIES: Mapping[str, Callable[[], str]] = {
     "queue-by-hand": _queue_by_hand,
-    "timers-and-priorities": _timers_and_priorities,
     "events-become-reconciles": _events_become_reconciles,
-    "depth-over-time": _depth_over_time,
     "burst-and-pace": _burst_and_pace,
     "hot-key": _hot_key,
     "conflicts": _conflicts,
-    "expectations": _expectations,
     "buckets": _buckets,
     "throttled-client": _throttled_client,
     "replicas": _replicas,
-    "restart-depth": _restart_depth,
     "restart-waits": _restart_waits,
-    "double-run": _double_run,
     "retry-bucket": _retry_bucket,
 }
