@@ -1,12 +1,13 @@
 """What the manual says about the chart is what Helm renders."""
 
+import json
 import re
 
 import pytest
 import yaml
 
 from tests.chart.helm import CHART, Helm, named
-from tests.docs.pages import read_section
+from tests.docs.pages import read_example, read_section
 from tests.support import ROOT
 
 
@@ -66,3 +67,14 @@ def test_alerts_and_dashboards_alone_need_no_pod_role_or_image(helm: Helm) -> No
     kinds = {manifest["kind"] for manifest in helm.rendered({}, [values])}
     assert kinds == {"PrometheusRule", "ConfigMap", "ServiceMonitor"}
     assert "image" not in helm.notes("default", values)
+
+
+def test_datadog_example_names_the_watchers_container_port_and_metrics(helm: Helm) -> None:
+    manifests = helm.rendered(yaml.safe_load(read_example("install", "without-prometheus")))
+    pod = named(manifests, "Deployment", "advisor-kuberay-advisor-watcher")["spec"]["template"]
+    (container,) = pod["spec"]["containers"]
+    checks = json.loads(pod["metadata"]["annotations"][f"ad.datadoghq.com/{container['name']}.checks"])
+    (instance,) = checks["openmetrics"]["instances"]
+    assert instance["openmetrics_endpoint"].endswith(f":{container['ports'][0]['containerPort']}/metrics")
+    exported = (ROOT / "docs" / "sidecar-metrics.md").read_text(encoding="utf-8")
+    assert [name for name in instance["metrics"] if f"`{name}`" not in exported] == []
