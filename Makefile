@@ -44,6 +44,7 @@ CORE_TESTS := $(addprefix tests/,model knowledge delay simulator/queueing signal
 unexport PYTHONDONTWRITEBYTECODE
 
 DEMO := .venv/bin
+SMOKE := .venv-smoke/bin
 TEST := .venv-test/bin
 BUILD := .venv-build/bin
 LOCK := .venv-lock/bin
@@ -74,8 +75,9 @@ install: .venv/.stamp build
 
 ##@ Single checks
 .PHONY: smoke
-smoke: install ## analyse an example with this machine's Python and without extras
-	$(DEMO)/kuberay-advisor analyze --recording advisor/examples/saturated-one-worker --verbose >/dev/null
+smoke: .venv-smoke/.stamp build ## analyse the installed example with this machine's Python and without extras
+	$(SMOKE)/python -m pip install --quiet --disable-pip-version-check --no-deps --force-reinstall dist/*.whl
+	cd $(SMOKE) && ./kuberay-advisor analyze --recording advisor/examples/saturated-one-worker --verbose >/dev/null
 
 ##@ Everyday
 .PHONY: quick
@@ -431,7 +433,7 @@ system-deps: ## as root or in CI, install the Debian packages that tests need; o
 ##@ Everyday
 .PHONY: clean
 clean: ## remove environments, builds and caches
-	rm -rf .venv .venv-{test,build,compile,lock,sbom,dashboards,mutants,python,ray,tools} $(BROWSER)/node_modules build dist htmlcov lab-recordings \
+	rm -rf .venv .venv-{smoke,test,build,compile,lock,sbom,dashboards,mutants,python,ray,tools} $(BROWSER)/node_modules build dist htmlcov lab-recordings \
 	  .coverage .coverage.* .hypothesis \
 	  .import_linter_cache .mypy_cache .pytest_cache .ruff_cache
 	find . -name __pycache__ -type d -prune -exec rm -rf {} +
@@ -439,7 +441,9 @@ clean: ## remove environments, builds and caches
 # One environment per lock file, recreated when the file changes. Lock files are complete, so pip must not resolve
 # dependencies (--no-deps): a requirement with extras would otherwise install the newest release instead of the pin.
 # Most modules are never imported, so compiling them all would only delay the first run (--no-compile).
-.venv/.stamp: requirements/runtime.txt
+# The demo has the extras of the image, so that it answers MCP requests.
+.venv/.stamp: requirements/image.txt
+.venv-smoke/.stamp: requirements/runtime.txt
 .venv-test/.stamp: requirements/dev.txt .venv-python/.stamp
 .venv-build/.stamp: requirements/build.txt
 .venv-compile/.stamp: requirements/compile.txt .venv-python/.stamp
@@ -455,7 +459,7 @@ clean: ## remove environments, builds and caches
 .venv-sbom/.stamp .venv-dashboards/.stamp .venv-mutants/.stamp: private VENV_PIP = $(BUILD)/python -m pip --python $(@D)/bin/python
 # `pip check` would fail: these lock files omit dependencies that we do not use, such as the builder's upload client.
 .venv-dashboards/.stamp .venv-mutants/.stamp: private PIP_CHECK := --version
-.venv/.stamp .venv-test/.stamp .venv-build/.stamp .venv-compile/.stamp .venv-lock/.stamp .venv-sbom/.stamp .venv-dashboards/.stamp .venv-mutants/.stamp:
+.venv/.stamp .venv-smoke/.stamp .venv-test/.stamp .venv-build/.stamp .venv-compile/.stamp .venv-lock/.stamp .venv-sbom/.stamp .venv-dashboards/.stamp .venv-mutants/.stamp:
 	rm -rf $(@D)
 	$(VENV_PYTHON) -m venv $(VENV_ARGS) $(@D)
 	$(VENV_PIP) install --quiet --disable-pip-version-check --no-deps --no-compile --require-hashes --requirement $<

@@ -114,3 +114,12 @@ def test_install_that_resolves_fails_on_the_test_index(tmp_path: Path) -> None:
         pytest.skip("this pip applies a pin to a requirement with extras too")
     errors, _ = install(tmp_path, "--require-hashes --requirement requirements/runtime.txt", "runtime")
     assert "must have their versions pinned" in errors
+
+
+def test_demo_has_the_mcp_sdk_and_the_smoke_test_has_no_extra() -> None:
+    def list_packages(target: str) -> set[str]:
+        command = ["make", "--dry-run", "--always-make", target]
+        recipes = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout
+        return {name for _, lock in _INSTALL.findall(recipes) for name in read_pins(lock)}
+
+    assert "mcp" in list_packages("install") - list_packages("smoke")

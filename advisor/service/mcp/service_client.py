@@ -47,4 +47,6 @@ async def _check_status(response: httpx2.Response) -> None:
     """Raise with the service's reason, which the SDK would drop."""
     if response.is_error:
         await response.aread()
-        raise httpx2.HTTPError(f"status {response.status_code}: {response.text}")
+        is_page = response.headers.get("Content-Type", "").startswith("text/html")
+        reason = "a web page answered; give the address of the service without a page" if is_page else response.text
+        raise httpx2.HTTPError(f"status {response.status_code}: {reason}")

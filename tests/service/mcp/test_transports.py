@@ -118,6 +118,14 @@ def test_a_refusal_of_the_service_is_passed_on(url, capsys):
     assert "401" in capsys.readouterr().err
 
 
+def test_the_address_of_a_page_is_explained_without_its_markup(url, token_file, capsys):
+    page = url.replace("/mcp", "/operators/kuberay")
+    assert run("mcp", "--service", page, "--bearer-token-file", str(token_file), "--call", "diagnose") == 3
+    errors = capsys.readouterr().err
+    assert "a web page answered" in errors
+    assert "doctype" not in errors
+
+
 @pytest.mark.usefixtures("patient_scrapes")
 def test_a_cluster_is_observed_with_reads_alone(tmp_path, monkeypatch):
     observe_patiently(monkeypatch)
