@@ -12,28 +12,42 @@ from advisor import __version__
 from advisor.cli.imports import fast_imports
 from advisor.errors import nearest
 
-_MODULES = {
-    "analyze": "advisor.cli.analyzing.analyze",
-    "backtest": "advisor.cli.forecasting.backtest",
-    "check": "advisor.cli.check",
-    "compare": "advisor.cli.analyzing.compare",
-    "completion": "advisor.cli.reference",
-    "demo": "advisor.cli.serving.demo",
-    "docs": "advisor.cli.manual",
-    "explain": "advisor.cli.reference",
-    "gate": "advisor.cli.analyzing.gate",
-    "inject": "advisor.cli.inject",
-    "mcp": "advisor.cli.serving.mcp",
-    "metrics": "advisor.cli.reference",
-    "profiles": "advisor.cli.reference",
-    "record": "advisor.cli.analyzing.record",
-    "serve": "advisor.cli.serving.serve",
-    "sidecar": "advisor.cli.serving.sidecar",
-    "size": "advisor.cli.forecasting.size",
-    "whatif": "advisor.cli.forecasting.whatif",
-    "why": "advisor.cli.analyzing.why",
-    "simulate": "advisor.cli.forecasting.simulate",
+_SECTIONS = {
+    "Start here": {
+        "demo": "advisor.cli.serving.demo",
+        "analyze": "advisor.cli.analyzing.analyze",
+        "why": "advisor.cli.analyzing.why",
+        "check": "advisor.cli.check",
+        "docs": "advisor.cli.manual",
+    },
+    "Change settings and check the result": {
+        "whatif": "advisor.cli.forecasting.whatif",
+        "size": "advisor.cli.forecasting.size",
+        "compare": "advisor.cli.analyzing.compare",
+        "gate": "advisor.cli.analyzing.gate",
+    },
+    "Run in a cluster": {
+        "serve": "advisor.cli.serving.serve",
+        "sidecar": "advisor.cli.serving.sidecar",
+        "inject": "advisor.cli.inject",
+    },
+    "Record and simulate": {
+        "record": "advisor.cli.analyzing.record",
+        "simulate": "advisor.cli.forecasting.simulate",
+        "backtest": "advisor.cli.forecasting.backtest",
+    },
+    "Look up": {
+        "explain": "advisor.cli.reference",
+        "metrics": "advisor.cli.reference",
+        "profiles": "advisor.cli.reference",
+    },
+    "Connect other tools": {
+        "mcp": "advisor.cli.serving.mcp",
+        "completion": "advisor.cli.reference",
+    },
 }
+"""The module of each command, under its heading and in the order of the help."""
+_MODULES = {name: module for section in _SECTIONS.values() for name, module in section.items()}
 _HINTS = {
     "help": "write --help behind any command, or alone",
     "version": "write kuberay-advisor --version",
@@ -41,15 +55,11 @@ _HINTS = {
 """Words that are commands in other programs, and what to use here."""
 _MAX_SHORT_HELP_CHARACTERS = 1000
 """Length limit of a short help text, high enough that click truncates none."""
-_EPILOG = """\
-\b
-First steps:
-  kuberay-advisor demo               # needs nothing else
-  kuberay-advisor why rayjob/NAME    # what one object waits for
-  kuberay-advisor analyze --help     # the inputs
-  kuberay-advisor docs               # the manual
-  kuberay-advisor completion --help  # for your shell
-"""
+_EXIT_CODES = (
+    "0 done; 1 --fail-on, --fail-on-worse, --check, check or gate failed; 2 invalid usage; 3 input cannot be read or "
+    "output cannot be written; 4 nothing to analyse; 70 fault of this program; 130 interrupted; 141 output pipe "
+    "closed; 143 terminated."
+)
 
 
 _SIMULATOR = find_spec("advisor.simulator.simulation")
@@ -83,24 +93,30 @@ class _Commands(click.Group):
         hint = _HINTS.get(word) or nearest(word, self.list_commands(ctx), otherwise)
         raise click.UsageError(f"No such command {word!r}; {hint}", ctx)
 
+    def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        """Write the commands, then the options, then the exit codes."""
+        self.format_commands(ctx, formatter)
+        click.Command.format_options(self, ctx, formatter)
+        with formatter.section("Exit codes"):
+            formatter.write_text(_EXIT_CODES)
+
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """List each command with its whole first sentence."""
-        commands = ((name, self.get_command(ctx, name)) for name in self.list_commands(ctx))
-        rows = [
-            (name, command.get_short_help_str(_MAX_SHORT_HELP_CHARACTERS))
-            for name, command in commands
-            if command is not None
-        ]
-        with formatter.section("Commands"):
-            formatter.write_dl(rows)
+        """List the commands by section, each with its whole first sentence."""
+        width = max(map(len, _MODULES))
+        for title, names in _SECTIONS.items():
+            rows = [
+                (name.ljust(width), command.get_short_help_str(_MAX_SHORT_HELP_CHARACTERS))
+                for name in names
+                if (command := self.get_command(ctx, name)) is not None
+            ]
+            with formatter.section(title):
+                formatter.write_dl(rows)
 
 
-@click.group(cls=_Commands, epilog=_EPILOG, context_settings={"help_option_names": ["-h", "--help"]})
+@click.group(cls=_Commands, context_settings={"help_option_names": ["-h", "--help"]})
 @click.version_option(__version__, prog_name="kuberay-advisor", message=f"%(prog)s, version %(version)s{_BUILD}")
 def cli() -> None:
     """Find what holds a KubeRay operator back, and what to set.
 
-    Exit codes: 0 done; 1 --fail-on, --fail-on-worse, --check, check or gate failed; 2 invalid usage; 3 input cannot be
-    read or output cannot be written; 4 nothing to analyse; 70 fault of this program; 130 interrupted; 141 output pipe
-    closed; 143 terminated.
+    Without a cluster, try kuberay-advisor demo. Write --help behind a command for its options.
     """

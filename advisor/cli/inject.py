@@ -40,8 +40,8 @@ _option = functools.partial(click.option, show_default=True)
 @click.option("--name", metavar="NAME", help="The operator's Deployment, where it is not recognised.")
 @click.option("--namespace", metavar="NAME", help="Its namespace.")
 @click.option("--container", metavar="NAME", help="The operator's container in it.")
-@_option("--port", type=click.IntRange(1, 65_535), default=8090, help="Where the sidecar serves.")
-@_option("--cpu", default="100m", metavar="QUANTITY", help="CPU request and limit of the sidecar.")
+@_option("--port", type=click.IntRange(1, 65_535), default=8090, help="Where the watcher serves.")
+@_option("--cpu", default="100m", metavar="QUANTITY", help="CPU request and limit of the watcher.")
 @_option("--memory", default="192Mi", metavar="QUANTITY", help="Memory request and limit.")
 @click.option(
     "--log-dir",
@@ -53,14 +53,14 @@ _option = functools.partial(click.option, show_default=True)
 @click.option(
     "--login-secret",
     metavar="NAME[/KEY]",
-    help="Give the sidecar a login, with the token in this existing Secret; KEY is token by default.",
+    help="Give the watcher a login, with the token in this existing Secret; KEY is token by default.",
 )
 @click.option(
     "--sidecar-arg",
     "arguments",
     multiple=True,
     metavar="ARG",
-    help="One more argument of the sidecar; may be repeated.",
+    help="One more argument of the watcher; may be repeated.",
 )
 @click.pass_context
 def inject(
@@ -74,10 +74,10 @@ def inject(
     quiet: bool,
     **values: Any,
 ) -> int:
-    """Put the sidecar into the manifest of a KubeRay operator.
+    """Add the watcher to the manifest of a KubeRay operator, as a sidecar.
 
     FILE, or standard input, is a stream of YAML or JSON such as `helm template` prints. It comes out as it was, apart
-    from the operator's Deployment, to which the sidecar is added, and its configuration file, if it has one. Doing so
+    from the operator's Deployment, to which the watcher is added, and its configuration file, if it has one. Doing so
     twice changes nothing more, and --remove gives the input back, byte by byte. No cluster is contacted.
 
     Applying the result restarts the operator.

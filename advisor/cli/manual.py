@@ -1,11 +1,11 @@
 """The command that shows the manual, which is included in the wheel."""
 
-import re
 from pathlib import Path
 
 import click
 from click.shell_completion import CompletionItem
 
+from advisor.cli.manual_search import search_manual, split_sections, to_anchor
 from advisor.cli.output import show_markdown
 from advisor.errors import UnknownNameError, nearest
 
@@ -54,29 +54,8 @@ def find_pages() -> dict[str, Path]:
     return {_to_page_name(path.relative_to(folder).as_posix()): path for path in sorted(folder.rglob("*.md"))}
 
 
-def split_sections(text: str) -> dict[str, str]:
-    """Return each section of a page, with its subsections, by the anchor that links use."""
-    from rich.markdown import Markdown  # slow to import, and --help does not need it
-
-    lines, tokens = text.splitlines(keepends=True), Markdown(text).parsed
-    headings = [
-        (token.map[0], token.tag, tokens[index + 1].content)
-        for index, token in enumerate(tokens)
-        if token.type == "heading_open" and token.map
-    ]
-    sections: dict[str, str] = {}
-    for index, (start, level, title) in enumerate(headings):
-        end = next((line for line, other, _ in headings[index + 1 :] if other <= level), len(lines))
-        sections.setdefault(_to_anchor(title), "".join(lines[start:end]))
-    return sections
-
-
 def _to_page_name(path: str) -> str:
     return path.removeprefix("docs/").removeprefix(_VALIDATION).removesuffix(".md").removesuffix(f"/{_INDEX}")
-
-
-def _to_anchor(title: str) -> str:
-    return re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-")
 
 
 def _select(kind: str, name: str, known: list[str]) -> str:
@@ -94,9 +73,10 @@ def _complete_page(_context: click.Context, _parameter: click.Parameter, prefix:
 @click.argument("page", default=_INDEX, shell_complete=_complete_page)
 @click.argument("section", required=False)
 def docs(page: str, section: str | None) -> None:
-    """Show a page of the manual, or one section of it. Without PAGE: list the pages.
+    """Show a page, section or topic of the manual. Without PAGE: list the pages.
 
-    For example: kuberay-advisor docs install uninstall. A link such as docs/install.md#uninstall works too.
+    For example: kuberay-advisor docs install uninstall. A link such as docs/install.md#uninstall works too. A PAGE that
+    does not exist, such as rbac, is looked up in the glossary and in the headings of all pages.
     """
     path, _, anchor = page.partition("#")
     pages, name, title = find_pages(), _to_page_name(path), section or anchor
@@ -105,8 +85,11 @@ def docs(page: str, section: str | None) -> None:
         return
     if moved := _OLD_NAMES.get(name.partition("/")[0]):
         name, _, title = moved.partition("#")
+    if name not in pages and not title and (found := search_manual(page, pages)):
+        show_markdown(found)
+        return
     text = pages[_select("page", name, list(pages))].read_text(encoding="utf-8")
     if title:
         sections = split_sections(text)
-        text = sections[_select("section", _to_anchor(title), list(sections))]
+        text = sections[_select("section", to_anchor(title), list(sections))]
     show_markdown(text)

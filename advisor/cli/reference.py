@@ -5,6 +5,8 @@ from typing import Literal
 import click
 from click.shell_completion import BashComplete, CompletionItem, FishComplete, ShellComplete, ZshComplete
 
+from advisor.cli.manual import find_pages
+from advisor.cli.manual_search import search_manual, to_anchor
 from advisor.cli.options.option_types import output_option
 from advisor.cli.output import show_markdown
 from advisor.diagnosis.engine import rule_for
@@ -29,13 +31,20 @@ def _complete_metric(_context: click.Context, _parameter: click.Parameter, prefi
 @click.command()
 @click.argument("code", required=False, shell_complete=_complete_code)
 def explain(code: str | None) -> None:
-    """Explain a finding: what it means, when it is reported, and what to do. Without CODE: list them."""
+    """Explain a finding or a term, such as hot-key or "operator delay". Without CODE: list the findings.
+
+    A finding's page says what it means, when it is reported, and what to do. Any other CODE is looked up in the
+    manual's glossary and headings.
+    """
     if code is None:
         width = max(len(rule.code) for rule in RULES)
         for rule in RULES:
             click.echo(f"{rule.code.value:{width}}  {rule.title}")
         return
-    show_markdown(render_finding_page(rule_for(code)))
+    slug = to_anchor(code)
+    is_finding = any(rule.code == slug for rule in RULES)
+    found = "" if is_finding else search_manual(code, find_pages())
+    show_markdown(found or render_finding_page(rule_for(slug if is_finding else code)))
 
 
 @click.command()

@@ -7,7 +7,8 @@ import pytest
 
 import advisor
 from advisor.cli import manual
-from advisor.cli.manual import find_pages, split_sections
+from advisor.cli.manual import find_pages
+from advisor.cli.manual_search import split_sections
 from tests.support import ROOT, run
 
 Capture = pytest.CaptureFixture[str]

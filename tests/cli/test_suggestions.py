@@ -89,5 +89,5 @@ def test_help_is_not_truncated_in_a_narrow_terminal(
     monkeypatch.setenv("COLUMNS", "40")
     assert run("--help") == 0
     printed = capsys.readouterr().out
-    assert "..." not in printed.partition("Commands:")[2]
-    assert "kuberay-advisor demo" in printed
+    assert "..." not in printed.partition("Start here:")[2]
+    assert "completion" in printed.partition("Start here:")[2]

@@ -10,6 +10,7 @@ from advisor.analysis.inputs.source_opening import open_source
 from advisor.cli.analyzing.first_answer import FirstAnswerPrinter
 from advisor.cli.entry import FOUND
 from advisor.cli.options.fleet_options import FleetOptions, fleet_options
+from advisor.cli.options.help_sections import INPUT_SECTIONS, SectionedCommand
 from advisor.cli.options.input_options import StderrReporter, input_options, require_input
 from advisor.cli.options.option_types import PATH, check_out, output_option, set_option
 from advisor.cli.output import delayed_progress, show_result
@@ -19,8 +20,15 @@ from advisor.report.documents.report import make_report_document
 from advisor.report.renderers import FORMS, render
 from advisor.sources.specs import KubernetesSpec, PrometheusSpec, SourceSpec
 
+_HELP_SECTIONS = {
+    "Report": ("--output", "--out", "--verbose", "--fail-on"),
+    "Advice": ("--write-patch", "--cautious", "--set"),
+    **INPUT_SECTIONS,
+    "Many operators": ("--fleet", "--all", "--jobs", "--timeout", "--fresh", "--report-form", "--engine"),
+}
 
-@click.command()
+
+@click.command(cls=SectionedCommand, sections=_HELP_SECTIONS)
 @input_options
 @fleet_options
 @output_option("Format of the report.", "text", *FORMS, argument="form")
@@ -66,8 +74,13 @@ def analyze(
 ) -> int:
     """Analyse one or many operators, and print findings and advice.
 
-    Each FILE is recognised by its content: a recording, a scrape, a log or facts. - is standard input.
-    """
+    \b
+    Examples:
+      kuberay-advisor analyze --kubernetes
+      kuberay-advisor analyze --prometheus http://prometheus:9090 --last 24h
+
+    Give one input. Each FILE is recognised by its content: a recording, a scrape, a log or facts. - is standard input.
+    """  # noqa: D301 - click's mark for lines that stay as they are
     check_out(out, may_be_folder=fleet is not None)
     if explain_queries:
         if not isinstance(given.live, PrometheusSpec):

@@ -12,7 +12,7 @@ from advisor.analysis.inputs.loading import Progress
 from advisor.analysis.inputs.source_opening import open_source
 from advisor.cli.entry import FOUND
 from advisor.cli.options.input_options import StderrReporter, profile_option
-from advisor.cli.options.option_types import PATH, output_option, set_option
+from advisor.cli.options.option_types import INPUT_PATH, output_option, set_option
 from advisor.cli.output import delayed_progress, show_result
 from advisor.errors import InputFormatError
 from advisor.model.inputs.source_data import Setup
@@ -27,8 +27,8 @@ from advisor.sources.text.text_stream import make_read_error, read_whole_text
 
 
 @click.command()
-@click.argument("before", type=PATH)
-@click.argument("after", type=PATH)
+@click.argument("before", type=INPUT_PATH)
+@click.argument("after", type=INPUT_PATH)
 @output_option("Format of the comparison.", "text", "json", "markdown", "html")
 @profile_option
 @click.option("--verbose", "-v", is_flag=True, help="Also show unchanged figures, noise and unknown figures.")

@@ -9,7 +9,7 @@ from advisor.analysis import Options
 from advisor.analysis.inputs.loading import Progress
 from advisor.cli.analyzing.compare import load_report
 from advisor.cli.entry import FOUND
-from advisor.cli.options.option_types import PATH, output_option
+from advisor.cli.options.option_types import INPUT_PATH, output_option
 from advisor.cli.output import delayed_progress, show_result
 from advisor.model.inputs.policy import Policy
 from advisor.model.inputs.source_data import Setup
@@ -20,9 +20,9 @@ _OPTIONS = Options(policy=Policy(most_simulated_pods=0))
 
 
 @click.command()
-@click.argument("allowed", type=PATH)
-@click.argument("measured", type=PATH, required=False)
-@click.option("--workload", type=PATH, metavar="FILE", help="Run a workload file in the simulator instead.")
+@click.argument("allowed", type=INPUT_PATH)
+@click.argument("measured", type=INPUT_PATH, required=False)
+@click.option("--workload", type=INPUT_PATH, metavar="FILE", help="Run a workload file in the simulator instead.")
 @output_option("Format of the result.", "text", "json", "markdown")
 def gate(*, allowed: Path, measured: Path | None, workload: Path | None, output: str) -> int:
     """Check an operator's figures against allowed ranges, for a pipeline.

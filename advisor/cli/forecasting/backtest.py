@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 import click
 
 from advisor.analysis.inputs.loading import Progress
-from advisor.cli.options.option_types import PATH, output_option
+from advisor.cli.options.option_types import INPUT_PATH, output_option
 from advisor.cli.output import delayed_progress, show_result
 
 if TYPE_CHECKING:
@@ -14,13 +14,13 @@ if TYPE_CHECKING:
 
 
 @click.command()
-@click.argument("targets", nargs=-1, required=True, type=PATH, metavar="DIR...")
+@click.argument("targets", nargs=-1, required=True, type=INPUT_PATH, metavar="DIR...")
 @click.option(
     "--calibrate",
     "calibration",
     multiple=True,
     required=True,
-    type=PATH,
+    type=INPUT_PATH,
     metavar="DIR",
     help="A recording to calibrate on; one option for each.",
 )

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from advisor.cli.options.option_types import PATH, Address, Duration, NumberRange, reject_stray_options
+from advisor.cli.options.option_types import INPUT_PATH, PATH, Address, Duration, NumberRange, reject_stray_options
 from advisor.cli.output import delayed_progress
 from advisor.errors import OutputError
 from advisor.sources.text.log_time import to_unix_seconds
@@ -42,7 +42,7 @@ class _Start(click.ParamType[float]):
 
 
 @click.command()
-@click.argument("workload", type=PATH, metavar="WORKLOAD")
+@click.argument("workload", type=INPUT_PATH, metavar="WORKLOAD")
 @click.option("--out", type=PATH, metavar="DIR", help="Write a recording: a new or empty folder.")
 @click.option("--interval", type=Duration(), metavar="DURATION", help="Time between recorded scrapes.  [default: 2s]")
 @click.option("--all-series", is_flag=True, help="Keep every series in it, not only those that an analysis reads.")

@@ -12,7 +12,7 @@ from advisor.analysis.inputs.source_opening import open_source
 from advisor.analysis.options import Options
 from advisor.cli.entry import INTERRUPTED
 from advisor.cli.options.input_options import StderrReporter, override_options, scrape_options
-from advisor.cli.options.option_types import ENGINES, PATH, NumberRange, check_out, option_group, output_option
+from advisor.cli.options.option_types import ENGINES, INPUT_PATH, NumberRange, check_out, option_group, output_option
 from advisor.cli.output import delayed_progress, show_result
 from advisor.model.inputs.source_data import Setup
 from advisor.sources.forms import FileSpec
@@ -92,7 +92,7 @@ whatif_inputs = option_group(
         click.option(
             "--recording",
             "recordings",
-            type=PATH,
+            type=INPUT_PATH,
             multiple=True,
             metavar="PATH",
             help="A recording to calibrate on; the load of the first one is tried. Two with different concurrency "
@@ -102,11 +102,13 @@ whatif_inputs = option_group(
         override_options,
         click.option(
             "--workload",
-            type=PATH,
+            type=INPUT_PATH,
             metavar="FILE",
             help="A workload file: a load to try, and a world if nothing is observed.",
         ),
-        click.option("--facts", type=PATH, metavar="FILE", help="A facts file with a batch, or with rates and means."),
+        click.option(
+            "--facts", type=INPUT_PATH, metavar="FILE", help="A facts file with a batch, or with rates and means."
+        ),
     ),
     _take_inputs,
 )

@@ -10,7 +10,7 @@ from advisor.analysis.inputs.loading import Progress
 from advisor.cli.entry import KUBECTL_PLUGIN
 from advisor.cli.options.option_types import (
     EXISTING_FILE,
-    PATH,
+    INPUT_PATH,
     Command,
     Duration,
     NumberRange,
@@ -136,7 +136,7 @@ prometheus_options = option_group(
         click.option(
             "--cluster-label", metavar="LABEL", help="The label that identifies clusters, if it is not detected."
         ),
-        click.option("--namespace", "-n", metavar="NAME", help="The namespace of the operator."),
+        click.option("--namespace", "-n", metavar="NAME", help="The operator's namespace, in a cluster or store."),
         click.option("--job", metavar="NAME", help="The scrape job of the operator."),
         click.option(
             "--match", "matchers", multiple=True, metavar="MATCHER", help='An additional matcher, such as env="prod".'
@@ -178,7 +178,7 @@ sidecar_options = option_group(
             "sidecar_url",
             metavar="URL",
             callback=select_input,
-            help="A kuberay-advisor sidecar: the last minutes, with log and objects.",
+            help="A running watcher: the last minutes, with log and objects.",
         ),
     ),
     _take_sidecar,
@@ -227,7 +227,7 @@ kubernetes_options = option_group(
 
 
 def _file_option(form: str, metavar: str, help: str) -> Callable[[Command], Command]:
-    return click.option(f"--{form}", type=PATH, multiple=True, metavar=metavar, callback=select_input, help=help)
+    return click.option(f"--{form}", type=INPUT_PATH, multiple=True, metavar=metavar, callback=select_input, help=help)
 
 
 def _take_files(values: dict[str, Any]) -> tuple[FileSpec, ...]:
@@ -243,7 +243,7 @@ def _take_files(values: dict[str, Any]) -> tuple[FileSpec, ...]:
 _file_options = option_group(
     "files",
     (
-        click.argument("paths", nargs=-1, type=PATH, metavar="[FILE]...", callback=select_input),
+        click.argument("paths", nargs=-1, type=INPUT_PATH, metavar="[FILE]...", callback=select_input),
         _file_option(
             "recording",
             "PATH",

@@ -2,6 +2,7 @@
 
 import functools
 import math
+import os
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
@@ -19,6 +20,23 @@ ENGINES = ("local", "ray")
 _MIN_SECONDS = 0.1
 _MAX_PORT = 65_535
 _HAS_INPUT = "advisor.has_input"
+_PACKAGE = Path(__file__).resolve().parents[2]
+_EXAMPLES = Path("advisor", "examples")
+
+
+class _InputPath(click.Path):
+    """A path to read. The manual's paths below advisor/examples also work outside a checkout."""
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
+        """Return the path, or that of the installed example if nothing else has this path."""
+        path = Path(value)
+        is_example = path.is_relative_to(_EXAMPLES) and not os.path.lexists(path)
+        if is_example and os.path.exists(installed := _PACKAGE.parent / path):
+            value = installed
+        return super().convert(value, param, ctx)
+
+
+INPUT_PATH = _InputPath(path_type=Path)
 
 
 class Duration(click.ParamType[float]):

@@ -37,7 +37,7 @@ _END, _RELOAD = "end", "again"
 @click.option(
     "--scrape", multiple=True, metavar="URL", help="Watch an operator by its /metrics, once for each replica."
 )
-@click.option("--sidecar", metavar="URL", help="Watch the operator that this sidecar follows.")
+@click.option("--sidecar", metavar="URL", help="Watch the operator that this watcher follows.")
 @click.option("--listen-host", metavar="HOST", help="Address to serve at; from this machine only by default.")
 @click.option(
     "--listen-port", type=click.IntRange(0, 65535), help="Port to serve at; 8095 by default, 0 for a free one."

@@ -127,10 +127,11 @@ _option = functools.partial(click.option, show_default=True)
 )
 @_option("--max-series", type=click.IntRange(50, 100_000), default=850, help="Maximum number of exported series.")
 def sidecar(**requested: Any) -> int:
-    """Watch a KubeRay operator: queue waits by priority, load by key, peaks; on /metrics, and for analyze --sidecar.
+    """Run the watcher, which measures the operator delay, queue waits by priority, and the load by key.
 
-    It changes nothing in the cluster. Each option can be given as KUBERAY_ADVISOR_SIDECAR_NAME in the environment, such
-    as KUBERAY_ADVISOR_SIDECAR_LOG_FILE. SIGTERM or Ctrl-C ends it.
+    Its figures are on /metrics, and serve and analyze read them with --sidecar. It changes nothing in the cluster. Each
+    option can be given as KUBERAY_ADVISOR_SIDECAR_NAME in the environment, such as KUBERAY_ADVISOR_SIDECAR_LOG_FILE.
+    SIGTERM or Ctrl-C ends it.
     """
     # Before other imports: the first process of a container gets no signal that it does not handle.
     with _listen_for_stop() as stop_requested:
