@@ -1,6 +1,6 @@
 # Written by `make rules` from scripts/rules; change those. An example: copy route and inhibit_rules to your own file.
 # The first route sends a team the blocked objects of its namespace that are its own to fix; repeat it for each team.
-# A source that fires mutes its targets for the same operator, by cluster and namespace. Operator and sidecar have
+# A source that fires mutes its targets for the same operator, by cluster and namespace. Operator and watcher have
 # different jobs, so job is not compared.
 # Alertmanager forgets sent notifications after --data.retention, 5 days by default, and sends them again, so a longer
 # repeat_interval has no effect.

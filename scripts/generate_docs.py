@@ -41,10 +41,10 @@ ROOT = Path(__file__).resolve().parent.parent
 _REPORT_PAGE = ROOT / "docs" / "report.md"
 _HELP_WIDTH = 100
 _SIDECAR_HEAD = """\
-# Sidecar metrics
+# Watcher metrics
 
-The [sidecar](sidecar.md) exports these metrics. In the last column, c is the number of KubeRay's active controllers,
-p of priorities (two, or one with the classic queue), k of keys with their own series (`--keys`), and e of the sidecar's
+The [watcher](sidecar.md) exports these metrics. In the last column, c is the number of KubeRay's active controllers,
+p of priorities (two, or one with the classic queue), k of keys with their own series (`--keys`), and e of the watcher's
 own controllers. Quality "label" means that each series has a label `quality`: `exact`, `estimated` or `lower_bound`."""
 _REASONS_HEAD = """\
 # Reasons

@@ -146,11 +146,12 @@ _UNITS: Final = {
     "memory_bytes": Unit.BYTES,
     "memory_limit_bytes": Unit.BYTES,
 }
+_SETTING_NAMES: Final = {"qps": "QPS", "cpu_cores": "CPU limit", "memory_bytes": "memory limit"}
 
 
 def get_setting_name(name: str) -> str:
-    """Return the title of a setting, without its unit."""
-    return name.removesuffix("_cores").removesuffix("_bytes")
+    """Return the one name that a setting has in all text."""
+    return _SETTING_NAMES.get(name) or name.removesuffix("_cores").removesuffix("_bytes")
 
 
 def format_setting(name: str, value: float | None, unknown: str = UNKNOWN) -> str:

@@ -25,7 +25,7 @@ from advisor.model.start import START_PHASES, StartPhase
 
 _TIMES: Final = "scrape all of the operator's port 8080; KubeRay exposes times of API requests from 1.7 on"
 _REMEDIES: Final = (
-    ("operator log", "give the operator's log: run the sidecar beside it, or put operator.log.gz into the recording"),
+    ("operator log", "give the operator's log: run the watcher, or put operator.log.gz into the recording"),
     ("object timeline", "to see the objects, install the watcher, or put objects.jsonl.gz into the recording"),
     ("kube_pod_container_resource_limits", "let Prometheus scrape kube-state-metrics, or state the limits as facts"),
     ("container_", "let Prometheus scrape the kubelet's cAdvisor"),
@@ -64,6 +64,8 @@ _BUDGET = (
     ("rest", "unexplained"),
 )
 _MAX_KEYS = 5
+MIN_HOT_SHARE = 0.1
+"""Lists of hot keys omit a key with less of the workers' time, unless it was hot for a part of that time."""
 _MIN_SHOWN_SHARE = 0.01
 _CHECK_MARKS = {False: "ruled out", True: "refuted", None: "not known"}
 
@@ -159,7 +161,7 @@ def knob_rows(advice: Advice) -> list[KnobRow]:
     return [
         KnobRow(
             setting=get_setting_name(name),
-            now=format_setting(name, knob.current),
+            now=format_setting(name, knob.current, "not known"),
             to_set=format_setting(name, knob.value) if knob.should_change else "",
             direction=knob.direction,
             reason=knob.reason,

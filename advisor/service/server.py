@@ -37,7 +37,7 @@ from advisor.service.store.connections import MAX_UNWRITTEN_BYTES
 from advisor.service.store.errors import StoreReadError, StoreWriteError
 from advisor.service.store.store import Store
 from advisor.service.web import api, mcp_endpoint, metrics, pages
-from advisor.service.web.page_layout import HEALTH_ISSUES, make_error_response
+from advisor.service.web.page_layout import DEMO, HEALTH_ISSUES, make_error_response
 from advisor.service.web.security import AccessPolicy, protect, serve_below_prefix
 from advisor.sources.metrics.scraping import Clock
 
@@ -67,7 +67,7 @@ class Advisor:
     the configuration names cannot be read.
     """
 
-    def __init__(self, config: Config, clock: Clock | None = None) -> None:
+    def __init__(self, config: Config, clock: Clock | None = None, describe_demo: Callable[[], str] = str) -> None:
         self._clock = clock or Clock()
         self._stop = threading.Event()
         self.store = Store.open(
@@ -103,6 +103,7 @@ class Advisor:
             reading=self.recorder.get_reading,
             deliveries=lambda: [sender.figures for sender in self._senders.values()],
             is_watched=self._scheduler.is_watched,
+            describe_demo=describe_demo,
         )
         self.objects = service.objects
         self._loads = service.loads
@@ -380,6 +381,7 @@ def create_app(service: Service, access: AccessPolicy | Callable[[], AccessPolic
     """Create the application; `access`, if a function, is called for each request."""
     app = Flask("advisor.service.web", static_folder=None, template_folder=None)
     app.extensions[HEALTH_ISSUES] = service.health_issues
+    app.extensions[DEMO] = service.describe_demo
     app.config["MAX_CONTENT_LENGTH"] = _MAX_BODY_BYTES
     get_access = (lambda: access) if isinstance(access, AccessPolicy) else access
     protect(app, get_access)

@@ -14,7 +14,7 @@
                 height: 3
                 content: >-
                   A key is one object for one controller; only one worker can reconcile it at a time. The operator has
-                  no metrics by key, so the sidecar derives these from its log. It tracks the top keys and sums the rest
+                  no metrics by key, so the watcher derives these from its log. It tracks the top keys and sums the rest
                   as other. At info level times are lower bounds.
             - table-panel:
                 title: Keys that are hot now
@@ -22,7 +22,7 @@
                 height: 7
                 description: >-
                   Objects that keep a worker busy, and the field manager that writes to them most. The writer is known
-                  only if the sidecar watches objects.
+                  only if the watcher watches objects.
                 worry: The table has any row. If the object is under Loops, look there. If the row names a writer, find out why that writes so often.
                 finding: hot-key
                 unit: none
@@ -222,7 +222,7 @@
                 title: Time that no key accounts for
                 span: 4
                 description: >-
-                  Reconcile time since the sidecar started that the operator's metrics show but its log does not; it can
+                  Reconcile time since the watcher started that the operator's metrics show but its log does not; it can
                   belong to any key. Also an upper bound of one key's part of the series other.
                 worry: >-
                   It is as large as the busy time of the top key. Log level 5 gives exact times, but can crash KubeRay

@@ -57,7 +57,7 @@
                 height: 4
                 description: >-
                   Share of the requests in the time shown that were within the objective's delay: of starts, repairs or
-                  clean-ups, whichever is lowest. Without a sidecar it is the service's figure, or else the share of the time
+                  clean-ups, whichever is lowest. Without a watcher it is the service's figure, or else the share of the time
                   in which the rules saw neither late requests nor an operator that was down.
                 worry: It is below the objective's ratio, by default 95%.
                 finding: workers-saturated
@@ -82,7 +82,7 @@
                 height: 4
                 description: >-
                   Median and 95th percentile of the operator delay of the starts and repairs that were served in the time shown.
-                  Without a sidecar it is the mean of the estimate.
+                  Without a watcher it is the mean of the estimate.
                 worry: The 95th percentile is above the objective's delay, by default 10 s.
                 finding: workers-saturated
                 unit: s
@@ -130,7 +130,7 @@
                 height: 9
                 description: >-
                   How long the starts and repairs that were just served had waited for the operator, and the oldest request that
-                  still waits. While no sidecar measures them, the rules estimate the wait in the queues. The dashed line is the
+                  still waits. While no watcher measures them, the rules estimate the wait in the queues. The dashed line is the
                   objective, from the rules; clean-ups may take two minutes. Red marks are incidents, purple ones changes of
                   settings, and a time without any curve was not observed.
                 worry: The 95th percentile, a waiting request or the estimate stays above the objective.
@@ -189,7 +189,7 @@
                 height: 6
                 description: >-
                   Ray objects that are blocked now, by their namespace and reason, and who must fix it. Click a
-                  namespace to see its objects. The service needs a sidecar to know them.
+                  namespace to see its objects. The service needs a watcher to know them.
                 worry: The owner is the platform, or one reason appears in many namespaces.
                 finding: bottleneck-elsewhere
                 unit: none
@@ -695,7 +695,7 @@
             - timeseries:
                 title: Blocked objects over time
                 height: 7
-                description: The ten namespaces and reasons with most blocked Ray objects. The service needs a sidecar to know them.
+                description: The ten namespaces and reasons with most blocked Ray objects. The service needs a watcher to know them.
                 worry: Many curves begin together, which points to the platform rather than to a team.
                 finding: bottleneck-elsewhere
                 unit: none

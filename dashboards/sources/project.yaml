@@ -9,13 +9,13 @@
 - name: kuberay-advisor
   project:
     dashboards: [operator-overview, queue-and-priorities, client-and-api, keys]
-    # What selects an operator's series; with the controller; those of one of its sidecars; those about its container.
+    # What selects an operator's series; with the controller; those of one of its watchers; those about its container.
     op: cluster=~"$cluster", namespace=~"$namespace", job=~"$job", instance=~"$instance"
     # Series about objects have the object's namespace in that label, where the ServiceMonitor honours labels.
     objects: cluster=~"$cluster", job=~"$job", instance=~"$instance"
     ctl: cluster=~"$cluster", namespace=~"$namespace", job=~"$job", instance=~"$instance", controller=~"$controller"
     side: cluster=~"$cluster", namespace=~"$namespace", job=~"$sidecar", controller=~"$controller"
-    # Those of a sidecar that are about the whole operator.
+    # Those of a watcher that are about the whole operator.
     watch: cluster=~"$cluster", namespace=~"$namespace", job=~"$sidecar"
     # The results of recording rules, which have no instance.
     rule: cluster=~"$cluster", namespace=~"$namespace", job=~"$job"
@@ -26,8 +26,8 @@
     byc: cluster, namespace, job, controller
     since17: KubeRay exposes this from 1.7 on. For 1.4 to 1.6 look at requests by method and code, and at the advisor's findings.
     needs_sidecar: >-
-      This needs the advisor's sidecar and the operator's log, in which it has seen a reconcile; see kuberay-advisor docs
+      This needs the advisor's watcher and the operator's log, in which it has seen a reconcile; see kuberay-advisor docs
       sidecar.
     needs_service: This needs the advisor's service, scraped by this data source; see kuberay-advisor docs service.
-    needs_delay: This needs the advisor's sidecar, or its recording rules for an estimate; see kuberay-advisor docs alerts.
+    needs_delay: This needs the advisor's watcher, or its recording rules for an estimate; see kuberay-advisor docs alerts.
     needs_operator: No operator metrics. Check that it is scraped, that it has a leader, and the filters above.

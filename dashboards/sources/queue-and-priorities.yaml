@@ -1,4 +1,4 @@
-# A sidecar of an older release shows queues beside a standby too, which never drain; the queries leave those out.
+# A watcher of an older release shows queues beside a standby too, which never drain; the queries leave those out.
 - name: queue-and-priorities
   dashboard:
     title: KubeRay / Queue and priorities
@@ -54,7 +54,7 @@
                 title: Keys that wait behind their own run
                 description: >-
                   Ready keys while a worker is idle. These are hot keys, which wait for their own reconcile and not for
-                  a worker. Other keys may still need more workers: see Recommendation in the overview. The panel is empty while all workers are busy, when only the sidecar can identify blocked
+                  a worker. Other keys may still need more workers: see Recommendation in the overview. The panel is empty while all workers are busy, when only the watcher can identify blocked
                   keys, and while ready keys outnumber busy workers, as during start-up.
                 worry: It is above 0 most of the time. The Keys dashboard names them.
                 finding: hot-key
@@ -74,7 +74,7 @@
                 title: Longest run
                 description: >-
                   Age of the oldest running reconcile. The operator's gauge misses reconciles that end between scrapes,
-                  so the sidecar's peak of the last minute is shown too.
+                  so the watcher's peak of the last minute is shown too.
                 worry: >-
                   A steady rise means a stuck worker, not load. Above {wait_target_seconds:g} s one key holds up others.
                 finding: external-call-slow
@@ -108,7 +108,7 @@
             - timeseries:
                 title: Peaks between scrapes
                 description: >-
-                  The largest depth and the most busy workers of the last minute, from the sidecar's scrapes every few
+                  The largest depth and the most busy workers of the last minute, from the watcher's scrapes every few
                   seconds.
                 worry: >-
                   They are far above the depth in the first panel, which then misses bursts; or busy workers stay far
@@ -125,7 +125,7 @@
                       expr: max by ({byc}) (kuberay_advisor_peak_active_workers{{{side}}})
                       legendFormat: '{{{{namespace}}}}/{{{{controller}}}} workers'
       - row:
-          title: By priority, from the sidecar
+          title: By priority, from the watcher
           panels:
             - timeseries:
                 title: Wait by priority
@@ -214,9 +214,9 @@
                       expr: sum by ({byc}, priority) (kuberay_advisor_workqueue_depth{{{side}}} unless on (cluster, namespace, pod) leader_election_master_status{{{op}, pod!=""}} == 0)
                       legendFormat: '{{{{namespace}}}}/{{{{controller}}}} priority {{{{priority}}}} ready'
             - timeseries:
-                title: Error of the sidecar's depth
+                title: Error of the watcher's depth
                 description: >-
-                  The sidecar's queue depth minus the operator's, at each scrape. Waits and ages by priority are
+                  The watcher's queue depth minus the operator's, at each scrape. Waits and ages by priority are
                   reliable while this is small relative to the depth.
                 worry: It is as large as the depth; then use the operator's own means.
                 finding: metrics-misread
@@ -229,7 +229,7 @@
             - heat-map:
                 title: Queue wait of priority 0
                 description: >-
-                  Distribution of queue waits in the sidecar's buckets, from 1 ms to 600 s. With the classic queue it
+                  Distribution of queue waits in the watcher's buckets, from 1 ms to 600 s. With the classic queue it
                   covers all keys.
                 worry: The bands above {wait_warning_seconds:g} s darken.
                 finding: workers-saturated
@@ -244,7 +244,7 @@
                       legendFormat: '{{{{le}}}}'
             - timeseries:
                 title: Busy workers by priority
-                description: Workers in a reconcile, by the priority of its key, at the scrape of the sidecar.
+                description: Workers in a reconcile, by the priority of its key, at the scrape of the watcher.
                 worry: >-
                   Priority -100 keeps workers busy while priority 0 waits; only reconciles that are already running
                   should do that.

@@ -43,8 +43,8 @@
   templates:
     - labelled-query:
         name: sidecar
-        label: Sidecar job
-        description: The scrape job of the advisor's sidecar.
+        label: Watcher job
+        description: The scrape job of the advisor's watcher.
         query: label_values(kuberay_advisor_active_workers{cluster=~"$cluster", namespace=~"$namespace"}, job)
         all: .+
 - name: operator-variable

@@ -20,7 +20,7 @@ _COLUMNS: Final = 24
 _SPAN: Final = 12
 _THRESHOLDS: Final = Path(__file__).resolve().parents[2] / "advisor" / "diagnosis" / "thresholds.py"
 FOREIGN: Final = {
-    "kuberay_advisor_": "the advisor's service and its sidecar are targets of their own, with variables of their own",
+    "kuberay_advisor_": "the advisor's service and its watcher are targets of their own, with variables of their own",
     "operator:": "recording rules sum over the instances",
     "container_": "the kubelet's series about the operator's container have the kubelet's job and instance",
     "kube_pod_": "kube-state-metrics' series about the operator's Pod have its own job and instance",

@@ -27,7 +27,7 @@ _HEAD: Final = """# Dashboards
 
 Four dashboards for Grafana, in `dashboards/`: {names}.
 
-They support KubeRay 1.4 to 1.8. They use the operator's metrics, and those of the [sidecar](sidecar.md) and
+They support KubeRay 1.4 to 1.8. They use the operator's metrics, and those of the [watcher](sidecar.md) and
 [service](service.md) if these are scraped. A panel whose source is missing says what it needs. A value, row or curve
 "none" shows that the source is there and has nothing to show, such as no finding, or no key that has waited. Three
 panels on KubeRay's own series about RayClusters cannot tell the two apart, because KubeRay exposes nothing for them

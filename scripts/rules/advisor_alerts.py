@@ -288,7 +288,7 @@ _HEALTH: Final = (
         expr="max by (cluster, namespace, job) (kuberay_advisor_sidecar_log_lag_seconds) >= $seconds(1m)",
         hold="15m",
         severity=Severity.INFO,
-        summary="The sidecar is falling behind the operator's log.",
+        summary="The watcher is falling behind the operator's log.",
         description=(
             f"{WHO} is {{{{ $value | humanizeDuration }}}} behind. Its metrics about keys are delayed but complete."
         ),
@@ -349,9 +349,9 @@ _HEALTH: Final = (
         ),
         hold="5m",
         severity=Severity.WARNING,
-        summary="A component of the sidecar fails repeatedly.",
+        summary="A component of the watcher fails repeatedly.",
         description=f"{{{{ $labels.component }}}} of {WHO} failed {{{{ $value | humanize }}}} times within an hour.",
-        runbook="The sidecar's log has the error; usually a permission is missing.",
+        runbook="The watcher's log has the error; usually a permission is missing.",
         labels=("cluster", "namespace", "job", "component"),
         need="sidecar",
         inhibited_by=("KubeRayAdvisorDown",),

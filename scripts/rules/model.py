@@ -16,7 +16,7 @@ NEEDS: Final[Mapping[Need, str]] = MappingProxyType(
         "operator 1.4": "the operator's own metrics, KubeRay 1.4 or newer, with --enable-metrics as its chart sets it",
         "cadvisor": "the operator's own metrics; those of cAdvisor and kube-state-metrics about its container",
         "kube-state-metrics": "metrics of kube-state-metrics about the operator's container",
-        "sidecar": "the advisor's sidecar",
+        "sidecar": "the advisor's watcher",
         "service": "the advisor's service",
     }
 )

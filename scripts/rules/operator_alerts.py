@@ -126,7 +126,7 @@ _QUEUE: Final = (
         summary="Single reconciles are slow, and only one worker is busy.",
         description=f"{_OF}: a reconcile took {{{{ $value | humanizeDuration }}}} while one worker was busy.",
         runbook=(
-            "The advisor's web page Queues names the object. Without a sidecar, look for a RayCluster that is "
+            "The advisor's web page Queues names the object. Without a watcher, look for a RayCluster that is "
             "being scaled by hundreds of Pods."
         ),
         labels=_CONTROLLER,

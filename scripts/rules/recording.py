@@ -126,7 +126,7 @@ _QUEUE: Final = (
         # Kept while their samples are within the longest rate window of any other rule.
         f"group by ({CONTROLLER}, instance) "
         '(max_over_time(controller_runtime_max_concurrent_reconciles{controller=~"advisor-.*"}[15m]))',
-        "1 for each of the sidecar's own controllers; rules and panels leave these out.",
+        "1 for each of the watcher's own controllers; rules and panels leave these out.",
     ),
     Record(
         "controller:workqueue_depth:sum",

@@ -281,7 +281,7 @@ _STATES: Final = (
         f"  or (({_FAILING} == 1 or ({_DELAY} > bool $delay) == 1)\n    {_UNLESS_SERVED})\n"
         f"  or 0 * {_DOWN}\n"
         ")",
-        "1 if the operator runs, and requests miss the objective now. A sidecar decides, unless writes keep failing.",
+        "1 if the operator runs, and requests miss the objective now. A watcher decides, unless writes keep failing.",
     ),
 )
 

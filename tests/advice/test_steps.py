@@ -100,7 +100,7 @@ def test_burst_that_metrics_leave_in_doubt_is_not_said_to_suffice():
     assert advise(inputs).recommendation.status is Status.SUFFICES
     standing = advise(dataclasses.replace(inputs, loads=[doubtful])).recommendation
     assert (standing.status, standing.meets_objective) == (Status.UNKNOWN, None)
-    assert "sidecar" in describe_status(standing)
+    assert "watcher" in describe_status(standing)
 
 
 def test_usual_writes_prove_a_capacity_only_together_with_failures():

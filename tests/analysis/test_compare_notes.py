@@ -115,7 +115,7 @@ def test_predictions_are_checked_where_the_advice_was_followed(
         ({"concurrency": 10.0}, "concurrency ... is 10 ... advised 4"),
         ({"concurrency": None}, "concurrency ... not known ... 4"),
         ({"concurrency": 1.0}, "none ... advised"),
-        ({"concurrency": 4.0, "qps": -1.0}, "qps ... is -1 ... advised 100"),
+        ({"concurrency": 4.0, "qps": -1.0}, "QPS ... is -1 ... advised 100"),
     ],
 )
 def test_predictions_for_other_settings_are_not_checked(settings_after: dict[str, float | None], reason: str) -> None:
@@ -133,7 +133,7 @@ def test_limiter_off_does_not_match_an_advised_qps() -> None:
     qps = msgspec.structs.replace(before.advice.qps, direction=Direction.RAISE, current=10.0, value=50.0)
     before = msgspec.structs.replace(before, advice=msgspec.structs.replace(before.advice, qps=qps))
     (check,) = compare(before, make_example(known={"concurrency": 4.0, "qps": -1.0})).predictions
-    assert check.reason == Mentions("qps ... is -1 ... advised 50")
+    assert check.reason == Mentions("QPS ... is -1 ... advised 50")
 
 
 @pytest.mark.parametrize(("load", "result"), [({}, PredictionResult.INSIDE), (PACED, PredictionResult.NOT_CHECKED)])

@@ -32,7 +32,7 @@ def test_progress_names_each_step() -> None:
 
 
 def test_verdict_names_its_episode(report: Report) -> None:
-    assert report.verdict.startswith("At 19:31:31 UTC, for 27 s (over)")
+    assert report.verdict.startswith("At 19:31:31 UTC, for 27 s, ")
     assert [episode.episode.kind.value for episode in report.episodes if episode.is_verdict] == ["load"]
 
 

@@ -257,6 +257,20 @@ def test_menu_works_by_keyboard_and_keeps_page_and_range_for_another_operator(ta
     page.wait_for_url("**/queues/keyed?window=7d")
 
 
+@pytest.mark.parametrize("scripts", [False, True])
+def test_more_opens_by_keyboard_and_fits_a_phone(tabs: Tabs, *, scripts: bool) -> None:
+    page, _ = tabs.at("/operators/team-a", scripts=scripts)
+    page.set_viewport_size({"width": NARROW, "height": HEIGHT})
+    assert len({tab.bounding_box()["y"] for tab in page.locator(".tabs a").all()}) == 1
+    page.locator(".bar summary", has_text="More").press("Enter")
+    box = page.locator(".bar .menu[open] > div").bounding_box()
+    assert 0 <= box["x"] <= NARROW - box["width"]
+    page.keyboard.press("Tab")
+    page.keyboard.press("Enter")
+    page.wait_for_url("**/objects?operator=team-a")
+    page.set_viewport_size({"width": WIDE, "height": HEIGHT})
+
+
 def test_a_long_name_wraps_between_its_parts(browser: Browser) -> None:
     name = "productioneuropewest/machinelearningplatform/kuberayoperator"
     world = World()

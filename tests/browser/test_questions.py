@@ -38,7 +38,7 @@ _QUESTIONS: Final = {
         ("burst", "Advisory"),
         {"h1": "Set concurrency", "#recommendation": "predicted mean.*measured", "#settings": "reconcileConcurrency"},
     ),
-    "did-the-rollout-help": (("sidecar", "Advisory"), {"#earlier": "qps 100 . 2.*no comparable load"}),
+    "did-the-rollout-help": (("sidecar", "Advisory"), {"#earlier": "QPS 100 . 2.*no comparable load"}),
     "did-the-change-help": (("tuned",), {"#advice": r"last change helped: \d"}),
     "which-key-is-hot": (("hot", "Queues"), {"h1": "team-b/rc-001", "#keys": "Hot key since"}),
     "how-long-does-each-priority-wait": (("sidecar", "Queues"), {"#priorities": r"normal.*\d m?s.*low.*\d m?s"}),

@@ -7,11 +7,11 @@ from advisor.model.formatting import format_setting, format_setting_change
     ("name", "before", "after", "text"),
     [
         ("concurrency", 1.0, 4.0, "concurrency 1 -> 4"),
-        ("qps", -1.0, 50.5, "qps off -> 50.5"),
+        ("qps", -1.0, 50.5, "QPS off -> 50.5"),
         ("burst", None, 200.0, "burst to 200"),
         ("concurrency", None, None, "a higher concurrency (its value is not known)"),
-        ("cpu_cores", 0.5, 2.0, "cpu 0.5 cores -> 2 cores"),
-        ("memory_bytes", 2.0**29, 2.0**30, "memory 512 MiB -> 1 GiB"),
+        ("cpu_cores", 0.5, 2.0, "CPU limit 0.5 cores -> 2 cores"),
+        ("memory_bytes", 2.0**29, 2.0**30, "memory limit 512 MiB -> 1 GiB"),
     ],
 )
 def test_setting_change_shows_both_values_with_units(

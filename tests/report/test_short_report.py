@@ -167,7 +167,8 @@ def test_hot_object_is_charted_beside_the_usual_one():
     report = example()
     findings = (replace(report.findings[0], code=FindingCode.HOT_KEY),)
     periods = tuple(replace(period, findings=findings) if period.is_verdict else period for period in report.episodes)
-    page = render(replace(report, findings=findings, episodes=periods), "html")
+    keys = (replace(report.keys[0], busy_share=0.6), *(replace(key, busy_share=0.03) for key in report.keys[1:]))
+    page = render(replace(report, findings=findings, episodes=periods, keys=keys), "html")
     chart = page.partition("Reconciles by object")[2].partition("</table>")[0]
-    assert report.keys[0].name in chart
+    assert [key.name for key in keys if key.name in chart] == [keys[0].name]
     assert "usual" in chart

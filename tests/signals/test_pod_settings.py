@@ -111,7 +111,7 @@ POD = PodValues("1.8.0", {"concurrency": 8.0, "qps": 5.0})
 
 def test_each_conflict_is_named_with_both_values() -> None:
     (note,) = list_conflicts(Setup(version="1.7.0", args=("--qps=20", "--reconcile-concurrency", "2")), POD)
-    assert note.message == Mentions("1.8.0 ... 1.7.0 ... concurrency 8 ... 2 ... qps 5 ... 20")
+    assert note.message == Mentions("1.8.0 ... 1.7.0 ... concurrency 8 ... 2 ... QPS 5 ... 20")
 
 
 @pytest.mark.parametrize("stated", [Setup(), Setup(version="v1.8"), Setup(args=("--qps=0", "--burst=9"))])

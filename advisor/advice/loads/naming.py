@@ -46,7 +46,7 @@ def format_time(time: float) -> str:
 
 
 def format_values(values: Mapping[str, float]) -> str:
-    """List the settings that matter most, as in "concurrency 1, qps 100, cpu 0.1 cores"."""
+    """List the settings that matter most, as in "concurrency 1, QPS 100, CPU limit 0.1 cores"."""
     shown = (name for name in _SHOWN_SETTINGS if name in values)
     return ", ".join(f"{get_setting_name(name)} {format_setting(name, values[name])}" for name in shown)
 

@@ -93,7 +93,7 @@ def check_collector(installation: Installation) -> Iterator[Check]:
     """Check that the watcher or the sidecar runs, and for this operator."""
     part, watcher = installation.read_collector(), installation.release.watcher
     if part is None:
-        yield Check(Link.WATCHER, Outcome.OFF, "Neither the watcher nor the sidecar is enabled.")
+        yield Check(Link.WATCHER, Outcome.OFF, "The watcher is not enabled, in its own Pod or as a sidecar.")
     elif watcher is not None:
         yield _check_watcher(installation, part, watcher)
     elif not part.pods:
@@ -103,7 +103,7 @@ def check_collector(installation: Installation) -> Iterator[Check]:
         operator = installation.operator
         yield _explain_unready(Link.WATCHER, part, installation.commands, operator.namespace, operator.name)
     else:
-        yield Check(Link.WATCHER, Outcome.OK, f"The sidecar runs in {part.ready_pods[0].metadata.name}.")
+        yield Check(Link.WATCHER, Outcome.OK, f"The watcher runs as a sidecar in {part.ready_pods[0].metadata.name}.")
 
 
 def _check_watcher(installation: Installation, part: Part, watcher: Deployment) -> Check:

@@ -187,7 +187,7 @@ class LiveDemo:
         self._story = story
         self._config = _config(port, intervals, flags)
         self._clock = _ReplayClock()
-        self._advisor = Advisor(self._config, self._clock)
+        self._advisor = Advisor(self._config, self._clock, self._describe)
         now = time.time()
         start = now - story.get_begin(story.get_number(CLOSING_CHAPTER)) - _PERIODS_BEFORE * intervals.analysis_seconds
         self._main = make_main_operator(story, start, self._advisor.store, intervals)
@@ -209,6 +209,11 @@ class LiveDemo:
     def seconds(self) -> float:
         """Seconds since the start of the story."""
         return self._main.seconds
+
+    def _describe(self) -> str:
+        """Say which chapter is playing."""
+        verb = "Now playing" if self._clock.replayed_time is None else "Replaying the past"
+        return f"{verb} on {MAIN}: {self._story.at(self.seconds)[1].title}"
 
     def begin(
         self,

@@ -29,8 +29,8 @@ class ChangedSetting(msgspec.Struct, frozen=True):
         if isinstance(self.before, str) or isinstance(self.after, str):
             return f"the release changed from {self.before} to {self.after}"
         before, after = (format_setting(self.setting, value) for value in (self.before, self.after))
-        names = {"qps": "QPS", "cpu_cores": "the CPU limit", "memory_bytes": "the memory limit"}
-        return f"{names.get(self.setting) or get_setting_name(self.setting)} changed from {before} to {after}"
+        name = get_setting_name(self.setting)
+        return f"{'the ' if name.endswith('limit') else ''}{name} changed from {before} to {after}"
 
 
 def list_changed_values(before: Mapping[str, float], after: Mapping[str, float]) -> tuple[ChangedSetting, ...]:

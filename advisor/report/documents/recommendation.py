@@ -20,7 +20,6 @@ from advisor.report.summary.incident_wording import format_share, name_counted
 
 TITLE: Final = "Advisory report"
 SECTION: Final = "recommendation"
-_MIN_NAMED_SHARE: Final = 0.01
 _LOAD_HEADS: Final = ("load", "seen", "measured", "predicted now", "with the advice", "objective")
 _ABOUT_LOADS: Final = (
     "Times are operator delays: the median where measured, and the mean where predicted. "
@@ -143,7 +142,7 @@ def _make_busiest_row(load: HardLoad) -> Row:
 
 
 def _name_busiest(shares: Mapping[str, float]) -> str:
-    named = (f"{name} {share:.0%}" for name, share in shares.items() if share >= _MIN_NAMED_SHARE)
+    named = (f"{name} {share:.0%}" for name, share in shares.items() if share >= wording.MIN_HOT_SHARE)
     return ", ".join(named) or "none stands out"
 
 

@@ -8,19 +8,12 @@ from typing import Final
 
 from advisor.advice.loads.naming import format_time, format_values
 from advisor.model.advice import DelayCurve, MeasuredDelay
-from advisor.model.formatting import format_setting, format_value
+from advisor.model.formatting import format_setting, format_value, get_setting_name
 from advisor.model.signal import Unit
 from advisor.report.chart_axes import LogScale, log_ticks
 from advisor.report.charts import draw_swatch
 from advisor.report.rendering.markup import Markup, blocks, element, number
 
-SETTING_TITLES: Final = {
-    "concurrency": "concurrency",
-    "qps": "QPS",
-    "burst": "burst",
-    "cpu_cores": "CPU limit",
-    "memory_bytes": "memory limit",
-}
 _MARGIN_FACTOR: Final = 1.08
 _MIDDLE_PERCENT: Final = 50.0
 _LABEL_PERCENT: Final = 8.0
@@ -87,7 +80,7 @@ def _draw_axes(
         if value > 0.0 and all(abs(across(value) - other) >= _LABEL_PERCENT for other in taken):
             taken.append(across(value))
             yield element("text", f"{value:g}", class_="tick time", x=_percent(taken[-1]), y="100%", dy=18)
-    yield element("text", _name(curve), class_="tick time", x="50%", y="100%", dy=36)
+    yield element("text", get_setting_name(curve.setting), class_="tick time", x="50%", y="100%", dy=36)
 
 
 def _draw_points(
@@ -123,11 +116,7 @@ def _draw_point(place: tuple[float, float], style: str, label: str, title: str, 
 
 def _describe(curve: DelayCurve) -> str:
     points = (f"{_format(point.seconds)} with {format_setting(curve.setting, point.value)}" for point in curve.points)
-    return f"Predicted operator delay by {_name(curve)}: {', '.join(points)}."
-
-
-def _name(curve: DelayCurve) -> str:
-    return SETTING_TITLES.get(curve.setting, curve.setting)
+    return f"Predicted operator delay by {get_setting_name(curve.setting)}: {', '.join(points)}."
 
 
 def _format(seconds: float) -> str:

@@ -11,6 +11,7 @@ from advisor.model.report import Report
 from advisor.model.signal import Unit
 from advisor.report.charts import draw_bar
 from advisor.report.document_model import Block, Chart, Heading, Line, Paragraph, Row, Span, Table
+from advisor.report.report_wording import MIN_HOT_SHARE
 from advisor.report.summary.headline import get_stuck_clusters, has_own_figures
 from advisor.report.timeline_charts import draw_charts, make_charts, make_delay_charts, make_finding_charts
 
@@ -53,6 +54,7 @@ def _make_busy_objects(report: Report) -> Iterator[Block]:
     bars: list[tuple[Line, float, Sequence[str]]] = [
         (Span(f"{key.namespace}/{key.name}", "code"), key.busy_share, (f"{key.busy_share:.0%}", f"{key.reconciles:,}"))
         for key in keys
+        if key.hot_share or key.busy_share >= MIN_HOT_SHARE
     ]
     usual = None
     if others := keys[1:]:

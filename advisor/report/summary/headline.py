@@ -61,7 +61,7 @@ def _describe_problem(report: Report) -> str:
     since = datetime.fromisoformat(state.since).timestamp()
     if state.until is None:
         return f"Since {format_clock(state.since, end)} ({format_age(end - since)}, ongoing), {uncapitalise(text)}"
-    return f"{describe_past(since, datetime.fromisoformat(state.until).timestamp(), end)} (over), {uncapitalise(text)}"
+    return f"{describe_past(since, datetime.fromisoformat(state.until).timestamp(), end)}, {uncapitalise(text)}"
 
 
 def describe_past(start: float, end: float, now: float) -> str:

@@ -23,7 +23,7 @@ def describe_incident(incident: Incident, now: float) -> str:
     if incident.until is None:
         time = f"Since {clock} ({format_age(max(now, incident.last_late) - incident.since)}, ongoing)"
     else:
-        time = f"At {clock}, for {format_age(incident.until - incident.since)} (over)"
+        time = f"At {clock}, for {format_age(incident.until - incident.since)}"
     return f"{time}, {describe_impact(incident)}: {describe_cause(incident)}. {describe_account(incident)}".rstrip()
 
 

@@ -65,7 +65,7 @@ def _explain_unknown(recommendation: Recommendation) -> str:
         )
     return (
         "Change nothing: the metrics prove no late request, but a burst came close to the objective's limit. "
-        "The sidecar measures each request."
+        "The watcher measures each request."
     )
 
 

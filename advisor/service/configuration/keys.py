@@ -272,7 +272,7 @@ KEYS: Final = (
         HOUR,
         1.0,
         7 * DAY,
-        "longest pause after failures; each pause is twice the one before, but 30 s for a sidecar or scrapes",
+        "longest pause after failures; each pause is twice the one before, but 30 s for a watcher or scrapes",
     ),
     SettingKey("schedule.at_a_time", 4, count_parser(1, 256), "maximum number of analyses at the same time"),
     _duration(
@@ -280,7 +280,7 @@ KEYS: Final = (
         60.0,
         1.0,
         7 * DAY,
-        "time between two checks of the objective in a store; a scraped operator or sidecar is checked at each scrape",
+        "time between two checks of the objective in a store; a scraped operator or watcher is checked at each scrape",
     ),
     _duration(
         "objective.delay", _DEFAULT_OBJECTIVE.delay_seconds, 1.0, DAY, "how long a request may wait for the operator"

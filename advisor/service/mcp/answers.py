@@ -111,8 +111,7 @@ def describe_diagnosis(latest: LatestReport, patch_kind: str) -> Iterator[Paragr
     yield from map(partial(_describe_reason, report), report.reasons[:_MAX_NOTES])
     yield _describe_source(latest, mark)
     settings = (
-        f"{row.setting}: {row.direction}, {'value unknown' if row.now == '-' else row.now}"
-        f"{row.to_set and ' -> '}{row.to_set} ({mark(row.reason)})"
+        f"{row.setting}: {row.direction}, {row.now}{row.to_set and ' -> '}{row.to_set} ({mark(row.reason)})"
         for row in report_wording.knob_rows(report.advice)
     )
     yield make_list("Settings", settings)
@@ -205,7 +204,7 @@ def describe_load(latest: LatestReport) -> Iterator[Paragraph]:
             f"No single object holds the operator back; the largest takes {keys[0].busy_share:.0%} of the busy time."
         ]
     if not keys:
-        yield ["Objects and namespaces are unknown: they need the operator's log (--kubernetes, --log or the sidecar)."]
+        yield ["Objects and namespaces are unknown: they need the operator's log (--kubernetes, --log or the watcher)."]
     yield _describe_source(latest, mark)
     yield make_list(
         "Top objects (share of the busy worker time, from the operator's log)",
@@ -258,7 +257,7 @@ def describe_starts(latest: LatestReport) -> Iterator[Paragraph]:
         yield ["No RayCluster finished a start in the diagnosed episode."]
     else:
         yield [
-            "Start phases are unknown: they need object changes (--kubernetes, the sidecar, or a recording with them)."
+            "Start phases are unknown: they need object changes (--kubernetes, the watcher, or a recording with them)."
         ]
     yield _describe_source(latest, mark)
     yield make_list("Slowest starts", map(_describe_start, report.starts[:_MAX_ITEMS]))

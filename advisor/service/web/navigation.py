@@ -13,10 +13,14 @@ _OPERATOR_TABS: Final = {
     "incidents": "Incidents",
     "advisory": "Advisory",
     "queues": "Queues",
+}
+_OPERATOR_MENU: Final = {
     "objects": "Objects",
     "latest_report": "Report",
+    "changes": "Changes",
+    "whatif": "What-if",
+    "operator_data": "Data of this operator",
 }
-_OPERATOR_MENU: Final = {"changes": "Changes", "whatif": "What-if", "operator_data": "Data of this operator"}
 _COMMON_TABS: Final = {"fleet": "Operators", "incidents": "Incidents", "objects": "Objects"}
 _COMMON_MENU: Final = {"compare": "Compare", "findings": "Findings", "data": "Data", "about": "About"}
 _PARENTS: Final = {

@@ -2,7 +2,7 @@
 
 import hashlib
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cache
 from http import HTTPStatus
@@ -102,6 +102,8 @@ def make_minute_span(unix_seconds: float, href: str = "") -> Span:
 HTML_TYPE: Final = "text/html; charset=utf-8"
 HEALTH_ISSUES: Final = "kuberay-advisor-health-issues"
 """Key in `app.extensions` of the function that returns current problems."""
+DEMO: Final = "kuberay-advisor-demo"
+"""Key in `app.extensions` of the function that says what a demo is playing."""
 OPERATORS: Final = "kuberay-advisor-operators"
 """Key in `app.extensions` of the function that returns the names of all operators."""
 PROBLEM_TYPE: Final = "application/problem+json"
@@ -143,7 +145,7 @@ def is_export() -> bool:
 def _render_parts(view: View) -> tuple[Markup, list[html_document.Section]]:
     """Render what precedes the sections, and the sections."""
     document = Document(view.headline, view.sections)
-    return blocks([render_block(*_alerts(), *view.above), render_header(document)]), render_sections(document)
+    return blocks([render_block(*_list_banners(), *view.above), render_header(document)]), render_sections(document)
 
 
 def asset_address(name: str) -> str:
@@ -182,8 +184,11 @@ def _list_warnings() -> list[str]:
     return [f"{issue.text}." for issue in list_issues() if issue.is_grave]
 
 
-def _alerts() -> list[Block]:
-    return [Paragraph(warning, style="stale", role="alert") for warning in _list_warnings()]
+def _list_banners() -> Iterator[Block]:
+    """Yield what is above every page: that it is a demo, and the warnings."""
+    if playing := current_app.extensions.get(DEMO, str)():
+        yield Paragraph((Span("Demo", "strong"), f" with simulated operators. {playing}"), style="demo")
+    yield from (Paragraph(warning, style="stale", role="alert") for warning in _list_warnings())
 
 
 def _list_operators() -> Sequence[str]:
@@ -255,7 +260,7 @@ def _html(view: View) -> str:
 
 def _markdown(view: View) -> str:
     document, root = Document(view.headline, view.sections), request.host_url.rstrip("/")
-    return f"{render_markdown_page(document, [*_alerts(), *view.above], root)}\nFrom <{_get_absolute_url()}>\n"
+    return f"{render_markdown_page(document, [*_list_banners(), *view.above], root)}\nFrom <{_get_absolute_url()}>\n"
 
 
 def _json(view: View) -> bytes:

@@ -12,7 +12,7 @@ from advisor.model.results.checks import Check, Link, Outcome
 from advisor.sources.net.endpoint import ScrapeFailedError, read_token
 from advisor.sources.net.http_server import PLAIN_TYPE, Answer, Request
 
-_REFUSAL: Final = b"authentication required: send the sidecar's token as bearer token\n"
+_REFUSAL: Final = b"authentication required: send the watcher's token as bearer token\n"
 
 
 def require_login(answer: Answer, token_file: Path) -> Answer:

@@ -20,8 +20,8 @@ class Section(enum.StrEnum):
     PEAKS = "Peaks between two Prometheus scrapes"
     KEYS = "Load by key"
     STATE = "State of keys"
-    CLIENT = "The sidecar's own client"
-    SELF = "The sidecar itself"
+    CLIENT = "The watcher's own client"
+    SELF = "The watcher itself"
     OWN = "The embedded operator's controllers"
 
 

@@ -164,7 +164,7 @@ class Server:
         if since is None:
             request.send(b"since must be a Unix time in seconds\n", PLAIN_TYPE, HTTPStatus.BAD_REQUEST)
         elif (recent := self._data.list_requests(since)) is None:
-            text = b"requests are not measured: the sidecar has no watches, or has not listed the objects yet\n"
+            text = b"requests are not measured: the watcher has no watches, or has not listed the objects yet\n"
             request.send(text, PLAIN_TYPE, HTTPStatus.NOT_FOUND)
         else:
             request.send(msgspec.json.encode(_select_requests(recent, request.path)) + b"\n", JSON_OBJECT)

@@ -158,7 +158,7 @@ class LogReader:
                 if isinstance(follower, FileFollower):
                     self._note_missing(is_missing=follower.problem is not None)
                 if not lines and follower.ended:
-                    ended = "the log has ended; start the sidecar again with a log that goes on"
+                    ended = "the log has ended; start the watcher again with a log that goes on"
                     self._report("; ".join(filter(None, (self._parser.problem, ended))))
                     self.missing_since = -math.inf  # a stream does not come back, so there is no grace period
                     return

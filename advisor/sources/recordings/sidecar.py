@@ -86,7 +86,7 @@ def parse_sidecar_url(url: str) -> Endpoint:
     endpoint = Endpoint.parse(url)
     parts = HttpUrl.parse(url)
     if parts.query or parts.fragment:
-        raise ValueError("the URL of a sidecar has no query")
+        raise ValueError("the URL of a watcher has no query")
     return replace(endpoint, path=parts.path.removesuffix("/metrics").rstrip("/"))
 
 
@@ -149,7 +149,7 @@ def read_requests(sidecar: Endpoint, access: ScrapeAccess, since: float = 0.0) -
         raise _make_read_error(endpoint, error) from error
     recent = decode_json(bytes(body), RecentRequests)
     if recent is None:
-        hint = "check that this is the address of a sidecar, and that it is not of a newer release"
+        hint = "check that this is the address of a watcher, and that it is not of a newer release"
         raise InputFormatError("the answer is no list of requests", where=endpoint.url, hint=hint)
     try:
         check_requests(recent.requests, recent.downtimes, recent.time)

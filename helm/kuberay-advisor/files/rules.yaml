@@ -455,7 +455,7 @@ groups:
         annotations:
           summary: Single reconciles are slow, and only one worker is busy.
           description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: a reconcile took {{ $value | humanizeDuration }} while one worker was busy. Finding hot-key: One object takes most of the operator''s time. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
-          runbook: The advisor's web page Queues names the object. Without a sidecar, look for a RayCluster that is being scaled by hundreds of Pods.
+          runbook: The advisor's web page Queues names the object. Without a watcher, look for a RayCluster that is being scaled by hundreds of Pods.
           runbook_url: '@RUNBOOKS@/alerts.md#kuberayonereconciletakeslong'
       - alert: KubeRayLowPriorityStarved
         expr: |-
@@ -946,7 +946,7 @@ groups:
         labels:
           severity: info
         annotations:
-          summary: The sidecar is falling behind the operator's log.
+          summary: The watcher is falling behind the operator's log.
           description: '{{ $labels.job }} in {{ $labels.namespace }} is {{ $value | humanizeDuration }} behind. Its metrics about keys are delayed but complete.'
           runbook: Its CPU budget is too small for this log. Check the operator's log level, and the chart's `watcher.cpuBudget`, or an injected sidecar's --cpu-budget.
           runbook_url: '@RUNBOOKS@/alerts.md#kuberaysidecarbehind'
@@ -976,9 +976,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A component of the sidecar fails repeatedly.
+          summary: A component of the watcher fails repeatedly.
           description: '{{ $labels.component }} of {{ $labels.job }} in {{ $labels.namespace }} failed {{ $value | humanize }} times within an hour.'
-          runbook: The sidecar's log has the error; usually a permission is missing.
+          runbook: The watcher's log has the error; usually a permission is missing.
           runbook_url: '@RUNBOOKS@/alerts.md#kuberaysidecarpartfails'
       - alert: KubeRayAdvisorNoticesWait
         expr: max by (cluster, namespace, job, receiver) (kuberay_advisor_oldest_pending_notice_seconds) >= 600

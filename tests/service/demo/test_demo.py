@@ -16,7 +16,7 @@ from advisor.model.finding import FindingCode
 from advisor.model.report import Report
 from advisor.service.state.service_state import decode_report
 from tests.served import get, read_port
-from tests.support import HANG_SECONDS, until
+from tests.support import HANG_SECONDS, run, until
 
 PROGRAM = (sys.executable, "-c", "from advisor.cli import main; main()", "demo")
 
@@ -68,6 +68,8 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
         assert "check the source" not in get(port, "/")[1]
         overview = get(port, "/operators/kuberay")[1]
         assert all(part in overview for part in ("API server", "/incidents/1", "helped", "cost-exporter"))
+        assert "Now playing on kuberay: The namespace research" in overview
+        assert run("mcp", "--service", f"http://127.0.0.1:{port}", "--call", "list_operators") == 0
         metrics = get(port, "/metrics")[1]
         assert 'kuberay_advisor_current{operator="kuberay",setting="concurrency"}' in metrics
         kept = json.loads(get(port, "/api/v1/operators/kuberay/reports?limit=100")[1])["reports"]

@@ -150,7 +150,7 @@ def test_notices_of_each_incident(moments: list[Moment]) -> None:
             for end in ends:
                 for fact in ("since", "until", "cause", "request_count", "delay_seconds"):
                     assert end["incident"][fact] == incident[fact]
-                assert f"for {moment.get_figure(page, 'length')} (over)" in end["summary"]
+                assert f"for {moment.get_figure(page, 'length')}, " in end["summary"]
 
 
 def test_recommended_values(moments: list[Moment]) -> None:

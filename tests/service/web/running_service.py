@@ -83,6 +83,8 @@ class World:
     scrapes: Sequence[ScrapeState] = ()
     objects: ObjectIndex = field(default_factory=ObjectIndex)
     pastes: PasteRunner = field(default_factory=PasteRunner)
+    playing: str = ""
+    """What a demo is playing."""
 
     def analysed(self, operator: str, time: float = NOW - 60.0, **changed: object) -> int:
         """Store a report and return its id; keywords override verdict fields."""
@@ -104,6 +106,7 @@ class World:
             scrapes=lambda: self.scrapes,
             objects=self.objects,
             pastes=self.pastes,
+            describe_demo=lambda: self.playing,
         )
         return make_app(service, self.access)
 

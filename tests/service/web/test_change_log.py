@@ -72,7 +72,7 @@ class TestFollowing:
         (change,) = watched.changes()
         assert [setting.setting for setting in change.settings] == ["concurrency", "qps"]
         assert change.predicted is not None
-        assert change.predicted.reason == Mentions("qps ... is 50 ... advised 100")
+        assert change.predicted.reason == Mentions("QPS ... is 50 ... advised 100")
 
     def test_cpu_limit_change_is_logged(self) -> None:
         watched = Watched()
@@ -188,7 +188,6 @@ class TestPage:
         assert "concurrency 1 → 4" in seen.text
         wait = next(found for found in change.predicted.predictions if found.quantity == "queue_wait_seconds_mean")
         assert f"{format_value(wait.then, 'seconds')} at best" in seen.text
-        assert "as predicted" in seen.text
         assert "Pods created" in seen.text
         assert [found["class"] for tag, found in seen.elements if tag == "svg"]
         assert change.predicted is not None
@@ -211,6 +210,18 @@ class TestPage:
             text = page(watched.world(), "/changes/one").text
             assert ("80 % interval" if is_simulated else "range") in text
             assert is_simulated or "80 %" not in text
+
+    @pytest.mark.parametrize("condition", ["", "if writes stay at 27 ms"])
+    def test_best_case_has_no_interval_to_draw_or_to_judge_by(self, condition: str) -> None:
+        watched, report = Watched(), before()
+        predictions = (msgspec.structs.replace(made, condition=condition) for made in report.predictions)
+        watched.sees(BEGIN, msgspec.structs.replace(report, predictions=tuple(predictions)))
+        for time in (SEEN, LATER):
+            watched.sees(time, advised(time - 30.0))
+        seen = page(watched.world(), "/changes/one")
+        classes = {found.get("class") for _, found in seen.elements}
+        assert {"was", "is"} <= classes
+        assert ("between" in classes, "Bracket" in seen.text, "as predicted" in seen.text) == (not condition,) * 3
 
     def test_unadvised_change_is_shown_as_not_predicted(self) -> None:
         watched = Watched()

@@ -65,6 +65,21 @@ def make_world(kind: str = SIDECAR) -> World:
 
 
 class TestSidecar:
+    @pytest.mark.parametrize(
+        ("seconds", "is_hot", "is_listed"), [(3.0, False, False), (3.0, True, True), (20.0, False, True)]
+    )
+    def test_minor_key_is_listed_only_if_it_was_hot(self, seconds: float, *, is_hot: bool, is_listed: bool) -> None:
+        world, hot_keys = World(kind=SIDECAR), (hot("team-a/rc-1"),) if is_hot else ()
+        views = [
+            keys_view(key("team-a/rc-1", seconds * step), rest=(100.0 - seconds) * step, hot_keys=hot_keys)
+            for step in (1, 2, 3)
+        ]
+        store_views(world, views)
+        seen = page(world, "/queues/one")
+        assert seen.has_row("team-a/rc-1", "", f"{seconds:.0f}%") is is_listed
+        assert seen.has_row("all keys", "", "100%") is not is_listed
+        assert seen.has_row("team-a/rc-1", "raycluster")  # among all top keys
+
     def test_top_keys_are_listed_with_share_and_writers(self) -> None:
         seen = page(make_world(), "/queues/one")
         assert seen.has_row("team-a/rc-1", "raycluster", "79%", "15 s", "180", "8", "4")

@@ -168,6 +168,14 @@ class TestIncidents:
         assert [chart["title"] for chart in charts] == ["Operator delay", "Busy workers: rayjob", "Backlog: rayjob"]
         assert len({tuple(chart["times"]) for chart in charts}) == 1
 
+    def test_delay_chart_peaks_at_the_longest_delay(self) -> None:
+        world = make_world(PAST)
+        incident = world.store.record.get_incident(1).incident
+        upper = read_charts(page(world, "/incidents/1"))[0]["lines"][0]
+        assert upper["name"] == "longest"
+        assert max(filter(None, upper["values"])) == pytest.approx(incident.longest_seconds, abs=0.01)
+        assert incident.delay_seconds < incident.longest_seconds
+
     def test_stored_samples_continue_the_charts_after_the_last_report(self) -> None:
         world = make_world(ONGOING)
         series = TimelineSeries(controller="raycluster", quantity="depth_peak", unit="count", values=(3.0,))
@@ -198,7 +206,7 @@ class TestIncidents:
             world.store.outbox.add("slack", PAST.end, kind, 1, b"{}")
         world.store.outbox.finish([1], PAST.end, DeliveryState.DELIVERED)
         text = page(world, "/incidents/1").text
-        assert text == Mentions("1 pending, 1 delivered ... next change was qps 5 ... 5 min earlier, was qps 100")
+        assert text == Mentions("1 pending, 1 delivered ... next change was QPS 5 ... 5 min earlier, was QPS 100")
 
     def test_incident_from_metrics_has_a_range_and_says_that_its_end_was_not_observed(self) -> None:
         world = make_world()

@@ -106,6 +106,20 @@ def test_unlisted_asset_is_404(name: str) -> None:
     assert World().client().get(f"/assets/000000000000/{name}").status_code == 404
 
 
+@pytest.mark.parametrize("path", [*PATHS, "/?export=html", "/?export=markdown"])
+def test_only_the_pages_of_a_demo_say_so(path: str) -> None:
+    world = make_world()
+    assert "simulated operators" not in world.client().get(path).text
+    world.playing = "Now playing a burst"
+    assert "with simulated operators. Now playing a burst" in world.client().get(path).text
+
+
+def test_bar_has_four_pages_and_the_others_are_under_more() -> None:
+    tabs, _, more = make_world().client().get("/operators/one").text.partition('class="tabs"')[2].partition(">More<")
+    assert re.findall(r">([^<>]+)</a>", tabs) == ["Overview", "Incidents", "Advisory", "Queues"]
+    assert {"Objects", "Report", "Changes", "What-if"} <= set(re.findall(r">([^<>]+)</a>", more.partition("</nav>")[0]))
+
+
 def test_error_pages_do_not_auto_refresh() -> None:
     client = make_world().client()
     assert '<meta name="advisor-refresh" content="30">' in client.get("/").text

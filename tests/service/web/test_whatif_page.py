@@ -85,7 +85,9 @@ class TestForm:
         page = get_page(world.client(), PATH)
         advised = get_form_values(page)
         assert int(advised["concurrency"] or "") > 1
-        assert (advised["qps"], advised["burst"], advised["cpu"]) == ("100", "200", "off")
+        assert (advised["qps"], advised["burst"], advised["cpu"]) == ("100", "200", "")
+        assert "CPU limit not known" in page.text
+        assert "CPU limit off" not in page.text
         link = next(href for href in page.hrefs() if "concurrency=1&" in href)
         assert get_form_values(get_page(world.client(), link))["concurrency"] == "1"
         assert not refreshes(page)

@@ -37,7 +37,7 @@ _MAX_OPTIONS: Final = 100
 """Values that a filter offers, those with most objects; the search finds the others."""
 _LABELS: Final = {"kind": {kind.lower(): kind for kind in RAY_KINDS}, "reason": {NO_REASON: "none is stated"}}
 _GAPS: Final = {
-    "without_objects": "Objects are not known for {}: a source with metrics alone has none. A sidecar provides them.",
+    "without_objects": "Objects are not known for {}: a source with metrics alone has none. A watcher provides them.",
     "incomplete": "Until the next analysis, only the oldest objects that are not ready are known for {}.",
     "outdated": "The data of {} are out of date; the page Data says why.",
 }

@@ -12,7 +12,7 @@ from advisor.service.web.page_layout import View
 _SOURCES: Final = {
     "prometheus": "operators read from a Prometheus",
     "scrape": "operators whose metrics this service scrapes",
-    "sidecar": "operators read from a sidecar beside them",
+    "sidecar": "operators read from a watcher",
 }
 
 

@@ -6,7 +6,7 @@ from typing import Final
 
 from flask import url_for
 
-from advisor.model.advice import Patch
+from advisor.model.advice import Patch, Prediction
 from advisor.model.formatting import UNKNOWN, describe_quantity, format_age
 from advisor.model.results.comparison import Outcome, PredictionResult
 from advisor.report.charts import Interval, draw_before_after
@@ -115,9 +115,10 @@ def _describe(service: Service, name: str, change: Change, now: float) -> Iterat
     if wait.measured is None and wait.predicted is not None:
         yield Paragraph(f"Predicted {wait.title}: {describe_forecast(wait.predicted)}.")
     elif wait.before is not None and wait.measured is not None:
-        interval = None if wait.predicted is None else Interval(wait.predicted.low, wait.predicted.high)
+        interval = _get_interval(wait.predicted)
         yield Chart(partial(draw_before_after, wait.before, wait.measured, interval))
-        legend = "" if result is None else f" Bracket: the forecast. The result is {_RESULTS[result]}."
+        legend = "" if interval is None else " Bracket: the forecast."
+        legend += f" The result is {_RESULTS[result]}." if legend and result is not None else ""
         yield Paragraph(f"Upper bar: before. Lower bar: after.{legend}", is_note=True)
     if change.predicted is not None and change.predicted.reason:
         yield Paragraph(f"No forecast applies: {change.predicted.reason}.", is_note=True)
@@ -125,6 +126,11 @@ def _describe(service: Service, name: str, change: Change, now: float) -> Iterat
         yield from _describe_way_back(service, name, change.measured.patches_back)
     seen = Paragraph(("Seen at ", make_time_span(change.time), f", {format_age(now - change.time)} ago."), is_note=True)
     yield Fold("Other figures, and the load", [seen, _make_forecasts(change), *_list_details(change)])
+
+
+def _get_interval(prediction: Prediction | None) -> Interval | None:
+    """Return the interval of a forecast. A best case has none: simulated runs say nothing about an untried server."""
+    return None if prediction is None or prediction.condition else Interval(prediction.low, prediction.high)
 
 
 def _describe_way_back(service: Service, name: str, patches_back: Sequence[Patch]) -> Iterator[Block]:
@@ -149,7 +155,7 @@ def _make_forecasts(change: Change) -> Table:
             format_figure(prediction.now, prediction.unit),
             describe_forecast(prediction),
             UNKNOWN if check is None else format_figure(check.measured, check.unit),
-            Span("" if check is None else _RESULTS[check.result], "word"),
+            Span("" if check is None or _get_interval(prediction) is None else _RESULTS[check.result], "word"),
         )
         for prediction in (() if predicted is None or predicted.reason else predicted.predictions)
         for check in [measured.get(prediction.quantity)]

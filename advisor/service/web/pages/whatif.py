@@ -95,6 +95,7 @@ def _view(service: Service, status: OperatorStatus, given: Mapping[str, str], pr
     report = service.readable_report(status.report)
     texts = {**now.texts(), **_get_advised(report, now), **(now.texts() if given.keys() & set(FIELDS) else {})}
     texts |= {} if run is None else run.candidate.texts()
+    texts = _omit_assumed(texts, now)
     texts |= {field: given[field] for field in FIELDS if field in given and run is None}
     gone = "This result is not stored any more. Press Predict to compute it again."
     is_gone = given.get("run") and run is None and not problems
@@ -141,7 +142,7 @@ def _explain_unavailable(name: str, stored: WhatIfInput, *, is_off: bool) -> Vie
                         Span("args", "code"),
                         " of the operator in the service's configuration;",
                     ),
-                    "a sidecar also records single objects, which gives the best predictions.",
+                    "a watcher also records single objects, which gives the best predictions.",
                 ]
             ),
         ]
@@ -174,6 +175,12 @@ def _get_advised(report: Report | None, now: CandidateSettings) -> dict[str, str
     knobs = {"concurrency": advice.concurrency, "qps": advice.qps, "burst": advice.burst, "cpu": advice.cpu_cores}
     advised = {field: f"{knob.value:.12g}" for field, knob in knobs.items() if knob.moves and knob.value is not None}
     return {field: text for field, text in advised.items() if text != current[field]}
+
+
+def _omit_assumed(texts: Mapping[str, str], now: CandidateSettings) -> dict[str, str]:
+    """Empty the field of a CPU limit that is not known: "off" is only what the model then assumes."""
+    is_assumed = now.cpu_limit_cores is None and texts["cpu"] == now.texts()["cpu"]
+    return {**texts, "cpu": ""} if is_assumed else dict(texts)
 
 
 def _render_warnings(
@@ -243,13 +250,15 @@ def _field(field: str, text: str, problem: str | None) -> Markup:
 
 def _hints(name: str, now: CandidateSettings, report: Report | None) -> Bullets:
     """Return links that fill in the current and the recommended settings."""
-    links = {"current": now.texts()}
+    current = _omit_assumed(now.texts(), now)
+    links = {"current": current}
     if advised := _get_advised(report, now):
-        links["recommended"] = now.texts() | advised
+        links["recommended"] = current | advised
     items: list[Line] = []
     for title, texts in links.items():
         values: dict[str, Any] = dict(texts)
-        settings = ", ".join(f"{_LABELS[field][0]} {texts[field] or '-'}" for field in FIELDS)
+        shown = {**texts, "cpu": texts["cpu"] or "not known, so the model assumes none"}
+        settings = ", ".join(f"{_LABELS[field][0]} {shown[field] or '-'}" for field in FIELDS)
         link = Span(title, href=url_for("pages.whatif", name=name, **values))
         items.append((link, f": {settings}"))
     return Bullets(items, is_note=True)

@@ -8,12 +8,11 @@ from flask import url_for
 from advisor.advice.loads.kept import get_last_with
 from advisor.advice.values import get_present_values
 from advisor.model.advice import KEPT_SECONDS, Advice, Day, Knob, Recommendation, Status
-from advisor.model.formatting import UNKNOWN, capitalise, format_clock, format_instant, format_setting
+from advisor.model.formatting import UNKNOWN, capitalise, format_clock, format_instant, format_setting, get_setting_name
 from advisor.model.signal import Window
 from advisor.report.document_model import Block, Bullets, Fold, Headline, Paragraph, Row, Section, Span, Table
 from advisor.report.documents import recommendation as document
 from advisor.report.summary import load_wording
-from advisor.report.summary.delay_curve import SETTING_TITLES
 from advisor.service.state.change_log import list_changes
 from advisor.service.state.freshness import explain_outdated
 from advisor.service.state.service_state import Service
@@ -47,7 +46,7 @@ def summarise_recommendation(recommendation: Recommendation | None) -> str:
         return _SUMMARIES[recommendation.status]
     advice = recommendation.advice
     values = [
-        f"{SETTING_TITLES[name]} to {_format_advised(advice, name, knob)}"
+        f"{get_setting_name(name)} to {_format_advised(advice, name, knob)}"
         for name, knob in advice.knobs()
         if knob.moves
     ]
@@ -167,7 +166,7 @@ def _list_settings(name: str, advice: Advice) -> Iterator[Block]:
     shown = [(setting, knob) for setting, knob in advice.knobs() if knob.current is not None or knob.should_change]
     rows: list[Row] = [
         (
-            capitalise(SETTING_TITLES[setting]),
+            capitalise(get_setting_name(setting)),
             format_setting(setting, knob.current, "not known"),
             Span(_format_advised(advice, setting, knob), "strong") if knob.should_change else "keep",
         )
@@ -177,7 +176,7 @@ def _list_settings(name: str, advice: Advice) -> Iterator[Block]:
     yield from document.list_patch_blocks(advice)
     if advice.risk is not None:
         yield Paragraph(f"Afterwards, watch {advice.risk.watch}.", is_note=True)
-    reasons = [f"{capitalise(SETTING_TITLES[setting])}: {knob.reason}" for setting, knob in shown]
+    reasons = [f"{capitalise(get_setting_name(setting))}: {knob.reason}" for setting, knob in shown]
     yield Fold("The reason for each value", [Bullets(reasons), Paragraph(advice.next_limit)])
     others = Span("Other forms of the patch", href=url_for("pages.latest_report", name=name, _anchor="settings"))
     more = (" \N{MIDDLE DOT} ", others) if advice.patches else ()

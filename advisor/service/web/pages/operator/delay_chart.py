@@ -15,11 +15,17 @@ from advisor.service.web.pages.components import has_values, use_arrows
 TITLE: Final = "Operator delay"
 
 
-def make_delay_chart(delay: DelayChart, objective: Objective, marks: Iterable[Mark]) -> Chart:
-    """Chart the delay of requests, or the range that metrics give for it."""
+def make_delay_chart(
+    delay: DelayChart, objective: Objective, marks: Iterable[Mark], *, shows_longest: bool = False
+) -> Chart:
+    """Chart the delay of requests, or the range that metrics give for it.
+
+    The upper line is the figure that the page states beside it: the 95th percentile, or the longest delay.
+    """
+    name, upper = ("longest", delay.longest_seconds) if shows_longest else ("95th percentile", delay.p95_seconds)
     lines = [
-        Line("95th percentile", "pale", delay.p95_seconds, filled=True),
-        Line("median", "first", delay.median_seconds),
+        Line(name, "pale", upper, filled=True),
+        Line("median of all requests", "first", delay.median_seconds),
         Line("from metrics: at most", "pale", delay.high_seconds, filled=True),
         Line("at least", "first", delay.low_seconds),
     ]

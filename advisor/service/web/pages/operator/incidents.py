@@ -201,7 +201,7 @@ def _list_tiles(recorded: RecordedIncident, deliveries: Sequence[Delivery]) -> I
     else:
         waiting = wording.count_waiting(incident)
         yield make_tile("waited", "Waited", _count_late(incident), _name_teams(recorded) + waiting, "quarter")
-        title = "Operator delay, median"
+        title = "Median delay of late requests"
     yield make_tile("median", title, wording.format_delay(incident), f"the longest {longest}", "quarter")
     states = [sent.state for sent in deliveries]
     counts = ", ".join(f"{states.count(state)} {state}" for state in DeliveryState if state in states)
@@ -217,7 +217,7 @@ def _draw(service: Service, recorded: RecordedIncident, details: IncidentDetails
     is_divided = len(recorded.incident.phases) > 1
     own = mark_phases(recorded.incident) if is_divided else [delay_chart.mark_incident(recorded)._replace(href="")]
     marks = [*own, *delay_chart.mark_changes(recorded.operator, changes, Window(bounds[0], bounds[-1]))]
-    delay = delay_chart.make_delay_chart(details.delay, service.options().objective, marks)
+    delay = delay_chart.make_delay_chart(details.delay, service.options().objective, marks, shows_longest=True)
     charts = [replace(delay, width=_CHART_WIDTH, height=_DELAY_HEIGHT, is_logarithmic=False)]
     if details.timeline is not None:
         is_ongoing = recorded.ending is Ending.ONGOING

@@ -9,12 +9,11 @@ from flask import url_for
 
 from advisor.diagnosis.time_wording import describe_room
 from advisor.model.advice import Recommendation
-from advisor.model.formatting import UNKNOWN, format_age, format_clock, format_instant, format_setting
+from advisor.model.formatting import UNKNOWN, format_age, format_clock, format_instant, format_setting, get_setting_name
 from advisor.model.incident import Delay, DelayOrigin
 from advisor.model.report import Report
 from advisor.model.signal import Window
 from advisor.report.document_model import Block, Entry, Headline, Paragraph, Row, Section, Span, Table
-from advisor.report.summary.delay_curve import SETTING_TITLES
 from advisor.report.summary.entries import make_step_blocks
 from advisor.report.summary.incident_wording import describe_account, format_share, name_counted
 from advisor.report.summary.phase_wording import describe_outlook
@@ -128,7 +127,9 @@ def _describe_settings(status: OperatorStatus) -> str:
         return ""
     verdict = status.report.verdict
     known = ((name, knob.current) for name, knob in verdict.knobs() if knob.current is not None)
-    parts = [f"{SETTING_TITLES[name]} {format_setting(name, value)}" for name, value in known if name != "memory_bytes"]
+    parts = [
+        f"{get_setting_name(name)} {format_setting(name, value)}" for name, value in known if name != "memory_bytes"
+    ]
     return " \N{MIDDLE DOT} ".join([f"v{verdict.version}", *parts] if verdict.version else parts)
 
 

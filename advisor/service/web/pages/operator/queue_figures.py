@@ -31,7 +31,7 @@ _HEADS: Final = (
 )
 _QUALITIES: Final = {
     Quality.EXACT: "The figures are exact: from the operator's own metrics or its verbose log.",
-    Quality.ESTIMATED: "Depths and waits are estimated, from the queue as the sidecar reconstructs it.",
+    Quality.ESTIMATED: "Depths and waits are estimated, from the queue as the watcher reconstructs it.",
     Quality.LOWER_BOUND: "The figures are lower bounds: events that the log does not show are missing.",
 }
 _FIRST_BUCKET_SECONDS: Final = 0.001
@@ -123,10 +123,10 @@ def list_remarks(queue: ControllerPriorities) -> Iterator[Block]:
             doubt = " This follows from depths alone." if queue.origin == "operator" else ""
             yield Paragraph(f"{text}.{doubt}", style="stale" if past.is_starving else "about")
     if queue.origin == "operator":
-        text = "The operator's metrics have waits only for all priorities, as a mean. A sidecar measures each priority."
+        text = "The operator's metrics have waits only for all priorities, as a mean. A watcher measures each priority."
         yield Paragraph(text, is_note=True)
     elif not has_values(queue.depths):
-        text = "Depths and waits are not known: the sidecar does not watch objects. Check --no-watch and its RBAC."
+        text = "Depths and waits are not known: the watcher does not watch objects. Check --no-watch and its RBAC."
         yield Paragraph(text, style="stale")
 
 
@@ -134,7 +134,7 @@ def describe_accuracy(queue: ControllerPriorities) -> Iterator[str]:
     """Yield sentences on how exact a queue's figures are."""
     yield from dict.fromkeys(_QUALITIES[past.quality] for past in queue.priorities)
     if errors := [abs(past.depth_error) for past in queue.priorities if past.depth_error is not None]:
-        yield f"At the last scrape, the sidecar's depth differed from the operator's by {format_count(max(errors))}."
+        yield f"At the last scrape, the watcher's depth differed from the operator's by {format_count(max(errors))}."
     if [past.priority for past in queue.priorities] == [""] and has_values(queue.depths):
         yield "This is the classic queue of KubeRay up to 1.6: first in, first out, without priorities."
     yield "Depth is the peak of each interval, active workers its mean. Percentiles are interpolated in buckets."

@@ -15,7 +15,7 @@ from advisor.model.start import START_PHASES, ClusterStart
 from advisor.report import document_model as model
 from advisor.report.charts import Chart, draw_bar
 from advisor.report.document_model import Block, Line, Paragraph, Row, Section, Span, Table
-from advisor.report.report_wording import START_HEADS, phase_cells
+from advisor.report.report_wording import MIN_HOT_SHARE, START_HEADS, phase_cells
 from advisor.service.web.json_values import MAX_KEYS
 from advisor.service.web.page_layout import make_minute_span
 from advisor.service.web.pages.components import (
@@ -68,8 +68,9 @@ def _draw_share(share: float, style: str) -> model.Chart:
 
 
 def make_key_table(history: KeyHistory, operator: str, span: TimeRange) -> Table:
-    """List the hot keys, then the busiest, then all others together."""
-    shown = sorted(history.keys, key=lambda key: (key.hot_since is None, not key.was_hot))[:_SHOWN_ROWS]
+    """List the hot keys, then those with a large share, then all others together."""
+    major = (key for key in history.keys if key.was_hot or (key.busy_share or 0.0) >= MIN_HOT_SHARE)
+    shown = sorted(major, key=lambda key: (key.hot_since is None, not key.was_hot))[:_SHOWN_ROWS]
     rows: list[Row] = [
         (
             link_key(key, operator, span),
@@ -80,7 +81,8 @@ def make_key_table(history: KeyHistory, operator: str, span: TimeRange) -> Table
         for key in shown
     ]
     if (rest := round(1.0 - sum(key.busy_share or 0.0 for key in shown), 4)) > 0.0:
-        rows.append(("all other keys", _draw_share(rest, "rest"), format_share(rest), ""))
+        name, why = ("all other keys", "") if shown else ("all keys", "None stands out")
+        rows.append((name, _draw_share(rest, "rest"), format_share(rest), why))
     return Table("Keys", ("key", *_SHARE_HEADS, "why"), rows, (2,), style="bars")
 
 
@@ -101,10 +103,10 @@ def make_team_table(history: KeyHistory, operator: str) -> Table:
 def list_warnings(history: KeyHistory) -> Iterator[Block]:
     """Yield warnings about incomplete data."""
     if (history.log_lag_seconds or 0.0) >= _LONG_LOG_LAG_SECONDS:
-        text = f"The sidecar reads the log {format_seconds(history.log_lag_seconds)} late, so these figures are old."
+        text = f"The watcher reads the log {format_seconds(history.log_lag_seconds)} late, so these figures are old."
         yield Paragraph(text, style="stale")
     if history.series_dropped:
-        text = f"The sidecar dropped {format_count(history.series_dropped)} series at its limit, lightest keys first."
+        text = f"The watcher dropped {format_count(history.series_dropped)} series at its limit, lightest keys first."
         yield Paragraph(text, style="stale")
 
 
@@ -118,7 +120,7 @@ def list_key_details(history: KeyHistory, operator: str, span: TimeRange) -> Ite
     for rest in history.others:
         if rest.largest_busy_seconds:
             largest = format_seconds(rest.largest_busy_seconds)
-            notes.append(f"No other key of {rest.controller} has had more than {largest} since the sidecar started.")
+            notes.append(f"No other key of {rest.controller} has had more than {largest} since the watcher started.")
         if rest.unattributed_seconds:
             notes.append(f"The log has no lines for {format_seconds(rest.unattributed_seconds)} of {rest.controller}.")
     yield Paragraph(" ".join(notes), is_note=True)

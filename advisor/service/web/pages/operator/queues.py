@@ -33,12 +33,11 @@ _STALE_SCRAPES: Final = 4.0
 """Missed scrapes after which the data are out of date."""
 _MAX_CHANGES: Final = 20
 _NO_KEYS: Final = (
-    "The operator has no metrics by key or team. Its log shows them: install the chart's watcher, or run a sidecar, "
-    "and make that the source."
+    "The operator has no metrics by key or team. Its log shows them: install the watcher, and make it the source."
 )
 _KEY_ACCURACY: Final = (
     "Keys and teams are those of all controllers. Their reconcile time is a lower bound: in a log at info level, a "
-    "reconcile lasts from its first line to its last. A key's load counts once it is one of the sidecar's top keys."
+    "reconcile lasts from its first line to its last. A key's load counts once it is one of the watcher's top keys."
 )
 
 
@@ -181,10 +180,10 @@ def _explain_missing(service: Service, name: str, span: TimeRange, missing: str)
     elif kind != "sidecar":
         text = f"Fewer than two scrapes of the operator are stored for the {span.words}."
     elif service.store.sampled_until(name) is None:
-        text = "No data from the sidecar yet: the first two scrapes take about 30 s."
+        text = "No data from the watcher yet: the first two scrapes take about 30 s."
     else:
         text = (
-            f"The sidecar reported no {missing} in the {span.words}. Check that the service can reach it and that it "
+            f"The watcher reported no {missing} in the {span.words}. Check that the service can reach it and that it "
             "reads the operator's log; or nothing has been reconciled since it started."
         )
     return Paragraph(text, style="empty")
