@@ -32,12 +32,12 @@ class Picture(NamedTuple):
 
 
 SHOWN: Final = {
-    "page-fleet.png": Picture("/", 1440, 520),
-    "page-overview.png": Picture("/operators/kuberay", 1440, 860),
-    "page-incident.png": Picture("/incidents/2", 1440, 900),
-    "page-queues.png": Picture("/queues/kuberay", 1440, 900),
-    "page-advisory.png": Picture("/advisory/kuberay-staging", 1440, 900),
-    "page-changes.png": Picture("/changes/kuberay", 1440, 640),
+    "page-fleet.png": Picture("/", 1440, 570),
+    "page-overview.png": Picture("/operators/kuberay", 1440, 940),
+    "page-incident.png": Picture("/incidents/2", 1440, 836),
+    "page-queues.png": Picture("/queues/kuberay", 1440, 950),
+    "page-advisory.png": Picture("/advisory/kuberay-staging", 1440, 950),
+    "page-changes.png": Picture("/changes/kuberay", 1440, 690),
     "outage.png": Picture("outage.html", 1200, 700, "night"),
     "new-finding.png": Picture("report.html", 1200, 480, "new-finding"),
 }
