@@ -1,8 +1,8 @@
 """Cuts an incident into parts and judges each by its own data; `advisor.diagnosis.phases` joins them."""
 
+import dataclasses
 import math
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
 from datetime import datetime
 from functools import cached_property
 from itertools import pairwise
@@ -12,10 +12,12 @@ from msgspec.structs import replace
 
 from advisor.delay.measure import Measure
 from advisor.diagnosis.case import Case
+from advisor.diagnosis.engine import Diagnosis
 from advisor.diagnosis.incidents import diagnose_with_reasons, explain_time
 from advisor.diagnosis.part_reasons import can_stop_requests, select_reasons
-from advisor.diagnosis.phases import LASTING_SECONDS, JudgedPart, join_parts, limit_phases
+from advisor.diagnosis.phases import LASTING_SECONDS, JudgedPart, add_up, join_parts, limit_phases
 from advisor.knowledge.defaults import USUAL_HANDOVER_SECONDS
+from advisor.model.finding import FindingCode
 from advisor.model.incident import Incident
 from advisor.model.phase import IncidentPhase, PhaseKind
 from advisor.model.reason import Reason
@@ -39,7 +41,7 @@ class _Part(NamedTuple):
     is_rollout: bool = False
 
 
-@dataclass(frozen=True)
+@dataclasses.dataclass(frozen=True)
 class PhaseFinder:
     """Finds the phases of the incidents in one observation; ``whole`` is the time of its samples."""
 
@@ -62,7 +64,7 @@ class PhaseFinder:
         judged = (
             self._judge(part, incident) for part in parts if part.is_rollout or part.window.end > self.whole.start
         )
-        phases = join_parts((*past, present), judged)
+        phases = join_parts((*past, present), add_up(judged, self._lasting_seconds))
         if is_new and len(phases) == 1 and phases[0].kind is PhaseKind.QUEUE and incident.until is not None:
             return replace(incident, phases=())
         phases[-1] = replace(phases[-1], until=max(phases[-1].since, incident.last_late))
@@ -143,7 +145,10 @@ class PhaseFinder:
         sampled = Window(max(window.start, self.whole.start), max(window.end, self.whole.start))
         case = self.make_case(Episode(EpisodeKind.LOAD, sampled, "a part of an incident", is_outage=is_down))
         diagnosis = diagnose_with_reasons(case, self.reasons)
-        reasons = select_reasons(self.reasons, window, case, self.measure, is_first=window.start <= incident.since)
+        if not (is_down or self._is_mostly_stopped(window)):  # the last seconds before an exit, or a handover
+            diagnosis = _drop_finding(diagnosis, FindingCode.NOT_LEADER)
+        is_first, do_writes_fail = window.start <= incident.since, self.observed.do_writes_fail(sampled)
+        reasons = select_reasons(self.reasons, window, case, is_first=is_first, do_writes_fail=do_writes_fail)
         narrowed, before = self.measure.narrow(incident, window), self._make_case_before(incident)
         phase, _, _ = explain_time(narrowed, diagnosis, before, reasons, self.measure)
         is_sampled = len(select_scrapes(self.observed.scrapes, sampled)) >= self.min_scrapes
@@ -159,7 +164,15 @@ class PhaseFinder:
             shown=frozenset(finding.code for finding in diagnosis.findings),
         )
 
+    def _is_mostly_stopped(self, window: Window) -> bool:
+        return 2.0 * sum(window.overlap(down.start, down.end) for down in self.measure.downtimes) > window.seconds
+
     def _make_case_before(self, incident: Incident) -> Case | None:
         """Return the calm time before an incident, with which its writes are compared."""
         window = Window(min(incident.since, max(self.whole.start, incident.since - _BEFORE_SECONDS)), incident.since)
         return self.make_case(Episode(EpisodeKind.LOAD, window, "before an incident")) if window.seconds else None
+
+
+def _drop_finding(diagnosis: Diagnosis, code: FindingCode) -> Diagnosis:
+    others = tuple(finding for finding in diagnosis.findings if finding.code is not code)
+    return dataclasses.replace(diagnosis, findings=others or diagnosis.findings)

@@ -74,7 +74,7 @@ def follow_operator(loaded: LoadedInput, options: Options, past: Past | None) ->
         return replace(_conclude(report, decision, loaded), recommendation=None), None
 
     standing, inputs = _add_loads(inputs, loaded, diagnosed, options, past)
-    report = _mark_delays(report, inputs, loaded.observed, diagnosed)
+    report = _mark_delays(report, inputs, loaded.observed, diagnosed, past)
     report, inputs = _add_changes(report, inputs, loaded, options, past)
     decision = advise(inputs, Previous(None if past is None else past.changes.recommendation, standing.forecast))
     standing = replace(standing, forecast=decision.choice, needed=list_needed(decision.recommendation))
@@ -152,14 +152,18 @@ def _add_loads(
     return standing, dataclasses.replace(inputs, loads=loads, days=days, is_quick=is_quick)
 
 
-def _mark_delays(report: Report, inputs: AdviceInputs, observed: "Observations", diagnosed: Diagnosed) -> Report:
+def _mark_delays(
+    report: Report, inputs: AdviceInputs, observed: "Observations", diagnosed: Diagnosed, past: Past | None
+) -> Report:
     """Mark the delays that are no trials, so that changes are judged by the same evidence as settings."""
     if not any(delay.is_late for delay in report.load_delays):
         return report
-    from advisor.analysis.standing.outages import find_outages, mark_delays
+    from advisor.analysis.standing.outages import find_inherited, find_outages, mark_delays
 
-    loads = (known.load for known in inputs.loads)
-    return replace(report, load_delays=mark_delays(report.load_delays, find_outages(observed, diagnosed), loads))
+    recorded = () if past is None or past.changes.newest is None else (past.changes.newest.since,)
+    inherited = find_inherited(report.incidents, (*observed.all_rollouts, *recorded))
+    outages, loads = find_outages(observed, diagnosed), (known.load for known in inputs.loads)
+    return replace(report, load_delays=mark_delays(report.load_delays, outages, inherited, loads))
 
 
 def _describe(loaded: LoadedInput, diagnosed: Diagnosed, target: Target, options: Options) -> Report:

@@ -234,9 +234,8 @@ def _has_lost_lease(incident: Incident, case: Case, causes: Sequence[Finding], *
         return False
     # An operator that is short of time stops answering its scrapes before it exits.
     latest = incident.last_late if is_down else (incident.since + incident.last_late) / 2.0
-    return any(
-        lost.start <= latest and lost.end >= incident.since - RECOVERY_SECONDS for lost in case.signals.lost_leases
-    )
+    earliest = incident.since - RECOVERY_SECONDS if is_down else incident.since
+    return any(lost.start <= latest and lost.end >= earliest for lost in case.signals.lost_leases)
 
 
 def _find_kind(finding: Finding, reason: Reason | None, wait: WaitCause) -> PhaseKind:

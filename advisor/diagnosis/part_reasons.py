@@ -5,16 +5,13 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from advisor.delay.measure import Measure
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.incidents import EXITS, RECOVERY_SECONDS, get_process_start
 from advisor.model.formatting import format_instant
-from advisor.model.incident import DelayOrigin
 from advisor.model.reason import Owner, Reason, ReasonKind
 from advisor.model.signal import Window
 from advisor.reasons.component import Stage
 from advisor.reasons.kinds import PAGES, get_owner
-from advisor.signals.requests.stops import FAILING_SHARE
 
 _SKEW_SECONDS: Final = 10.0
 
@@ -26,19 +23,17 @@ def can_stop_requests(reason: Reason) -> bool:
 
 
 def select_reasons(
-    reasons: Iterable[Reason], window: Window, case: Case, measure: Measure, *, is_first: bool
+    reasons: Iterable[Reason], window: Window, case: Case, *, is_first: bool, do_writes_fail: bool
 ) -> list[Reason]:
     """Return the reasons as they were in a part; ``is_first`` if the incident begins with it."""
     middle = format_instant((window.start + window.end) / 2.0)
-    served_count = measure.count_flow(window).served_count if measure.delay.origin is DelayOrigin.REQUESTS else 0.0
 
     def applies(reason: Reason) -> bool:
         if reason.is_operator:
             return is_first or not _is_exit_before(reason, window, case)
-        if reason.retry_by is not None:
-            # Objects that were woken still state their last failure while they queue.
-            return reason.object_count > 2.0 * case.waiting_peak
-        return bool(reason.loops) or reason.object_count >= FAILING_SHARE * (reason.object_count + served_count)
+        # Objects that were woken still state their last failure while they queue. Those in back-off are in no queue.
+        is_in_back_off = reason.object_count > 2.0 * case.waiting_peak
+        return bool(reason.loops) or is_in_back_off or (do_writes_fail and reason.retry_by is None)
 
     then = (_restate(reason) if middle < (reason.resumed_at or "") else reason for reason in reasons)
     return list(filter(applies, then))

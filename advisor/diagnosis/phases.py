@@ -4,7 +4,7 @@ A stop of the operator or of its writes begins a phase immediately, and so does 
 So a crash loop or an intermittent failure is one phase, and the noise of a minute is none.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
@@ -27,6 +27,20 @@ class JudgedPart(NamedTuple):
     phase: IncidentPhase
     has_lasted: bool = True  # it is long enough to show a queue's cause
     shown: frozenset[FindingCode] = frozenset()  # all its findings, whatever their severity
+
+
+def add_up(parts: Iterable[JudgedPart], lasting_seconds: float) -> Iterator[JudgedPart]:
+    """Yield the parts; short ones of a queue last together, unless their causes differ or a rollout divides them."""
+    since, before = 0.0, None
+    for part in parts:
+        found = part.phase
+        goes_on = before is not None and before.kind is found.kind and before.cause in (None, found.cause)
+        since, before = since if goes_on and not found.is_rollout else found.since, found
+        is_short = found.kind is PhaseKind.QUEUE and not part.has_lasted and since < found.since
+        if is_short and found.cause is not None and found.until - since >= lasting_seconds:
+            yield part._replace(phase=replace(found, since=since), has_lasted=True)
+        else:
+            yield part
 
 
 def join_parts(phases: Sequence[IncidentPhase], parts: Iterable[JudgedPart]) -> list[IncidentPhase]:

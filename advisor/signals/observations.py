@@ -47,6 +47,7 @@ from advisor.signals.requests.queue_flow import count_queue_flow
 from advisor.signals.requests.stops import (
     Stop,
     count_failed_writes,
+    do_writes_fail,
     find_downtimes,
     find_failing_writes,
     find_lease_outages,
@@ -399,6 +400,10 @@ class Observations:
         series = self._select_series()
         stops = find_failing_writes(self._client, series.divide_scrapes(), series.calm_seconds)
         return tuple(stop.window for stop in stops)
+
+    def do_writes_fail(self, window: Window) -> bool:
+        """Whether many writes of a time were refused or failed."""
+        return do_writes_fail(self._client, select_scrapes(self.scrapes, self._widen_to_scrapes(window)))
 
     def count_failed_writes(self, window: Window) -> float:
         """Return the writes that got 5xx or no answer, between the scrapes around a time."""

@@ -12,9 +12,9 @@ from advisor.advice.loads.server_capacity import (
     measure_capacity,
 )
 from advisor.analysis.standing import hardest
-from advisor.analysis.standing.outages import cut_request, mark_delays
+from advisor.analysis.standing.outages import cut_request, find_inherited, mark_delays
 from advisor.model.advice import DAY_SECONDS
-from advisor.model.incident import DelayOrigin, LoadDelay, Request, RequestKind
+from advisor.model.incident import DelayOrigin, Incident, LoadDelay, Request, RequestKind
 from advisor.model.signal import Window
 from tests.advice.trials import keep, make_hard, make_model, occur
 
@@ -228,6 +228,18 @@ def test_risen_capacity_outdates_the_trials_of_more_workers_and_the_model():
     assert [seen.settings["concurrency"] for seen in known.load.trials] == [1, 4]
 
 
+@pytest.mark.parametrize(
+    ("changed_at", "since", "is_disturbed"),
+    [(500.0, 520.0, True), (500.0, 400.0, False), (500.0, 950.0, False), (95.0, 520.0, False), (105.0, 520.0, False)],
+)
+def test_backlog_that_began_before_a_change_is_not_its_result(changed_at, since, is_disturbed):
+    incident = Incident(since=100.0, until=900.0, last_late=900.0, delay_seconds=60.0, longest_seconds=90.0)
+    fields = {"origin": DelayOrigin.REQUESTS, "kind": RequestKind.RAYJOB, "count": 50, "is_complete": True}
+    delay = LoadDelay(since=since, until=since + 10.0, delay_seconds=200.0, is_late=True, **fields)
+    (marked,) = mark_delays([delay], [], find_inherited([incident], [changed_at]), [])
+    assert marked.is_disturbed is is_disturbed
+
+
 def test_request_is_cut_at_an_outage():
     request = Request(
         kind=RequestKind.RAYJOB, subject="RayJob a/b", turns=((0.0, 5.0), (8.0, 30.0)), waiting_since=40.0
@@ -248,5 +260,5 @@ def test_request_is_cut_at_an_outage():
 def test_late_delay_is_disturbed_by_what_its_requests_waited_through(is_late, outage, slow, is_disturbed):
     fields = {"origin": DelayOrigin.REQUESTS, "kind": RequestKind.RAYJOB, "count": 50, "is_complete": True}
     delay = LoadDelay(since=0.0, until=10.0, delay_seconds=20.0, is_late=is_late, **fields)
-    (marked,) = mark_delays([delay], [outage], [make_hard(replace(occur(8), is_disturbed=slow))])
+    (marked,) = mark_delays([delay], [outage], [], [make_hard(replace(occur(8), is_disturbed=slow))])
     assert marked.is_disturbed is is_disturbed

@@ -9,7 +9,9 @@ from advisor.analysis.diagnosing import diagnose_input
 from advisor.analysis.inputs.loading import LoadedInput
 from advisor.diagnosis.known_incidents import KnownIncident
 from advisor.model.inputs.source_data import Setup
+from advisor.model.reason import ReasonKind
 from advisor.model.report import SourceInfo
+from tests.diagnosis.test_incidents import stated
 from tests.signals.builders import observations, series
 from tests.signals.test_estimated_outages import drop, failed_scrapes, writes
 from tests.signals.test_operator_delay import TIMES, during, queue
@@ -18,7 +20,7 @@ LAST = len(TIMES) - 1
 BACKLOG = queue("raycluster", depth=during(5, LAST, 60))
 
 
-def follow(found, *, until=LAST, known=None):
+def follow(found, *, until=LAST, known=None, reasons=()):
     """The incident in the samples up to a scrape."""
     cut = [
         series(one.name, one.labels, samples)
@@ -27,7 +29,7 @@ def follow(found, *, until=LAST, known=None):
     ]
     observed = observations(cut, setup=Setup(end=TIMES[until]))
     info = SourceInfo(kind="recording", samples=1, log_lines=0, object_changes=0, window=observed.whole())
-    loaded = LoadedInput("operator", observed, (), info)
+    loaded = LoadedInput("operator", observed, (), info, reasons=reasons)
     (incident,) = diagnose_input(loaded, Options()).incidents
     if known is not None:
         recorded = KnownIncident(incident.with_phases(known.phases))
@@ -99,3 +101,17 @@ def test_process_that_cannot_get_the_lease_is_down_but_a_standby_is_not(failures
     asks = series("rest_client_requests_total", {"code": "500", "method": "GET"}, totals)
     incident = follow((*drop(BACKLOG, 20, LAST), *FAILING, leads, asks))
     assert (incident.cause == "not-leader" and incident.phases[-1].kind == "down") is has_lost
+
+
+@pytest.mark.parametrize(
+    ("failing_until", "object_count", "kinds"),
+    [
+        pytest.param(25, 50, ["queue", "failing-writes", "queue"], id="the objects queue, and their writes pass"),
+        pytest.param(LAST, 50, ["queue", "failing-writes"], id="writes still fail"),
+        pytest.param(25, 500, ["queue", "failing-writes"], id="most objects are in back-off"),
+    ],
+)
+def test_failure_that_queued_objects_still_state_is_over_when_writes_pass(failing_until, object_count, kinds):
+    creations = (writes("POST", "500", during(18, failing_until, 50)), writes("POST", "201", [40] * len(TIMES)))
+    reason = stated(ReasonKind.WEBHOOK_UNREACHABLE, since=TIMES[18], object_count=object_count)
+    assert list_kinds(follow((*BACKLOG, *creations), reasons=(reason,))) == kinds

@@ -5,7 +5,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
-from advisor.diagnosis.phases import JudgedPart, join_parts, limit_phases
+from advisor.diagnosis.phases import JudgedPart, add_up, join_parts, limit_phases
 from advisor.model.finding import FindingCode
 from advisor.model.phase import IncidentPhase, PhaseKind
 from advisor.model.reason import ReasonKind
@@ -45,6 +45,12 @@ def test_stop_begins_a_phase_immediately_and_the_past_keeps_what_was_said(cause)
 def test_other_cause_of_a_queue_has_to_last():
     assert join(BACKLOG, part(300, 389, SLOW)) == [(0, BUSY)]
     assert join(BACKLOG, part(300, 390, SLOW)) == [(0, BUSY), (300, SLOW)]
+
+
+@pytest.mark.parametrize(("cause", "since"), [(None, 300), (SLOW, 300), (CPU, None), (RETRIES, None)])
+def test_short_parts_of_one_cause_last_together(cause, since):
+    parts = add_up([part(300, 330, cause), part(330, 390, SLOW)], lasting_seconds=90)
+    assert next((begin for begin, found in join(BACKLOG, *parts) if found is SLOW), None) == since
 
 
 def test_rollout_begins_a_phase_even_without_a_cause_and_gets_one_later():

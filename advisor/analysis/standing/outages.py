@@ -1,14 +1,15 @@
 """The outages of an observation, and the loads whose delay says nothing about the settings."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from typing import Final
 
 from msgspec.structs import replace
 
 from advisor.analysis.diagnosing import Diagnosed
+from advisor.knowledge.defaults import USUAL_HANDOVER_SECONDS
 from advisor.model.advice import HardLoad
 from advisor.model.finding import FindingCode, Severity
-from advisor.model.incident import LoadDelay, Request
+from advisor.model.incident import Incident, LoadDelay, Request
 from advisor.model.signal import Window
 from advisor.signals.observations import Observations
 
@@ -27,6 +28,16 @@ def find_outages(observed: Observations, diagnosed: Diagnosed) -> list[Window]:
     return outages
 
 
+def find_inherited(incidents: Iterable[Incident], change_times: Collection[float]) -> list[Window]:
+    """Return the rest of each incident after a change of settings in its middle, which has not caused its backlog."""
+    return [
+        Window(time, incident.last_late)
+        for incident in incidents
+        for time in change_times
+        if incident.since + USUAL_HANDOVER_SECONDS < time < incident.last_late
+    ]
+
+
 def cut_request(request: Request, time: float) -> Request | None:
     """Return a request with only its waits before a Unix time; None if it had none."""
     turns = tuple((start, min(end, time)) for start, end in request.list_turns(time) if start < time)
@@ -34,14 +45,15 @@ def cut_request(request: Request, time: float) -> Request | None:
 
 
 def mark_delays(
-    delays: Iterable[LoadDelay], outages: Sequence[Window], loads: Iterable[HardLoad]
+    delays: Iterable[LoadDelay], outages: Sequence[Window], inherited: Sequence[Window], loads: Iterable[HardLoad]
 ) -> tuple[LoadDelay, ...]:
-    """Mark the late delays that met an outage, or belong to a disturbed occurrence of a kept load."""
+    """Mark the late delays that met an outage or an inherited backlog, or belong to a disturbed occurrence."""
     occurrences = (Window(seen.since, seen.until) for load in loads for seen in load.occurrences if seen.is_disturbed)
     disturbances = (*outages, *occurrences)
 
     def is_disturbed(delay: LoadDelay) -> bool:
         until = delay.until + delay.delay_seconds
-        return delay.is_late and any(window.start < until and delay.since < window.end for window in disturbances)
+        has_met = any(window.start < until and delay.since < window.end for window in disturbances)
+        return delay.is_late and (has_met or any(delay.since in window for window in inherited))
 
     return tuple(replace(delay, is_disturbed=is_disturbed(delay)) for delay in delays)

@@ -131,7 +131,9 @@ def _make_finding_step(report: Report) -> NextStep:
     step = next((step for step in steps if not is_command(step)), command and "run this command to see why")
     if step and first.until is not None:
         step = f"it is over. If it happens again, {uncapitalise(step)}"
-    parts = (step and make_sentence(step), _explain_unchanged(report) if is_cause(first) else "")
+    # Why a setting stays now is no answer to a finding that is over, whose own step is to raise that setting.
+    is_answered = bool(step) and first.until is not None and rule_for(first.code).fixed_by is not None
+    parts = (step and make_sentence(step), _explain_unchanged(report) if is_cause(first) and not is_answered else "")
     return NextStep(" ".join(filter(None, parts)) or "Collect more data.", command)
 
 

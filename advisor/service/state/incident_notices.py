@@ -12,7 +12,7 @@ from advisor.model.advice import Status
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.formatting import capitalise, format_age, format_clock, format_instant
 from advisor.model.incident import Incident
-from advisor.model.phase import BacklogTrend, PhaseKind
+from advisor.model.phase import BacklogTrend, IncidentPhase, PhaseKind
 from advisor.model.report import Report
 from advisor.report.summary import make_summary
 from advisor.report.summary.headline import get_leading_incident
@@ -61,16 +61,25 @@ def describe_turn(recorded: RecordedIncident, time: float, report: Report | None
 
 def needs_phase_notice(recorded: RecordedIncident) -> bool:
     """Whether the present phase of an ongoing incident calls for an action that has not been announced."""
-    first, *later = recorded.incident.list_phases()
-    if not later or (present := later[-1]).cause is None or present.kind is PhaseKind.BACK_OFF:
+    *past, present = recorded.incident.list_phases()
+    if not past or present.cause is None or present.kind is PhaseKind.BACK_OFF:
         return False
-    announced = (first, *(phase for phase in later if phase.since in recorded.announced_phases))
-    if any(phase.has_cause_of(present) for phase in announced):
+    announced = (past[0], *(phase for phase in (*past[1:], present) if phase.since in recorded.announced_phases))
+    if any(phase.has_cause_of(present) and not _names_other_part(phase, present, past[-1]) for phase in announced):
         return False
     outlook = recorded.incident.outlook
     if present.cause in BACKLOG_CAUSES:  # any fault leaves a backlog, which needs nothing while it drains
-        return outlook is not None and outlook.trend is BacklogTrend.GROWS
+        is_news = not any(phase.kind is PhaseKind.QUEUE and phase.cause for phase in announced)
+        return is_news and outlook is not None and outlook.trend is BacklogTrend.GROWS
     return outlook is None or outlook.clears_at is None or outlook.clears_at - outlook.time > _ACTING_SECONDS
+
+
+def _names_other_part(announced: IncidentPhase, present: IncidentPhase, before: IncidentPhase) -> bool:
+    """Whether the API server has become slow again, and now another part of it has to be looked at."""
+    if present.cause is not FindingCode.API_SERVER_SLOW or before.cause is present.cause:
+        return False
+    old, new = (phase.finding.next_steps[:1] if phase.finding else () for phase in (announced, present))
+    return old != new
 
 
 def describe_phase(recorded: RecordedIncident, time: float, report: Report | None) -> Notice:

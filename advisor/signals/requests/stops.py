@@ -21,6 +21,8 @@ FAILING_SHARE: Final = 0.2
 RayClusters, Services and Events are still created, and back-off makes the failures rare."""
 MIN_FAILURES: Final = 20
 """More than one key can have in 15 minutes, since its back-off doubles from 5 ms; one late request is no incident."""
+_MIN_ERRORS: Final = 3
+"""One worker has as many in half a minute behind a webhook that times out."""
 
 
 class Stop(NamedTuple):
@@ -58,6 +60,15 @@ def count_failed_writes(client: ClientSeries, times: Sequence[float]) -> float:
     return sum(sum(client.list_requests(method, times, _is_failure)) for method in WRITE_METHODS)
 
 
+def do_writes_fail(client: ClientSeries, times: Sequence[float]) -> bool:
+    """Whether many writes of one method were refused or failed between some scrapes, whoever was to blame."""
+    counts = (
+        [sum(client.list_requests(method, times, test)) for test in (_is_error, _is_success)]
+        for method in WRITE_METHODS
+    )
+    return any(failed >= max(_MIN_ERRORS, FAILING_SHARE * (failed + succeeded)) for failed, succeeded in counts)
+
+
 def find_lease_outages(leaders: Gauge, client: ClientSeries) -> Iterator[Stop]:
     """Yield the times in which no replica leads, and its requests fail. A standby only asks for the lease."""
     if all(leaders.values):
@@ -82,6 +93,11 @@ def has_missed_renewals(client: ClientSeries, scrapes: Sequence[float], time: fl
 
 def _is_failure(code: str) -> bool:
     return code.startswith("5") or not code.isdigit()
+
+
+def _is_error(code: str) -> bool:
+    """A missing object and a conflict are ordinary answers."""
+    return not _is_success(code) and code not in ("404", "409")
 
 
 def _is_success(code: str) -> bool:

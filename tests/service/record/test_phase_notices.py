@@ -4,6 +4,7 @@ import pytest
 from msgspec.structs import replace
 
 from advisor.model.phase import BacklogTrend, Outlook, PhaseKind
+from tests.analysis.report_examples import example
 from tests.diagnosis.test_phases import BUSY, FAILS, RETRIES, SERVER, SLOW, WEBHOOK, phase
 from tests.service.record.test_explaining import BEGIN, Watched, incident, make_report
 
@@ -66,6 +67,27 @@ def test_another_failure_with_the_same_code_is_a_further_action_but_its_back_off
 )
 def test_backlog_after_a_fault_is_announced_only_if_somebody_has_to_act(cause, outlook, is_announced):
     assert (("worse", cause) in list_sent(unfold((FAILS, {}), (cause, {}), outlook=outlook))) is is_announced
+
+
+def test_growing_backlog_is_no_news_if_the_queue_has_been_announced():
+    watched = unfold((SLOW, {}), (BUSY, {"is_rollout": True}), outlook=expect(BacklogTrend.GROWS))
+    assert list_sent(watched) == [("new", SLOW)]
+
+
+def slow(step, **values):
+    return SLOW, {"finding": replace(example().findings[0], code=SLOW, next_steps=(step,)), **values}
+
+
+@pytest.mark.parametrize(
+    ("steps", "count"),
+    [
+        ((slow("ask the webhook's owner"), (FAILS, {}), slow("check etcd")), 2),
+        ((slow("ask the webhook's owner"), (FAILS, {}), slow("ask the webhook's owner")), 1),
+        ((slow("ask the webhook's owner"), slow("look for a webhook", is_rollout=True)), 1),
+    ],
+)
+def test_api_server_that_is_slow_again_is_announced_if_another_part_is_to_blame(steps, count):
+    assert [code for _, code in list_sent(unfold(*steps))].count(SLOW) == count
 
 
 def test_overview_notice_and_metrics_show_the_present_phase_and_its_outlook():
