@@ -217,7 +217,7 @@ def test_no_notice_has_other_values(published: Published) -> None:
     assert [notice.kind for notice in published.notices] == ["new", "recommendation", "resolved", "recommendation"]
 
 
-def test_advisory_report_has_days_loads_keys_and_patch(published: Published) -> None:
+def test_advisory_report_has_days_loads_teams_and_patch(published: Published) -> None:
     standing, text = published.report.recommendation, published.world.client().get(f"/advisory/{NAME}").text
     sweep, (day,) = standing.loads[0], standing.days
     assert sweep.object_count == pytest.approx(40, abs=2)
@@ -225,14 +225,9 @@ def test_advisory_report_has_days_loads_keys_and_patch(published: Published) -> 
     assert sweep.namespaces[0].namespace == "team-c"
     assert day.request_count >= 40
     assert day.met_ratio < 0.5
-    for part in (
-        day.day,
-        f"{sweep.object_count} RayClusters",
-        sweep.keys[0].name,
-        "team-c",
-        standing.advice.arithmetic,
-    ):
+    for part in (day.day, f"{sweep.object_count} RayClusters", "team-c", standing.advice.arithmetic):
         assert part in text
+    assert sweep.keys[0].name not in text, "one of 40 equal objects is a minor key"
     assert choose_patches(standing.advice.patches)[0].text.strip() in html.unescape(text)
 
 
