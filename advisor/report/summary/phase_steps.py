@@ -2,6 +2,7 @@
 
 from msgspec.structs import replace
 
+from advisor.knowledge.defaults import USUAL_HANDOVER_SECONDS
 from advisor.model.incident import Incident
 from advisor.model.phase import IncidentPhase
 from advisor.model.report import Report
@@ -12,7 +13,7 @@ from advisor.report.summary.next_step import NextStep, is_command, list_steps, m
 def add_steps(report: Report, started_at: float) -> Report:
     """Return a report whose present phase has its next step. Past phases keep theirs, or get that of their finding.
 
-    A phase is also past if no request has been late since the operator's last start, at the Unix time ``started_at``.
+    A phase is also past if it has ended with the operator's last start, at the Unix time ``started_at``.
     """
     incidents = (_add_to_incident(incident, report, started_at) for incident in report.incidents)
     return replace(report, incidents=tuple(incidents))
@@ -20,7 +21,8 @@ def add_steps(report: Report, started_at: float) -> Report:
 
 def _add_to_incident(incident: Incident, report: Report, started_at: float) -> Incident:
     def add_step(phase: IncidentPhase) -> IncidentPhase:
-        is_present = phase is incident.leading_phase and incident.until is None and phase.until >= started_at
+        has_ended = phase.since < started_at and phase.until < started_at + USUAL_HANDOVER_SECONDS
+        is_present = phase is incident.leading_phase and incident.until is None and not has_ended
         if phase.next_step and not is_present:
             return phase
         is_leading = phase is incident.leading_phase and incident is get_leading_incident(report)
