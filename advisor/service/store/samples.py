@@ -233,6 +233,8 @@ class Samples:
                 connection.execute(_INSERT, stored)
             # By id: samples added meanwhile for the same time remain until the next pruning.
             connection.executemany("DELETE FROM samples WHERE id = ?", [(row,) for row, _, _ in stored_blocks])
+        # Each set of keys has its own shape, which nothing may ask for again.
+        self._shapes.clear()
 
     def _before(self, operator_id: int, tier: int, time: float) -> dict[Identity, float]:
         """Return the last values before ``time`` in a tier."""

@@ -1,5 +1,6 @@
 """Storing samples, and thinning them by age."""
 
+import gc
 from collections.abc import Iterator
 from itertools import pairwise
 
@@ -7,9 +8,11 @@ import pytest
 
 from advisor.model.inputs.source_data import Series
 from advisor.model.signal import Window
+from advisor.service.store.samples import Shape
 from advisor.service.store.store import Store
 from advisor.signals.samples.curves import Curve, Gauge
-from advisor.signals.samples.series_names import SELECTION
+from advisor.signals.samples.series_names import KEY_NAMES, SELECTION
+from advisor.sources.metrics.exposition_parser import Sample
 from advisor.sources.recordings.recording import RecordingSource
 from tests.service.store.store_examples import HOUR, NOW, make_samples
 from tests.support import ROOT
@@ -148,6 +151,20 @@ def test_counter_increases_of_a_recording_survive_thinning(store: Store) -> None
         assert (early.name, early.labels) == (late.name, late.labels)
         if early.name.endswith("_total"):
             assert Curve(early).increase(window) == Curve(late).increase(window), early
+
+
+def test_names_of_keys_that_have_gone_do_not_stay_in_memory(store: Store) -> None:
+    def count_shapes() -> int:
+        gc.collect()
+        return sum(type(known) is Shape for known in gc.get_objects())
+
+    before = count_shapes()
+    for number in range(20):
+        time = NOW + 60.0 * number
+        store.add_samples("a", time, [Sample(min(KEY_NAMES), (("name", f"job-{number}"),), 1.0)])
+    assert len(store.series("a", Window(NOW, NOW + HOUR))) == 20
+    store.prune(NOW + 48 * HOUR)
+    assert count_shapes() <= before
 
 
 def test_unused_series_names_are_pruned_and_can_return(store: Store) -> None:
