@@ -136,7 +136,7 @@ def test_harmful_change_is_undone_rather_than_followed_by_a_forecast(harmful):
     standing = back.recommendation
     assert get_changes(back.advice) == standing.needed == {changed.setting: changed.before}
     assert (standing.revision, back.predictions) == (2, ())
-    assert changed.setting in standing.why
+    assert changed.setting in standing.why.lower()
     assert decide([burst()], None, back, harmful=harmful).recommendation == standing
 
 

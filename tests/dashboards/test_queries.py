@@ -120,7 +120,7 @@ def test_empty_panels_on_kuberay_1_6_give_a_reason(recording_queries: RecordingQ
         str(panel): panel.json["fieldConfig"]["defaults"]["noValue"] for panel in panels() if panel.type != "text"
     }
     for panel in empty:
-        reasons = (SINCE_17, "sidecar", "service", "No RayCluster", "was busy", "were busy", "cAdvisor")
+        reasons = (SINCE_17, "watcher", "service", "No RayCluster", "was busy", "were busy", "cAdvisor")
         assert any(reason in no_value_texts[panel] for reason in reasons), panel
     since = {panel for panel, text in no_value_texts.items() if SINCE_17 in text}
     assert since <= empty

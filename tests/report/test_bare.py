@@ -48,7 +48,16 @@ def bare() -> Report:
 @pytest.mark.parametrize("form", ["text", "markdown", "html"])
 def test_empty_sections_have_no_heading(form: str, bare: Report) -> None:
     text = _rendered(bare, form)
-    for title in ("Busiest", "Expected effect", "Periods", "Patch", "not known", "Charts", "Reconcile time", "1970"):
+    for title in (
+        "Busiest",
+        "Expected effect",
+        "Periods",
+        "Patch",
+        "What is missing",
+        "Charts",
+        "Reconcile time",
+        "1970",
+    ):
         assert title not in text
     assert "kuberay operator 1.7.0: facts" in text
     assert "high confidence" in text

@@ -23,6 +23,8 @@ def _add_to_incident(incident: Incident, report: Report, started_at: float) -> I
     def add_step(phase: IncidentPhase) -> IncidentPhase:
         has_ended = phase.since < started_at and phase.until < started_at + USUAL_HANDOVER_SECONDS
         is_present = phase is incident.leading_phase and incident.until is None and not has_ended
+        if phase.next_step and has_ended and phase is incident.leading_phase and incident.until is None:
+            return replace(phase, next_step=_put_in_past(phase.next_step))
         if phase.next_step and not is_present:
             return phase
         is_leading = phase is incident.leading_phase and incident is get_leading_incident(report)
@@ -30,6 +32,15 @@ def _add_to_incident(incident: Incident, report: Report, started_at: float) -> I
         return replace(phase, next_step=step.text, command=step.command)
 
     return replace(incident, phases=tuple(map(add_step, incident.phases)))
+
+
+def _put_in_past(step: str) -> str:
+    """Reword an order of values that may run by now; pages show the last phase until the next one has begun."""
+    for order in ("Set ", "Go back: set "):
+        if step.startswith(order):
+            changes = step.removeprefix(order).partition(". ")[0]
+            return make_sentence(f"before the restart, the advice was to change {changes}")
+    return step
 
 
 def _get_own_step(phase: IncidentPhase) -> NextStep:

@@ -3,7 +3,7 @@
 The results of these seeds have been looked at, so they are not unseen:
 
 - shifts: 12162, 13527, 16550, 24191, 37103, 54768, 67852, 68559, 68931 and 94894
-- sequences: 37970, 47852 and 85937
+- sequences: 16441, 30686, 37970, 47852, 78523 and 85937
 - loops: 4635 and 5798
 - recurring loads: 3633 and 31944
 - the simulated week (``make week``): 12830
