@@ -16,6 +16,7 @@ from advisor.diagnosis.engine import Diagnosis
 from advisor.diagnosis.incidents import diagnose_with_reasons, explain_time
 from advisor.diagnosis.part_reasons import can_stop_requests, select_reasons
 from advisor.diagnosis.phases import LASTING_SECONDS, JudgedPart, add_up, join_parts, limit_phases
+from advisor.diagnosis.waits import covers_most
 from advisor.knowledge.defaults import USUAL_HANDOVER_SECONDS
 from advisor.model.finding import FindingCode
 from advisor.model.incident import Incident
@@ -96,7 +97,7 @@ class PhaseFinder:
 
     def _list_outages(self, incident: Incident) -> list[Window]:
         """Return the times in which the operator was down for longer than a rollout takes."""
-        gaps = self.observed.find_outages([Window(incident.since, incident.last_late)])
+        gaps = self.observed.find_outages([incident.window])
         return [window for window in (*self.measure.downtimes, *gaps) if window.seconds >= USUAL_HANDOVER_SECONDS]
 
     def _date_start(self, time: float) -> float:
@@ -140,12 +141,12 @@ class PhaseFinder:
 
     def _judge(self, part: _Part, incident: Incident) -> JudgedPart:
         window = part.window
-        gaps = self.observed.find_outages([Window(incident.since, incident.last_late)])
+        gaps = self.observed.find_outages([incident.window])
         is_down = any(2.0 * gap.overlap(window.start, window.end) > window.seconds for gap in gaps)
         sampled = Window(max(window.start, self.whole.start), max(window.end, self.whole.start))
         case = self.make_case(Episode(EpisodeKind.LOAD, sampled, "a part of an incident", is_outage=is_down))
         diagnosis = diagnose_with_reasons(case, self.reasons)
-        if not (is_down or self._is_mostly_stopped(window)):  # the last seconds before an exit, or a handover
+        if not (is_down or covers_most(self.measure.downtimes, window)):  # the seconds before an exit, or a handover
             diagnosis = _drop_finding(diagnosis, FindingCode.NOT_LEADER)
         is_first, do_writes_fail = window.start <= incident.since, self.observed.do_writes_fail(sampled)
         reasons = select_reasons(self.reasons, window, case, is_first=is_first, do_writes_fail=do_writes_fail)
@@ -163,9 +164,6 @@ class PhaseFinder:
             has_lasted=is_sampled and sampled.seconds >= self._lasting_seconds - 1.0,
             shown=frozenset(finding.code for finding in diagnosis.findings),
         )
-
-    def _is_mostly_stopped(self, window: Window) -> bool:
-        return 2.0 * sum(window.overlap(down.start, down.end) for down in self.measure.downtimes) > window.seconds
 
     def _make_case_before(self, incident: Incident) -> Case | None:
         """Return the calm time before an incident, with which its writes are compared."""

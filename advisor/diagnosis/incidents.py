@@ -63,7 +63,7 @@ def explain_incidents(
         if closed.phases or closed.cause is not None:
             explained.append(_recall(closed.with_phases(closed.list_phases()), diagnoses, reasons))
             continue
-        diagnosis = _choose_diagnosis(Window(closed.since, closed.last_late), diagnoses)
+        diagnosis = _choose_diagnosis(closed.window, diagnoses)
         start = diagnosis.case.episode.window.start
         before = next((other.case for other in reversed(diagnoses) if other.case.episode.window.end <= start), None)
         phase, finding, reason = explain_time(closed, diagnosis, before, reasons, measure)
@@ -162,8 +162,7 @@ def _close_if_idle(incident: Incident, diagnoses: Sequence[Diagnosis]) -> Incide
     last = diagnoses[-1].case.episode
     is_idle = last.kind is EpisodeKind.QUIET and not last.is_outage
     is_later = (
-        _choose_diagnosis(Window(incident.since, incident.last_late), diagnoses) is not diagnoses[-1]
-        and last.window.end > incident.last_late
+        _choose_diagnosis(incident.window, diagnoses) is not diagnoses[-1] and last.window.end > incident.last_late
     )
     if incident.until is None and not incident.waiting_count and is_idle and is_later:
         return msgspec.structs.replace(incident, until=incident.last_late)
@@ -174,10 +173,10 @@ def explain_time(
     incident: Incident, diagnosis: Diagnosis, before: Case | None, reasons: Sequence[Reason], measure: Measure | None
 ) -> tuple[IncidentPhase, Finding, Reason | None]:
     """Find the one cause of an incident's time: a stated failure, a downtime, a restart, or what its wait shows."""
-    case, window = diagnosis.case, Window(incident.since, incident.last_late)
+    case, window = diagnosis.case, incident.window
     causes = sorted(filter(_can_delay_requests, diagnosis.findings), key=lambda found: found.code in CIRCUMSTANCES)
     wait, downtimes = explain_wait(incident, diagnosis, before, causes), () if measure is None else measure.downtimes
-    is_down = case.episode.is_outage or covers_most(downtimes, incident)
+    is_down = case.episode.is_outage or covers_most(downtimes, window)
     reasons = [_give_to_platform(reason) if _is_quoted(reason, incident) else reason for reason in reasons]
     reason = _choose_reason(incident, case, reasons, wait, is_down=is_down)
     words = "" if reason is None else reason.meaning
@@ -230,7 +229,7 @@ def _has_lost_lease(incident: Incident, case: Case, causes: Sequence[Finding], *
     """Whether a time follows from the loss of the lease. The writes that failed beside it matter only afterwards."""
     if any(found.code is FindingCode.NOT_LEADER for found in causes):
         return True
-    if not (is_down or covers_most(case.signals.failing_writes, incident)):
+    if not (is_down or covers_most(case.signals.failing_writes, incident.window)):
         return False
     # An operator that is short of time stops answering its scrapes before it exits.
     latest = incident.last_late if is_down else (incident.since + incident.last_late) / 2.0

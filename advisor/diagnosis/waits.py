@@ -52,10 +52,9 @@ class WaitCause(NamedTuple):
     worker_time: WorkerTime | None = None
 
 
-def covers_most(windows: Sequence[Window], incident: Incident) -> bool:
-    """Whether some times make up most of an incident."""
-    seconds = sum(window.overlap(incident.since, incident.last_late) for window in windows)
-    return seconds > _MOST * (incident.last_late - incident.since)
+def covers_most(parts: Sequence[Window], whole: Window) -> bool:
+    """Whether some times make up most of a window."""
+    return sum(whole.overlap(part.start, part.end) for part in parts) > _MOST * whole.seconds
 
 
 def explain_wait(incident: Incident, during: Diagnosis, before: Case | None, causes: Sequence[Finding]) -> WaitCause:
@@ -65,7 +64,7 @@ def explain_wait(incident: Incident, during: Diagnosis, before: Case | None, cau
     is_mostly_queued = late is not None and _estimate_usual_seconds(late) >= _MOST * incident.delay_seconds
     retries = next((found for found in causes if found.code is FindingCode.ERROR_RETRIES), None)
     do_retries_lead = retries is not None and retries is first
-    if covers_most(case.signals.failing_writes, incident) and (do_retries_lead or not is_mostly_queued):
+    if covers_most(case.signals.failing_writes, incident.window) and (do_retries_lead or not is_mostly_queued):
         return WaitCause(retries or error_retries.describe_failing_writes(case), error_retries.FAILING_WRITES)
     if late is None or case.episode.is_outage or (time := account_for(late, case.signals)) is None:
         return WaitCause(first)

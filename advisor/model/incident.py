@@ -206,6 +206,11 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     phases: tuple[IncidentPhase, ...] = ()  # in order of time; none until it has been judged
     outlook: Outlook | None = None  # only while requests wait
 
+    @property
+    def window(self) -> Window:
+        """The time in which its late requests have waited."""
+        return Window(self.since, self.last_late)
+
     def list_phases(self) -> tuple[IncidentPhase, ...]:
         """Return its phases; one that has none reads as one phase."""
         if self.phases:

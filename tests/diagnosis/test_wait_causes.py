@@ -43,7 +43,7 @@ def choose(case, *codes, **given):
     ("ends", "is_most"), [((130.0, 175.0), False), ((130.0, 175.5), True), ((111.0, 151.0), False)]
 )
 def test_times_cover_most_of_an_incident_from_more_than_half(ends, is_most):
-    assert covers_most([Window(0.0, ends[0]), Window(150.0, ends[1])], ONGOING) == is_most
+    assert covers_most([Window(0.0, ends[0]), Window(150.0, ends[1])], ONGOING.window) == is_most
 
 
 @pytest.mark.parametrize(

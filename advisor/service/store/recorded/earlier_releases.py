@@ -7,7 +7,6 @@ import msgspec
 from msgspec.structs import replace
 
 from advisor.model.incident import Incident
-from advisor.model.signal import Window
 from advisor.service.record.values import RecordedIncident
 from advisor.service.store.connections import Connections
 from advisor.service.store.recorded.tables import Record
@@ -56,7 +55,7 @@ def _list_incidents(verdicts: Iterable[bytes]) -> list[Incident]:
 def _add(record: Record, operator: str, incident: Incident, last_id: int) -> None:
     """Add an incident, or let it continue or end the one that lasted at a rollback; ids up to ``last_id`` are ours."""
     recorded = RecordedIncident(operator=operator, incident=incident, announced_as=incident.cause)
-    for known in record.list_incidents(operator, Window(incident.since, incident.last_late)):
+    for known in record.list_incidents(operator, incident.window):
         if known.id > last_id:
             continue  # an earlier release told its own incidents apart
         if known.incident.until is not None:
