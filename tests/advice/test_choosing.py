@@ -1,34 +1,33 @@
-"""Which values the trials lead to: served ones, a try, the size of a step, and the way back to a capacity."""
+"""Which values the trials lead to: which loads decide, and by which method."""
 
-import math
-from types import SimpleNamespace
+import dataclasses
 
 import pytest
 from msgspec.structs import replace
 
-from advisor.advice import step
-from advisor.advice.changes import MeasuredChange
 from advisor.advice.choosing import choose_values
 from advisor.advice.decision import advise
-from advisor.advice.load_model import LoadModel
-from advisor.advice.loads.rulings import Effect
+from advisor.advice.loads.rulings import Effect, Ruling
 from advisor.advice.results.choice import Method
 from advisor.model.advice import DAY_SECONDS, LoadKind
-from advisor.model.inputs.change import ChangedSetting
-from advisor.model.inputs.policy import Policy
-from advisor.model.results.comparison import Outcome
-from tests.advice.trials import keep, make_inputs, make_model, occur
+from advisor.model.incident import Objective
+from tests.advice.trials import (
+    keep,
+    make_change,
+    make_inputs,
+    make_kept,
+    make_model,
+    make_queue,
+    make_rulings,
+    occur,
+    reproduce,
+)
 from tests.diagnosis.advising import get_changes
 
 
 def choose(loads, workers, earlier=None, **given):
     choice = choose_values(make_inputs(loads, workers, **given), earlier)
     return choice.method, get_changes(choice.advice).get("concurrency")
-
-
-def make_models(loads, workers, **given):
-    inputs = make_inputs(loads, workers, **given)
-    return [LoadModel(known.model, inputs, known) for known in loads], inputs
 
 
 SERVED = keep(occur(1), occur(16, day=1, delay_seconds=3.0), occur(6, day=2, delay_seconds=7.0))
@@ -91,17 +90,12 @@ def test_other_loads_get_no_try(loads):
     assert choose(loads, 4)[1] is None
 
 
-def did_worse(day):
-    comparison = SimpleNamespace(outcome=Outcome.WORSE, predictions=())
-    return [MeasuredChange(day * DAY_SECONDS, [ChangedSetting("concurrency", 3.0, 6.0)], None, comparison)]
-
-
-@pytest.mark.parametrize(("rose_on_day", "workers"), [(None, None), (0.5, None), (2.0, 6)])
+@pytest.mark.parametrize(("rose_on_day", "workers"), [(None, None), (0.5, None), (1.0, None), (2.0, 6)])
 def test_step_that_did_worse_is_tried_again_only_with_more_capacity(rose_on_day, workers):
     loads = change_load(
         keep(occur(3, 0.1, 3), is_slow=True), capacity_rose_at=rose_on_day and rose_on_day * DAY_SECONDS
     )
-    assert choose(loads, 3, changes=did_worse(1.0))[1] == workers
+    assert choose(loads, 3, changes=[make_change(("concurrency", 3.0, 6.0), day=1.0)])[1] == workers
 
 
 def test_choice_is_made_again_only_with_news():
@@ -123,55 +117,171 @@ def test_quick_analysis_keeps_a_choice_of_the_present_settings_unless_a_backlog_
     assert choose_values(make_inputs([known], 4, is_quick=True), earlier).subject != "earlier"
 
 
-@pytest.mark.parametrize(
-    ("occurrences", "policy", "workers"),
-    [
-        pytest.param([occur(1)], Policy(), 10, id="a first step"),
-        pytest.param([occur(8)], Policy(), 32, id="four times the measured writes"),
-        pytest.param([occur(8, parallel=7.0)], Policy(), 32, id="nearly as many"),
-        pytest.param([occur(8, parallel=6.0)], Policy(), 16, id="clearly fewer"),
-        pytest.param([occur(3)], Policy(cautious=True), 13, id="a cautious step is not rounded"),
-        pytest.param([occur(1, 0.02), occur(8, 0.025, 1)], Policy(), 12, id="writes have slowed down"),
-        pytest.param([occur(1, 0.02), occur(8, 0.024, 1)], Policy(), 32, id="within the noise"),
-        pytest.param([occur(8, 0.25)], Policy(), 16, id="Pods may take a second"),
-        pytest.param([occur(8, 2.0)], Policy(), 12, id="a late load may always try half as many again"),
-    ],
-)
-def test_size_of_a_step(occurrences, policy, workers):
-    models, _ = make_models(keep(*occurrences), occurrences[-1].settings["concurrency"])
-    assert step.get_step_workers(models, policy) == workers
+def list_changed(loads, workers, **given):
+    return set(get_changes(choose_values(make_inputs(loads, workers, **given), None).advice))
 
 
-@pytest.mark.parametrize(("workers", "qps"), [(10, math.inf), (11, 500)])
-def test_qps_of_a_step_is_bounded_only_behind_more_workers_than_a_step_gives(workers, qps):
-    models, inputs = make_models(keep(occur(1)), 1)
-    assert step.get_step_qps(models, workers, inputs.policy) == qps
+def forbid_offers(inputs):
+    return dataclasses.replace(inputs, findings=dataclasses.replace(inputs.findings, allows_offer=False))
 
 
-OVERLOAD = (occur(1, 0.25), occur(32, 2.0, 1))
-HARMLESS = occur(1, 0.01, delay_seconds=90.0), occur(32, 0.08, 1)
+IN_TIME = occur(1, delay_seconds=9.0)
+
+
+@pytest.mark.parametrize(("seen", "is_new"), [(IN_TIME, True), (occur(1), False)])
+def test_problem_of_another_sort_ends_an_offer_but_is_no_news_for_a_late_load(seen, is_new):
+    inputs = make_inputs([make_kept(seen)], 1)
+    earlier = choose_values(inputs, None)
+    later = choose_values(forbid_offers(inputs), earlier)
+    assert earlier.advice.changes_settings
+    assert (later is not earlier, not later.advice.changes_settings) == (is_new, is_new)
+
+
+def test_load_that_would_be_late_now_decides_like_a_late_one():
+    inputs = forbid_offers(make_inputs([make_kept(occur(8, delay_seconds=9.0))], 1))
+    assert choose_values(inputs, None).advice.concurrency.value == 8
 
 
 @pytest.mark.parametrize(
-    ("occurrences", "workers", "advised", "then"),
+    ("fields", "workers"),
     [
-        pytest.param(OVERLOAD, 32, None, 4, id="harm"),
-        pytest.param(OVERLOAD, 8, None, 4, id="twice the capacity"),
-        pytest.param(OVERLOAD, 7, None, None, id="near enough"),
-        pytest.param(OVERLOAD, 4, None, None, id="at it"),
-        pytest.param(OVERLOAD, 3, None, None, id="a little below"),
-        pytest.param(OVERLOAD, 2, None, 4, id="gone back too far"),
-        pytest.param((*OVERLOAD, occur(2, 0.25, 2, delay_seconds=5.0)), 2, None, None, id="but in time there"),
-        pytest.param((occur(1, 0.25), occur(8, 0.4, 1)), 8, None, 5, id="harm with less than twice the capacity"),
-        pytest.param(OVERLOAD, 32, 7.0, 7, id="a near value stands"),
-        pytest.param(OVERLOAD, 32, 8.0, 4, id="a far one does not"),
-        pytest.param((*OVERLOAD, occur(8, 0.5, 2, parallel=1.1)), 8, None, None, id="these workers have done no harm"),
-        pytest.param(HARMLESS, 32, None, None, id="neither harm nor a gain"),
-        pytest.param((occur(1, 0.01, delay_seconds=30.0), HARMLESS[1]), 32, None, 8, id="it was quicker with fewer"),
-        pytest.param((occur(1, 0.01, delay_seconds=35.0), HARMLESS[1]), 32, None, None, id="but within the noise"),
+        pytest.param({"queued_seconds": 0.0}, 1, id="it lost no time"),
+        pytest.param({"is_cleanup": True}, 1, id="a clean-up"),
+        pytest.param({}, 2, id="it queued with fewer workers"),
     ],
 )
-def test_step_to_a_capacity(occurrences, workers, advised, then):
-    unapplied = {} if advised is None else {"concurrency": advised}
-    sizing = step.find_step_to_capacity(*make_models(keep(*occurrences), workers, unapplied=unapplied))
-    assert (sizing and sizing.concurrency) == then
+def test_other_loads_in_time_get_no_offer(fields, workers):
+    assert list_changed([make_kept(IN_TIME, **fields)], workers) == set()
+
+
+@pytest.mark.parametrize(
+    ("reproduction", "has_more_cpu"),
+    [pytest.param("", True, id="calculated"), pytest.param(reproduce(1), False, id="simulated")],
+)
+def test_load_in_time_that_queued_most_stands_for_the_others_if_it_is_simulated(reproduction, has_more_cpu):
+    seen = occur(1, delay_seconds=9.0, cores=1.0)
+    loads = [make_kept(seen, needs="cpu_cores"), make_kept(seen, queued_seconds=150.0, reproduction=reproduction)]
+    assert ("cpu_cores" in list_changed(loads, 1, cores=1.0)) is has_more_cpu
+
+
+@pytest.mark.parametrize(("wait_seconds", "has_more_cpu"), [(2.0, False), (7.5, True)])
+def test_minor_load_is_searched_for_only_if_the_values_for_the_major_one_leave_it_late(wait_seconds, has_more_cpu):
+    seen = occur(1, cores=1.0)
+    major = make_kept(seen, needs=None, queued_seconds=900.0, reproduction=reproduce(1))
+    minor = make_kept(seen, needs="cpu_cores", queues=(make_queue(1.0, wait_seconds, cores=1.0),))
+    assert ("cpu_cores" in list_changed([major, minor], 1, cores=1.0)) is has_more_cpu
+
+
+NOW, BEFORE = occur(2, cores=0.25), occur(1, cores=0.25)
+
+
+@pytest.mark.parametrize(
+    ("harder", "seen", "is_cut", "counts"),
+    [
+        pytest.param(make_kept(NOW), NOW, False, True, id="both are whole"),
+        pytest.param(make_kept(NOW), NOW, True, False, id="a part beside a whole load"),
+        pytest.param(make_kept(NOW, lacks_beginning=True), NOW, True, True, id="two parts"),
+        pytest.param(make_kept(NOW, needs=None), NOW, True, True, id="the whole one lacks nothing"),
+        pytest.param(make_kept(BEFORE), NOW, True, True, id="only the part is late with the present settings"),
+        pytest.param(make_kept(BEFORE), BEFORE, True, False, id="neither is"),
+    ],
+)
+def test_part_of_a_burst_counts_only_if_no_whole_load_says_more(harder, seen, is_cut, counts):
+    part = make_kept(seen, needs="cpu_cores", lacks_beginning=is_cut)
+    assert ("cpu_cores" in list_changed([harder, part], 2, cores=0.25)) is counts
+
+
+@pytest.mark.parametrize(("workers", "then"), [(1, 10), (4, None)])
+def test_backlog_gets_one_first_step_before_any_served_values(workers, then):
+    backlog = make_kept(occur(1), occur(6, delay_seconds=4.0, parallel=1.0), has_just_begun=True)
+    assert choose([backlog], workers) == (Method.FIRST_STEP, then)
+
+
+def test_served_values_are_not_advised_if_the_present_ones_are_expected_to_suffice():
+    assert choose([make_kept(occur(1), occur(16, delay_seconds=4.0))], 8) == (Method.SEARCH, None)
+
+
+def test_quick_analysis_searches_nothing():
+    assert [choose([make_kept(occur(1))], 1, is_quick=is_quick)[1] for is_quick in (False, True)] == [10, None]
+
+
+def test_try_is_explained_by_its_own_load():
+    untried = make_rulings(concurrency=Ruling(Effect.USELESS, "", is_untried=True))
+    loads = [
+        make_kept(occur(4), needs=None, subject="rayjob"),
+        make_kept(occur(4), rulings=untried, subject="raycluster"),
+    ]
+    choice = choose_values(make_inputs(loads, 4), None)
+    assert (choice.method, choice.subject) == (Method.TRY, "raycluster")
+
+
+APPLIED = {"concurrency": 4.0}
+
+
+@pytest.mark.parametrize(
+    ("seen", "given", "waits"),
+    [
+        pytest.param(occur(1), {"applied": APPLIED}, True, id="applied"),
+        pytest.param(occur(1), {}, False, id="never advised"),
+        pytest.param(occur(1), {"applied": APPLIED, "unapplied": {"qps": 200.0}}, False, id="partly applied"),
+        pytest.param(occur(4), {"applied": APPLIED}, False, id="late again"),
+        pytest.param(occur(4, delay_seconds=9.0), {"applied": APPLIED}, False, id="never late"),
+        pytest.param(occur(8), {"applied": APPLIED}, False, id="late with more workers"),
+        pytest.param(occur(1), {"applied": APPLIED, "cores": 0.5}, False, id="a new CPU limit"),
+        pytest.param(occur(1), {"applied": APPLIED | {"cpu_cores": 0.5}, "cores": 0.5}, True, id="an advised one"),
+    ],
+)
+def test_applied_step_waits_for_its_result(seen, given, waits):
+    assert (choose([make_kept(seen)], 4, **given)[0] is Method.WAIT) is waits
+
+
+@pytest.mark.parametrize(
+    ("later", "workers"),
+    [
+        pytest.param([], 10, id="only predicted to suffice"),
+        pytest.param([occur(8, delay_seconds=4.0)], None, id="measured"),
+        pytest.param([replace(occur(8, delay_seconds=4.0), is_doubtful=True)], 10, id="measured with doubt"),
+    ],
+)
+def test_only_a_measurement_withdraws_needed_values(later, workers):
+    assert choose([make_kept(occur(1), *later)], 8, unapplied={"concurrency": 10.0})[1] == workers
+
+
+@pytest.mark.parametrize(
+    ("changed", "has_more_qps"), [((("burst", 200.0, 400.0),), False), ((("burst", 200.0, 4000.0),), True)]
+)
+def test_qps_is_not_raised_with_a_burst_that_did_worse(changed, has_more_qps):
+    changes = [make_change(("qps", 100.0, 200.0), *changed)]
+    assert ("qps" in list_changed([make_kept(occur(1), needs="qps")], 1, changes=changes)) is has_more_qps
+
+
+@pytest.mark.parametrize(
+    ("workers", "forbidden_beyond", "then"), [(32, None, 4), (2, None, 4), (2, 2, None), (32, 2, 4)]
+)
+def test_finding_forbids_going_up_to_a_capacity_but_not_coming_down_to_it(workers, forbidden_beyond, then):
+    rulings = make_rulings(concurrency=Effect.HARMFUL)
+    episode = forbidden_beyond and make_kept(occur(forbidden_beyond, day=2), rulings=rulings).model
+    method, chosen = choose(keep(occur(1, 0.25), occur(32, 2.0, 1)), workers, episode=episode)
+    assert (method is Method.CAPACITY, chosen) == (then is not None, then)
+
+
+AT_LIMIT = {"needs": "concurrency", "request_count": 4, "is_at_server_capacity": True}
+
+
+@pytest.mark.parametrize(
+    ("seen", "allowed_seconds", "measured_seconds", "fields", "restarts"),
+    [
+        pytest.param(IN_TIME, 10.0, 4.0, {}, True, id="a gain of seconds"),
+        pytest.param(IN_TIME, 10.0, 1.2, {}, False, id="a gain of less than a second"),
+        pytest.param(IN_TIME, 10.0, 1.2, AT_LIMIT | {"is_at_server_capacity": False}, True, id="a finding of shortage"),
+        pytest.param(IN_TIME, 10.0, 1.2, AT_LIMIT, False, id="in time at a full server"),
+        pytest.param(IN_TIME, 10.0, 1.2, AT_LIMIT | {"request_count": None}, True, id="which only metrics say"),
+        pytest.param(occur(1), 0.01, 1.5, {}, True, id="less late"),
+        pytest.param(occur(1), 0.01, 0.3, {}, False, id="as late"),
+        pytest.param(occur(1), 2.0, 0.3, {}, True, id="no longer late"),
+    ],
+)
+def test_simulated_gain_has_to_be_worth_a_restart(seen, allowed_seconds, measured_seconds, fields, restarts):
+    """With more workers the requests of this run wait about half a second."""
+    known = make_kept(seen, reproduction=reproduce(6), delay_seconds=measured_seconds, **{"needs": None} | fields)
+    assert bool(list_changed([known], 1, objective=Objective(delay_seconds=allowed_seconds))) is restarts

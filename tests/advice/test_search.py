@@ -2,6 +2,7 @@
 
 import math
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -10,9 +11,12 @@ from advisor.advice.search import (
     Outcome,
     Sizing,
     get_highest,
+    is_noticed_gain,
     list_values,
+    round_down,
     round_up,
     search_settings,
+    size_burst,
 )
 from advisor.model.inputs.policy import Policy
 
@@ -78,11 +82,130 @@ def test_earlier_advice_stays_until_a_load_would_gain_noticeably():
     assert search(burst(400.0), kept=(CHART, earlier)).concurrency == 32.0
 
 
-def test_limit_gives_way_only_to_a_steady_load_or_a_late_one_that_is_close_to_it():
-    assert get_highest("concurrency", 16.0, POLICY, is_late=True) == 32.0
-    assert get_highest("concurrency", 32.0, POLICY, is_late=False) == 32.0
-    assert get_highest("concurrency", 32.0, POLICY, is_late=True) == 128.0
-    assert get_highest("concurrency", 1.0, POLICY, is_late=False, needed=50.0) == 64.0
+@pytest.mark.parametrize(
+    ("name", "current", "is_late", "needed", "highest"),
+    [
+        pytest.param("concurrency", 16.0, True, 0.0, 32, id="late with half of the limit"),
+        pytest.param("concurrency", 17.0, True, 0.0, 64, id="late with more"),
+        pytest.param("concurrency", 32.0, True, 0.0, 128, id="at most four times as many"),
+        pytest.param("concurrency", 32.0, False, 0.0, 32, id="in time"),
+        pytest.param("concurrency", 50.0, False, 0.0, 50, id="beyond it already"),
+        pytest.param("concurrency", 1.0, False, 50.0, 64, id="a steady load"),
+        pytest.param("cpu_cores", 0.1, True, 0.0, 2, id="CPU"),
+        pytest.param("qps", 100.0, True, 0.0, 300, id="QPS"),
+    ],
+)
+def test_limit_gives_way_only_to_a_steady_load_or_a_late_one_that_is_close_to_it(
+    name, current, is_late, needed, highest
+):
+    assert get_highest(name, current, POLICY, is_late=is_late, needed=needed) == highest
+
+
+@pytest.mark.parametrize(("needed", "highest"), [(0.0, 20), (19.0, 20), (20.0, 20), (21.0, 32)])
+def test_limit_holds_for_a_steady_load_that_it_serves(needed, highest):
+    assert get_highest("concurrency", 1.0, Policy(max_workers=20.0), is_late=False, needed=needed) == highest
+
+
+@pytest.mark.parametrize(
+    ("name", "current", "highest"),
+    [("concurrency", 3.0, 4), ("concurrency", math.inf, math.inf), ("cpu_cores", 0.5, 0.75), ("qps", 5.0, 7.5)],
+)
+def test_cautious_step_is_a_factor_and_has_whole_workers(name, current, highest):
+    assert get_highest(name, current, Policy(cautious=True, largest_step=1.5), is_late=True) == highest
+
+
+@pytest.mark.parametrize(
+    ("name", "lowest", "highest", "values"),
+    [
+        ("concurrency", 1, 20, (1, 4, 8, 16, 20)),
+        ("concurrency", 4, 16, (4, 8, 16)),
+        ("concurrency", 8, 8, (8,)),
+        ("concurrency", 8, 4, (8,)),
+        ("qps", 1, 250, (1, 10, 20, 30, 50, 100, 200, 250)),
+        ("cpu_cores", 0.1, 3, (0.1, 0.5, 1, 2, 3)),
+    ],
+)
+def test_values_to_try_are_the_bounds_and_coarse_ones_between(name, lowest, highest, values):
+    assert list_values(name, lowest, highest) == values
+
+
+@pytest.mark.parametrize(("value", "down", "up"), [(3.5, 3, 4), (8.0, 8, 8), (8.0 + 1e-12, 8, 8), (8.1, 8, 16)])
+def test_workers_are_rounded_to_coarse_values(value, down, up):
+    assert (round_down("concurrency", value), round_up("concurrency", value)) == (down, up)
+
+
+def test_zero_and_less_are_no_limit():
+    assert Sizing.from_values(None, -1.0, 0.0) == Sizing(math.inf, math.inf, math.inf)
+    assert Sizing.from_values(1.0, 0.5, 0.1) == Sizing(1.0, 0.5, 0.1)
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "is_noticed"),
+    [
+        pytest.param((2.0, 0.5), (1.0, 0.1), True, id="a second"),
+        pytest.param((2.0, 0.5), (1.1, 0.1), False, id="less"),
+        pytest.param((10.0, 0.5), (8.0, 0.5), True, id="a fifth"),
+        pytest.param((10.0, 0.5), (8.1, 0.5), False, id="less than a fifth"),
+        pytest.param((100.0, 0.5), (94.0, 0.5), True, id="more than the wait target"),
+        pytest.param((2.0, 1.25), (2.0, 0.99), True, id="over a fifth less late"),
+        pytest.param((2.0, 1.25), (2.0, 1.0), False, id="only a fifth"),
+        pytest.param((2.0, 1.25), (2.0, 1.2), False, id="about as late"),
+        pytest.param((2.0, 1.0), (2.0, 0.1), False, id="in time already"),
+    ],
+)
+def test_gain_is_noticed_by_its_time_its_share_or_the_objective(before, after, is_noticed):
+    assert is_noticed_gain(Outcome(*before), Outcome(*after), POLICY) is is_noticed
+
+
+def is_lower_chosen(name, lower, higher, values=(4.0, 8.0)):
+    """Whether the lower of two values of a setting is chosen, if a load has these outcomes with them."""
+    allowed = dict.fromkeys(SETTINGS, (1.0,)) | {name: values}
+    chosen = search_settings(
+        [lambda sizing: Outcome(*lower if sizing.get(name) == values[0] else higher)], allowed, POLICY
+    )
+    return chosen.get(name) == values[0]
+
+
+@pytest.mark.parametrize(
+    ("name", "seconds", "loss_seconds"),
+    [
+        ("concurrency", 1.0, 0.25),
+        ("cpu_cores", 1.0, 0.5),
+        ("qps", 1.0, 1.5),
+        ("concurrency", 20.0, 2.0),
+        ("cpu_cores", 20.0, 2.0),
+        ("qps", 20.0, 4.0),
+    ],
+)
+def test_dearer_setting_may_lose_more_time(name, seconds, loss_seconds):
+    assert is_lower_chosen(name, (seconds + loss_seconds, 0.1), (seconds, 0.1))
+    assert not is_lower_chosen(name, (seconds + loss_seconds + 0.1, 0.1), (seconds, 0.1))
+
+
+@pytest.mark.parametrize(("best", "allowed"), [(0.5, 1.0), (1.0, 1.0), (1.5, 1.65), (4.0, 4.4)])
+def test_lower_value_has_to_meet_the_objective_or_come_about_as_near(best, allowed):
+    assert is_lower_chosen("cpu_cores", (1.0, allowed), (1.0, best))
+    assert not is_lower_chosen("cpu_cores", (1.0, allowed + 0.05), (1.0, best))
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "strain", "suffices"),
+    [
+        ("concurrency", 16.0, 0.5, True),
+        ("concurrency", 16.0, 0.3, True),
+        ("concurrency", 16.0, 0.6, False),
+        ("concurrency", 10.0, 0.5, False),
+        ("concurrency", 8.0, 0.5, False),
+        ("qps", 16.0, 0.5, False),
+    ],
+)
+def test_beyond_a_first_step_workers_suffice_that_would_serve_twice_the_load(name, value, strain, suffices):
+    assert is_lower_chosen(name, (4.0, strain), (1.0, 0.1), values=(value, 32.0)) is suffices
+
+
+@pytest.mark.parametrize(("fanout_pods", "size"), [(0.0, 100), (300.5, 301), (900.0, 500)])
+def test_burst_holds_the_largest_reconcile_within_two_to_ten_seconds_of_qps(fanout_pods, size):
+    assert size_burst(50.0, fanout_pods, POLICY) == size
 
 
 @given(st.floats(0.0, 2000.0), st.floats(0.0, 10_000.0), st.floats(0.0, 100.0), st.floats(0.1, 20.0))

@@ -1,0 +1,49 @@
+"""How values of settings compare, and which of them the inputs of the advice start from."""
+
+import math
+
+import pytest
+from msgspec.structs import replace
+
+from advisor.advice import values
+from advisor.advice.inputs import AdviceInputs
+from advisor.advice.search import Outcome, Sizing
+from advisor.model.advice import Direction, Knob
+from advisor.model.incident import Objective
+from advisor.model.inputs.policy import Policy
+from tests.advice.trials import make_inputs, make_kept, occur
+
+
+@pytest.mark.parametrize(("qps", "is_enough"), [(-1.0, True), (0.0, False), (0.5, False), (100.0, True), (200.0, True)])
+def test_limiter_that_is_off_has_the_highest_qps(qps, is_enough):
+    assert values.is_at_least({"qps": qps}, {"qps": 100.0, "concurrency": 8.0}) is is_enough
+
+
+@pytest.mark.parametrize(("direction", "reaching"), [(Direction.RAISE, [8, 16]), (Direction.LOWER, [4, 8])])
+def test_value_is_reached_at_it_or_beyond_it(direction, reaching):
+    moves = {"concurrency": Knob(direction=direction, current=None, value=8.0)}
+    assert [workers for workers in (4, 8, 16) if not values.select_open(moves, {"concurrency": workers})] == reaching
+
+
+def test_advice_starts_from_the_known_values():
+    assert values.get_present_values(values.keep_settings({"qps": 50.0}, "")) == {"qps": 50}
+
+
+def test_planned_load_has_no_setting_for_an_infinite_value():
+    current = Sizing(4.0, 50.0, math.inf)
+    inputs = AdviceInputs.for_planned_load(lambda _: Outcome(1.0, 0.1), current, {}, Objective(), Policy())
+    assert (inputs.present, inputs.current) == ({"concurrency": 4, "qps": 50}, current)
+
+
+@pytest.mark.parametrize(
+    ("delay_seconds", "is_doubtful", "unapplied", "is_in_time"),
+    [
+        (4.0, False, {"qps": 200.0}, True),
+        (4.0, True, {}, True),
+        (4.0, True, {"qps": 200.0}, False),
+        (40.0, False, {}, False),
+    ],
+)
+def test_doubtful_trial_is_in_time_unless_values_are_still_needed(delay_seconds, is_doubtful, unapplied, is_in_time):
+    loads = [make_kept(replace(occur(4, delay_seconds=delay_seconds), is_doubtful=is_doubtful))]
+    assert make_inputs(loads, 4, unapplied=unapplied).is_in_time is is_in_time
