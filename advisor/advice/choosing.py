@@ -120,7 +120,9 @@ def _find_values(
         # Values that have been advised stay until the whole load is known.
         return Method.FIRST_STEP, needed if needed != current else step_within(backlog, ceilings, inputs)
     whole = [model for model in sized if not model.needs_first_step]
-    if _awaits_result(whole, inputs) and not any(model.deserves_try for model in deciding):
+    # Without a load to size, one that has been late again is still the step's result.
+    awaited = whole or [model for model in deciding if model.is_late_now]
+    if _awaits_result(awaited, inputs) and not any(model.deserves_try for model in deciding):
         return Method.WAIT, current
     chosen = needed if inputs.is_quick else _search(whole, ceilings, needed, inputs)
     if chosen == current and (late := next((model for model in deciding if model.deserves_try), None)):

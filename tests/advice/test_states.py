@@ -21,7 +21,7 @@ from advisor.model.incident import Objective
 from advisor.model.inputs.change import ChangedSetting
 from advisor.model.signal import Window
 from advisor.report.summary.load_wording import describe_status
-from tests.advice.trials import keep, make_hard, make_inputs, make_model, occur
+from tests.advice.trials import keep, make_hard, make_inputs, make_kept, make_model, occur
 from tests.diagnosis.advising import get_changes, make_previous
 from tests.support import ROOT
 
@@ -172,6 +172,39 @@ def test_overload_leads_back_to_the_capacity_and_more_capacity_to_another_step()
     assert again.needed["concurrency"] > 4
 
 
+FULL = {"capacity": keep(occur(1, 0.25), occur(32, 2.0, 1))[0].load.capacity}
+
+
+@pytest.mark.parametrize(
+    ("known", "workers", "state"),
+    [
+        pytest.param(make_kept(occur(4), needs=None), 4, State.LATE, id="late without a remedy"),
+        pytest.param(make_kept(occur(1), needs=None), 4, State.AWAITING, id="late only before"),
+        pytest.param(make_kept(occur(4, delay_seconds=0.2), needs=None), 4, State.STEADY, id="in time"),
+        pytest.param(make_kept(occur(4), load=FULL), 4, State.AT_CAPACITY, id="late at the capacity"),
+        pytest.param(make_kept(occur(4, delay_seconds=0.2), load=FULL), 4, State.STEADY, id="in time there"),
+        pytest.param(make_kept(occur(32), load=FULL), 32, State.STEPPING_BACK, id="beyond it"),
+        pytest.param(make_kept(occur(32), load=FULL), 1, State.ADVISED, id="far below it"),
+    ],
+)
+def test_state_after_an_applied_step(known, workers, state):
+    assert decide([known], workers, make_previous(concurrency=float(workers)).recommendation).state is state
+
+
+@pytest.mark.parametrize(
+    ("state", "has_just_begun", "workers"),
+    [
+        (State.ADVISED, False, 6),
+        (State.FIRST_STEP, True, 6),
+        (State.FIRST_STEP, False, None),
+        (State.GOING_BACK, False, None),
+    ],
+)
+def test_needed_values_lapse_with_their_backlog_or_harm(state, has_just_begun, workers):
+    loads, last = [make_kept(occur(1), has_just_begun=has_just_begun)], make_previous(state, concurrency=6.0)
+    assert decide(loads, 1, last.recommendation, is_quick=True).needed.get("concurrency") == workers
+
+
 def test_going_back_stands_only_while_the_harm_does():
     harmful, served = (
         HarmfulChange(0.0, [ChangedSetting("qps", 200.0, 100.0)], is_blamed=True),
@@ -200,7 +233,7 @@ def test_change_that_only_did_worse_is_undone_if_nothing_better_is_known(
     assert (state is State.GOING_BACK) is goes_back
 
 
-@pytest.mark.parametrize(("old_workers", "goes_back"), [(8, False), (6, True)])
+@pytest.mark.parametrize(("old_workers", "goes_back"), [(16, False), (8, False), (6, True)])
 def test_change_is_not_undone_to_workers_that_overloaded_the_server(old_workers, goes_back):
     change = HarmfulChange(0.0, [ChangedSetting("concurrency", old_workers, 4)], is_blamed=True)
     state = decide(keep(occur(1, 0.2), occur(8, 0.48, 1)), 4, harmful=change).state
