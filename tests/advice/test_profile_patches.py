@@ -4,12 +4,14 @@ import json
 
 import pytest
 import yaml
+from msgspec.structs import replace
 
-from advisor.advice.patches import profile_patches
+from advisor.advice.patches import Target, add_patches, format_advised_values, profile_patches
 from advisor.knowledge.profile import Knob, Profile
-from advisor.knowledge.profiles import GENERIC, get_profile
-from advisor.model.advice import Advice, Direction, KnobAdvice, Patch
+from advisor.knowledge.profiles import GENERIC, KUBERAY, get_profile
+from advisor.model.advice import Advice, Direction, KnobAdvice, Patch, Upgrade
 from advisor.model.inputs.placement import Placement
+from tests.diagnosis.builders import settings
 from tests.support import Golden
 
 KEPT = KnobAdvice(direction=Direction.KEEP, current=1.0, value=1.0, reason="")
@@ -107,3 +109,33 @@ def test_found_names_give_a_patch_where_the_profile_has_none():
     (patch, _) = profile_patches(advice(cpu_cores=2.0), GENERIC, (), "", Placement("db", "operator", "manager"))
     assert patch.title.startswith("kubectl --namespace db patch deployment operator ")
     assert "- name: manager" in patch.text
+
+
+def test_patches_are_those_of_the_target_or_of_its_upgrade() -> None:
+    workers = advice(concurrency=4.0)
+    upgraded = replace(advice(), upgrade=Upgrade(release="1.5", reason="", concurrency=4.0))
+    assert add_patches(workers, Target(settings(), OWN)).patches == profile_patches(workers, OWN, (), "")
+    (values,) = add_patches(upgraded, Target(settings(version="1.1.0"), KUBERAY)).patches
+    assert (yaml.safe_load(values.text), values.is_preferred) == ({"reconcileConcurrency": 4}, False)
+
+
+@pytest.mark.parametrize(("given", "is_preferred"), [(advice(qps=50.0), True), (advice(qps=50.0, burst=100.0), False)])
+def test_chart_values_are_preferred_only_if_they_set_everything(given: Advice, is_preferred: bool) -> None:
+    (values,) = (patch for patch in profile_patches(given, OWN, (), "") if patch.kind == "helm-values")
+    assert values.is_preferred is is_preferred
+
+
+@pytest.mark.parametrize("knob", [Knob(field="client.qps"), Knob(helm_value="client.qps")])
+def test_one_way_to_set_a_value_needs_no_words(knob: Knob) -> None:
+    (patch,) = profile_patches(advice(qps=50.0), Profile(name="own", title="own", summary="", qps=knob), (), "")
+    assert patch.kind != "words"
+
+
+def test_deployment_without_a_known_container_is_not_patched() -> None:
+    rendered = profile_patches(advice(cpu_cores=1.0), GENERIC, (), "", Placement(deployment="operator"))
+    assert [patch.kind for patch in rendered] == ["words"]
+
+
+def test_values_are_written_as_in_a_manifest() -> None:
+    given = advice(concurrency=4.0, qps=2.5, burst=2e6, cpu_cores=2.0, memory_bytes=1024.0**3)
+    assert list(format_advised_values(given).values()) == ["4", "2.5", "2000000", "2000m", "1024Mi"]

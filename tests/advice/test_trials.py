@@ -4,7 +4,9 @@ import pytest
 from msgspec.structs import replace
 
 from advisor.advice.loads import kept
+from advisor.advice.loads.rulings import Effect
 from advisor.advice.loads.server_capacity import (
+    describe_capacity,
     has_new_failures,
     has_risen,
     is_outage,
@@ -16,7 +18,7 @@ from advisor.analysis.standing.outages import cut_request, find_inherited, mark_
 from advisor.model.advice import DAY_SECONDS
 from advisor.model.incident import DelayOrigin, Incident, LoadDelay, Request, RequestKind
 from advisor.model.signal import Window
-from tests.advice.trials import keep, make_hard, make_model, occur
+from tests.advice.trials import keep, make_hard, make_kept, make_model, make_rulings, occur
 
 
 def in_time(workers, day=0.0, **given):
@@ -83,6 +85,15 @@ def test_load_is_minor_beside_one_of_the_same_settings_that_lost_over_twice_the_
         pytest.param(occur(4, 0.1), occur(5, 0.125), (4, False), id="the smallest step that counts"),
         pytest.param(occur(5, 0.1), occur(6, 0.2), None, id="a smaller one"),
         pytest.param(occur(2, 0.01), occur(4, 0.04), (2, False), id="twice as slow as a queue explains"),
+        pytest.param(occur(1, 0.01), occur(4, 0.08), (1, False), id="the same after a larger step"),
+        pytest.param(occur(8, 0.125), occur(15, 0.1875), None, id="the smallest gain that counts"),
+        pytest.param(occur(1, 0.1875), occur(8, 0.28125), (7, False), id="the smallest slowdown that leaves no room"),
+        pytest.param(occur(1, 0.1), replace(occur(8), writes=None), None, id="too few writes"),
+        pytest.param(occur(1, 0.1), replace(occur(8, 0.4), settings={}), None, id="unknown workers"),
+        pytest.param(
+            occur(8, 0.125), occur(8, 0.1875, failed_count=9), (4, True), id="failures and the smallest queue"
+        ),
+        pytest.param(occur(2, 0.125), occur(2, 0.25, failed_count=9), (1, True), id="it has fallen to a single write"),
         pytest.param(occur(2, 0.01), occur(4, 0.041), None, id="slower than that"),
         pytest.param(occur(1, 0.01), occur(8, 0.019), None, id="a gain, and less than half of the time in a queue"),
         pytest.param(occur(1, 0.01), occur(9, 0.02), (9, False), id="a gain, and half of it"),
@@ -160,6 +171,9 @@ def test_outage_has_a_failure_for_two_successes(failed_count, is_one):
         pytest.param(0, [occur(4, 0.3125)], occur(4, 0.25), True, id="quicker than that"),
         pytest.param(0, [occur(4, 0.25), occur(4, 0.9)], occur(4, 0.25), False, id="quicker than only one of two"),
         pytest.param(0, [occur(4, 0.3)], occur(4, 0.2, parallel=2), False, id="quicker since fewer were under way"),
+        pytest.param(
+            0, [occur(4, 0.25)], occur(4, 0.25, parallel=5), True, id="a quarter more under way, and as quick"
+        ),
         pytest.param(0, [], replace(occur(4), writes=None), False, id="too few writes"),
     ],
 )
@@ -203,6 +217,31 @@ MINUTE = 60.0 / DAY_SECONDS
 def test_burst_is_disturbed_by_writes_that_earlier_trials_do_not_explain(earlier, seen, outside_seconds, marks):
     marked = mark_disturbed(seen, earlier, [occur(1, seconds).writes for seconds in outside_seconds])
     assert (marked.is_disturbed, marked.is_doubtful) == marks
+
+
+@pytest.mark.parametrize(("parallel", "is_disturbed"), [(8, True), (9, False)])
+def test_slow_writes_outside_a_burst_count_unless_more_were_under_way(parallel, is_disturbed):
+    assert mark_disturbed(SLOW, [occur(1, 0.125)], [occur(parallel, 0.5).writes]).is_disturbed is is_disturbed
+
+
+@pytest.mark.parametrize(("pause_seconds", "is_disturbed"), [(-0.5, True), (0.0, False)])
+def test_slow_burst_is_a_second_one_from_the_end_of_the_first(pause_seconds, is_disturbed):
+    first = replace(disturbed(occur(8, 0.5, 0.5)), until=SLOW.since - pause_seconds)
+    assert mark_disturbed(SLOW, [GOOD, first], ()).is_disturbed is is_disturbed
+
+
+def test_capacity_is_described_with_its_new_failures():
+    assert "37" in describe_capacity(measure_capacity(occur(8, 0.5, failed_count=37), [occur(1, 0.125)], ()))
+
+
+@pytest.mark.parametrize(
+    ("queued_seconds", "effect", "is_kept"),
+    [(9.0, Effect.POSSIBLE, True), (0.0, Effect.POSSIBLE, False), (9.0, Effect.USELESS, False)],
+)
+def test_episode_is_kept_as_in_time_if_a_setting_may_have_saved_time(queued_seconds, effect, is_kept):
+    rulings = make_rulings(concurrency=Effect.USELESS, qps=effect, cpu_cores=Effect.USELESS)
+    loads = kept.keep_episode(make_kept(GOOD, queued_seconds=queued_seconds, rulings=rulings).model)
+    assert [known.modelled.is_late for known in loads] == ([False] if is_kept else [])
 
 
 def test_one_slow_trial_shows_no_capacity_and_replaces_no_model_but_two_do():
