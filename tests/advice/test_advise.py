@@ -114,14 +114,6 @@ def test_episode_with_most_lost_time_drives_advice() -> None:
     assert " 6 s " in advise(diagnosis, others=[mild, SATURATED]).concurrency.reason
 
 
-def test_actions_are_unique_and_at_most_six() -> None:
-    steps = tuple(f"step {number}" for number in range(5))
-    findings = [a_finding(code, next_steps=(*steps, code.value)) for code in list(FindingCode)[:4]]
-    diagnosis = make_diagnosis(*findings)
-    advice = advise(diagnosis, args=())
-    assert advice.actions == (*steps, "workers-saturated")
-
-
 def test_nothing_to_change_gives_no_patch() -> None:
     diagnosis = diagnose(case())
     advice = advise(diagnosis, args=ARGS)

@@ -1,11 +1,12 @@
-import msgspec
 import pytest
 
+from advisor.advice.results import resources
 from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.inputs.policy import Policy
+from tests.advice.built_loads import build_advice, build_load, list_figures
 from tests.diagnosis.advising import advise
-from tests.diagnosis.builders import a_finding, case, controller, make_diagnosis, process, saturated, signals
+from tests.diagnosis.builders import a_finding, case, controller, make_diagnosis, process, saturated, settings, signals
 
 POLICY = Policy()
 MEBIBYTE = 1024.0**2
@@ -13,48 +14,78 @@ SATURATED = a_finding(FindingCode.WORKERS_SATURATED, Severity.CRITICAL)
 LIMITED = a_finding(FindingCode.CPU_LIMITED, Severity.CRITICAL)
 
 
-def advise_memory(used: float | None, limit: float | None, policy: Policy = POLICY) -> tuple[Direction, float | None]:
-    """Return the memory advice; the figures apply to the whole observation."""
-    whole = signals(controller(), process(memory_bytes=used, memory_limit_bytes=limit))
-    advice = advise(make_diagnosis(LIMITED, of=case(controller(), whole=whole)), policy).memory_bytes
-    assert advice.current == limit
-    assert advice.reason
-    return advice.direction, advice.value
+@pytest.mark.parametrize(
+    ("qps", "burst", "fanout_pods", "direction", "value"),
+    [
+        pytest.param({}, 200.0, 900.0, Direction.KEEP, 200.0, id="QPS stays"),
+        pytest.param({"qps": 300.0}, 200.0, 0.0, Direction.RAISE, 600.0, id="twice QPS"),
+        pytest.param({"qps": 300.0}, 200.0, 900.0, Direction.RAISE, 900.0, id="the largest fan-out"),
+        pytest.param({"qps": 300.0}, 600.0, 0.0, Direction.KEEP, 600.0, id="just enough already"),
+        pytest.param({"qps": 300.0}, 700.0, 0.0, Direction.KEEP, 700.0, id="more than enough"),
+        pytest.param({"qps": None}, 200.0, 0.0, Direction.RAISE, None, id="QPS has no value"),
+        pytest.param({"qps": 300.0}, None, 0.0, Direction.RAISE, None, id="unknown Burst"),
+    ],
+)
+def test_burst_follows_qps(qps, burst, fanout_pods, direction, value):
+    knob = resources.advise_burst(burst, build_advice(**qps).qps, fanout_pods, POLICY)
+    assert (knob.direction, knob.value) == (direction, value)
 
 
-def test_memory_near_its_limit_is_raised() -> None:
-    limit = 512 * MEBIBYTE
-    assert advise_memory(0.9 * limit, limit) == (Direction.RAISE, 704 * MEBIBYTE)
-    assert advise_memory(0.89 * limit, limit) == (Direction.KEEP, limit)
+@pytest.mark.parametrize(("fanout_pods", "is_reason"), [(500.0, False), (600.0, False), (601.0, True)])
+def test_fanout_is_the_reason_only_beyond_twice_qps(fanout_pods, is_reason):
+    knob = resources.advise_burst(200.0, build_advice(qps=300.0).qps, fanout_pods, POLICY)
+    assert ("fan-out" in knob.reason) is is_reason
 
 
-def test_memory_bounds_are_configurable() -> None:
-    limit = 512 * MEBIBYTE
-    early = msgspec.structs.replace(POLICY, memory_used_ratio=0.5, memory_factor=4.0)
-    assert advise_memory(0.5 * limit, limit, early) == (Direction.RAISE, 1024 * MEBIBYTE)
-
-
-@pytest.mark.parametrize(("used", "limit"), [(1.0, None), (None, 512.0), (1.0, 0.0)])
-def test_unknown_memory_is_kept(used: float | None, limit: float | None) -> None:
-    assert advise_memory(used, limit) == (Direction.KEEP, limit)
+def use_memory(used, kills=0.0, limit=None):
+    """Return a load with its memory in MiB."""
+    limits = settings(memory_limit_bytes=limit and limit * MEBIBYTE)
+    return build_load(memory_bytes=used and used * MEBIBYTE, oom_kills=kills, settings=limits)
 
 
 @pytest.mark.parametrize(
-    ("used", "limit", "advice"),
+    ("loads", "has_more_workers", "mebibytes"),
     [
-        (100 * MEBIBYTE, 512 * MEBIBYTE, (Direction.RAISE, 768 * MEBIBYTE)),
-        (None, 512 * MEBIBYTE, (Direction.RAISE, 768 * MEBIBYTE)),
-        (600 * MEBIBYTE, 512 * MEBIBYTE, (Direction.RAISE, 960 * MEBIBYTE)),
-        (100 * MEBIBYTE, None, (Direction.KEEP, None)),
+        pytest.param([use_memory(899.0)], False, 1000, id="below nine tenths"),
+        pytest.param([use_memory(100.0), use_memory(900.0)], False, 1408, id="half more than the peak, in steps of 64"),
+        pytest.param([use_memory(990.0)], False, 1536, id="nearly all"),
+        pytest.param([use_memory(719.0)], True, 1000, id="room for a quarter more"),
+        pytest.param([use_memory(720.0)], True, 1408, id="no such room for more workers"),
+        pytest.param([use_memory(None)], True, 1000, id="unknown use"),
+        pytest.param([use_memory(100.0, 1.0)], False, 1536, id="a restarted process uses little"),
+        pytest.param([use_memory(None, 2.0, 1000.0)], False, 1536, id="kills at this limit"),
+        pytest.param([use_memory(1500.0, 1.0, 2000.0)], False, 2304, id="at a higher one"),
+        pytest.param([use_memory(100.0, 1.0, 500.0)], False, 1000, id="at a lower one"),
     ],
 )
-def test_oom_kill_raises_the_limit_regardless_of_current_use(
-    used: float | None, limit: float | None, advice: tuple[Direction, float | None]
-) -> None:
-    """A restarted process uses little memory."""
-    episode = case(controller(), process(memory_bytes=used, memory_limit_bytes=limit, oom_kills=2.0))
-    knob = advise(make_diagnosis(LIMITED, of=episode)).memory_bytes
-    assert (knob.direction, knob.value) == advice
+def test_memory_limit_of_1000_mib_rises_if_it_is_tight(loads, has_more_workers, mebibytes):
+    knob = resources.advise_memory(1000 * MEBIBYTE, loads, POLICY, has_more_workers=has_more_workers)
+    assert (knob.value / MEBIBYTE, knob.moves) == (mebibytes, mebibytes > 1000)
+
+
+def test_memory_bounds_are_configurable():
+    early = Policy(memory_used_ratio=0.5, memory_factor=4.0)
+    knob = resources.advise_memory(512 * MEBIBYTE, [use_memory(256.0)], early, has_more_workers=False)
+    assert (knob.value, list_figures(knob.reason)) == (1024 * MEBIBYTE, [50])
+
+
+@pytest.mark.parametrize("limit", [None, 0.0])
+def test_memory_without_a_limit_is_kept(limit):
+    knob = resources.advise_memory(limit, [use_memory(100.0, 2.0)], POLICY, has_more_workers=True)
+    assert (knob.direction, knob.value) == (Direction.KEEP, limit)
+
+
+@pytest.mark.parametrize(
+    ("limit", "is_kuberay", "mebibytes"), [(128, True, 512), (128, False, 192), (512, True, 768), (None, True, None)]
+)
+def test_killed_operator_gets_half_more_memory_and_at_least_the_charts_default(limit, is_kuberay, mebibytes):
+    knob = resources.advise_memory_after_kill(limit and limit * MEBIBYTE, POLICY, is_kuberay=is_kuberay)
+    assert (knob.direction, knob.value) == (Direction.RAISE, mebibytes and mebibytes * MEBIBYTE)
+
+
+def test_memory_is_judged_over_the_whole_observation():
+    whole = signals(controller(), process(memory_bytes=500 * MEBIBYTE, memory_limit_bytes=512 * MEBIBYTE))
+    assert advise(make_diagnosis(LIMITED, of=case(controller(), whole=whole))).memory_bytes.value == 768 * MEBIBYTE
 
 
 def advise_cpu(used, limit, throttled=None, finding=SATURATED, **policy):

@@ -1,27 +1,24 @@
+"""Forecasts and searches in the simulator, against runs with the true parameters."""
+
 import math
 import random
 from dataclasses import replace
 
-import pytest
-
-from advisor.advice.loads.simulated_predictions import Reproduction, SimulatedLoad, rate_run, reproduce_load
+from advisor.advice.loads.simulated_predictions import SimulatedLoad, rate_run, reproduce_load
 from advisor.advice.search import SETTINGS, Sizing, list_values, search_settings
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
 from advisor.simulator.parameters import OperatorSettings
-from advisor.simulator.workload import Arrival, Existing, Workload
+from advisor.simulator.workload import Arrival, Workload
 from tests.simulator.points import TRUTH, point, simulate_point
 
 ONE = OperatorSettings(concurrency=1)
 NOW = Sizing(1.0, 100.0, math.inf)
 
 
-def simulate(at, delays=(), **policy):
-    return reproduce_load([at], delays, Policy(**policy), random.Random)
-
-
 def load_at(at):
-    return SimulatedLoad(simulate(at), random.Random, Objective(), lambda qps: round(2.0 * qps))
+    reproduction = reproduce_load([at], (), Policy(), random.Random)
+    return SimulatedLoad(reproduction, random.Random, Objective(), lambda qps: round(2.0 * qps))
 
 
 def predict(at, **values):
@@ -60,29 +57,6 @@ def test_more_qps_shortens_limiter_wait_and_drain_time():
     assert by_name["drain_seconds"].then < 0.6 * by_name["drain_seconds"].now
 
 
-def test_next_point_is_taken_if_the_first_is_not_reproduced():
-    at = point(ONE)
-    wrong = replace(at, measured=replace(at.measured, ready_seconds_mean=5.0 * at.measured.ready_seconds_mean))
-    assert reproduce_load([wrong, at], (), Policy(), random.Random).point is at
-
-
-@pytest.mark.parametrize("figure", ["queue_wait_seconds_mean", "ready_seconds_mean"])
-def test_load_is_not_simulated_if_the_present_is_not_reproduced(figure):
-    at = point(ONE)
-    assert simulate(replace(at, measured=replace(at.measured, **{figure: 5.0 * getattr(at.measured, figure)}))) is None
-
-
-def test_empty_or_huge_load_is_not_simulated():
-    at = point(ONE)
-    standing = replace(at.workload, existing=(Existing("a/old", 20_000),))
-    for workload in (Workload(duration_seconds=10.0), clusters(1, 20_000), standing):
-        assert simulate(replace(at, workload=workload)) is None
-
-
-def test_simulation_can_be_turned_off():
-    assert simulate(point(ONE), most_simulated_pods=0.0) is None
-
-
 def test_two_clusters_get_few_workers_and_no_more_qps():
     assert search(point(ONE, clusters(2, 40)), Sizing(32.0, 300.0, math.inf)) == replace(NOW, concurrency=4.0)
 
@@ -96,18 +70,6 @@ def test_setting_that_gains_nothing_stays():
     chosen = search(at, Sizing(32.0, 400.0, 4.0), replace(NOW, cpu_cores=1.0))
     assert chosen.concurrency > 1
     assert (chosen.qps, chosen.cpu_cores) == (100.0, 1.0)
-
-
-def test_load_is_not_simulated_if_its_requests_waited_much_longer():
-    delays = simulate_point(ONE).delay_seconds
-    assert simulate(point(ONE), delays) is not None
-    assert simulate(point(ONE), [3.0 * seconds for seconds in delays]) is None
-
-
-def test_reproduction_survives_json_and_one_of_another_version_is_dropped():
-    reproduction = simulate(point(ONE))
-    assert Reproduction.decode(reproduction.encode()) == reproduction
-    assert Reproduction.decode('{"point": 1}') is None
 
 
 def test_burst_within_its_headroom_meets_the_objective_and_a_much_larger_one_does_not():

@@ -7,7 +7,9 @@ import pytest
 import yaml
 
 from advisor import Options, RecordingSource, Report, analyse
+from advisor.advice.results import upgrade
 from advisor.analysis.fleet import summarise_report
+from tests.advice.built_loads import USELESS, build_advice, build_load, build_queue, build_target, list_figures
 from tests.support import run
 
 BUSY = {
@@ -80,3 +82,43 @@ def test_gain_of_the_upgrade_is_simulated_with_more_workers(data):
     (ready,) = (prediction for prediction in report.predictions if prediction.quantity == "ready_seconds_mean")
     assert (report.advice.upgrade.release, report.advice.concurrency.moves, ready.simulated) == ("1.5", True, True)
     assert ready.then < ready.now / 2
+
+
+@pytest.mark.parametrize(
+    ("present", "is_kuberay", "release"),
+    [
+        ({"version": "1.4.2"}, True, "1.5"),
+        ({"version": "1.4.2", "qps": -1.0}, True, None),
+        ({"version": "1.4.2"}, False, None),
+    ],
+)
+def test_only_kuberay_with_a_limiter_needs_a_release_for_qps(present, is_kuberay, release):
+    found = upgrade.find_qps_release(msgspec.structs.replace(build_target(**present).settings, is_kuberay=is_kuberay))
+    assert (found and found.series) == release
+
+
+@pytest.mark.parametrize(("qps", "is_named"), [(20.0, True), (None, False)])
+def test_upgrade_names_the_fixed_qps_if_that_is_known(qps, is_named):
+    advice = upgrade.upgrade_for_qps(build_advice(qps=300.0), build_target(version="1.4.2", qps=qps))
+    assert (20 in list_figures(advice.upgrade.reason)) is is_named
+
+
+@pytest.mark.parametrize(
+    ("controllers", "rulings", "version", "release"),
+    [
+        pytest.param(["rayjob", "raycluster"], {}, "1.1.1", "1.2", id="out of the flag's reach"),
+        pytest.param(["rayjob"], {}, "1.2.2", None, id="within it"),
+        pytest.param(["raycluster", "rayjob"], {}, "1.1.1", None, id="only the first queue counts"),
+        pytest.param(["rayjob"], {"concurrency": USELESS}, "1.1.1", None, id="workers would not help"),
+        pytest.param([], {}, "1.1.1", None, id="no queue"),
+    ],
+)
+def test_release_for_workers_is_the_first_whose_flag_reaches_the_controller(controllers, rulings, version, release):
+    load, target = build_load(*map(build_queue, controllers), rulings=rulings), build_target(version=version)
+    upgraded = upgrade.find_workers_release(load, target)
+    assert (upgraded and upgraded.settings.version) == release
+    if upgraded:
+        made = upgrade.upgrade_for_workers(
+            build_advice(), build_advice(concurrency=8.0), load, target, upgraded
+        ).upgrade
+        assert (made.release, made.concurrency, made.reason.split()[0]) == (release, 8.0, "rayjob")

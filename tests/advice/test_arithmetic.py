@@ -1,0 +1,131 @@
+"""The figures in the calculations that a user can check."""
+
+import math
+
+import pytest
+
+from advisor.advice.load_model import LoadModel
+from advisor.advice.results.arithmetic import advise_timing, explain_step_back, explain_value
+from advisor.advice.search import Sizing
+from advisor.model.advice import LoadKind
+from tests.advice.built_loads import build_capacity, build_inputs, build_kept, build_load, build_queue, list_figures
+
+CURRENT = Sizing(2.0, 100.0, 0.5)
+WORKERS, QPS, CPU = Sizing(8.0, 100.0, 0.5), Sizing(2.0, 400.0, 0.5), Sizing(2.0, 100.0, 2.0)
+ALL = Sizing(8.0, 400.0, 2.0)
+
+
+def explain(chosen, *queues, kind=LoadKind.RAYJOBS, **fields):
+    kept = build_kept(build_load(*queues, **fields), kind=kind, object_count=60)
+    return explain_value(LoadModel(kept.model, build_inputs(kept), kept), CURRENT, chosen)
+
+
+@pytest.mark.parametrize(
+    ("chosen", "queue", "figures"),
+    [
+        pytest.param(WORKERS, build_queue(utilisation=0.8), [160, 80, 2, 20, 8], id="workers"),
+        pytest.param(WORKERS, build_queue(utilisation=None), [200, 100, 2, 25, 8], id="taken to be always busy"),
+        pytest.param(WORKERS, build_queue(is_short=False), [200, 100, 2, 25, 8], id="without a shortage"),
+        pytest.param(QPS, build_queue(qps=80.0, utilisation=0.5), [8000, 80, 100, 20, 400], id="QPS"),
+        pytest.param(QPS, build_queue(qps=80.0, is_held=True), [8000, 80, 100, 20, 400], id="with held workers"),
+        pytest.param(CPU, build_queue(cpu_cores=0.4, utilisation=0.5, is_held=True), [40, 80, 0.5, 20, 2], id="CPU"),
+        pytest.param(CPU, build_queue(cpu_cores=0.048), [4.8, 9.6, 0.5, 2.4, 2], id="little CPU"),
+        pytest.param(
+            ALL, build_queue(workers=1.0, qps=80.0, cpu_cores=0.1), [8000, 80, 100, 20, 400], id="the tightest"
+        ),
+    ],
+)
+def test_burst_has_its_work_and_the_time_for_it_with_both_values(chosen, queue, figures):
+    """The burst of 60 RayJobs lasted for 100 s."""
+    assert list_figures(explain(chosen, queue)) == [60, *figures]
+
+
+@pytest.mark.parametrize(("left_seconds", "work"), [(300.0, 800), (None, 200)])
+def test_burst_that_has_just_begun_includes_the_work_in_its_queue(left_seconds, work):
+    assert list_figures(explain(WORKERS, build_queue(left_seconds=left_seconds), has_just_begun=True))[1] == work
+
+
+def test_short_queue_is_explained_before_an_earlier_one():
+    assert explain(WORKERS, build_queue("rayjob", is_short=False, workers=1.0), build_queue()) == explain(
+        WORKERS, build_queue()
+    )
+
+
+@pytest.mark.parametrize(
+    ("chosen", "queue", "figures"),
+    [
+        pytest.param(WORKERS, build_queue(), [500, 240, 2, 960, 8], id="reconciles a minute"),
+        pytest.param(WORKERS, build_queue(polled_count=0.0, poll_seconds=3.0), [500, 240, 2, 960, 8], id="no polls"),
+        pytest.param(WORKERS, build_queue("rayjob", polled_count=70.0, poll_seconds=3.0), [70, 10, 500, 3], id="polls"),
+        pytest.param(QPS, build_queue(qps=100.0), [50, 400, 8], id="QPS for each worker"),
+        pytest.param(CPU, build_queue(cpu_cores=0.246), [0.12, 2, 16], id="CPU for each worker"),
+        pytest.param(WORKERS, build_queue(is_held=True), [2], id="held workers have no rate"),
+    ],
+)
+def test_lasting_load_has_its_rate(chosen, queue, figures):
+    """A reconcile takes 500 ms."""
+    assert list_figures(explain(chosen, queue, kind=LoadKind.STEADY)) == figures
+
+
+@pytest.mark.parametrize(
+    ("chosen", "values"),
+    [(WORKERS, ["2 reconcile workers"]), (QPS, ["QPS 50", "QPS 400"]), (CPU, ["0.25 cores", "2 cores"])],
+)
+def test_values_have_the_unit_of_their_setting(chosen, values):
+    text = explain(chosen, build_queue(qps=100.0, cpu_cores=0.5), kind=LoadKind.STEADY)
+    assert all(value in text for value in values)
+
+
+def test_burst_behind_slow_calls_is_explained_by_its_rate():
+    queue = build_queue(waits_for_calls=True)
+    assert explain(WORKERS, queue) == explain(WORKERS, queue, kind=LoadKind.STEADY)
+
+
+@pytest.mark.parametrize(
+    ("chosen", "queues"),
+    [
+        pytest.param(WORKERS, [], id="no queue"),
+        pytest.param(CURRENT, [build_queue()], id="no change"),
+        pytest.param(Sizing(1.0, 100.0, 0.5), [build_queue()], id="a lower value"),
+        pytest.param(QPS, [build_queue()], id="a setting that it did not use"),
+        pytest.param(Sizing(2.0, math.inf, 0.5), [build_queue(qps=80.0)], id="no limit"),
+        pytest.param(WORKERS, [build_queue(work_seconds=0.0)], id="unknown work"),
+    ],
+)
+def test_there_is_no_calculation_without_its_figures(chosen, queues):
+    assert explain(chosen, *queues, kind=LoadKind.STEADY) == ""
+
+
+def test_step_back_divides_the_parallel_writes_by_their_slowdown():
+    assert list_figures(explain_step_back(build_capacity(3.0)))[-3:] == [12, 4, 3]
+
+
+def time_restart(workers, **figures):
+    inputs = build_inputs(episode=build_load(build_queue(**figures)))
+    return advise_timing(Sizing(workers, 100.0, math.inf), inputs)
+
+
+@pytest.mark.parametrize(
+    ("workers", "left_seconds", "seconds"),
+    [
+        pytest.param(8.0, 100.0, [55, 100], id="a restart is quicker"),
+        pytest.param(4.0, 100.0, [80, 100], id="also with twice the workers"),
+        pytest.param(8.0, 40.0, [40], id="it takes as long"),
+        pytest.param(8.0, 20.0, [35], id="waiting is quicker"),
+    ],
+)
+def test_restart_takes_half_a_minute_before_the_backlog_drains_faster(workers, left_seconds, seconds):
+    assert list_figures(time_restart(workers, left_seconds=left_seconds).partition("UTC")[2]) == seconds
+
+
+@pytest.mark.parametrize(
+    ("polled_count", "speedup", "is_timed"), [(70.0, 2.0, False), (70.0, 0.0, True), (None, 2.0, True)]
+)
+def test_backlog_of_too_many_polls_does_not_end_by_itself(polled_count, speedup, is_timed):
+    text = time_restart(8.0, left_seconds=20.0, polled_count=polled_count, steady_speedup=speedup)
+    assert (bool(text), bool(list_figures(text))) == (True, is_timed)
+
+
+@pytest.mark.parametrize(("workers", "left_seconds"), [(8.0, None), (2.0, 100.0), (1.0, 100.0)])
+def test_timing_needs_a_backlog_and_a_gain(workers, left_seconds):
+    assert time_restart(workers, left_seconds=left_seconds) == ""
