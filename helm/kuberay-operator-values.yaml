@@ -1,4 +1,4 @@
-# Values for KubeRay's own chart (kuberay-operator), with which the operator writes the log that the sidecar reads:
+# Values for KubeRay's own chart (kuberay-operator), with which the operator writes the log that the watcher reads:
 #
 #     helm list --all-namespaces --filter kuberay-operator
 #     helm upgrade kuberay-operator kuberay/kuberay-operator --namespace NAMESPACE --version VERSION --reuse-values \
@@ -11,7 +11,7 @@
 logging:
   baseDir: /var/log/kuberay
   fileName: operator.log
-  # The sidecar reads JSON, which is the chart's default from 1.4 on.
+  # The watcher reads JSON, which is the chart's default from 1.4 on.
   fileEncoder: json
   # Up to 11 files of 500 MB are kept; a limit below that evicts the Pod when it is reached.
   sizeLimit: ""

@@ -41,7 +41,7 @@ operator:
   # The operator's name on the service's pages and in its metrics; defaults to NAMESPACE/NAME.
   title: ""
   # Labels of the operator's Pods. If empty, the watcher tries those of KubeRay's chart, its plain manifests and Bitnami's chart, but monitors,
-  # network policies and the sidecar's Service use only app.kubernetes.io/name: kuberay-operator. `kuberay-advisor check` prints the value.
+  # network policies and an injected watcher's Service use only app.kubernetes.io/name: kuberay-operator. `kuberay-advisor check` prints the value.
   selectorLabels: {}
   # Name of the operator's container port with its metrics, for the operator's monitor.
   metricsPortName: http
@@ -73,9 +73,9 @@ serve:
   allowedHosts: []
   # Path below which the Ingress or HTTPRoute serves the pages, such as /advisor; it needs login.proxyTrusted.
   pathPrefix: ""
-  # Whether the service reads the operator through the watcher or the sidecar, whichever is enabled.
+  # Whether the service reads the operator through the watcher, in its own Pod or injected.
   readFromSidecar: true
-  # How often the service stores the watcher's or sidecar's metrics by key and priority; 1s to 10m.
+  # How often the service stores the watcher's metrics by key and priority; 1s to 10m.
   sidecarInterval: 15s
   # Tables of the service's TOML configuration (objective, schedule, store, whatif, notify, login, defaults), and a list of additional
   # operators; see docs/service.md. The tables thresholds, policy, cut_rules and comparison have the settings of docs/settings.md. The
@@ -328,7 +328,7 @@ ingress: {}
 # Alias of serve.persistence, which it overrides.
 persistence: {}
 
-# The watcher: the sidecar program in its own Deployment. It reads the operator's log through the API server.
+# The watcher in its own Deployment. It reads the operator's log through the API server.
 watcher:
   # Whether to install the watcher. It excludes sidecar.enabled, because both export the same metrics.
   enabled: true
@@ -338,10 +338,10 @@ watcher:
   port: 8090
   # Listen address; use "::" if Pods have only IPv6 addresses.
   listenAddress: 0.0.0.0
-  # The login of the watcher, or of the injected sidecar. Without one, every Pod that reaches it can read the names and failure messages of
+  # The login of the watcher, also of an injected one. Without one, every Pod that reaches it can read the names and failure messages of
   # all teams' Ray objects. The service sends the token; probes, checks and /metrics need none.
   login:
-    # Name of an existing Secret with the token; no login if empty. An injected sidecar also needs `inject --login-secret`, and the Secret
+    # Name of an existing Secret with the token; no login if empty. An injected watcher also needs `inject --login-secret`, and the Secret
     # in the operator's namespace.
     existingSecret: ""
     # Key in the Secret.
@@ -498,13 +498,13 @@ sidecar:
   enabled: false
   # The injected container's port, named advisor; it must match --port of `kuberay-advisor inject`.
   port: 8090
-  # The sidecar's headless Service, in the operator's namespace.
+  # The injected watcher's headless Service, in the operator's namespace.
   service:
     # Annotations of the Service.
     annotations: {}
     # Labels of the Service.
     labels: {}
-  # RBAC rules that let the operator's service account list and watch what the sidecar needs.
+  # RBAC rules that let the operator's service account list and watch what an injected watcher needs.
   rbac:
     # Whether to create them. KubeRay's chart does not let the operator read Events or Kueue's Workloads, so image pulls and some reasons
     # are missing without them.
@@ -670,7 +670,7 @@ prometheusRule:
   operatorJob: .*kuberay-operator.*
   # Name of the operator's container.
   operatorContainer: kuberay-operator
-  # Regular expression that matches the scrape jobs of the advisor's service and sidecar; derived from the release's name if empty.
+  # Regular expression that matches the scrape jobs of the advisor's service and watcher; derived from the release's name if empty.
   advisorJob: ""
   # Base URL of the pages in docs/, for runbook_url. Defaults to the service's pages: at its Ingress or HTTPRoute, otherwise at its
   # address in the cluster.
@@ -715,7 +715,7 @@ networkPolicy:
   watcherFrom: []
   # Egress rules.
   egress:
-    # Whether to limit egress to DNS, the API server, the operator, the watcher or sidecar, and the targets below.
+    # Whether to limit egress to DNS, the API server, the operator, the watcher, and the targets below.
     enabled: true
     # DNS servers, as in a policy's to list; empty for any address.
     dnsTo: []
@@ -732,7 +732,7 @@ networkPolicy:
     # Additional egress rules of the watcher.
     watcherExtra: []
 
-# The Pod of `helm test`, which fails unless the watcher or sidecar can read the operator's metrics, log and objects.
+# The Pod of `helm test`, which fails unless the watcher can read the operator's metrics, log and objects.
 tests:
   # Whether to create the test Pod.
   enabled: true

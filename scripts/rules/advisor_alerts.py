@@ -294,7 +294,7 @@ _HEALTH: Final = (
         ),
         runbook=(
             "Its CPU budget is too small for this log. Check the operator's log level, and the chart's "
-            "`watcher.cpuBudget`, or an injected sidecar's --cpu-budget."
+            "`watcher.cpuBudget`, or an injected watcher's --cpu-budget."
         ),
         labels=("cluster", "namespace", "job"),
         need="sidecar",
@@ -314,7 +314,7 @@ _HEALTH: Final = (
             "time is only estimated from metrics."
         ),
         runbook=(
-            "Set the chart's `watcher.resources.requests.cpu=1`, and no CPU limit below that. For an injected sidecar, "
+            "Set the chart's `watcher.resources.requests.cpu=1`, and no CPU limit below that. For an injected watcher, "
             "use `inject --cpu=1`."
         ),
         labels=("cluster", "namespace", "job"),

@@ -209,7 +209,7 @@ def read_record(deployment: Manifest) -> Record | None:
     text = get_scalar(deployment.node, "spec", "template", "metadata", "annotations", ANNOTATION)
     if text is None:
         return None
-    hint = "remove the sidecar with the release that added it, or by hand"
+    hint = "remove the watcher with the release that added it, or by hand"
     try:
         record = msgspec.json.decode(text, type=Record)
     except msgspec.DecodeError as error:

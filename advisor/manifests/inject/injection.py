@@ -106,7 +106,7 @@ def remove(text: str, options: Options) -> InjectionResult:
 
 
 def _make_unsafe_error(deployment: Manifest) -> InputFormatError:
-    problem = "is written in a form in which the sidecar cannot be added and removed safely"
+    problem = "is written in a form in which the watcher cannot be added and removed safely"
     return InputFormatError(f"the Deployment {deployment.title} {problem}", hint=REWRITE_HINT)
 
 
@@ -124,7 +124,7 @@ def _reject_conflicts(operator: FoundOperator, options: Options) -> None:
             name = get_scalar(port, "name")
             if number == str(options.port) or name == PORT_NAME:
                 raise SettingsError(
-                    f"the Deployment {deployment.title} already uses port {number} ({name}), which the sidecar needs",
+                    f"the Deployment {deployment.title} already uses port {number} ({name}), which the watcher needs",
                     hint="choose another with --port" if name != PORT_NAME else "rename it",
                 )
 
@@ -357,8 +357,8 @@ def _describe_container(record: Record, plan: LogPlan, workload: Workload, optio
     if options.login_secret is not None:
         yield Change(
             f"{_POD_PATH}.volumes",
-            f"the Secret {options.login_secret} as {LOGIN_VOLUME}, mounted only in the sidecar",
-            "requests and recordings need its token; if it is missing, the operator still starts, and the sidecar "
+            f"the Secret {options.login_secret} as {LOGIN_VOLUME}, mounted only in the watcher",
+            "requests and recordings need its token; if it is missing, the operator still starts, and the watcher "
             "refuses everybody",
         )
     own = {"runAsUser": workload.user, "runAsGroup": workload.group}
@@ -384,7 +384,7 @@ def _describe_log(record: Record, path: str) -> Iterator[Change]:
         )
     if record.mount:
         yield Change(
-            f"{record.container}.volumeMounts", record.mount, "the operator writes its log there for the sidecar"
+            f"{record.container}.volumeMounts", record.mount, "the operator writes its log there for the watcher"
         )
     if record.argument:
         yield Change(

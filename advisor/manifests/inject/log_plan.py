@@ -196,7 +196,7 @@ def plan_log(found: FoundOperator, workload: Workload, manifests: list[Manifest]
         configuration, path = None, workload.flags.get("log-file-path")
         if path == "":
             raise SettingsError(
-                "the operator has an empty --log-file-path, which would override the one that the sidecar needs",
+                "the operator has an empty --log-file-path, which would override the one that the watcher needs",
                 hint="remove that argument, or set " + _VALUES,
             )
     elif (configuration := find_configuration(file, workload, found.deployment, manifests)) is not None:
@@ -233,7 +233,7 @@ def _plan_mount(workload: Workload, path: str, *, is_new: bool) -> tuple[Log, st
     if mount is not None:
         if mount.sub_path_expression is not None:
             raise SettingsError(
-                f"the log's volume {mount.volume} is mounted with subPathExpr, which the sidecar cannot use"
+                f"the log's volume {mount.volume} is mounted with subPathExpr, which the watcher cannot use"
             )
         volume = workload.volume(mount.volume)
         if mount.read_only or (volume is not None and volume.kind in _READ_ONLY_KINDS):
@@ -268,9 +268,9 @@ def _list_warnings(workload: Workload, log: Log, options: Options) -> Iterator[s
     if get_verbosity(workload.flags) >= VERBOSE_LEVEL:
         yield (
             f"in KubeRay {QUEUE_DUMP_RACE.releases}, {QUEUE_DUMP_RACE.summary} ({QUEUE_DUMP_RACE.link}); "
-            "the sidecar does not need that level, since the log file stays at info level"
+            "the watcher does not need that level, since the log file stays at info level"
         )
     if workload.root:
-        yield "the operator runs as root, so the sidecar must too, to read the log"
+        yield "the operator runs as root, so the watcher must too, to read the log"
     if workload.host_network:
         yield f"the Pod uses the node's network, so port {options.port} must be free on the node"

@@ -325,7 +325,7 @@ def _read_flags(command: list[str], args: list[str]) -> dict[str, str]:
     if is_started_indirectly(tuple(command)):
         raise SettingsError(
             f"the operator is started through {' '.join(command[:2])}, which may not pass arguments on",
-            hint="start it directly, or add the sidecar by hand: `kuberay-advisor docs install what-inject-changes`",
+            hint="start it directly, or add the watcher by hand: `kuberay-advisor docs install what-inject-changes`",
         )
     return flag_values((*command[1:], *args))
 

@@ -68,7 +68,7 @@ def _find_container_slot(deployment: Place, container: Place, objects: Sequence[
         is_patch = not deployment.get("spec", "selector")
         slot = replace(make_field_slot(container.at("resources", "limits", LIMITS[setting])), has_default=is_patch)
         if setting == "cpu_cores" and _SIDECAR_FLAG in str(deployment.get(*CONTAINERS)):
-            return replace(slot, note=f"The sidecar's {_SIDECAR_FLAG} still has the old limit: run inject again.")
+            return replace(slot, note=f"The watcher's {_SIDECAR_FLAG} still has the old limit: run inject again.")
         return slot
     arguments, args = [*list_command_flags(container), *container.list_items("args")], container.at("args")
     if find_flag_slot(arguments, "--config"):

@@ -1,4 +1,4 @@
-# KubeRay's operator with the sidecar, for Argo CD: the path of an Application, with this folder's component beside it.
+# KubeRay's operator with the watcher, for Argo CD: the path of an Application, with this folder's component beside it.
 # The Application needs the sync option ServerSideApply=true for KubeRay's CRDs; see application.yaml.
 #
 # Argo CD lets kustomize read charts with `kustomize.buildOptions: --enable-helm` in its ConfigMap argocd-cm:

@@ -1,4 +1,4 @@
-# KubeRay's operator with the sidecar, for Flux, whose post-renderers are kustomize patches:
+# KubeRay's operator with the watcher, for Flux, whose post-renderers are kustomize patches:
 # https://fluxcd.io/flux/components/helm/helmreleases/#post-renderers
 apiVersion: source.toolkit.fluxcd.io/v1
 kind: HelmRepository

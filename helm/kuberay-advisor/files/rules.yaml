@@ -948,7 +948,7 @@ groups:
         annotations:
           summary: The watcher is falling behind the operator's log.
           description: '{{ $labels.job }} in {{ $labels.namespace }} is {{ $value | humanizeDuration }} behind. Its metrics about keys are delayed but complete.'
-          runbook: Its CPU budget is too small for this log. Check the operator's log level, and the chart's `watcher.cpuBudget`, or an injected sidecar's --cpu-budget.
+          runbook: Its CPU budget is too small for this log. Check the operator's log level, and the chart's `watcher.cpuBudget`, or an injected watcher's --cpu-budget.
           runbook_url: '@RUNBOOKS@/alerts.md#kuberaysidecarbehind'
       - alert: KubeRaySidecarShortOfCpu
         expr: max by (cluster, namespace, job) (increase(kuberay_advisor_sidecar_behind_seconds_total[30m])) >= 60
@@ -958,7 +958,7 @@ groups:
         annotations:
           summary: The watcher cannot keep up with the changes of objects.
           description: '{{ $labels.job }} in {{ $labels.namespace }} was behind for {{ $value | humanizeDuration }} within half an hour. The operator delay of that time is only estimated from metrics.'
-          runbook: Set the chart's `watcher.resources.requests.cpu=1`, and no CPU limit below that. For an injected sidecar, use `inject --cpu=1`.
+          runbook: Set the chart's `watcher.resources.requests.cpu=1`, and no CPU limit below that. For an injected watcher, use `inject --cpu=1`.
           runbook_url: '@RUNBOOKS@/alerts.md#kuberaysidecarshortofcpu'
       - alert: KubeRaySidecarShortOfMemory
         expr: min by (cluster, namespace, job) (kuberay_advisor_sidecar_memory_share) < 1
