@@ -1,4 +1,4 @@
-"""Write the generated pages and the JSON Schema, or check that they are up to date.
+"""Write the generated pages and the JSON Schemas, or check that they are up to date.
 
 Run ``python -m scripts.generate_docs`` from the root of the repository; ``--check`` only fails on stale files.
 """
@@ -6,7 +6,6 @@ Run ``python -m scripts.generate_docs`` from the root of the repository; ``--che
 import argparse
 import ast
 import inspect
-import json
 import math
 import sys
 from collections.abc import Iterator, Sequence
@@ -16,7 +15,6 @@ import click
 import msgspec
 
 from advisor.analysis import Options
-from advisor.analysis.whatif.rendering import whatif_schema
 from advisor.cli.commands import cli
 from advisor.diagnosis.findings import RULES
 from advisor.knowledge.metrics.catalogue import METRICS, render_markdown
@@ -24,15 +22,8 @@ from advisor.knowledge.profiles import PROFILES
 from advisor.reasons.kinds import PAGES
 from advisor.reasons.matching import list_patterns
 from advisor.report.documents.reference_text import profile_row, render_finding_page
-from advisor.report.rendering.json_report import (
-    check_schema,
-    comparison_schema,
-    fleet_schema,
-    report_schema,
-    why_schema,
-)
 from advisor.sidecar.export.metric_families import EXPOSED, Exposed, Section
-from scripts import conformance, diagrams, licences, stories
+from scripts import conformance, diagrams, licences, schemas, stories
 from scripts.dashboards import page as dashboards
 from scripts.rules import page as alerts
 from scripts.writing import write_files
@@ -128,12 +119,7 @@ def pages() -> Iterator[tuple[str, str]]:
     yield "docs/dashboards.md", dashboards.page()
     yield "docs/licences.md", licences.page()
     yield from diagrams.diagrams()
-    yield "advisor/schemas/report-v1.schema.json", json.dumps(report_schema(), indent=1) + "\n"
-    yield "advisor/schemas/comparison-v1.schema.json", json.dumps(comparison_schema(), indent=1) + "\n"
-    yield "advisor/schemas/fleet-v1.schema.json", json.dumps(fleet_schema(), indent=1) + "\n"
-    yield "advisor/schemas/why-v1.schema.json", json.dumps(why_schema(), indent=1) + "\n"
-    yield "advisor/schemas/check-v1.schema.json", json.dumps(check_schema(), indent=1) + "\n"
-    yield "advisor/schemas/whatif-v1.schema.json", json.dumps(whatif_schema(), indent=1) + "\n"
+    yield from schemas.list_schemas()
 
 
 def _index() -> str:
@@ -247,7 +233,7 @@ def _series_row(one: Exposed) -> str:
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Write or check all files; return 1 if ``--check`` finds a missing or stale one."""
-    parser = argparse.ArgumentParser(description="Write the generated pages and the JSON Schema.")
+    parser = argparse.ArgumentParser(description="Write the generated pages and the JSON Schemas.")
     parser.add_argument("--check", action="store_true", help="change nothing; fail when something is stale")
     check = parser.parse_args(arguments).check
     stale = write_files(pages(), ROOT, check=check)

@@ -326,7 +326,9 @@ class DelayCurve(msgspec.Struct, frozen=True, kw_only=True):
     current: float
     recommended: float
     others: dict[str, float]  # the recommended values of the other settings, which all points assume
-    points: tuple[CurvePoint, ...]  # in rising order; they include the present and the recommended value
+    # In rising order; they include the present and the recommended value. Only the interval at the recommended value
+    # comes from drawn runs; the others are moved with the curve.
+    points: tuple[CurvePoint, ...]
     measured: tuple[MeasuredDelay, ...] = ()
     allowed_seconds: float  # what the objective allows the load's median request
     is_simulated: bool
@@ -350,8 +352,8 @@ class RecommendationState(enum.StrEnum):
 class Status(enum.StrEnum):
     """What a recommendation asks for."""
 
-    CHANGE = "change"
-    SUFFICES = "suffices"  # the present settings meet the objective on all loads
+    CHANGE = "change"  # apply the advice, or an offer
+    SUFFICES = "suffices"  # the present settings meet the objective on all loads, or are expected to
     NEAREST = "nearest"  # they do not, but nothing shows that other settings would come nearer
     PENDING = "pending"  # a setting is too low, and the data lacks what its value follows from
     UNKNOWN = "unknown"  # no load has been seen, or metrics leave open whether one was late

@@ -190,7 +190,7 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     delay_seconds: float
     longest_seconds: float
     high_seconds: float | None = None
-    request_count: int | None = None
+    request_count: int | None = None  # of its late requests
     total_seconds: float | None = None  # the operator delay of all its late requests: what it cost
     waiting_count: int = 0  # late requests that still wait
     kinds: tuple[RequestCount, ...] = ()  # late requests by kind, the commonest first

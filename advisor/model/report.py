@@ -61,7 +61,7 @@ class Figure(msgspec.Struct, frozen=True, kw_only=True):
 
     value: float
     unit: str
-    quality: str
+    quality: str  # exact, estimated or lower_bound
     origin: str
     low: float | None = None
     high: float | None = None
@@ -80,7 +80,7 @@ class EpisodeReport(msgspec.Struct, frozen=True, kw_only=True):
     episode: Episode
     findings: tuple[Finding, ...]
     lost_seconds: float
-    is_verdict: bool
+    is_verdict: bool  # whether it is the main episode, which the report's figures are about
 
 
 class ProfileUsed(msgspec.Struct, frozen=True, kw_only=True):
@@ -100,7 +100,7 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
 
     schema: Literal["kuberay-advisor/report/v1"] = "kuberay-advisor/report/v1"
     operator: str
-    verdict: str
+    verdict: str  # the headline, in one sentence
     source: SourceInfo
     findings: tuple[Finding, ...]
     advice: Advice
@@ -109,10 +109,12 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
     missing: tuple[MissingFigure, ...]
     episodes: tuple[EpisodeReport, ...]
     settings: Settings
-    keys: tuple[KeyLoad, ...]
+    keys: tuple[KeyLoad, ...]  # the objects that use most of the reconcile workers' time
     namespaces: tuple[NamespaceLoad, ...]
     timeline: Timeline | None = None  # None if the input has no samples over time
-    delay_timeline: Timeline | None = None  # the operator delay; None if it was not measured
+    # The operator delay: `delay_seconds_median` and `delay_seconds_peak` of the requests that waited, or from metrics
+    # `delay_seconds_low` and `delay_seconds_high`. None if it was not measured.
+    delay_timeline: Timeline | None = None
     starts: tuple[ClusterStart, ...] = ()  # the slowest starts of RayClusters in the whole observation
     unready: UnreadyClusters = UnreadyClusters()  # at the end of the whole observation
     profile: ProfileUsed | None = None  # None in reports of older versions without profiles, which are about KubeRay

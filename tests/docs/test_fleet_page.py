@@ -10,14 +10,13 @@ from advisor.cli import entry
 from advisor.cli.analyzing.fleet_command import ALL_FAILED
 from advisor.cli.entry import FOUND
 from advisor.cli.options.fleet_options import fleet_options
-from advisor.model.results import fleet
 from advisor.report.documents.fleet import HEADS
 from advisor.sources import fleet_file
 from advisor.sources.fleet_file import read_fleet
 from tests.docs.pages import read_section
 from tests.support import ROOT
 
-PAGE: Final = read_section("formats", "fleet-file") + read_section("formats", "fleet-summary")
+PAGE: Final = read_section("formats", "fleet-file")
 USAGE: Final = read_section("analyze", "many-operators")
 EXAMPLE: Final = (ROOT / "advisor/examples/fleet-with-every-key.yaml").read_text(encoding="utf-8")
 SECTIONS: Final[dict[str, type[msgspec.Struct]]] = {
@@ -66,12 +65,8 @@ def test_documented_defaults_match_the_code() -> None:
     assert yaml.safe_load(EXAMPLE)["schema"] == fleet_file.SCHEMA
 
 
-def test_result_keys_and_columns_are_documented() -> None:
-    for kind in (fleet.Fleet, fleet.FleetOperator, fleet.FleetVerdict, fleet.FleetFailure, fleet.FleetKnob):
-        for field in kind.__struct_fields__:
-            assert f"`{field}`" in PAGE, f"{kind.__name__}.{field}"
+def test_columns_of_the_summary_are_documented() -> None:
     assert [head for head in HEADS if head not in USAGE] == []
-    assert f"`{fleet.SCHEMA}`" in PAGE
 
 
 def test_exit_codes_and_options_are_documented() -> None:

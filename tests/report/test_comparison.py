@@ -13,7 +13,7 @@ from advisor.analysis.options import ComparisonRules
 from advisor.model.finding import FindingCode
 from advisor.model.results.comparison import Comparison
 from advisor.report.documents.comparison import make_comparison_document
-from advisor.report.rendering.json_report import comparison_schema, format_json
+from advisor.report.rendering.json_report import format_json
 from advisor.report.rendering.text_renderer import print_document
 from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.report_examples import CONTROLLER, DEMAND, EXAMPLE, after_ten, example, make_example
@@ -135,10 +135,6 @@ def test_json_matches_schema_and_round_trips(worked: Comparison, refused: Compar
     for comparison in (worked, refused):
         jsonschema.validate(json.loads(format_json(comparison)), schema)
         assert msgspec.json.decode(format_json(comparison), type=Comparison) == comparison
-
-
-def test_published_schema_matches_the_code() -> None:
-    assert json.loads(SCHEMA.read_text(encoding="utf-8")) == json.loads(json.dumps(comparison_schema()))
 
 
 def test_json_has_the_promised_keys(worked: Comparison) -> None:

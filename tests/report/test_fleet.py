@@ -14,7 +14,7 @@ from advisor.model.finding import FindingCode, Severity
 from advisor.model.formatting import format_age
 from advisor.model.results.fleet import Fleet
 from advisor.report.documents.fleet import HEADS, make_cells, make_fleet_document, summarise_fleet
-from advisor.report.rendering.json_report import fleet_schema, render_fleet_json
+from advisor.report.rendering.json_report import render_fleet_json
 from advisor.report.rendering.text_renderer import print_document
 from tests.messages import Mentions
 from tests.report.fleet_examples import BEGAN, DOWN, analysed, example, failed, verdict
@@ -36,7 +36,6 @@ def test_json_matches_golden_and_schema(golden: Golden) -> None:
     text = render_fleet_json(example())
     golden.check("fleet/example.json", text)
     published = json.loads((ROOT / "advisor" / "schemas" / "fleet-v1.schema.json").read_text(encoding="utf-8"))
-    assert published == json.loads(json.dumps(fleet_schema()))
     jsonschema.validate(json.loads(text), published)
     assert msgspec.json.decode(text, type=Fleet) == example()
     assert sum('"name":' in line for line in text.splitlines()) == 13

@@ -15,7 +15,7 @@ from advisor.model.inputs.source_data import ReadNote
 from advisor.model.report import Report
 from advisor.report.documents.reference_text import render_finding_page
 from advisor.report.documents.report import make_report_document
-from advisor.report.rendering.json_report import render_json, report_schema
+from advisor.report.rendering.json_report import render_json
 from advisor.report.rendering.text_renderer import print_document
 from advisor.sources.recordings.recording import RecordingSource
 from tests.messages import Mentions
@@ -86,11 +86,6 @@ def test_json_has_the_promised_keys(example: Report) -> None:
     for name in ("concurrency", "qps", "burst", "cpu_cores", "memory_bytes"):
         assert set(document["advice"][name]) == {"direction", "current", "value", "reason"}
     assert set(document["missing"][0]) == {"name", "reason"}
-
-
-def test_published_schema_matches_the_code() -> None:
-    published = json.loads((ROOT / "advisor" / "schemas" / "report-v1.schema.json").read_text(encoding="utf-8"))
-    assert published == json.loads(json.dumps(report_schema()))
 
 
 @pytest.mark.parametrize("rule", RULES, ids=lambda rule: rule.code.value)

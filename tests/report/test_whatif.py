@@ -11,7 +11,7 @@ import pytest
 from rich.console import Console
 
 from advisor.analysis.whatif.charts import draw_heat_maps
-from advisor.analysis.whatif.rendering import make_whatif_document, whatif_schema
+from advisor.analysis.whatif.rendering import make_whatif_document
 from advisor.analysis.whatif.wording import describe_load, format_interval, make_rows, summarise_result
 from advisor.model.results.whatif import BestSettings, Interval, LoadSummary, WhatIf
 from advisor.report.rendering.json_report import format_json
@@ -47,7 +47,6 @@ def test_json_matches_golden_and_schema(golden: Golden) -> None:
     text = format_json(example())
     golden.check("whatif/example.json", text)
     published = json.loads((ROOT / "advisor" / "schemas" / "whatif-v1.schema.json").read_text(encoding="utf-8"))
-    assert published == whatif_schema()
     jsonschema.validate(json.loads(text), published)
     assert msgspec.json.decode(text, type=WhatIf) == example()
 

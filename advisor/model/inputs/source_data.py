@@ -219,20 +219,20 @@ class RayDetails(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 class ObjectChange(msgspec.Struct, frozen=True, kw_only=True):
     """One observed change of one object; ``event`` is ADDED, MODIFIED, DELETED or EXISTING."""
 
-    t: float
-    event: str
-    kind: str
+    t: float  # Unix time at which the change was seen
+    event: str  # EXISTING is for an object that was there when the recording began
+    kind: str  # RayCluster, RayJob, RayService, Pod, Workload, or Operator for a Pod of the operator
     namespace: str
     name: str
-    state: str | None = None
-    desired: int | None = None
+    state: str | None = None  # of a Ray object, from its status
+    desired: int | None = None  # worker Pods that a RayCluster's status asks for
     ready_workers: int | None = None
     generation: int | None = None
-    observed: int | None = None
-    phase: str | None = None
-    ready: bool | None = None
-    cluster: str | None = None
-    node_type: str | None = None
+    observed: int | None = None  # status.observedGeneration
+    phase: str | None = None  # of a Pod
+    ready: bool | None = None  # of a Pod
+    cluster: str | None = None  # the RayCluster of a Pod
+    node_type: str | None = None  # of a Pod: head or worker
     pod_start: PodStart | None = None
     created_at: float | None = None
     """Unix time at which the object was created."""
@@ -270,8 +270,8 @@ class Setup(msgspec.Struct, frozen=True, kw_only=True):
 
     version: str | None = None
     args: tuple[str, ...] = ()
-    start: float | None = None
-    end: float | None = None
+    start: float | None = None  # Unix time
+    end: float | None = None  # Unix time
     profile: str | None = None
     configuration: dict[str, float] | None = None
     namespace: str | None = None
@@ -279,11 +279,11 @@ class Setup(msgspec.Struct, frozen=True, kw_only=True):
     container: str | None = None
     installer: Installer | None = None
     has_live_log: bool = False
-    container_index: int | None = None
+    container_index: int | None = None  # position of the operator's container in its Pod
     command_length: int | None = None  # words of ``args`` that are the container's ``command``
-    has_sidecar: bool | None = None  # True if the advisor's sidecar was seen in its Pod
+    has_sidecar: bool | None = None  # True if an injected watcher was seen in its Pod
     switches: dict[str, bool] | None = None  # the environment variables that decide a step, as far as they are known
-    unwatched: tuple[tuple[float, float], ...] = ()  # start and end of the times for which a sidecar has no requests
+    unwatched: tuple[tuple[float, float], ...] = ()  # start and end of the times for which a watcher has no requests
 
     @property
     def is_stated(self) -> bool:

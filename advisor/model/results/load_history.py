@@ -45,7 +45,7 @@ class KeyPast(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 class OtherPast(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """Sum of all keys of a controller without series of their own.
 
-    ``largest_busy_seconds`` is the upper bound for each of them since the sidecar started. ``unattributed_seconds`` is
+    ``largest_busy_seconds`` is the upper bound for each of them since the watcher started. ``unattributed_seconds`` is
     reconcile time without log lines, which may belong to any key. Both are null if unknown.
     """
 
@@ -60,7 +60,7 @@ class OtherPast(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
 
 class NamespacePast(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """One namespace. The busy time is that of all its keys, if the sidecar counts it; the rest is of its top keys."""
+    """One namespace. The busy time is that of all its keys, if the watcher counts it; the rest is of its top keys."""
 
     namespace: str
     keys: int
@@ -76,7 +76,7 @@ class KeyHistory(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
     ``window`` is from the first to the last scrape. ``bounds`` are Unix seconds; interval i of ``shares`` and ``rates``
     is between bounds i and i + 1. ``keys_left_out`` is the number of keys with series that are not in ``keys``, but in
-    all sums. ``log_lag_seconds`` is the sidecar's delay behind the log at the last scrape, ``series_dropped`` the
+    all sums. ``log_lag_seconds`` is the watcher's delay behind the log at the last scrape, ``series_dropped`` the
     number of series that it omitted.
     """
 
@@ -144,7 +144,7 @@ class PriorityPast(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 class ControllerPriorities(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """The queue of one controller: its priorities, the highest first, and the mean wait.
 
-    ``origin`` is the source of the figures: the operator, or the sidecar's model of its queue. An operator in
+    ``origin`` is the source of the figures: the operator, or the watcher's model of its queue. An operator in
     Prometheus has no ``priorities``. ``limits`` has the number of workers in each interval, if the source shows it.
     """
 

@@ -50,7 +50,7 @@ class Progress(msgspec.Struct, kw_only=True, omit_defaults=True):
     """Where a follower stands, in Unix seconds by the source's clock. It is stored, so new fields need a default."""
 
     observed: list[Window] = []  # the last hours
-    answered_at: float = 0.0  # the time of a sidecar's last list of requests
+    answered_at: float = 0.0  # the time of a watcher's last list of requests
     watched_since: float = 0.0  # its `observed_since`
     estimated_until: float = 0.0  # up to here, estimates are settled or not needed
     estimated_waits: list[LateWait] = []  # after that
@@ -118,7 +118,7 @@ class Follower:
 
     @property
     def answered_at(self) -> float:
-        """The time from which it needs a sidecar's requests."""
+        """The time from which it needs a watcher's requests."""
         return self._progress.answered_at
 
     @property
@@ -139,7 +139,7 @@ class Follower:
         return min((self.observed_until - CONTEXT_SECONDS, *begins))
 
     def add_requests(self, recent: RecentRequests) -> Entry:
-        """Take a sidecar's answer to the question for its requests since `answered_at`."""
+        """Take a watcher's answer to the question for its requests since `answered_at`."""
         progress, now, counter = self._progress, recent.time, IntervalCounter()
         if (entry := self._follow_clock(now)) is not None:
             return entry

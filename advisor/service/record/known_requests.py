@@ -1,4 +1,4 @@
-"""The recent requests of one operator, joined from a sidecar's answers and across its restarts.
+"""The recent requests of one operator, joined from a watcher's answers and across its restarts.
 
 A sidecar keeps its requests in memory. After a restart it finds the open ones again, but not how long they have waited
 or why. An outage would then seem to end and begin anew. So the service keeps each request's earlier turns and its
@@ -20,12 +20,12 @@ from advisor.sources.recordings.sidecar import RecentRequests
 
 
 class KnownRequest(msgspec.Struct, frozen=True, omit_defaults=True):
-    """A request as a sidecar last reported it, with what only the service knows of it."""
+    """A request as a watcher last reported it, with what only the service knows of it."""
 
     reported: Request
     is_open: bool = True  # it was in the last answer
-    earlier_turns: tuple[tuple[float, float], ...] = ()  # that a sidecar has forgotten in a restart
-    inherited_at: float | None = None  # a restart, since which the sidecar has had no evidence on its wait
+    earlier_turns: tuple[tuple[float, float], ...] = ()  # that a watcher has forgotten in a restart
+    inherited_at: float | None = None  # a restart, since which the watcher has had no evidence on its wait
     judged_since: float | None = None  # the start of a late wait that no longer matters for incidents
 
     @property
@@ -71,7 +71,7 @@ class KnownRequest(msgspec.Struct, frozen=True, omit_defaults=True):
         return replace(self, reported=found, earlier_turns=earlier_turns, inherited_at=inherited_at)
 
     def close(self, seen_at: float, *, is_restart: bool) -> "KnownRequest":
-        """End it. Its last wait counts as far as it was seen, unless the sidecar has taken it back."""
+        """End it. Its last wait counts as far as it was seen, unless the watcher has taken it back."""
         is_lost = is_restart or self.inherited_at is not None
         turns = self.request.list_turns(seen_at) if is_lost else self.earlier_turns
         return replace(self, reported=replace(self.reported, waiting_since=None), earlier_turns=turns, is_open=False)
@@ -86,7 +86,7 @@ class KnownRequests:
         self._changes: dict[int, KnownRequest | None] = {}
 
     def add_answer(self, recent: RecentRequests, seen_at: float, watched_since: float) -> list[Request]:
-        """Take a sidecar's answer, and return the requests that it no longer has.
+        """Take a watcher's answer, and return the requests that it no longer has.
 
         ``seen_at`` and ``watched_since`` are the `time` and `observed_since` of the answer before.
         """

@@ -67,11 +67,11 @@ class Leadership(msgspec.Struct, frozen=True):
 
 
 class RecentRequests(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """Requests to the operator that a sidecar knows, with times in Unix seconds by its clock.
+    """Requests to the operator that a watcher knows, with times in Unix seconds by its clock.
 
     ``requests`` has those that have finished since the time that was asked for, then all open ones. An open one comes
     again in each answer, with the same identity. No request that has finished after
-    ``observed_since`` is missing from the sidecar's history.
+    ``observed_since`` is missing from the watcher's history.
     """
 
     time: float
