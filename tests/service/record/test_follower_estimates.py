@@ -85,11 +85,12 @@ def test_metrics_are_needed_from_a_back_off_before_the_end_and_from_before_an_ou
     [
         ("", [(10_000.0, 10_121.0)], [(10_000, 10_200, 10_200)]),
         ("", [(10_000.0, 10_120.0)], None),
+        ("", [(9000.0, 9100.0)], None),
         ("", [], None),
         ("refused", [(10_000.0, 10_200.0)], None),
         ("refused", [(10_400.0, 10_500.0)], [(10_000, 10_500, None)]),
     ],
-    ids=["shown", "only its first part", "not shown", "retries may wait", "goes on"],
+    ids=["shown", "only its first part", "only an earlier one", "not shown", "retries may wait", "goes on"],
 )
 def test_metrics_end_an_incident_of_requests_only_if_they_have_shown_it(quote, waits, times):
     follower = Follower("eu", OBJECTIVE, last=replace(ONGOING, request_count=9, quote=quote))

@@ -128,6 +128,36 @@ def test_percentile_is_never_above_the_longest_delay():
     assert replace(interval, longest_seconds=9.0).make_delay(OBJECTIVE).median_seconds > 3.0
 
 
+def test_delay_below_a_second_has_a_bucket_of_its_own():
+    (interval,) = by_start(count(*(make_request((0.0, seconds)) for seconds in (0.25, 0.25, 4.0)))).values()
+    assert interval.make_delay(OBJECTIVE).median_seconds == 0.25
+
+
+@pytest.mark.parametrize(
+    ("ends", "since", "request_count"),
+    [((), None, 4), ((20.0,), 30.0, 2), ((5.0, 35.0), 45.0, 1)],
+    ids=["never changed", "within an interval", "twice"],
+)
+def test_figures_begin_after_the_last_interval_that_another_objective_has_judged(ends, since, request_count):
+    counter = IntervalCounter()
+    for end in ends:
+        counter.add_request(make_request((0.0, end)), 60.0, Objective(delay_seconds=30.0))
+    for end in (10.0, 25.0, 40.0, 55.0):
+        counter.add_request(make_request((0.0, end)), 60.0, OBJECTIVE)
+    chart = intervals.make_chart(range(0, 60, 15), by_start(counter), ())
+    history = intervals.make_history(chart, by_start(counter), OBJECTIVE)
+    assert (history.objective_since, history.delay.request_count) == (since, request_count)
+
+
+def test_estimate_of_a_part_of_a_second_counts_and_a_later_wait_does_not_show_in_it():
+    counter = IntervalCounter()
+    late = [LateWait(since, 99.0, 50.0, 10.0, is_waiting=False) for since in (14.0, 40.0)]
+    counter.add_estimates(Window(10.0, 10.5), late, [DelayRange(Window(20.0, 25.0), 3.0, 4.0)], OBJECTIVE)
+    assert [(row.interval.estimated_seconds, row.interval.high_seconds) for row in counter.list_rows()] == [
+        (0.5, 0)
+    ] * 4
+
+
 def make_windows(*bounds):
     return [Window(*own) for own in bounds]
 
@@ -137,4 +167,5 @@ def test_windows_are_joined_clipped_and_inverted():
     joined = join_windows(windows)
     assert joined == make_windows((0, 20), (50, 70), (90, 95))
     assert clip_windows(joined, 19.5, 90) == make_windows((19.5, 20), (50, 70))
+    assert clip_windows(joined, 30, 40) == []
     assert list_gaps(windows, Window(5, 80)) == make_windows((20, 50), (70, 80))

@@ -38,6 +38,7 @@ def list_times(requests):
         (replace(FOUND, step="submit"), (((100.0, 200.0),), 300.0)),
         (replace(FOUND, step="allow"), (((100.0, 200.0),), 300.0)),
         (replace(FOUND, turns=((300.0, 305.0),), waiting_since=308.0), (((100.0, 305.0),), 308.0)),
+        (replace(FOUND, turns=((300.0, 305.0),), waiting_since=None), (((100.0, 305.0),), None)),
         (UNEXPLAINED, ((), 100.0)),
         (replace(UNEXPLAINED, blame=Blame.TEAM), (((100.0, 200.0),), None)),
     ],
@@ -69,6 +70,22 @@ def test_earlier_blame_holds_until_the_next_retry_was_due(seconds, is_kept):
 def test_wait_of_a_vanished_request_counts_only_if_its_watcher_has_not_taken_it_back(answers, turns):
     closed, still_open = follow((200.0, 0.0, WAITING), *answers)
     assert (list_times(closed), still_open) == ([(turns, None)], [])
+
+
+def test_older_watcher_that_answers_again_has_not_seen_the_begin_either():
+    closed, _ = follow((200.0, 180.0, WAITING), (300.0, 150.0))
+    assert list_times(closed) == [(((100.0, 200.0),), None)]
+
+
+def test_gap_of_a_restart_belongs_to_the_present_wait_and_not_to_an_earlier_turn():
+    _, (request,) = follow((200.0, 0.0, replace(SERVED, waiting_since=180.0)), (310.0, 300.0, FOUND))
+    assert list_times([request]) == [(SERVED.turns, 180.0)]
+
+
+def test_of_two_requests_on_one_topic_the_later_one_goes_on_after_a_restart():
+    earlier = replace(WAITING, key="0", waiting_since=50.0)
+    closed, still_open = follow((200.0, 0.0, earlier, WAITING), (310.0, 300.0, FOUND))
+    assert (list_times(closed), still_open) == ([(((50.0, 200.0),), None)], [replace(FOUND, waiting_since=100.0)])
 
 
 def test_watcher_that_began_during_a_wait_has_restarted_only_once():

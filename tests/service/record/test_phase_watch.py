@@ -11,6 +11,11 @@ from advisor.model.signal import Window
 from advisor.service.record.phase_watch import PhaseWatch
 
 DELAY = Delay(objective=Objective(), origin=DelayOrigin.REQUESTS, met_ratio=0.0)
+QUEUE = IncidentPhase(since=0.0, until=0.0, cause=FindingCode.WORKERS_SATURATED)
+
+
+def make_measure(now, count_flow=lambda _: Flow(), **changed):
+    return Measure(DELAY, now, (), lambda *_: 0.0, has_enough_data=True, count_flow=count_flow, **changed)
 
 
 def list_analyses(*, kind=PhaseKind.QUEUE, cause=FindingCode.WORKERS_SATURATED, served=lambda _: 30, **after_300):
@@ -20,16 +25,8 @@ def list_analyses(*, kind=PhaseKind.QUEUE, cause=FindingCode.WORKERS_SATURATED, 
     for now in range(30, 600, 15):
         changed = after_300 if now >= 300 else {}
         flow = Flow(50, served(now), failure_count=changed.get("failures_per_second", 0) * now)
-        measure = Measure(
-            DELAY,
-            now,
-            (),
-            lambda *_: 0.0,
-            has_enough_data=True,
-            downtimes=[Window(240, now)] * changed.get("is_down", False),
-            count_flow=lambda _, flow=flow: flow,
-            started_at=changed.get("started_at", 1.0),
-        )
+        downtimes, started_at = [Window(240, now)] * changed.get("is_down", False), changed.get("started_at", 1.0)
+        measure = make_measure(now, lambda _, flow=flow: flow, downtimes=downtimes, started_at=started_at)
         watch.add_reading(measure, present, now)
         if watch.is_due(present, now):
             watch.add_analysis(now)
@@ -63,3 +60,59 @@ def test_other_pace_is_analysed_once_it_has_lasted(count, times):
 
 def test_open_cause_is_looked_for_whenever_the_data_has_doubled():
     assert list_analyses(cause=None) == [30, 60, 120, 240, 480]
+
+
+def test_data_of_an_open_cause_counts_from_the_begin_of_its_phase():
+    watch, present = PhaseWatch(), IncidentPhase(since=1000.0, until=1000.0)
+    watch.add_analysis(1100.0)
+    assert [watch.is_due(present, now) for now in (1199.0, 1200.0, 1201.0)] == [False, True, True]
+
+
+def is_due_after(*readings):
+    """Whether the last of some readings, each a time and a flow, leaves a change to be judged."""
+    watch = PhaseWatch()
+    for now, flow in readings:
+        watch.add_analysis(now - 1.0)
+        watch.add_reading(make_measure(now, lambda _, flow=flow: flow), QUEUE, now)
+    return watch.is_due(QUEUE, now + 100.0)
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "is_change"),
+    [(30, 60, False), (30, 61, True), (61, 30, True), (4, 12, True), (4, 11, False), (0, 4, True), (0, 3, False)],
+)
+def test_pace_has_changed_if_it_more_than_doubles_and_by_two_standard_deviations(before, after, is_change):
+    assert is_due_after((100.0, Flow(50, before)), (115.0, Flow(50, after))) == is_change
+
+
+def test_pace_says_nothing_while_no_request_waits():
+    assert not is_due_after((100.0, Flow(0, 5)), (115.0, Flow(0, 90)))
+
+
+def test_pace_is_that_of_the_last_minute():
+    watch, ends = PhaseWatch(), range(1000, 1100)
+    for now in (1100.0, 1140.0):
+        measure = make_measure(now, lambda window: Flow(50, sum(window.start <= end < window.end for end in ends)))
+        watch.add_reading(measure, QUEUE, now)
+    assert [watch.is_due(QUEUE, now) for now in (1199.0, 1200.0)] == [False, True]
+
+
+@pytest.mark.parametrize(
+    ("counts", "pause_seconds", "is_new"),
+    [((0, 1), 15, True), ((1, 2), 80, False), ((1, 2), 81, True), ((2, 2), 200, False), ((2, 1), 200, False)],
+)
+def test_failures_begin_anew_if_their_count_rises_after_a_calm_time(counts, pause_seconds, is_new):
+    first, second = (Flow(failure_count=count) for count in counts)
+    assert is_due_after((100.0, first), (100.0 + pause_seconds, second)) == is_new
+
+
+@pytest.mark.parametrize(
+    "changed", [{"downtimes": [Window(0.0, 100.0)]}, {"count_flow": lambda _: Flow(failure_count=1)}]
+)
+def test_change_at_the_first_reading_is_due_until_an_analysis_has_its_data(changed):
+    watch = PhaseWatch()
+    watch.add_reading(make_measure(100.0, **changed), QUEUE, 100.0)
+    watch.add_analysis(99.0)
+    assert watch.is_due(QUEUE, 101.0)
+    watch.add_analysis(200.0)
+    assert not watch.is_due(QUEUE, 201.0)

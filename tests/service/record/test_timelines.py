@@ -60,3 +60,15 @@ def test_long_timeline_gets_longer_intervals_with_their_peaks(count, step):
     size = step // 10
     assert (bounds[:3], bounds[-1]) == ((1000, 1000 + step, 1000 + 2 * step), 1000 + 10 * count)
     assert joined[:2] == ((0, 99) if size == 1 else (99, max(values[size : 2 * size])))
+
+
+def test_each_line_keeps_its_name_and_unit_and_a_gap_ends_where_the_later_report_begins():
+    joined = join_timelines(make_timeline(1000, 1), make_timeline(1020, 7, 8, 9), INCIDENT)
+    assert joined.series == (
+        TimelineSeries(controller="raycluster", quantity="depth_peak", unit="count", values=(1, None, 7, 8, 9)),
+    )
+    assert joined.bounds == (1000, 1010, 1020, 1030, 1040, 1050)
+
+
+def test_short_timeline_of_a_long_incident_keeps_its_intervals():
+    assert join(None, make_timeline(1000, 1, 2), replace(INCIDENT, last_late=90_000.0)) == ((1000, 1010, 1020), (1, 2))

@@ -6,7 +6,7 @@ from msgspec.structs import replace
 from advisor.model.finding import FindingCode
 from advisor.model.incident import Incident
 from advisor.model.phase import BacklogTrend, IncidentPhase, Outlook, PhaseKind
-from advisor.service.record.values import Explanation, RecordedIncident
+from advisor.service.record.values import Ending, Explanation, RecordedIncident
 
 INCIDENT = Incident(since=100.0, until=None, last_late=400.0, delay_seconds=40.0, longest_seconds=60.0, quote="error")
 QUEUE = IncidentPhase(since=100.0, until=200.0, cause=FindingCode.WORKERS_SATURATED, next_step="Set 4.")
@@ -55,6 +55,7 @@ def test_incident_of_a_release_without_phases_gets_one_with_its_explanation():
         ((QUEUE, FAILING), (replace(QUEUE, until=199.0),), False, 0.0),
         ((QUEUE,), (replace(QUEUE, cause=None),), False, 0.0),
         ((QUEUE,), (QUEUE, replace(FAILING, cause=None)), True, 9.0),
+        ((QUEUE, FAILING), (replace(QUEUE, until=150.0), FAILING), True, 0.0),
     ],
 )
 def test_phases_are_taken_unless_the_analysis_knows_less(known, reported, is_taken, outlook_time):
@@ -68,3 +69,12 @@ def test_incident_is_fixed_once_it_is_over_and_explained(until, cause):
     recorded = RecordedIncident(operator="eu", incident=replace(INCIDENT, until=until, cause=cause))
     assert not recorded.is_fixed
     assert recorded.fix_if_explained().is_fixed == bool(until and cause)
+
+
+@pytest.mark.parametrize(
+    ("until", "changed", "ending"),
+    [(None, {}, Ending.ONGOING), (400.0, {}, Ending.OVER), (400.0, {"is_end_observed": False}, Ending.NOT_OBSERVED)],
+)
+def test_new_incident_has_its_ending_but_no_id_and_awaits_no_summary(until, changed, ending):
+    recorded = RecordedIncident(operator="eu", incident=replace(INCIDENT, until=until), **changed)
+    assert (recorded.ending, recorded.id, recorded.awaits_summary) == (ending, 0, False)
