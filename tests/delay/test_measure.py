@@ -155,6 +155,11 @@ def test_single_slow_request_before_a_gap_does_not_date_the_incident_after_it():
     assert list_times(measure) == [(5000, 5050)]
 
 
+def test_earlier_incident_does_not_join_a_single_slow_request_to_the_incident_after_a_gap():
+    measure = make_measure(burst(100), wait(1000, 50), burst(5000), observed=[Window(0, 1060), Window(5000, 9000)])
+    assert list_times(measure) == [(100, 150), (5000, 5050)]
+
+
 @pytest.mark.parametrize(("request_count", "counts"), [(7, True), (8, False), (9, False)])
 def test_late_waits_count_only_beyond_the_share_that_the_objective_allows(request_count, counts):
     assert bool(make_measure(burst(1000), request_count=request_count).select_counting()) == counts
@@ -170,6 +175,12 @@ def test_share_is_that_of_five_minutes_and_includes_the_waits_shortly_before(apa
 def test_requests_of_other_categories_do_not_dilute_the_share(times, counts):
     begins = {Category.START: [800, 900, 1000], Category.CLEANUP: times, Category.REPAIR: [900]}
     assert bool(make_measure(wait(1000, 20), request_count=6, begins=begins).select_counting()) == counts
+
+
+def test_starts_do_not_dilute_the_share_of_late_repairs():
+    repair = wait(1000, 20, request=replace(job(1000, 20), category=Category.REPAIR))
+    begins = {Category.START: [800, 900, 950], Category.REPAIR: [1000]}
+    assert make_measure(repair, request_count=4, begins=begins).select_counting() == [repair]
 
 
 def test_repairs_are_judged_apart_from_starts():

@@ -1,6 +1,7 @@
 """Builds signals and cases from a few figures; the defaults are those of a quiet, healthy operator."""
 
 from collections.abc import Iterator, Mapping
+from functools import cache
 from typing import Any, Final, TypeAlias, TypeVar
 
 import msgspec
@@ -37,6 +38,7 @@ Given: TypeAlias = Any
 
 WINDOW: Final = Window(1000.0, 1100.0)
 EXTERNAL: Final = frozenset({"rayjob", "rayservice"})
+_list_fields: Final = cache(msgspec.structs.fields)
 
 
 def signal(name: str, value: Value, *, quality: Quality = Quality.EXACT) -> Signal:
@@ -58,7 +60,7 @@ def _fill(kind: type[_S], values: Mapping[str, Any]) -> _S:
     """Build a struct; signals default to missing, other required fields need values."""
     names = {
         field.name: field.type
-        for field in msgspec.structs.fields(kind)
+        for field in _list_fields(kind)
         if field.type is Signal or field.required or field.name in values
     }
     unknown = set(values) - set(names)

@@ -9,8 +9,10 @@ from advisor.model.finding import FindingCode, Severity
 from advisor.model.formatting import format_instant
 from advisor.model.incident import Delay, DelayOrigin, Objective
 from advisor.model.reason import Owner, ReasonKind
+from advisor.model.signal import Window
 from tests.diagnosis.builders import a_finding
 from tests.diagnosis.test_incidents import ONGOING, OVER, stated
+from tests.model.test_structs import EPISODE, REPORT
 
 MEASURED = Delay(objective=Objective(), origin=DelayOrigin.REQUESTS, met_ratio=1.0, request_count=9)
 ESTIMATED = Delay(objective=Objective(), origin=DelayOrigin.METRICS, met_ratio=1.0)
@@ -114,6 +116,13 @@ def ended(reason, time):
 )
 def test_problem_is_the_platforms_unless_all_evidence_names_teams(finding, grounds, is_teams):
     assert rate(finding, Grounds(**grounds)).owner is (Owner.WORKLOAD if is_teams else Owner.PLATFORM)
+
+
+@pytest.mark.parametrize(("starts", "owner"), [((), "workload"), ((0, 200), "workload"), ((0, 100, 201), "platform")])
+def test_team_owns_the_failures_of_a_report_only_if_its_reason_reaches_into_the_last_episode(starts, owner):
+    episodes = (replace(REPORT.episodes[0], episode=replace(EPISODE, window=Window(start, 300))) for start in starts)
+    report = replace(REPORT, episodes=tuple(episodes), reasons=(ended(QUOTA, 200.0),))
+    assert rate(FAILURES, Grounds.from_report(report)).owner == owner
 
 
 @pytest.mark.parametrize(

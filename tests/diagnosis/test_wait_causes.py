@@ -13,6 +13,7 @@ from advisor.model.inputs.work import Purpose
 from advisor.model.signal import Window
 from advisor.signals.operator_signals import ControllerWork
 from tests.diagnosis import builders
+from tests.diagnosis.test_holders import holding
 from tests.diagnosis.test_incidents import BEFORE, DURING, ONGOING
 from tests.diagnosis.test_waits import polling, with_signals, writing
 
@@ -66,6 +67,7 @@ def test_purpose_comes_first_only_if_it_certainly_had_half_of_the_time(code, pur
         (None, "team/big", HOT_KEY),
         (None, "raycluster", HOT_KEY),
         (None, "rayjob", SERVER),
+        ({Purpose.HOT_KEY: 10.0}, "", HOT_KEY),
         ({Purpose.HOT_KEY: 10.0, Purpose.CHANGES: 50.0}, "", HOT_KEY),
         ({Purpose.HOT_KEY: 10.0, Purpose.CHANGES: 51.0}, "", SERVER),
     ],
@@ -73,6 +75,11 @@ def test_purpose_comes_first_only_if_it_certainly_had_half_of_the_time(code, pur
 def test_leading_purpose_stays_if_it_may_have_had_half_of_this_controllers_time(purposes, subject, cause):
     case = queue(builders.controller("rayjob", window=DURING), purposes=purposes)
     assert choose(case, HOT_KEY, SERVER, subject=subject) == cause
+
+
+def test_hot_key_of_the_rayclusters_does_not_explain_the_queue_of_the_rayjobs():
+    case = queue(builders.controller(window=DURING), name="rayjob")
+    assert choose(case, HOT_KEY, CALLS, subject="raycluster") == CALLS
 
 
 @pytest.mark.parametrize(
@@ -129,6 +136,12 @@ def test_late_controller_is_the_slowest_that_the_requests_pass_with_all_their_pa
     assert explain(case, kind=kind).worker_time.controller == late
 
 
+def test_commonest_kind_of_the_late_requests_decides_which_controllers_they_pass():
+    case = builders.case(timed("raycluster", ended=9.0), timed("rayjob", ended=99.0), window=DURING)
+    incident = replace(ONGOING, kinds=(RequestCount(RequestKind.SCALE_UP, 9), RequestCount(RequestKind.RAYJOB, 1)))
+    assert explain_wait(incident, builders.make_diagnosis(of=case), None, ()).worker_time.controller == "raycluster"
+
+
 def test_any_controller_of_another_operator_can_be_late():
     case = builders.case(timed("widget", ended=9.0), window=DURING)
     assert explain(case, SERVER, WORKERS).worker_time is None
@@ -147,6 +160,8 @@ def test_any_controller_of_another_operator_can_be_late():
         ("raycluster", {"waiting_key_seconds": 700.0, "reconciles": 15.0, "depth_end": 5.0}, 80.0),
         ("raycluster", {"waiting_key_seconds": None, "reconciles": None, "depth_end": 4.0}, 50.0),
         ("raycluster", {"waiting_key_seconds": 50.0, "reconciles": 0.0}, 300.0),
+        ("raycluster", {"waiting_key_seconds": 700.0, "reconciles": 20.0, "depth_end": None}, 80.0),
+        ("raycluster", {"queue_wait_seconds_mean": 6.0, "work_seconds_mean": None}, 12.0),
     ],
 )
 def test_queue_explains_a_delay_only_if_its_longest_waits_give_a_quarter_of_it(name, given, bound_seconds):
@@ -186,6 +201,16 @@ def test_failing_writes_are_the_cause_unless_the_queue_explains_half_of_the_dela
     found = explain(case, *codes, delay_seconds=delay_seconds)
     assert (found.finding and found.finding.code, "5xx" in found.account) == (cause, cause == RETRIES)
     assert cause is None or (found.finding.title == f"title of {cause}") == (cause in codes)
+
+
+def test_slow_server_yields_to_too_few_workers_if_long_reconciles_hold_them_all():
+    assert choose(holding(), SERVER, WORKERS) == WORKERS
+    assert choose(holding(longest_running_seconds=40.0), SERVER, WORKERS) == SERVER
+
+
+def test_work_of_the_holders_is_described_only_for_a_cause_that_makes_keys_wait():
+    assert "310 of 500" in explain(holding(), WORKERS).account
+    assert "310 of 500" not in explain(holding(), "operator-fails").account
 
 
 @pytest.mark.parametrize("subject", ["other", "raycluster", "rayservice"])
@@ -261,6 +286,7 @@ def test_server_is_the_cause_if_its_writes_have_slowed_more_than_the_load_has_gr
 def test_slower_server_needs_its_finding_and_a_time_to_compare_with():
     case, before = writes(DURING, 0.5, 2.0), writes(BEFORE, 0.02, 2.0)
     assert choose(case, WORKERS, SERVER) == choose(case, WORKERS, before=before) == WORKERS
+    assert choose(case, WORKERS, SERVER, before=with_signals(before, work={})) == SERVER
     assert choose(case, "cpu-limited", SERVER, before=before) == "cpu-limited"
 
 
@@ -269,4 +295,20 @@ def test_more_creations_among_the_writes_count_as_load(post_seconds, cause):
     # Writes have become three times as many. At the old times of each verb, they would take 1.65 times as long.
     before = builders.case(writing(0.5, 1.0), window=BEFORE)
     case = builders.case(builders.saturated(window=DURING), writing(2.5, post_seconds), window=DURING)
+    assert choose(case, WORKERS, SERVER, before=before) == cause
+
+
+def with_verb(client, verb, per_second):
+    added = replace(client.verbs[0], verb=verb, requests_per_second=builders.signal("requests_per_second", per_second))
+    return replace(client, verbs=(*client.verbs, added))
+
+
+@pytest.mark.parametrize(
+    ("verb", "per_second", "cause"), [("GET", 50.0, WORKERS), ("DELETE", None, WORKERS), ("DELETE", 50.0, SERVER)]
+)
+def test_only_measured_writes_give_the_time_that_was_to_be_expected(verb, per_second, cause):
+    # A verb that is new has the old mean time, which is below that of the creations.
+    before = builders.case(writing(0.5, 1.0), window=BEFORE)
+    client = with_verb(writing(2.5, 4.8), verb, per_second)
+    case = builders.case(builders.saturated(window=DURING), client, window=DURING)
     assert choose(case, WORKERS, SERVER, before=before) == cause
