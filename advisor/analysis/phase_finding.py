@@ -58,9 +58,11 @@ class PhaseFinder:
         *past, present = incident.list_phases()
         is_new = not past and present.cause is None
         start = present.since if is_new else max(present.since, present.until - 2.0 * self._lasting_seconds)
-        start = min((start, *self._list_rollouts(incident)))
+        rollouts = self._list_rollouts(incident)
+        start = min((start, *rollouts))
         parts = list(self._cut(Window(start, max(start, incident.last_late)), incident))
-        if is_new and len(parts) == 1:
+        calm_rollouts = [time for time in rollouts if incident.until is None and time >= incident.last_late]
+        if is_new and len(parts) <= 1 and not calm_rollouts:
             return replace(incident, phases=())
         judged = (
             self._judge(part, incident) for part in parts if part.is_rollout or part.window.end > self.whole.start
@@ -69,6 +71,8 @@ class PhaseFinder:
         if is_new and len(phases) == 1 and phases[0].kind is PhaseKind.QUEUE and incident.until is not None:
             return replace(incident, phases=())
         phases[-1] = replace(phases[-1], until=max(phases[-1].since, incident.last_late))
+        for time in calm_rollouts:
+            phases[-1:] = [replace(phases[-1], until=time), IncidentPhase(since=time, until=time, is_rollout=True)]
         known = {phase.since: phase for phase in incident.phases}
         return incident.with_phases(
             limit_phases([self._complete(phase, known.get(phase.since), incident) for phase in phases])
@@ -128,8 +132,7 @@ class PhaseFinder:
         for time in sorted(self._list_changes(incident), reverse=True):
             if time in window and len(cuts) < _MAX_CUTS and all(abs(time - cut) >= _MIN_PART_SECONDS for cut in cuts):
                 cuts.append(time)
-        bounds = sorted(set(cuts))
-        for start, end in list(pairwise(bounds)) or [(window.start, window.end)]:
+        for start, end in pairwise(sorted(set(cuts))):
             slices = pairwise(self._slice(start, end))
             yield from (_Part(Window(since, until), since in rollouts) for since, until in slices)
 

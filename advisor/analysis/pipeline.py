@@ -78,7 +78,7 @@ def follow_operator(loaded: LoadedInput, options: Options, past: Past | None) ->
     report, inputs = _add_changes(report, inputs, loaded, options, past)
     decision = advise(inputs, Previous(None if past is None else past.changes.recommendation, standing.forecast))
     standing = replace(standing, forecast=decision.choice, needed=list_needed(decision.recommendation))
-    return _conclude(report, decision, loaded, max(loaded.observed.starts, default=0.0)), standing
+    return _conclude(report, decision, loaded), standing
 
 
 def _accept_recommended(options: Options, past: Past | None) -> Options:
@@ -212,8 +212,8 @@ def _describe(loaded: LoadedInput, diagnosed: Diagnosed, target: Target, options
     )
 
 
-def _conclude(report: Report, decision: Decision, loaded: LoadedInput, started_at: float = 0.0) -> Report:
-    """Put the decision into a report, and give that its headline; ``started_at`` is the operator's last start."""
+def _conclude(report: Report, decision: Decision, loaded: LoadedInput) -> Report:
+    """Put the decision into a report, and give that its headline."""
     is_missed = report.delay is not None and not report.delay.is_met
     report = replace(
         report,
@@ -224,7 +224,7 @@ def _conclude(report: Report, decision: Decision, loaded: LoadedInput, started_a
         recommendation=decision.recommendation,
     )
     report = replace(report, known_bugs=find_report_bugs(report, loaded.signs, loaded.args))
-    return add_steps(replace(report, verdict=make_headline(report)), started_at)
+    return add_steps(replace(report, verdict=make_headline(report)))
 
 
 def _list_load_delays(observed: Observation, episode: Episode, options: Options) -> tuple[LoadDelay, ...]:

@@ -241,8 +241,14 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
         return phases[-1] if self.until is None else find_costliest(phases)
 
     def with_phases(self, phases: Sequence[IncidentPhase]) -> "Incident":
-        """Return it with these phases, and with the cause of the one that leads."""
-        phased = msgspec.structs.replace(self, phases=tuple(phases))
+        """Return it with these phases, and with the cause of the one that leads.
+
+        Once it is over, it loses the phases that rollouts began after its last late request.
+        """
+        kept = list(phases)
+        while self.until is not None and len(kept) > 1 and kept[-1].is_rollout and kept[-1].since >= self.last_late:
+            kept[-2:] = [msgspec.structs.replace(kept[-2], until=self.last_late)]
+        phased = msgspec.structs.replace(self, phases=tuple(kept))
         leading = phased.leading_phase
         return msgspec.structs.replace(
             phased,

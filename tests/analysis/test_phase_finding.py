@@ -3,6 +3,7 @@
 from itertools import accumulate
 
 import pytest
+from msgspec.structs import replace
 
 from advisor import Options
 from advisor.analysis.diagnosing import diagnose_input
@@ -12,6 +13,7 @@ from advisor.model.inputs.source_data import Setup
 from advisor.model.reason import ReasonKind
 from advisor.model.report import SourceInfo
 from tests.diagnosis.test_incidents import stated
+from tests.diagnosis.test_phases import BUSY
 from tests.signals.builders import observations, series
 from tests.signals.test_estimated_outages import drop, failed_scrapes, writes
 from tests.signals.test_operator_delay import TIMES, during, queue
@@ -67,16 +69,37 @@ def test_analysis_after_analysis_finds_the_phases_and_the_waiting_of_a_single_on
     assert incident.phases[-1].waiting_seconds == pytest.approx(single.phases[-1].waiting_seconds, rel=0.3)
 
 
-def test_rollout_begins_a_phase_that_is_not_judged_by_the_time_before_it():
+def roll_out(backlog):
+    """Add a start with more workers at 590 s."""
     workers = "controller_runtime_max_concurrent_reconciles"
-    found = [
-        *(one for one in BACKLOG if one.name != workers),
+    return [
+        *(one for one in backlog if one.name != workers),
         series(workers, {"controller": "raycluster"}, dict(zip(TIMES, during(20, LAST, 4, usual=1), strict=True))),
         series("process_start_time_seconds", {}, {time: 590.0 if time > 590 else -999.0 for time in TIMES}),
     ]
-    incident = follow(found, until=21)
+
+
+def test_rollout_begins_a_phase_that_is_not_judged_by_the_time_before_it():
+    incident = follow(roll_out(BACKLOG), until=21)
     assert [(phase.is_rollout, phase.since) for phase in incident.phases[1:]] == [(True, 590)]
     assert incident.leading_phase.is_new_rollout
+
+
+def test_rollout_after_the_last_late_request_is_a_phase_only_until_the_incident_ends():
+    found = roll_out(queue("raycluster", depth=during(5, 18, 60)))
+    advised = follow(found, until=18)
+    advised = advised.with_phases([replace(advised.leading_phase, cause=BUSY, next_step="Set 4.")])
+    calm = follow(found, until=20, known=advised)
+    assert calm.until is None
+    assert [(phase.next_step, phase.until, phase.is_rollout) for phase in calm.phases] == [
+        ("Set 4.", 590, False),
+        ("", 590, True),
+    ]
+    assert follow(found, until=20, known=calm).phases == calm.phases
+
+    over = follow(found, until=26, known=calm)
+    assert (over.since, over.until, over.cause) == (advised.since, calm.last_late, advised.cause)
+    assert [(phase.next_step, phase.until) for phase in over.phases] == [("Set 4.", over.until)]
 
 
 FAILING = (writes("POST", "500", during(18, 20, 50)), writes("POST", "201", during(18, LAST, 0, usual=5)))

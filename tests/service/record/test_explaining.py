@@ -54,7 +54,7 @@ def make_report(*incidents, code=FindingCode.HEALTHY, severity=Severity.INFO, **
         state = State(is_ongoing=last.until is None, since=format_instant(last.since), until=until)
     incidents = tuple(found.with_phases(found.list_phases()) for found in incidents)
     report = replace(example(), findings=(first,), state=state, incidents=incidents, **changed)
-    return add_steps(replace(report, verdict=make_headline(report)), started_at=0.0)
+    return add_steps(replace(report, verdict=make_headline(report)))
 
 
 class Watched:

@@ -157,6 +157,6 @@ def test_incident_that_a_rollout_ends_keeps_its_advice_and_has_a_whole_chart(has
         platform.run(13, arrivals=make_sweep(330, 250, "RayCluster"), restarts=roll_out(520, concurrency=10))
         record = platform.watcher.store.record
         recorded, timeline = record.get_incident(1), record.get_details(1).timeline
-    assert "--reconcile-concurrency from 1 to" in recorded.explanation.next_step
+    assert recorded.explanation.next_step.startswith("Set --reconcile-concurrency from 1 to")
     assert timeline.bounds[0] < recorded.incident.since < recorded.incident.until < timeline.bounds[-1]
     assert None not in timeline.find("depth_peak", "raycluster").values
