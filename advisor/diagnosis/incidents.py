@@ -8,6 +8,7 @@ import msgspec
 
 from advisor.delay.measure import CALM_SECONDS, LateWait, Measure
 from advisor.diagnosis.case import Case
+from advisor.diagnosis.causes import find_slow_part
 from advisor.diagnosis.causes.loops import LOOP_TITLE, find_delaying_loop, name_driver
 from advisor.diagnosis.engine import Diagnosis, diagnose, is_cause, rule_for
 from advisor.diagnosis.findings import error_retries, insufficient_data, not_leader, operator_fails, resync_load
@@ -194,6 +195,7 @@ def explain_time(
     else:
         finding = wait.finding or insufficient_data.leave_open(case, diagnosis.supported, diagnosis.open_causes)
     is_open = finding.code is FindingCode.INSUFFICIENT_DATA
+    slow_part = find_slow_part(case) if finding.code is FindingCode.API_SERVER_SLOW else None
     phase = IncidentPhase(
         since=window.start,
         until=window.end,
@@ -206,6 +208,7 @@ def explain_time(
         finding=None if is_open else finding,
         findings=tuple(dict.fromkeys(other.code for other in causes if other.code is not finding.code)),
         holders=() if reason is not None else list_holders(diagnosis, finding, wait.worker_time),
+        slow_part="" if slow_part is None else slow_part.subject,
         account=wait.account,
         worker_time=wait.worker_time,
     )

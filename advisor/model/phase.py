@@ -38,6 +38,7 @@ class IncidentPhase(msgspec.Struct, frozen=True, kw_only=True):
     finding: Finding | None = None  # of the cause, with its evidence
     findings: tuple[FindingCode, ...] = ()  # the others of its time
     holders: tuple[str, ...] = ()
+    slow_part: str = ""  # the admission webhooks or the priority level in which a slow API server took its time
     account: str = ""
     worker_time: WorkerTime | None = None
     next_step: str = ""  # the last that was advised in it

@@ -50,6 +50,7 @@ def test_slow_webhook_is_named_and_gets_more_workers(tmp_path):
     report = analyse_recording("slow-webhook", tmp_path)
     assert report.findings[0].code == "api-server-slow"
     assert WEBHOOK in report.findings[0].next_steps[0]
+    assert WEBHOOK in report.incidents[-1].leading_phase.slow_part
     assert report.figures["api_server.webhook_seconds_mean"].value == pytest.approx(0.5, rel=0.1)
     assert report.figures["api_server.writes_in_flight"].value == pytest.approx(6.0, rel=0.2)
     assert report.advice.concurrency.direction is Direction.RAISE

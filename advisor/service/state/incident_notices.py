@@ -76,10 +76,7 @@ def needs_phase_notice(recorded: RecordedIncident) -> bool:
 
 def _names_other_part(announced: IncidentPhase, present: IncidentPhase, before: IncidentPhase) -> bool:
     """Whether the API server has become slow again, and now another part of it has to be looked at."""
-    if present.cause is not FindingCode.API_SERVER_SLOW or before.cause is present.cause:
-        return False
-    old, new = (phase.finding.next_steps[:1] if phase.finding else () for phase in (announced, present))
-    return old != new
+    return before.cause is not present.cause and announced.slow_part != present.slow_part
 
 
 def describe_phase(recorded: RecordedIncident, time: float, report: Report | None) -> Notice:

@@ -74,16 +74,17 @@ def test_growing_backlog_is_no_news_if_the_queue_has_been_announced():
     assert list_sent(watched) == [("new", SLOW)]
 
 
-def slow(step, **values):
-    return SLOW, {"finding": replace(example().findings[0], code=SLOW, next_steps=(step,)), **values}
+def slow(part, step="ask its owner", **values):
+    return SLOW, {"slow_part": part, "finding": replace(example().findings[0], code=SLOW, next_steps=(step,)), **values}
 
 
 @pytest.mark.parametrize(
     ("steps", "count"),
     [
-        ((slow("ask the webhook's owner"), (FAILS, {}), slow("check etcd")), 2),
-        ((slow("ask the webhook's owner"), (FAILS, {}), slow("ask the webhook's owner")), 1),
-        ((slow("ask the webhook's owner"), slow("look for a webhook", is_rollout=True)), 1),
+        ((slow("webhook a"), (FAILS, {}), slow("webhook b")), 2),
+        ((slow("webhook a"), (FAILS, {}), slow("", "check etcd")), 2),
+        ((slow("webhook a"), (FAILS, {}), slow("webhook a", "other words")), 1),
+        ((slow("webhook a"), slow("", "look for a webhook", is_rollout=True)), 1),
     ],
 )
 def test_api_server_that_is_slow_again_is_announced_if_another_part_is_to_blame(steps, count):
