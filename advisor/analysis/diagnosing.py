@@ -50,7 +50,7 @@ class Diagnosed:
 def diagnose_input(loaded: LoadedInput, options: Options, recorded: Sequence[KnownIncident] = ()) -> Diagnosed:
     """Measure the operator delay, and diagnose each episode; ``recorded`` are a service's incidents."""
     observed = loaded.observed
-    measure = None if isinstance(observed, FactsObservation) else observed.measure_delay(options.objective)
+    measure = _measure(observed, options)
     earlier, incidents = _divide_incidents(measure, recorded, loaded.info.window)
     is_fixed = {known.incident.since: known.is_fixed for known in recorded}
     make_case = _prepare_cases(observed, loaded.info.window, options)
@@ -74,6 +74,14 @@ def diagnose_input(loaded: LoadedInput, options: Options, recorded: Sequence[Kno
     decisive = find_decisive(diagnoses, verdict, present)
     explained = (_add_outlook(incident, measure) for incident in present.incidents)
     return Diagnosed(measure, diagnoses, verdict, decisive, present, (*earlier, *explained))
+
+
+def _measure(observed: Observation, options: Options) -> Measure | None:
+    if isinstance(observed, FactsObservation):
+        return None
+    from advisor.signals.observed_delay import measure_delay  # facts load faster without
+
+    return measure_delay(observed, options.objective)
 
 
 def _add_outlook(incident: Incident, measure: Measure | None) -> Incident:
@@ -109,11 +117,12 @@ def chart_delay(loaded: LoadedInput, measure: Measure | None) -> Timeline | None
     if measure is None or isinstance(observed, FactsObservation):
         return None
     from advisor.signals.delay_timeline import chart_ranges, chart_requests  # facts load faster without
+    from advisor.signals.observed_delay import list_scrape_delays
 
     window = Window(loaded.info.window.start, measure.now)
     if measure.delay.origin is DelayOrigin.REQUESTS:
         return chart_requests(observed.requests, window)
-    return chart_ranges(observed.list_delay_ranges(measure.delay.objective), window)
+    return chart_ranges(list_scrape_delays(observed, measure.delay.objective), window)
 
 
 def _prepare_cases(observed: Observation, whole: Window, options: Options) -> Callable[[Episode], Case]:

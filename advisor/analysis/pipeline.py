@@ -230,4 +230,6 @@ def _conclude(report: Report, decision: Decision, loaded: LoadedInput) -> Report
 def _list_load_delays(observed: Observation, episode: Episode, options: Options) -> tuple[LoadDelay, ...]:
     if isinstance(observed, FactsObservation):
         return ()
-    return observed.list_load_delays(options.objective, episode.window)
+    from advisor.signals.observed_delay import list_load_delays  # facts load faster without
+
+    return list_load_delays(observed, options.objective, episode.window)

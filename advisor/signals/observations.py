@@ -3,19 +3,17 @@
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Sequence
 from copy import copy
-from dataclasses import replace
-from functools import cached_property, partial
+from functools import cached_property
 from itertools import pairwise, starmap
 
 import msgspec
 
-from advisor.delay.measure import CALM_SECONDS, Measure, measure_requests
-from advisor.knowledge.recognition import ProfileChoice, SeenOperator, recognise_profile
-from advisor.knowledge.versions import KubeRayVersion, infer_releases
-from advisor.model.incident import LoadDelay, Objective, Request
+from advisor.delay.measure import CALM_SECONDS
+from advisor.knowledge.recognition import ProfileChoice, recognise_profile
+from advisor.model.incident import Request
 from advisor.model.inputs.change import Rollout, list_changed_values
 from advisor.model.inputs.settings import Setting, Settings
-from advisor.model.inputs.source_data import PROGRAM_SERIES, SeriesStore, Setup
+from advisor.model.inputs.source_data import SeriesStore, Setup
 from advisor.model.inputs.work import HotKeyLimits, Key
 from advisor.model.reason import Loop
 from advisor.model.report import Timeline
@@ -29,6 +27,7 @@ from advisor.signals.metrics.activity import ActivitySeries
 from advisor.signals.metrics.api_server import ApiServerSeries
 from advisor.signals.metrics.client import ClientSeries
 from advisor.signals.metrics.controllers import ControllerSeries, LogShare, controller_series
+from advisor.signals.metrics.identity import list_compatible_releases, observe_operator
 from advisor.signals.metrics.pod_settings import PodSettings
 from advisor.signals.metrics.process import ProcessSeries
 from advisor.signals.metrics.time_budget import inferred_write_seconds, time_budget
@@ -38,12 +37,7 @@ from advisor.signals.objects.object_timeline import ObjectTimeline
 from advisor.signals.operator_signals import OperatorSignals
 from advisor.signals.outages import find_outages, is_lifeless
 from advisor.signals.requests.bursts import Creations
-from advisor.signals.requests.combining import add_downtimes, add_estimate
-from advisor.signals.requests.estimate import OperatorSeries, estimate_delay, list_delay_ranges, list_failing_waits
-from advisor.signals.requests.estimated_loads import estimate_loads, list_late_bursts
-from advisor.signals.requests.loads import list_request_loads
-from advisor.signals.requests.periods import find_idle_starts, skip_handover
-from advisor.signals.requests.queue_flow import count_queue_flow
+from advisor.signals.requests.estimate import OperatorSeries
 from advisor.signals.requests.stops import (
     Stop,
     count_failed_writes,
@@ -54,7 +48,7 @@ from advisor.signals.requests.stops import (
     has_missed_renewals,
 )
 from advisor.signals.samples.curves import Gauge, merge_times, select_scrapes
-from advisor.signals.samples.instances import LEASE, Instances, is_foreign
+from advisor.signals.samples.instances import Instances
 from advisor.signals.samples.series_names import CORE_SERIES, OBJECT_SERIES, VANISHED_LABEL
 from advisor.signals.samples.signal_factory import SignalFactory
 from advisor.signals.settings import (
@@ -62,12 +56,10 @@ from advisor.signals.settings import (
     fill_cpu_limit,
     get_flag_concurrency,
     get_known_values,
-    get_measured_values,
     resolve_settings,
 )
 from advisor.signals.work.history import KeyTotals, namespace_loads, sum_totals
 
-_OPERATOR_LABELS = frozenset({"container", "job", "namespace", "pod", "service"})
 _MAX_STARTS = 20
 _MAX_KEYS = 20
 _LOOP_SHARE_SECONDS = 300.0
@@ -100,7 +92,7 @@ class Observations:
         self.traces = traces or TraceBuilder()
         self._instances = Instances(store)
         self.controllers, self.controllers_left_out = controller_series(store, self._instances)
-        self.seen = _observe_operator(store, [controller.name for controller in self.controllers])
+        self.seen = observe_operator(store, [controller.name for controller in self.controllers])
         self.choice = chosen or recognise_profile(self.seen)
         """The operator's profile and the reason for its choice."""
         self._profile = self.choice.profile
@@ -110,23 +102,24 @@ class Observations:
         self._demand = DemandSeries(store, timeline, self._instances, digest, setup.unwatched)
         self._api_server = ApiServerSeries(store, self._client)
         self.activity = ActivitySeries(store, self._instances, self.controllers, self._client)
-        self._unwatched = [Window(start, end) for start, end in sorted(setup.unwatched) if start < end]
+        self.unwatched = [Window(start, end) for start, end in sorted(setup.unwatched) if start < end]
         self._up = self._instances.gauge(store.get("up"))
-        self.scrapes = self._answered = self._instances.scrape_times()
+        self.scrapes = self.answered_scrapes = self._instances.scrape_times()
         self.is_operator_hidden = bool(timeline.changes) and not (self.scrapes or digest.records or setup.container)
         if not self.scrapes and (digest.records or timeline.changes or setup.deployment) and setup.start and setup.end:
             # Without metrics, log and objects are still analysed for the recorded time.
             self.scrapes = sorted({setup.start, setup.end})
-            if not self._unwatched:
+            if not self.unwatched:
                 self._up = Gauge((), ())  # the scrapes may be forbidden; the objects show whether the operator works
         elif len(self.scrapes) < 2 and not all(self._up.values):
             self.scrapes = sorted({self._up.times[0], self._up.times[-1]})
         elif self.scrapes and self._up.get(self.scrapes[0] - CALM_SECONDS) == 0.0:
             self.scrapes = merge_times((self._up.times[:1], self.scrapes))  # the data begins in an outage
-        self._all_scrapes = self.scrapes
+        self.all_scrapes = self.scrapes
+        """With those that `since_rollout` has cut off."""
         self.usual_pause_seconds = self._instances.usual_pause()
         self.ended = setup.end
-        self._exposed = self._compatible_releases()
+        self._exposed = list_compatible_releases(store, self.controllers) if self._profile.is_kuberay else ()
         self.starts = self._instances.starts()
         """Unix times of process starts, in order."""
         self.sampled_rollouts = self._find_rollouts()
@@ -141,79 +134,18 @@ class Observations:
             return None
         return Window(self.scrapes[0], self.scrapes[-1])
 
-    def measure_delay(self, objective: Objective) -> Measure | None:
-        """Return the operator delay: of the requests as far as they were seen, else as the metrics show it.
-
-        It includes the time before a rollout, which may have ended an incident.
-        """
-        scrapes = self._all_scrapes
-        if self.whole() is None:
-            return None
-        now = max(scrapes[-1], self.ended or 0.0)
-        series = replace(self._select_series(), scrapes=self._answered)
-        measured = measure_requests(self.requests, scrapes[0], now, objective)
-        if measured is None:
-            measured = self._estimate_delay(series, now, objective)
-        else:
-            estimated = self._estimate_delay(series, now, objective) if self._unwatched else None
-            failing = list_failing_waits(series, objective)
-            measured = add_estimate(measured, scrapes[0], failing, estimated, self._unwatched)
-        if measured is None:
-            return None
-        downtimes = [stop.window for stop in series.downtimes]
-        idle_starts = tuple(find_idle_starts(series, (start for start in self.starts if start > scrapes[0])))
-        measured = add_downtimes(measured, downtimes, self.downtimes)
-        return replace(measured, idle_starts=idle_starts, started_at=max(self.starts, default=None))
-
-    def _estimate_delay(self, series: OperatorSeries, now: float, objective: Objective) -> Measure | None:
-        scrapes = self._all_scrapes
-        starts = [start for start in self.starts if scrapes[0] < start < now]
-        first, *later = (Window(*bounds) for bounds in pairwise((scrapes[0], *starts, now)))
-        periods = (first, *(skip_handover(series, lifetime) for lifetime in later))
-        bursts = [burst for period in periods for burst in list_late_bursts(series, period, objective)]
-        estimated = estimate_delay(series, objective, bursts)
-        if estimated is None:
-            return None
-        count_flow = partial(count_queue_flow, self.controllers, self._client, self._answered)
-        return replace(estimated, vanished_at=self._find_last_trace(estimated.now), count_flow=count_flow)
-
-    def _find_last_trace(self, now: float) -> float | None:
+    def find_last_trace(self, now: float) -> float | None:
         """Return the last scrape of an operator that is no scrape target now; None if it is one."""
         tried = (up.times[-1] for up in self._store.get("up") if VANISHED_LABEL not in up.labels)
-        last = max((*tried, *self._answered[-1:]), default=self._all_scrapes[0])
+        last = max((*tried, *self.answered_scrapes[-1:]), default=self.all_scrapes[0])
         return last if last < now else None
 
-    def list_load_delays(self, objective: Objective, episode: Window) -> tuple[LoadDelay, ...]:
-        """Return the delay of the loads since the last rollout and of those before it, in order of time.
-
-        ``episode`` is the time that the report is about.
-        """
-        scrapes, series = self._all_scrapes, self._select_series()
-        if self.whole() is None:
-            return ()
-        bounds = (scrapes[0], *self.all_rollouts, max(scrapes[-1], self.ended or 0.0))
-        loads = []
-        for start, end in list(pairwise(bounds))[-2:]:
-            period = skip_handover(series, Window(start, end)) if start in self.all_rollouts else Window(start, end)
-            found = list_request_loads(self.requests, self.unfinished_requests, period, objective)
-            if not found and self.controllers:
-                found = estimate_loads(series, period, episode, objective)
-            for load in found:
-                settings = get_measured_values(self.settings(Window(start, load.until)))
-                loads.append(msgspec.structs.replace(load, settings=settings))
-        return tuple(sorted(loads, key=lambda load: load.until))
-
-    def _select_series(self) -> OperatorSeries:
+    def select_series(self) -> OperatorSeries:
+        """Return the series that show the operator delay, with the scrapes from before any rollout."""
         up, counts = self._up, self._demand.object_counts
         return OperatorSeries(
-            self.controllers, self._client, up, counts, self._all_scrapes, self._profile.is_kuberay, self._lease_outages
+            self.controllers, self._client, up, counts, self.all_scrapes, self._profile.is_kuberay, self._lease_outages
         )
-
-    def list_delay_ranges(self, objective: Objective) -> list[tuple[Window, tuple[float, float]]]:
-        """Return each interval between two scrapes with the range of a request's delay, by the metrics."""
-        times = self._instances.scrape_times()
-        ranges = list_delay_ranges(self._select_series(), times, objective) if len(times) > 1 else []
-        return [(Window(*bounds), ends) for bounds, ends in zip(pairwise(times), ranges, strict=True)]
 
     def read_creations(self) -> Creations:
         """Return what the operator has created over time."""
@@ -250,7 +182,7 @@ class Observations:
     def find_outages(self, incidents: Sequence[Window]) -> Iterable[Window]:
         """Return the gaps between scrapes in which the operator was down, given the times of the incidents."""
         whole = self.whole()
-        if whole is None or len(self._answered) > 1:
+        if whole is None or len(self.answered_scrapes) > 1:
             if not self._objects.changes:
                 # An estimated incident goes on through a gap, which only a failed scrape makes the operator's.
                 incidents = [incident for incident in incidents if not all(self._up.slice(incident)[1])]
@@ -389,15 +321,15 @@ class Observations:
 
     @cached_property
     def _lost_leases(self) -> tuple[Window, ...]:
-        exits = (*(stop.window.start for stop in find_downtimes(self._up, self._answered)), *self.starts)
-        missed = (time for time in exits if has_missed_renewals(self._client, self._answered, time))
+        exits = (*(stop.window.start for stop in find_downtimes(self._up, self.answered_scrapes)), *self.starts)
+        missed = (time for time in exits if has_missed_renewals(self._client, self.answered_scrapes, time))
         instants = (Window(time, time) for time in (*self._digest.leader_losses, *missed))
         return (*instants, *(stop.window for stop in self._lease_outages))
 
     @cached_property
     def failing_writes(self) -> tuple[Window, ...]:
         """The times in which many writes got 5xx or no answer."""
-        series = self._select_series()
+        series = self.select_series()
         stops = find_failing_writes(self._client, series.divide_scrapes(), series.calm_seconds)
         return tuple(stop.window for stop in stops)
 
@@ -456,37 +388,9 @@ class Observations:
         then, now = controller.concurrency(window), controller.concurrency(whole)
         return get_flag_concurrency(self._setup, self._profile, controller.name) if then in (None, now) else None
 
-    def _compatible_releases(self) -> tuple[KubeRayVersion, ...]:
-        """Return the KubeRay releases that are compatible with the observed series."""
-        if not self.controllers or not self._profile.is_kuberay:
-            return ()
-        queue = self._store.get("workqueue_adds_total")
-        return infer_releases(
-            series=self._store.names(),
-            depth_priorities={priority for controller in self.controllers for priority in controller.depths} or None,
-            queue_has_controller_label=any("controller" in series.labels for series in queue) if queue else None,
-            controllers=[controller.name for controller in self.controllers],
-        )
-
     def _queue(self) -> str:
         if any(controller.numbered_priorities for controller in self.controllers):
             return "priority"
         if any(controller.depths for controller in self.controllers):
             return "classic"
         return "unknown"
-
-
-def _observe_operator(store: SeriesStore, controllers: Sequence[str]) -> SeenOperator:
-    """Return the signs of a profile in the operator's own series."""
-    labels: dict[str, set[str]] = {}
-    for series in store:
-        if not is_foreign(series.name):
-            for label in _OPERATOR_LABELS & series.labels.keys():
-                labels.setdefault(label, set()).add(series.labels[label])
-    return SeenOperator(
-        controllers=controllers,
-        leases={series.labels.get("name", "") for series in store.get(LEASE)},
-        series=store.names() - {PROGRAM_SERIES},
-        labels=labels,
-        typical_series=next((series.labels.get("series") for series in store.get(PROGRAM_SERIES)), None),
-    )

@@ -14,6 +14,7 @@ from advisor.model.incident import LoadDelay
 from advisor.model.report import Report
 from advisor.model.results.comparison import Comparison, Outcome, PredictionResult, Quantity, Trend
 from advisor.signals.observations import Observations
+from advisor.signals.observed_delay import list_load_delays
 from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.report_examples import after_ten, example
 from tests.messages import Mentions
@@ -165,9 +166,9 @@ def estimate_loads(shared: Path, name: str) -> tuple[LoadDelay, LoadDelay]:
     loaded = load_source(RecordingSource(shared / "recordings" / f"grid-1.7.0-{name}"))
     observed, objective = loaded.observed, Options().objective
     assert isinstance(observed, Observations)
-    (measured,) = observed.list_load_delays(objective, loaded.info.window)
+    (measured,) = list_load_delays(observed, objective, loaded.info.window)
     observed.requests = ()
-    (estimated,) = observed.list_load_delays(objective, loaded.info.window)
+    (estimated,) = list_load_delays(observed, objective, loaded.info.window)
     return measured, estimated
 
 

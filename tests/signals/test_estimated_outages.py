@@ -7,6 +7,7 @@ import pytest
 from advisor.model.incident import Objective
 from advisor.model.inputs.source_data import Setup
 from advisor.model.signal import Window
+from advisor.signals.observed_delay import list_load_delays, measure_delay
 from advisor.signals.requests.combining import cut_unwatched
 from tests.delay.test_measure import job, ordinary
 from tests.signals.builders import observations, requests, series
@@ -34,7 +35,7 @@ def failed_scrapes(first, last):
 def measure(*found, seen=(), unwatched=()):
     observed = observations(found, setup=Setup(end=END, unwatched=unwatched))
     observed.requests = cut_unwatched(seen, [Window(*span) for span in unwatched], END)
-    return observed.measure_delay(Objective())
+    return measure_delay(observed, Objective())
 
 
 def list_spans(measured):
@@ -108,6 +109,6 @@ def test_failed_scrapes_at_the_end_are_a_downtime(seen):
 def test_late_time_soon_after_a_burst_is_no_load_of_its_own(first, is_load):
     backlog = queue("raycluster", depth=during(first, first + 6, 60))
     observed = observations([*backlog, writes("POST", "201", during(4, 5, 300, usual=1))], setup=Setup(end=END))
-    loads = observed.list_load_delays(Objective(), Window(TIMES[first], TIMES[first + 6]))
+    loads = list_load_delays(observed, Objective(), Window(TIMES[first], TIMES[first + 6]))
     assert any(load.kind is not None for load in loads)
     assert any(load.kind is None and load.is_late for load in loads) is is_load

@@ -6,6 +6,7 @@ import pytest
 
 from advisor.model.incident import DelayOrigin, Objective
 from advisor.model.signal import Window
+from advisor.signals.observed_delay import measure_delay
 from advisor.signals.requests.estimate import list_observed
 from tests.signals.builders import controller, observations, requests, series
 
@@ -42,7 +43,7 @@ def posts(code, counts):
 
 def estimate(*found, rayjob=None, raycluster=None):
     both = (*(rayjob or queue("rayjob")), *(raycluster or queue("raycluster")))
-    return observations([*both, *found]).measure_delay(Objective())
+    return measure_delay(observations([*both, *found]), Objective())
 
 
 def test_idle_queues_meet_the_objective():

@@ -9,6 +9,7 @@ from advisor.model.incident import Objective
 from advisor.model.inputs.source_data import Setup
 from advisor.model.signal import Window
 from advisor.signals.observations import Observations
+from advisor.signals.observed_delay import list_scrape_delays, measure_delay
 from advisor.signals.samples.series_names import OBJECT_SERIES, SELECTION
 
 _PREFIXES: Final = (
@@ -41,7 +42,7 @@ def estimate_source(source: Source, overrides: Setup, objective: Objective) -> E
     """Return the operator delay of a source that has only metrics, or raise the errors of `load_source`."""
     observed = load_source(source, overrides=overrides, selection=_SELECTION).observed
     assert isinstance(observed, Observations)
-    measure = observed.measure_delay(objective)
+    measure = measure_delay(observed, objective)
     if measure is None:
         return None
-    return Estimate(measure, [DelayRange(window, *ends) for window, ends in observed.list_delay_ranges(objective)])
+    return Estimate(measure, [DelayRange(window, *ends) for window, ends in list_scrape_delays(observed, objective)])

@@ -1,0 +1,84 @@
+"""The operator delay of an observation, from its requests and its metrics."""
+
+from dataclasses import replace
+from functools import partial
+from itertools import pairwise
+
+import msgspec
+
+from advisor.delay.measure import Measure, measure_requests
+from advisor.model.incident import LoadDelay, Objective
+from advisor.model.signal import Window
+from advisor.signals.observations import Observations
+from advisor.signals.requests.combining import add_downtimes, add_estimate
+from advisor.signals.requests.estimate import OperatorSeries, estimate_delay, list_delay_ranges, list_failing_waits
+from advisor.signals.requests.estimated_loads import estimate_loads, list_late_bursts
+from advisor.signals.requests.loads import list_request_loads
+from advisor.signals.requests.periods import find_idle_starts, skip_handover
+from advisor.signals.requests.queue_flow import count_queue_flow
+from advisor.signals.settings import get_measured_values
+
+
+def measure_delay(observed: Observations, objective: Objective) -> Measure | None:
+    """Return the operator delay: of the requests as far as they were seen, else as the metrics show it.
+
+    It includes the time before a rollout, which may have ended an incident.
+    """
+    if observed.whole() is None:
+        return None
+    scrapes, series = observed.all_scrapes, replace(observed.select_series(), scrapes=observed.answered_scrapes)
+    now = max(scrapes[-1], observed.ended or 0.0)
+    measured = measure_requests(observed.requests, scrapes[0], now, objective)
+    if measured is None:
+        measured = _estimate_delay(observed, series, now, objective)
+    else:
+        estimated = _estimate_delay(observed, series, now, objective) if observed.unwatched else None
+        failing = list_failing_waits(series, objective)
+        measured = add_estimate(measured, scrapes[0], failing, estimated, observed.unwatched)
+    if measured is None:
+        return None
+    downtimes = [stop.window for stop in series.downtimes]
+    idle_starts = tuple(find_idle_starts(series, (start for start in observed.starts if start > scrapes[0])))
+    measured = add_downtimes(measured, downtimes, observed.downtimes)
+    return replace(measured, idle_starts=idle_starts, started_at=max(observed.starts, default=None))
+
+
+def _estimate_delay(observed: Observations, series: OperatorSeries, now: float, objective: Objective) -> Measure | None:
+    scrapes = observed.all_scrapes
+    starts = [start for start in observed.starts if scrapes[0] < start < now]
+    first, *later = (Window(*bounds) for bounds in pairwise((scrapes[0], *starts, now)))
+    periods = (first, *(skip_handover(series, lifetime) for lifetime in later))
+    bursts = [burst for period in periods for burst in list_late_bursts(series, period, objective)]
+    estimated = estimate_delay(series, objective, bursts)
+    if estimated is None:
+        return None
+    count_flow = partial(count_queue_flow, series.controllers, series.client, observed.answered_scrapes)
+    return replace(estimated, vanished_at=observed.find_last_trace(estimated.now), count_flow=count_flow)
+
+
+def list_load_delays(observed: Observations, objective: Objective, episode: Window) -> tuple[LoadDelay, ...]:
+    """Return the delay of the loads since the last rollout and of those before it, in order of time.
+
+    ``episode`` is the time that the report is about.
+    """
+    scrapes, series = observed.all_scrapes, observed.select_series()
+    if observed.whole() is None:
+        return ()
+    bounds = (scrapes[0], *observed.all_rollouts, max(scrapes[-1], observed.ended or 0.0))
+    loads = []
+    for start, end in list(pairwise(bounds))[-2:]:
+        period = skip_handover(series, Window(start, end)) if start in observed.all_rollouts else Window(start, end)
+        found = list_request_loads(observed.requests, observed.unfinished_requests, period, objective)
+        if not found and observed.controllers:
+            found = estimate_loads(series, period, episode, objective)
+        for load in found:
+            settings = get_measured_values(observed.settings(Window(start, load.until)))
+            loads.append(msgspec.structs.replace(load, settings=settings))
+    return tuple(sorted(loads, key=lambda load: load.until))
+
+
+def list_scrape_delays(observed: Observations, objective: Objective) -> list[tuple[Window, tuple[float, float]]]:
+    """Return each interval between two scrapes with the range of a request's delay, by the metrics."""
+    times = observed.answered_scrapes
+    ranges = list_delay_ranges(observed.select_series(), times, objective) if len(times) > 1 else []
+    return [(Window(*bounds), ends) for bounds, ends in zip(pairwise(times), ranges, strict=True)]
