@@ -29,7 +29,7 @@ def explain(chosen, *queues, kind=LoadKind.RAYJOBS, **fields):
         pytest.param(QPS, build_queue(qps=80.0, utilisation=0.5), [8000, 80, 100, 20, 400], id="QPS"),
         pytest.param(QPS, build_queue(qps=80.0, is_held=True), [8000, 80, 100, 20, 400], id="with held workers"),
         pytest.param(CPU, build_queue(cpu_cores=0.4, utilisation=0.5, is_held=True), [40, 80, 0.5, 20, 2], id="CPU"),
-        pytest.param(CPU, build_queue(cpu_cores=0.048), [4.8, 9.6, 0.5, 2.4, 2], id="little CPU"),
+        pytest.param(CPU, build_queue(cpu_cores=0.096), [9.6, 19.2, 0.5, 4.8, 2], id="little CPU"),
         pytest.param(
             ALL, build_queue(workers=1.0, qps=80.0, cpu_cores=0.1), [8000, 80, 100, 20, 400], id="the tightest"
         ),

@@ -140,7 +140,7 @@ def test_short_queues_come_first_and_then_those_with_the_longest_total_wait():
         controller("blocked", waiting_key_seconds=9000.0),
         saturated("rayjob", waiting_key_seconds=100.0),
         saturated("raycluster", waiting_key_seconds=200.0),
-        controller("idle", busy_workers_mean=0.0, adds_per_second=0.0),
+        controller("idle", busy_workers_mean=0.0, adds_per_second=0.0, waiting_key_seconds=500.0),
         controller("brief", waiting_key_seconds=0.5),
     )
     assert [queue.controller for queue in queues] == ["raycluster", "rayjob", "blocked", "brief", "unmeasured"]

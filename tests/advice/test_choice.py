@@ -178,7 +178,8 @@ def test_cpu_is_a_minimum_where_the_present_limit_is_unknown(limit, values, leas
 )
 def test_contributions_are_in_terms_of_the_goal(delay_seconds, goal, seconds):
     """The present QPS allows only twice the throughput."""
-    load = keep("", occur(2), build_queue(qps=50.0), delay_seconds=delay_seconds)
+    queues = (build_queue(qps=50.0, wait_seconds=40.0), replace(CALM_QUEUE, controller="rayjob"))
+    load = build_kept(build_load(*queues, delay_seconds=delay_seconds))
     advice = choose(load, concurrency=8.0, qps=500.0).advice
     workers, qps = advice.contributions
     assert (advice.goal, (workers.with_seconds, workers.without_seconds, qps.without_seconds)) == (goal, seconds)

@@ -67,7 +67,8 @@ def test_decisive_episode(leading, others, decisive):
 
 
 def test_what_holds_now_decides_if_a_setting_fixes_it_or_it_overrules():
-    assert find_decisive([WORSE, SATURATED], WORSE, lead_with(SATURATED)) is SATURATED
+    present = Present((*SATURATED.findings, *FAILING.findings), None, SATURATED)
+    assert find_decisive([WORSE, SATURATED], WORSE, present) is SATURATED
     assert find_decisive([WORSE, FAILING], WORSE, lead_with(FAILING)) is WORSE
     assert find_decisive([HEALTHY, SATURATED], HEALTHY, lead_with(HEALTHY, overrules=True)) is HEALTHY
 

@@ -54,7 +54,8 @@ def use_memory(used, kills=0.0, limit=None):
         pytest.param([use_memory(None)], True, 1000, id="unknown use"),
         pytest.param([use_memory(100.0, 1.0)], False, 1536, id="a restarted process uses little"),
         pytest.param([use_memory(None, 2.0, 1000.0)], False, 1536, id="kills at this limit"),
-        pytest.param([use_memory(1500.0, 1.0, 2000.0)], False, 2304, id="at a higher one"),
+        pytest.param([use_memory(1500.0, 1.0, 2000.0)], False, 2304, id="beyond it"),
+        pytest.param([use_memory(100.0, 1.0, 2000.0)], False, 1536, id="at a higher one"),
         pytest.param([use_memory(100.0, 1.0, 500.0)], False, 1000, id="at a lower one"),
     ],
 )

@@ -4,6 +4,7 @@ import math
 import random
 from dataclasses import replace
 from functools import cache
+from statistics import fmean
 
 import pytest
 
@@ -12,7 +13,7 @@ from advisor.advice.search import Sizing
 from advisor.model.incident import Objective, Request, RequestKind
 from advisor.model.inputs.policy import Policy
 from advisor.simulator.fitting.operating_point import PollingFigures
-from advisor.simulator.forecast import QUANTITIES, Estimate, Forecast
+from advisor.simulator.forecast import QUANTITIES, Estimate, Forecast, ForecastTask, forecast
 from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.run_result import RequestResult
 from advisor.simulator.workload import Arrival, Existing, Workload
@@ -38,13 +39,11 @@ def reproduce_once(at):
     return reproduce(at)
 
 
-def make_load(at=POINT, *, like=None, world=None, **figures):
+def make_load(at=POINT, *, like=None, world=None, source=random.Random, **figures):
     """Return a point in the simulator, with the calibration of another if it is only ``like`` that."""
     found = replace(reproduce_once(like or at), point=at, **figures)
     calibration = replace(found.calibration, world=replace(found.calibration.world, **world or {}))
-    return SimulatedLoad(
-        replace(found, calibration=calibration), random.Random, Objective(), lambda qps: round(2 * qps)
-    )
+    return SimulatedLoad(replace(found, calibration=calibration), source, Objective(), lambda qps: round(2 * qps))
 
 
 def poll(count, seconds=12.0):
@@ -82,6 +81,13 @@ def test_reproduction_has_the_figures_of_the_true_run():
 def test_run_has_to_match_the_time_until_ready_closely_and_the_queue_wait_roughly(figure, factor, is_reproduced):
     at = remeasure(**{figure: factor and factor * getattr(POINT.measured, figure)})
     assert (reproduce(at) is not None) is is_reproduced
+
+
+def test_work_has_to_match_however_short_it_is():
+    small = point(ONE, Workload(arrivals=SIX.arrivals[:1]))
+    assert reproduce(small) is not None
+    assert reproduce(remeasure(small, busy_worker_seconds=0.05, ready_seconds_mean=None)) is None
+    assert reproduce(remeasure(POLLS, polling=PollingFigures("rayjob", 0.0001, 0.0))) is None
 
 
 def test_time_until_ready_from_metrics_need_not_match():
@@ -299,6 +305,31 @@ def test_outcome_does_not_depend_on_the_settings_that_were_tried_before():
     assert len(set(alone)) == 4
 
 
+def test_higher_qps_needs_no_run_once_no_request_waits_for_the_limiter():
+    seeds = []
+    load = make_load(source=lambda seed: seeds.append(seed) or random.Random(seed))
+    for qps in (1.0, 100.0, 200.0, 300.0, 100.0):
+        load.get_outcome(replace(NOW, qps=qps))
+    assert len(seeds) == 2
+
+
+def test_forecast_for_many_running_jobs_takes_fewer_runs():
+    def count_runs(job_count):
+        jobs = tuple(Existing(f"team/job-{index}", 0, kind="RayJob") for index in range(job_count))
+        at = replace(POINT, workload=Workload(existing=jobs, duration_seconds=1.0))
+        seeds = []
+        polled = remeasure(at, polling=PollingFigures("rayjob", 0.01, 9.0))
+        make_load(polled, like=POINT, source=lambda seed: seeds.append(seed) or random.Random(seed)).forecast(NOW)
+        return len(seeds)
+
+    assert count_runs(128) < count_runs(4)
+
+
+def test_small_load_has_the_forecast_of_a_what_if_run():
+    load = make_load()
+    assert load.forecast(NOW).estimates == forecast(ForecastTask(SIX, ONE, load.calibration), random.Random).estimates
+
+
 def test_outcome_agrees_with_the_true_run():
     assert make_load().get_outcome(NOW) == pytest.approx(rate_run(RUN, Objective()), rel=0.1)
 
@@ -309,10 +340,19 @@ def test_each_pod_of_a_request_adds_its_allowance():
     assert seconds / strain == pytest.approx(11.0)
 
 
+def add_ordinary(count):
+    """Return the point of the burst with some small requests after it, which wait for nothing."""
+    ordinary = tuple(Arrival(5.0 + index, f"team/alone-{index}", 0) for index in range(count))
+    return point(ONE, Workload(arrivals=SIX.arrivals + ordinary))
+
+
+def test_only_the_requests_of_a_burst_were_held_up():
+    assert reproduce(add_ordinary(1)).held_up_ratio == 6 / 7
+    assert reproduce(POLLS).held_up_ratio == 1.0
+
+
 def test_ordinary_requests_around_a_burst_dilute_its_mean_but_not_its_outcome():
-    alone = tuple(Arrival(5.0 + index, f"team/alone-{index}", 0) for index in range(6))
-    at = point(ONE, Workload(arrivals=SIX.arrivals + alone))
-    assert reproduce_once(at).held_up_ratio == 0.5
+    at = add_ordinary(6)
     assert make_load(at).get_outcome(NOW).seconds == pytest.approx(RUN.delay_seconds_mean, rel=0.1)
     assert make_load(at).get_delay_seconds(NOW) == pytest.approx(RUN.delay_seconds_mean / 2.0, rel=0.2)
 
@@ -323,7 +363,10 @@ def test_stragglers_beside_polls_are_left_out_of_the_runs_and_of_the_share_that_
         replace(POINT, workload=Workload(arrivals=SIX.arrivals + late)), polling=PollingFigures("rayjob", 0.1, 0.0)
     )
     load = make_load(at, like=POINT, held_up_ratio=3 / 8)
-    assert load.get_outcome(NOW) == make_load(held_up_ratio=3 / 6).get_outcome(NOW)
+    delays = sorted(make_load().forecast(NOW).result.delay_seconds)
+    assert (load.get_delay_seconds(NOW), load.get_outcome(NOW).seconds) == pytest.approx(
+        (fmean(delays), fmean(delays[3:]))
+    )
 
 
 def test_load_without_requests_has_the_wait_of_its_polls():
@@ -335,7 +378,13 @@ def test_load_without_requests_has_the_wait_of_its_polls():
 
 @pytest.mark.parametrize(
     ("work_seconds", "workers", "has_polls", "writes"),
-    [(0.03, 6.0, False, 33.0), (0.03, 6.0, True, None), (0.005, 1.0, False, None), (0.0, 6.0, False, None)],
+    [
+        (0.03, 6.0, False, 33.0),
+        (0.008, 6.0, False, 120.0),
+        (0.03, 6.0, True, None),
+        (0.005, 1.0, False, None),
+        (0.0, 6.0, False, None),
+    ],
 )
 def test_capacity_is_named_only_if_the_writes_of_a_burst_reach_it(work_seconds, workers, has_polls, writes):
     at = remeasure(polling=PollingFigures("rayjob", 0.1, 0.0) if has_polls else None)
@@ -343,10 +392,14 @@ def test_capacity_is_named_only_if_the_writes_of_a_burst_reach_it(work_seconds, 
     assert load.get_capacity_if_reached(replace(NOW, concurrency=workers)) == writes
 
 
-def test_interval_of_a_large_load_is_that_of_its_reduced_runs_at_its_own_scale():
-    def get_relative_interval(workers):
-        at = replace(POINT, workload=Workload(arrivals=(Arrival(0.0, "team/large", workers),)))
-        delay = make_load(at, like=POINT).forecast(NOW).estimate("delay_seconds_mean")
-        return delay.low / delay.value, delay.high / delay.value
+def test_intervals_of_a_large_load_are_those_of_its_reduced_runs_at_its_own_scale():
+    """A reduced run has shorter delays, but the same wait of each request in the limiter."""
 
-    assert get_relative_interval(900) == pytest.approx(get_relative_interval(20), rel=0.1)
+    def list_widths(workers):
+        workload = Workload(arrivals=(Arrival(0.0, "team/large", workers),))
+        at = replace(POINT, workload=workload, settings=replace(ONE, qps=5.0, burst=1))
+        made = make_load(at, like=POINT).forecast(replace(NOW, qps=5.0))
+        estimates = map(made.estimate, ("delay_seconds_mean", "limiter_wait_seconds_mean"))
+        return [(estimate.high - estimate.low) / estimate.value for estimate in estimates]
+
+    assert list_widths(900) == pytest.approx(list_widths(20), rel=0.4)
