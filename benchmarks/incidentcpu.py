@@ -70,6 +70,7 @@ def _serve(source: Path, watched: str, folder: Path) -> Iterator[_Service]:
     options = (f"--config={config}", f"--listen-port={port}", f"--store-path={folder / f'{port}.db'}")
     # Also the analyses' processes must not find the package in the working directory.
     environ = {"PYTHONPATH": str(source), "PYTHONSAFEPATH": "1"}
+    environ["PYTHONDONTWRITEBYTECODE"] = ""  # the image has bytecode; without it, each analysis compiles the package
     process = Process("the service", (python, *main, "serve", *options), folder / f"{port}.log", environ)
     process.start()
     try:
