@@ -260,6 +260,15 @@ def test_simulated_limit_rises_only_with_a_gain_and_qps_only_as_far_as_needed(ne
     assert find_lowest(known, policy=Policy(max_cpu_cores=8.0))[1:] == lowest
 
 
+def test_values_below_a_ceiling_remain():
+    assert find_lowest(with_queue(wait_seconds=0.0), ceilings={"concurrency": Ceiling(6.0, "")})[0] == 4
+
+
+def test_workers_that_are_short_rise_with_any_other_change():
+    known = with_queue(wait_seconds=0.0)
+    assert search(known, planned=lambda sizing: Outcome(100.0 if sizing.qps == 100 else 1.0, 0.1)) == (4, 200, INF)
+
+
 def test_qps_doubles_beside_more_workers_if_a_late_load_may_have_used_it_up():
     assert find_lowest(with_queue(occur(1, qps=20.0, cores=0.25), wait_seconds=0.0)) == (4, 50, 0.25)
 

@@ -8,7 +8,9 @@ from msgspec.structs import replace
 from advisor.advice.choosing import choose_values
 from advisor.advice.decision import advise
 from advisor.advice.loads.rulings import Effect, Ruling
+from advisor.advice.patches import Target
 from advisor.advice.results.choice import Method
+from advisor.knowledge.profiles import KUBERAY
 from advisor.model.advice import DAY_SECONDS, LoadKind
 from advisor.model.incident import Objective
 from tests.advice.trials import (
@@ -19,6 +21,7 @@ from tests.advice.trials import (
     make_model,
     make_queue,
     make_rulings,
+    make_settings,
     occur,
     reproduce,
 )
@@ -265,6 +268,18 @@ def test_finding_forbids_going_up_to_a_capacity_but_not_coming_down_to_it(worker
     assert (method is Method.CAPACITY, chosen) == (then is not None, then)
 
 
+def test_limit_that_binds_rises_even_if_the_laws_leave_the_load_as_late():
+    rulings = make_rulings(concurrency=Effect.USELESS, qps=Effect.NEEDED)
+    assert list_changed([make_kept(occur(1), rulings=rulings)], 1) == {"qps", "burst"}
+
+
+def test_hardest_load_decides_on_an_upgrade_for_workers():
+    loads = [make_kept(occur(1), queues=(queue,)) for queue in (make_queue(controller="rayjob"), make_queue(keys=1.0))]
+    target = Target(make_settings(1, version="1.1.0"), KUBERAY)
+    upgrade = choose_values(make_inputs(loads, 1, target=target), None).advice.upgrade
+    assert (upgrade.release, upgrade.concurrency, "rayjob" in upgrade.reason) == ("1.2", 10, True)
+
+
 AT_LIMIT = {"needs": "concurrency", "request_count": 4, "is_at_server_capacity": True}
 
 
@@ -272,10 +287,10 @@ AT_LIMIT = {"needs": "concurrency", "request_count": 4, "is_at_server_capacity":
     ("seen", "allowed_seconds", "measured_seconds", "fields", "restarts"),
     [
         pytest.param(IN_TIME, 10.0, 4.0, {}, True, id="a gain of seconds"),
-        pytest.param(IN_TIME, 10.0, 1.2, {}, False, id="a gain of less than a second"),
-        pytest.param(IN_TIME, 10.0, 1.2, AT_LIMIT | {"is_at_server_capacity": False}, True, id="a finding of shortage"),
-        pytest.param(IN_TIME, 10.0, 1.2, AT_LIMIT, False, id="in time at a full server"),
-        pytest.param(IN_TIME, 10.0, 1.2, AT_LIMIT | {"request_count": None}, True, id="which only metrics say"),
+        pytest.param(IN_TIME, 10.0, 1.5, {}, False, id="a gain of less than a second"),
+        pytest.param(IN_TIME, 10.0, 1.5, AT_LIMIT | {"is_at_server_capacity": False}, True, id="a finding of shortage"),
+        pytest.param(IN_TIME, 10.0, 1.5, AT_LIMIT, False, id="in time at a full server"),
+        pytest.param(IN_TIME, 10.0, 1.5, AT_LIMIT | {"request_count": None}, True, id="which only metrics say"),
         pytest.param(occur(1), 0.01, 1.5, {}, True, id="less late"),
         pytest.param(occur(1), 0.01, 0.3, {}, False, id="as late"),
         pytest.param(occur(1), 2.0, 0.3, {}, True, id="no longer late"),

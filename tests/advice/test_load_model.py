@@ -201,15 +201,15 @@ def test_time_of_a_write(occurrences, mean_seconds, needs, seconds):
 @pytest.mark.parametrize(
     ("wider", "has_slowed"),
     [
-        (occur(6, 0.625), True),
+        (occur(12, 0.625), True),
         (occur(16, 0.9), True),
-        (occur(6, 0.6), False),
-        (occur(5, 0.9), False),
-        (occur(6, 0.9, is_distorted=True), False),
+        (occur(12, 0.6), False),
+        (occur(11, 0.9), False),
+        (occur(12, 0.9, is_distorted=True), False),
     ],
 )
 def test_writes_have_slowed_if_half_as_many_again_take_a_quarter_longer(wider, has_slowed):
-    assert make_model(occur(4, 0.5), wider).has_slowed_down is has_slowed
+    assert make_model(occur(8, 0.5), wider).has_slowed_down is has_slowed
 
 
 @pytest.mark.parametrize(
@@ -231,8 +231,8 @@ def test_late_load_may_wait_in_a_hidden_limiter(seen, fields, may_wait):
 @pytest.mark.parametrize(
     ("model", "workers", "is_unproven"),
     [
-        pytest.param(make_model(occur(8)), 9, False, id="about as many writes"),
-        pytest.param(make_model(occur(8)), 10, True, id="a quarter more"),
+        pytest.param(make_model(occur(16)), 19, False, id="about as many writes"),
+        pytest.param(make_model(occur(16)), 20, True, id="a quarter more"),
         pytest.param(make_model(occur(8), occur(16, parallel=2.0)), 16, False, id="these workers were tried"),
         pytest.param(make_model(LATE, queues=[CALLING], load=STEADY), 32, False, id="polls"),
     ],
@@ -410,12 +410,11 @@ def test_simulated_forecast_starts_from_the_measured_figures(delay_seconds, now_
 def test_simulated_forecast_of_a_late_trial_is_as_much_more_strained():
     """The slowest request of the run uses most of its time, so more QPS alone must not seem to serve it."""
     given = {"objective": Objective(delay_seconds=5.0)}
-    in_time, late = (
-        simulate(seen, request_count=8, given=given).predict(size(1), size(1, 200.0)).forecast
-        for seen in (IN_TIME, LATE)
-    )
-    assert (in_time.meets_objective, late.meets_objective) == (True, False)
-    assert in_time.seconds == late.seconds
+    models = [simulate(seen, request_count=8, given=given) for seen in (IN_TIME, LATE)]
+    in_time, late = (model.predict(size(1), size(1, 200.0)).forecast for model in models)
+    strain, late_strain = (model.get_outcome(size(1)).strain for model in models)
+    assert (in_time.meets_objective, late.meets_objective, late.seconds) == (True, False, in_time.seconds)
+    assert late.headroom / in_time.headroom == pytest.approx(strain / late_strain)
 
 
 @pytest.mark.parametrize(

@@ -365,3 +365,7 @@ def test_helm_values_say_how_to_keep_an_injected_sidecar() -> None:
     assert ["--post-renderer" in patches[0].text for patches in (plain, injected)] == [False, True]
     assert yaml.safe_load(injected[0].text) == yaml.safe_load(plain[0].text)
     assert injected[1:] == plain[1:]
+
+
+def test_arguments_behind_a_shell_name_the_shell() -> None:
+    assert "/bin/sh" in patches(SETTINGS, "1.7.0", ("/bin/sh", "-c", "exec /manager"))["arguments"].title

@@ -72,6 +72,22 @@ def test_small_loss_is_not_taken_if_it_misses_the_objective():
     assert search(near(1.01)).qps == 200.0
 
 
+def test_load_that_needs_only_workers_is_not_run_with_the_values_between_of_the_others():
+    tried = []
+
+    def record(sizing):
+        tried.append(sizing)
+        return burst(100.0)(sizing)
+
+    search_settings([record], VALUES | {"qps": (20.0, 30.0, 50.0, 100.0, 300.0)}, POLICY)
+    assert ({sizing.qps for sizing in tried}, {sizing.cpu_cores for sizing in tried}) == ({20, 300}, {0.1, 2})
+
+
+def test_settings_are_at_least_others_if_none_is_lower():
+    assert GENEROUS.is_at_least(GENEROUS.with_value("qps", 100.0))
+    assert not GENEROUS.is_at_least(CHART.with_value("qps", 500.0))
+
+
 def test_small_gain_keeps_the_settings():
     assert search(burst(1.5)) == CHART
 
@@ -92,7 +108,7 @@ def test_earlier_advice_stays_until_a_load_would_gain_noticeably():
         pytest.param("concurrency", 50.0, False, 0.0, 50, id="beyond it already"),
         pytest.param("concurrency", 1.0, False, 50.0, 64, id="a steady load"),
         pytest.param("cpu_cores", 0.1, True, 0.0, 2, id="CPU"),
-        pytest.param("qps", 100.0, True, 0.0, 300, id="QPS"),
+        pytest.param("qps", 140.0, True, 0.0, 300, id="QPS"),
     ],
 )
 def test_limit_gives_way_only_to_a_steady_load_or_a_late_one_that_is_close_to_it(
@@ -118,7 +134,7 @@ def test_cautious_step_is_a_factor_and_has_whole_workers(name, current, highest)
     ("name", "lowest", "highest", "values"),
     [
         ("concurrency", 1, 20, (1, 4, 8, 16, 20)),
-        ("concurrency", 4, 16, (4, 8, 16)),
+        ("concurrency", 8, 32, (8, 16, 32)),
         ("concurrency", 8, 8, (8,)),
         ("concurrency", 8, 4, (8,)),
         ("qps", 1, 250, (1, 10, 20, 30, 50, 100, 200, 250)),

@@ -226,6 +226,20 @@ def test_change_that_only_did_worse_is_undone_if_nothing_better_is_known(
     assert (state is State.GOING_BACK) is goes_back
 
 
+@pytest.mark.parametrize(
+    ("delay_seconds", "lowered", "needed", "state"),
+    [
+        pytest.param(40.0, ("concurrency", 48, 1), {"concurrency": 10.0}, State.ADVISED, id="needed values undo it"),
+        pytest.param(40.0, ("qps", 200, 100), {"concurrency": 10.0}, State.GOING_BACK, id="they raise another setting"),
+        pytest.param(9.0, ("concurrency", 48, 1), {}, State.GOING_BACK, id="an offer does not"),
+    ],
+)
+def test_values_from_before_a_harmful_change_stand_only_if_they_undo_it(delay_seconds, lowered, needed, state):
+    last, loads = make_previous(**needed).recommendation, [make_kept(occur(1, delay_seconds=delay_seconds))]
+    harmful = HarmfulChange(last.since, [ChangedSetting(*lowered)], is_blamed=True)
+    assert decide(loads, 1, last, harmful=harmful).state is state
+
+
 @pytest.mark.parametrize(("old_workers", "goes_back"), [(16, False), (8, False), (6, True)])
 def test_change_is_not_undone_to_workers_that_overloaded_the_server(old_workers, goes_back):
     change = HarmfulChange(0.0, [ChangedSetting("concurrency", old_workers, 4)], is_blamed=True)

@@ -8,10 +8,10 @@ from msgspec.structs import replace
 from advisor.advice import values
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.search import Outcome, Sizing
-from advisor.model.advice import Direction, Knob
+from advisor.model.advice import DAY_SECONDS, Direction, Knob
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
-from tests.advice.trials import make_inputs, make_kept, occur
+from tests.advice.trials import make_change, make_inputs, make_kept, occur
 
 
 @pytest.mark.parametrize(("qps", "is_enough"), [(-1.0, True), (0.0, False), (0.5, False), (100.0, True), (200.0, True)])
@@ -47,3 +47,10 @@ def test_planned_load_has_no_setting_for_an_infinite_value():
 def test_doubtful_trial_is_in_time_unless_values_are_still_needed(delay_seconds, is_doubtful, unapplied, is_in_time):
     loads = [make_kept(replace(occur(4, delay_seconds=delay_seconds), is_doubtful=is_doubtful))]
     assert make_inputs(loads, 4, unapplied=unapplied).is_in_time is is_in_time
+
+
+@pytest.mark.parametrize(("rose_at", "count"), [(None, 3), (DAY_SECONDS, 2)])
+def test_changes_count_from_the_last_rise_of_the_capacity(rose_at, count):
+    changes = [make_change(day=day) for day in (2.0, 1.0, 0.0)]
+    inputs = make_inputs([make_kept(occur(4), load={"capacity_rose_at": rose_at})], 4, changes=changes)
+    assert inputs.valid_changes == changes[:count]
