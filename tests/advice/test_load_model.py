@@ -31,7 +31,7 @@ STEADY = {"kind": LoadKind.STEADY}
 LATE, IN_TIME = occur(1), occur(1, delay_seconds=4.0)
 NO_WRITES = replace(LATE, writes=None)
 RUN = reproduce(8)
-"""Its requests wait about 3 s on average, and the slowest between 4 s and 5 s."""
+"""Each of its requests waits about 3 s."""
 
 
 def make_model(*occurrences, workers=None, given=None, **fields):
@@ -408,8 +408,8 @@ def test_simulated_forecast_starts_from_the_measured_figures(delay_seconds, now_
 
 
 def test_simulated_forecast_of_a_late_trial_is_as_much_more_strained():
-    """The slowest request of the run uses most of its time, so more QPS alone must not seem to serve it."""
-    given = {"objective": Objective(delay_seconds=5.0)}
+    """The slowest request of the run uses three quarters of its time, so more QPS alone must not seem to serve it."""
+    given = {"objective": Objective(delay_seconds=4.0)}
     models = [simulate(seen, request_count=8, given=given) for seen in (IN_TIME, LATE)]
     in_time, late = (model.predict(size(1), size(1, 200.0)).forecast for model in models)
     strain, late_strain = (model.get_outcome(size(1)).strain for model in models)

@@ -113,7 +113,7 @@ def make_kept(seen, *later, needs="concurrency", load=None, **fields):
 
 @cache
 def reproduce(cluster_count):
-    """Return a simulated run in which one worker starts that many RayClusters, each in about half a second."""
+    """Return a simulated run in which one worker starts that many RayClusters of three Ray workers."""
     workload = Workload(arrivals=tuple(Arrival(0.0, f"team/rc-{index}", 3) for index in range(cluster_count)))
     at = point(OperatorSettings(concurrency=1, qps=100.0, burst=200), workload)
     return reproduce_load([at], (), Policy(), random.Random).encode()
