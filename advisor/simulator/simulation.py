@@ -227,8 +227,12 @@ class Simulation:
         for restart in workload.restarts:
             self.engine.at(to_ns(restart.at_seconds), self._stop_operator, restart)
         for slow in workload.slowdowns:
-            self.engine.at(to_ns(slow.from_seconds), self.client.stretch, slow.factor)
-            self.engine.at(to_ns(slow.to_seconds), self.client.stretch, 1.0)
+            self.engine.at(to_ns(slow.from_seconds), self._slow_server, slow.factor)
+            self.engine.at(to_ns(slow.to_seconds), self._slow_server, 1.0)
+
+    def _slow_server(self, factor: float) -> None:
+        """The simulation owns this event, since a restart drops those of the client."""
+        self.client.stretch(factor)
 
     def _spread_timers(self, kind: str, existing: list[Existing]) -> None:
         """Spread the requeue timers of idle objects and of their clusters evenly."""

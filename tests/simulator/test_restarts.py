@@ -158,9 +158,10 @@ def test_workload_can_be_extended_during_a_run() -> None:
     assert not simulation.operator.is_up
 
 
-def test_slowdown_multiplies_request_time_during_its_period() -> None:
+@pytest.mark.parametrize("restarts", [(), (Restart(5.0, 1.0),)], ids=["alone", "after a restart"])
+def test_slowdown_multiplies_request_time_during_its_period(restarts) -> None:
     load = arrivals(60, 0, every_seconds=1.0)
-    slow = Workload(arrivals=load, slowdowns=(Slowdown(10.0, 20.0, 40.0),), duration_seconds=60.0)
+    slow = Workload(arrivals=load, restarts=restarts, slowdowns=(Slowdown(10.0, 20.0, 40.0),), duration_seconds=60.0)
     simulation = started(slow, parameters=world(request_seconds=0.02))
 
     def mean_until(seconds: float) -> float:
