@@ -83,6 +83,11 @@ class Prediction(msgspec.Struct, frozen=True, kw_only=True):
     controller: str = ""
     condition: str = ""  # as in "if writes stay at 300 ms"
 
+    @property
+    def is_best_case(self) -> bool:
+        """Whether its interval is of simulated runs, which say nothing about a server that was never tried."""
+        return self.simulated and bool(self.condition)
+
 
 class DelayForecast(msgspec.Struct, frozen=True, kw_only=True):
     """The mean operator delay of one load with the present and with the advised settings.

@@ -214,7 +214,7 @@ def prediction_cells(prediction: Prediction) -> tuple[str, str, str, str, str]:
     """Return the cells below ``PREDICTION_HEADS``; formulas give only a range, and a best case none."""
     figures = (prediction.now, prediction.then, prediction.low, prediction.high)
     now, then, low, high = (format_value(value, prediction.unit) for value in figures)
-    if prediction.simulated and prediction.condition:
+    if prediction.is_best_case:
         return describe_quantity(prediction.quantity), now, then, "-", "-"
     return describe_quantity(prediction.quantity), now, then if prediction.simulated else "-", low, high
 

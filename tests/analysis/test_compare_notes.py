@@ -1,3 +1,5 @@
+import re
+
 import msgspec
 import pytest
 
@@ -7,6 +9,7 @@ from advisor.model.advice import Direction, Prediction
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.report import Report
 from advisor.model.results.comparison import Comparison, PredictionResult
+from advisor.report.documents.comparison_wording import describe_check, prediction_check_cells
 from tests.analysis.report_examples import CONTROLLER, make_example, scaled
 from tests.messages import Mentions
 
@@ -107,6 +110,17 @@ def test_predictions_are_checked_where_the_advice_was_followed(
     after = make_example({f"{CONTROLLER}queue_wait_seconds_mean": wait}, known={"concurrency": workers})
     (check,) = compare(make_report_with_prediction(), after).predictions
     assert (check.measured, check.result, check.reason) == (wait, result, "")
+
+
+@pytest.mark.parametrize(("condition", "shown"), [("", {"2 s", "8 s"}), ("if writes stay at 9 ms", {"2.5 s"})])
+def test_best_case_is_shown_without_its_interval(condition: str, shown: set[str]) -> None:
+    before = make_report_with_prediction()
+    figures = {"then": 2.5, "low": 2.0, "high": 8.0}
+    made = msgspec.structs.replace(before.predictions[0], simulated=True, condition=condition, **figures)
+    after = make_example({f"{CONTROLLER}queue_wait_seconds_mean": 10.0}, known={"concurrency": 4.0})
+    (check,) = compare(msgspec.structs.replace(before, predictions=(made,)), after).predictions
+    for text in (describe_check(check), " ".join(prediction_check_cells(check))):
+        assert set(re.findall(r"[\d.]+ s\b", text)) == {*shown, "10 s"}
 
 
 @pytest.mark.parametrize(

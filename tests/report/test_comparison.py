@@ -66,7 +66,8 @@ def test_checked_predictions_are_a_table(golden: Golden) -> None:
         make_example({f"{CONTROLLER}queue_wait_seconds_mean": 2.0, "process.cpu_cores": None}, known=settings),
         episodes=example().episodes,
     )
-    result = compare_reports(example(), after, ComparisonRules())
+    proven = tuple(msgspec.structs.replace(made, condition="") for made in example().predictions)
+    result = compare_reports(msgspec.structs.replace(example(), predictions=proven), after, ComparisonRules())
     golden.check("comparison/predictions.txt", plain_comparison(result, width=WIDTH))
     golden.check("comparison/predictions.md", comparison_markdown(result))
     html = render_comparison_html(result)

@@ -89,6 +89,7 @@ def _check(prediction: Prediction, measured: float | None, reason: str) -> Predi
         measured=measured,
         result=result,
         reason=reason,
+        is_best_case=prediction.is_best_case,
     )
 
 

@@ -125,6 +125,7 @@ class PredictionCheck(msgspec.Struct, frozen=True, kw_only=True):
     measured: float | None
     result: PredictionResult
     reason: str = ""  # why it was not checked
+    is_best_case: bool = False  # whether ``then`` was one, so that the interval promised nothing
 
 
 class Comparison(msgspec.Struct, frozen=True, kw_only=True):

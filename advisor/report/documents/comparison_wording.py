@@ -136,9 +136,19 @@ def _change(ratio: float | None) -> str:
 
 
 def prediction_check_cells(check: PredictionCheck) -> tuple[str, ...]:
-    """Return the cells below ``CHECK_HEADS``."""
-    figures = (format_figure(bound, check.unit) for bound in (check.low, check.high, check.measured))
-    return (describe_quantity(check.quantity), *figures, RESULTS[check.result])
+    """Return the cells below ``CHECK_HEADS``. A best case has no interval that it could miss."""
+    figures = (check.then, check.low, check.high, check.measured)
+    then, low, high, measured = (format_figure(figure, check.unit) for figure in figures)
+    if check.is_best_case:
+        return describe_quantity(check.quantity), "-", "-", measured, f"{then} at best was predicted"
+    return describe_quantity(check.quantity), low, high, measured, RESULTS[check.result]
+
+
+def describe_check(check: PredictionCheck) -> str:
+    """Return those cells as one line."""
+    name, low, high, measured, result = prediction_check_cells(check)
+    interval = "" if check.is_best_case else f"predicted {low} to {high}, "
+    return f"{name}: {interval}measured {measured} ({result})"
 
 
 def unchecked_lines(checks: Sequence[PredictionCheck]) -> list[str]:

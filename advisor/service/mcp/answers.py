@@ -314,12 +314,6 @@ def describe_change(change: LastChange) -> Iterator[Paragraph]:
     checks = (
         prediction for prediction in comparison.predictions if prediction.result is not PredictionResult.NOT_CHECKED
     )
-    yield make_list(
-        "Predictions",
-        (
-            f"{name}: predicted {low} to {high}, measured {measured} ({outcome})"
-            for name, low, high, measured, outcome in map(comparison_wording.prediction_check_cells, checks)
-        ),
-    )
+    yield make_list("Predictions", map(comparison_wording.describe_check, checks))
     loads = (comparison_wording.load_cells(term) for term in comparison.load if term.alike is not None)
     yield make_list("Load", (mark(f"{name}: {before} -> {after} ({alike})") for name, before, after, alike in loads))
