@@ -146,7 +146,8 @@ def _awaits_result(models: Sequence[LoadModel], inputs: AdviceInputs) -> bool:
     """Whether all needed values are applied, and each load was late only with lower ones."""
     # An advised CPU limit is no cut of an unknown one.
     taken = inputs.current.with_value("cpu_cores", math.inf) if "cpu_cores" in inputs.applied else inputs.current
-    is_untried = all(model.was_late and not model.is_late_now and taken.is_at_least(model.measured) for model in models)
+    has_result = any(model.is_late_now or model.is_doubtful_now for model in models)
+    is_untried = not has_result and all(model.was_late and taken.is_at_least(model.measured) for model in models)
     return bool(inputs.applied) and not inputs.unapplied and is_untried
 
 

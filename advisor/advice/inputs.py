@@ -89,9 +89,9 @@ class AdviceInputs:
 
     @property
     def is_in_time(self) -> bool:
-        """Whether the present settings serve all loads. A doubtful trial does not withdraw values that are needed."""
+        """Whether the present settings serve all loads. A doubtful trial mends no load, and withdraws no value."""
         loads, present = [known.load for known in self.loads], self.present
-        is_open = bool(self.unapplied) and any(is_doubtful_with(load, present) for load in loads)
+        is_open = any(is_doubtful_with(load, present) for load in loads if load.worst.is_late or self.unapplied)
         return not is_open and all(is_served_with(load, present) for load in loads)
 
     @property

@@ -94,8 +94,11 @@ class LoadModel:
 
     @cached_property
     def misses_objective(self) -> bool:
-        """Whether it is late with the present settings: as measured, and else as predicted."""
-        if self.is_late_now or self.is_served_now:
+        """Whether it is late with the present settings: as measured, and else as predicted.
+
+        A doubtful trial is no measurement that a late load has been mended.
+        """
+        if self.is_late_now or (self.is_served_now and not (self.was_late and self.is_doubtful_now)):
             return self.is_late_now
         return self.get_outcome(self._inputs.current).strain > 1.0
 

@@ -106,6 +106,23 @@ def test_only_a_clear_trial_withdraws_the_rest(is_doubtful, state):
     assert decide(loads, 8, decide(LATE, 1)).state is state
 
 
+@pytest.mark.parametrize(
+    ("first_seconds", "is_doubtful", "state"),
+    [(200.0, True, State.ADVISED), (200.0, False, State.STEADY), (12.0, True, State.STEADY)],
+)
+def test_doubtful_result_of_a_step_leaves_the_next_to_the_model(first_seconds, is_doubtful, state):
+    trial = replace(occur(4, day=1, delay_seconds=8.0), is_doubtful=is_doubtful)
+    loads = keep(occur(1, delay_seconds=first_seconds), trial)
+    assert decide(loads, 4, make_previous(concurrency=4.0).recommendation).state is state
+
+
+def test_step_back_promises_nothing_that_was_not_tried():
+    loads = keep(occur(16, 0.05, delay_seconds=0.2), occur(16, 0.2, 1, delay_seconds=0.4, failed_count=9))
+    back = decide(loads, 16)
+    assert (back.state, back.meets_objective) == (State.STEPPING_BACK, None)
+    assert back.loads[0].then_seconds < 10.0
+
+
 def test_one_load_in_time_does_not_turn_needed_values_into_an_offer():
     seen = occur(1, delay_seconds=1.0)
     served = KeptLoad(load=make_hard(seen, kind=LoadKind.RAYJOBS), modelled=seen, model=make_model(1.0, 0.5))

@@ -11,9 +11,11 @@ from msgspec.structs import replace as replace_fields
 from advisor import Options, analyse
 from advisor.analysis.pipeline import follow_operator
 from advisor.model.results.comparison import Outcome as Verdict
+from advisor.report.summary.next_step import make_next_step
 from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.workload import Arrival, Workload
 from benchmarks.regret.admission import PriorityLevel, Webhook
+from benchmarks.regret.changing.stories import draw_story
 from benchmarks.regret.earlier_advisor import EARLIER, start_earlier
 from benchmarks.regret.evidence import LEVELS
 from benchmarks.regret.follower import Answer, Follower, Forecast, Question, apply_patch
@@ -153,6 +155,20 @@ def test_only_the_patch_is_applied(tmp_path):
     assert patched.concurrency == advice.concurrency.value > 1
     assert patched.cpu_limit_cores == advice.cpu_cores.value > 0.1
     assert apply_patch(START, replace_fields(advice, patches=(), min_cpu_cores=4.0)) == START
+
+
+@pytest.mark.slow
+def test_next_step_is_the_step_back_after_timeouts_that_made_no_incident(tmp_path):
+    story, steps = draw_story(51), []
+    with closing(Follower()) as follower:
+        for number, load in enumerate((story.before, story.after)):
+            world = World(load)
+            folder = world.record_round(tmp_path, story.before.settings, number, keeps_lines=True)
+            where = {"folder": str(folder), "level": story.level, "calm_until": world.get_begin(number)}
+            report = follower.make_report(Question(settings=story.before.settings, **where))
+            steps.append(make_next_step(report).changes_settings)
+    assert (steps, report.incidents) == ([False, True], ())
+    assert report.advice.concurrency.value == pytest.approx(story.after.admission.seats, abs=1)
 
 
 @pytest.mark.slow

@@ -23,6 +23,8 @@ _FULL_SLOWDOWN: Final = 2.0
 takes this slowdown to use all of one."""
 SAME_FACTOR: Final = 1.25
 """Times and rates within this factor count as unchanged; most equal runs differ by a fifth of it."""
+MIN_SERVED_WRITES: Final = 2.0
+"""A single worker never queues behind itself, and hardly any server or webhook serves only one write at a time."""
 _MAX_SLOWDOWN_OF_STEP: Final = 2.0
 """A queue grows no faster than the parallel writes. Beyond this factor, the server had a problem of its own."""
 _NOTICED_SECONDS: Final = 1.0 / 3.0
@@ -83,12 +85,16 @@ def _compare(before: Writes, after: Writes, tried_workers: float, time: float) -
         return None
     served = after.per_second * before.seconds
     if not has_gained:
-        workers = before.parallel
+        # Rounding up leaves a short queue, whose end will show that the capacity has risen.
+        may_queue = not has_failed and math.ceil(served) / after.per_second < _NOTICED_SECONDS
+        workers = max(before.parallel, served) if may_queue else before.parallel
     elif has_failed:
         workers = max(before.parallel, min(served, after.parallel / 2.0))
     else:
         unnoticed = after.per_second * _NOTICED_SECONDS / CLEAR_FACTOR
         workers = max(served, min(_FULL_SLOWDOWN * served, unnoticed))
+    if CLEAR_FACTOR * after.parallel <= tried_workers:  # a mean over idle times shows less than the server took
+        workers = max(workers, MIN_SERVED_WRITES)
     return Capacity(
         time=time,
         tried_workers=tried_workers,

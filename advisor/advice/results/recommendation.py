@@ -121,7 +121,8 @@ def _list_loads(choice: Choice, inputs: AdviceInputs) -> Iterator[HardLoad]:
         load, delay = known.load, choice.delays.get(known.name)
         if delay is not None:
             then_seconds = delay.now_seconds if keeps_settings else delay.seconds
-            is_met = None if delay.meets_objective and delay.condition else delay.meets_objective
+            is_untried_cut = lowers_workers(choice.advice) and not is_served_with(load, inputs.present | advised)
+            is_met = None if delay.meets_objective and (delay.condition or is_untried_cut) else delay.meets_objective
             load = replace(load, now_seconds=delay.now_seconds, then_seconds=then_seconds, meets_objective=is_met)
         if is_served_with(load, inputs.present) and not lowers_workers(choice.advice):
             load = replace(load, meets_objective=None if is_doubtful_with(load, inputs.present) else True)

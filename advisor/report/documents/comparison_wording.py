@@ -140,7 +140,7 @@ def prediction_check_cells(check: PredictionCheck) -> tuple[str, ...]:
     figures = (check.then, check.low, check.high, check.measured)
     then, low, high, measured = (format_figure(figure, check.unit) for figure in figures)
     if check.is_best_case:
-        return describe_quantity(check.quantity), "-", "-", measured, f"{then} at best was predicted"
+        return describe_quantity(check.quantity), "-", "-", measured, f"{then} in the best case"
     return describe_quantity(check.quantity), low, high, measured, RESULTS[check.result]
 
 

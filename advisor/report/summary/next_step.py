@@ -10,7 +10,7 @@ from advisor.diagnosis.causes import is_scaling_up
 from advisor.diagnosis.engine import is_cause, rule_for
 from advisor.knowledge.defaults import FLAGS
 from advisor.knowledge.known_bugs import RELEASES
-from advisor.model.advice import Direction, HardLoad, KnobAdvice, Status
+from advisor.model.advice import Direction, HardLoad, KnobAdvice, Occurrence, Status
 from advisor.model.finding import Question, Severity
 from advisor.model.formatting import capitalise, format_setting, uncapitalise
 from advisor.model.inputs.change import ChangedSetting
@@ -22,6 +22,7 @@ from advisor.report.summary.headline import (
     get_leading_reason,
     get_measured_period,
     has_only_bug,
+    has_own_figures,
 )
 from advisor.report.summary.incident_wording import name_holders
 
@@ -149,14 +150,24 @@ def _awaits_rollout(report: Report) -> bool:
 
 
 def _is_about_overload(report: Report) -> bool:
-    """Whether the advice steps back, and the leading incident is that of the load which has met the capacity."""
+    """Whether the advice steps back, and the report leads with the load which has met the capacity."""
     incident = get_leading_incident(report)
-    if incident is None or report.recommendation is None or not is_step_back(report):
+    if report.recommendation is None or not is_step_back(report):
         return False
-    if incident.leading_phase.kind is PhaseKind.DOWN:  # first it has to run again
+    if incident is not None and incident.leading_phase.kind is PhaseKind.DOWN:  # first it has to run again
         return False
     occurrences = (seen for load in report.recommendation.loads if load.capacity for seen in load.occurrences)
-    return any(seen.since < incident.last_late and incident.since < seen.until for seen in occurrences)
+    return _leads_with(report, occurrences)
+
+
+def _leads_with(report: Report, occurrences: Iterable[Occurrence]) -> bool:
+    """Whether one of some times of a load is that of the leading incident, or else of a finding on capacity."""
+    if (incident := get_leading_incident(report)) is not None:
+        return any(seen.since < incident.last_late and incident.since < seen.until for seen in occurrences)
+    period = get_measured_period(report)
+    if period is None or not (has_own_figures(report) and rule_for(report.findings[0].code).is_about_capacity):
+        return False
+    return any(period.episode.window.overlap(seen.since, seen.until) for seen in occurrences)
 
 
 def _describe_applied(report: Report) -> str:
@@ -261,7 +272,10 @@ def _is_advice_for_first_finding(report: Report) -> bool:
         is_no_problem = first.severity is Severity.INFO or not is_cause(first)
         incident = get_leading_incident(report)
         codes = (first.code, *(() if incident is None else incident.findings))
-        return is_no_problem or rule.is_bottleneck or any(load.cause in codes for load in report.recommendation.loads)
+        loads = report.recommendation.loads
+        late = (seen for load in loads for seen in load.trials if seen.is_late)
+        is_of_load = any(load.cause in codes for load in loads) or (incident is None and _leads_with(report, late))
+        return is_no_problem or rule.is_bottleneck or is_of_load
     has_other_cause = any(
         is_cause(finding) and rule_for(finding.code).is_bottleneck
         for episode in report.episodes

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from itertools import accumulate, pairwise
+from operator import itemgetter
 from statistics import fmean
 from typing import Final
 
@@ -103,8 +104,9 @@ class ActivitySeries:
     def measure_writes(self, times: Sequence[float]) -> Writes | None:
         """Return how the creations between scrapes went; None if there were too few.
 
-        Time and parallelism are those of the interval with the median creation that succeeded. So neither the quiet
-        ends of a burst count, nor an outage after which it was served quickly.
+        The time is that of the interval with the median creation that succeeded. The rate is that of the busiest
+        interval among those that were as slow. So neither the quiet ends of a burst count, nor an outage after which
+        it was served quickly.
         """
         main = self._controllers.get("raycluster")
         if main is None or len(times) < 2:  # an interval has two ends
@@ -116,14 +118,19 @@ class ActivitySeries:
         else:  # a worker that creates objects does little else
             durations = list(map(divide, main.busy_seconds_each(times), counts))
         refused = sum(self._count_refused(times)) if any(failures) else 0.0
-        rows = zip(durations, counts, pairwise(times), strict=True)
-        intervals = sorted((seconds, count, end - start) for seconds, count, (start, end) in rows if seconds)
+        rows = zip(durations, counts, failures, pairwise(times), strict=True)
+        intervals = sorted(
+            (seconds, count, (count + failed) / (end - start))
+            for seconds, count, failed, (start, end) in rows
+            if seconds
+        )
         totals = list(accumulate(count for _, count, _ in intervals))
         if not totals or totals[-1] < _MIN_CREATIONS:
             return None
-        seconds, count, interval_seconds = intervals[bisect_left(totals, totals[-1] / 2.0)]
+        slow = intervals[bisect_left(totals, totals[-1] / 2.0) :]
+        (seconds, _, _), (_, _, sent_per_second) = slow[0], max(slow, key=itemgetter(1))
         return Writes(
-            parallel=round(max(1.0, count * seconds / interval_seconds), 1),
+            parallel=round(max(1.0, sent_per_second * seconds), 1),
             seconds=float(f"{seconds:.3g}"),
             count=round(totals[-1]),
             failed_count=round(sum(failures)),
