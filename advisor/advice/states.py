@@ -1,7 +1,7 @@
 """The states of a recommendation, and what takes it from one to the next.
 
 Each analysis, quick or regular, finds some `Evidence`. The first row of `TRANSITIONS` that has the present state and
-some of that evidence gives the next state.
+some of that evidence gives the next state. docs/recommendation.md has the same table, and a test compares the two.
 """
 
 import enum
