@@ -214,6 +214,7 @@ class Writes(msgspec.Struct, frozen=True, kw_only=True):
     failed_count: int = 0  # answered with 429 or 5xx, which includes a webhook's timeout
     is_distorted: bool = False  # whether that time includes waits for the CPU quota or the client limiter
     has_outage: bool = False  # whether most failures were server errors that came too quickly for any queue
+    is_blurred: bool = False  # whether no scrape interval lay wholly inside the burst, so that ``parallel`` is too low
 
     @property
     def per_second(self) -> float:

@@ -77,6 +77,9 @@ def test_load_is_minor_beside_one_of_the_same_settings_that_lost_over_twice_the_
     assert kept.is_minor(load, [load, other]) is is_minor
 
 
+BLURRED = occur(16, 0.4, parallel=2, failed_count=9, is_blurred=True)
+
+
 @pytest.mark.parametrize(
     ("before", "after", "learnt"),
     [
@@ -111,7 +114,7 @@ def test_load_is_minor_beside_one_of_the_same_settings_that_lost_over_twice_the_
         pytest.param(occur(6, 0.1), occur(10, 0.125, failed_count=9), (6, True), id="but not fewer than did no harm"),
         pytest.param(occur(8, 0.1, parallel=1), occur(8, 0.4), None, id="no lower settings"),
         pytest.param(occur(8, 0.125), occur(8, 0.5, failed_count=9), (2, True), id="the capacity has fallen"),
-        pytest.param(occur(16, 0.2), occur(16, 0.4, parallel=2, failed_count=9), (2, True), id="seen in a long mean"),
+        pytest.param(occur(16, 0.2), BLURRED, (2, True), id="two at least, if the scrapes were too sparse"),
         pytest.param(occur(1, 0.2), occur(2, 0.4, failed_count=9), (1, True), id="one write at a time"),
         pytest.param(occur(8, 0.125), occur(8, 0.18, failed_count=9), None, id="failures without a queue"),
         pytest.param(occur(16, 0.125), occur(8, 0.5, failed_count=9), None, id="only higher settings"),
@@ -185,6 +188,13 @@ def test_outage_has_a_failure_for_two_successes(failed_count, is_one):
 def test_capacity_has_risen_if_writes_are_clearly_quicker(failed_count, earlier, seen, is_higher):
     capacity = measure_capacity(occur(8, 0.5, failed_count=failed_count), [occur(1, 0.125)], ())
     assert has_risen(capacity, seen, earlier) is is_higher
+
+
+@pytest.mark.parametrize("is_blurred", [True, False])
+def test_somewhat_more_writes_refute_only_a_capacity_from_sparse_scrapes(is_blurred):
+    overload = replace(BLURRED, writes=replace(BLURRED.writes, is_blurred=is_blurred))
+    capacity = measure_capacity(overload, [occur(16, 0.2)], ())
+    assert has_risen(capacity, occur(2, 0.3), ()) is is_blurred
 
 
 GOOD = occur(8, 0.125, delay_seconds=5.0)

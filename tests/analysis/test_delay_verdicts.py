@@ -60,6 +60,12 @@ def test_single_requests_decide_before_the_sweep_only_if_they_are_late(seconds: 
     assert judge([make_load(30.0), singles(0.5)], [singles(seconds)]) is expected
 
 
+@pytest.mark.parametrize(("start_seconds", "expected"), [(30.0, None), (1.0, Trend.SAME)])
+def test_quick_deletions_do_not_speak_for_a_late_load(start_seconds: float, expected: Trend | None) -> None:
+    deletions = make_load(0.5, count=500, kind=RequestKind.DELETION)
+    assert judge([make_load(start_seconds), deletions], [deletions]) is expected
+
+
 def test_sweep_outweighs_single_requests() -> None:
     assert judge([make_load(60.0), singles(0.5)], [make_load(5.0), singles(12.0)]) is Trend.BETTER
 

@@ -42,5 +42,9 @@ def test_writes_that_time_out_are_under_way_too_but_do_not_get_through():
     assert (writes.parallel, writes.per_second) == (10.0, pytest.approx(80 / PAUSE_SECONDS))
 
 
+def test_burst_without_an_inner_interval_is_blurred():
+    assert measure((50, 0, 0.4), (50, 0, 0.4)).is_blurred
+
+
 def test_a_few_creations_show_nothing():
     assert measure((5, 0, 0.1), (5, 0, 0.1)) is None

@@ -159,12 +159,13 @@ def refine_writes(writes: Writes, case: Case, *, is_burst: bool) -> Writes:
         return writes
     working = max(1.0, round(workers / _estimate_stretch(case, workers), 1))
     parallel = working if is_burst and case.has_backlog(clusters) else min(working, writes.parallel)
+    is_blurred = writes.is_blurred and parallel < working
     may_be_limited = (
         causes.limiter_bound(case) or parallel / writes.seconds >= Sizing.from_settings(case.signals.settings).qps
     )
     has_hidden_limiter = may_be_limited and not case.signals.client.write_api_seconds_mean.known
     is_distorted = bool(has_hidden_limiter or causes.cpu_bound(case))
-    return msgspec.structs.replace(writes, parallel=parallel, is_distorted=is_distorted)
+    return msgspec.structs.replace(writes, parallel=parallel, is_distorted=is_distorted, is_blurred=is_blurred)
 
 
 def measure_queues(case: Case, policy: Policy, *, lacks_capacity: bool, is_late: bool = False) -> tuple[Queue, ...]:

@@ -93,7 +93,7 @@ def _compare(before: Writes, after: Writes, tried_workers: float, time: float) -
     else:
         unnoticed = after.per_second * _NOTICED_SECONDS / CLEAR_FACTOR
         workers = max(served, min(_FULL_SLOWDOWN * served, unnoticed))
-    if CLEAR_FACTOR * after.parallel <= tried_workers:  # a mean over idle times shows less than the server took
+    if after.is_blurred:
         workers = max(workers, MIN_SERVED_WRITES)
     return Capacity(
         time=time,
@@ -126,8 +126,9 @@ def has_risen(capacity: Capacity, seen: Occurrence, earlier: Iterable[Occurrence
         return False
     if same := _select_same(seen, earlier):
         return SAME_FACTOR * writes.seconds <= min(other.seconds for other in same)
-    # A webhook that times out wastes work, so a step back alone lets somewhat more through.
-    factor = CLEAR_FACTOR if has_new_failures(capacity.before, capacity.after) else SAME_FACTOR
+    # A webhook that times out wastes work, so a step back alone lets somewhat more through than was measured exactly.
+    has_waste = has_new_failures(capacity.before, capacity.after) and not capacity.after.is_blurred
+    factor = CLEAR_FACTOR if has_waste else SAME_FACTOR
     return writes.per_second >= factor * capacity.after.per_second
 
 

@@ -5,6 +5,7 @@
    sizes cannot explain the result: the delay fell although the load grew, or rose although it shrank.
 3. A pair decides if its load is the busiest that ran before the change, or if its delay moved and misses the objective
    on one side. So ordinary requests do not call a change harmless before the sweep that it was made for has come.
+   After a late load, a pair that stayed in time does not show that the change did nothing, however busy it is.
 4. Of several that decide, the one with the largest change of total waiting gives the verdict.
 """
 
@@ -61,6 +62,8 @@ def judge_delays(before: Sequence[LoadDelay], after: Sequence[LoadDelay], rules:
     pairs = tuple(_make_pairs(earlier, later, rules))
     awaited = find_busiest(earlier)
     deciding = [pair for pair in pairs if awaited is not None and _can_decide(pair, awaited, rules)]
+    if any(load.is_late for load in earlier):
+        deciding = [pair for pair in deciding if pair.trend is not Trend.SAME or pair.before.is_late]
     return DelayVerdict(pairs, max(deciding, key=_rank, default=None), awaited)
 
 
