@@ -215,6 +215,7 @@ class Writes(msgspec.Struct, frozen=True, kw_only=True):
     is_distorted: bool = False  # whether that time includes waits for the CPU quota or the client limiter
     has_outage: bool = False  # whether most failures were server errors that came too quickly for any queue
     is_blurred: bool = False  # whether no scrape interval lay wholly inside the burst, so that ``parallel`` is too low
+    pod_share: float = 0.0  # of the creations, those that were Pods; 0 from metrics, which do not show it
 
     @property
     def per_second(self) -> float:

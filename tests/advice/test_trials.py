@@ -109,6 +109,8 @@ BLURRED = occur(16, 0.4, parallel=2, failed_count=9, is_blurred=True)
         pytest.param(occur(1, 0.2), occur(8, 0.29), None, id="slow writes that hardly got slower"),
         pytest.param(occur(1, 0.25), occur(8, 0.33), None, id="just quick enough for others"),
         pytest.param(occur(1, 0.25), occur(8, 0.34), (6, True), id="too slow for others"),
+        pytest.param(occur(2, 0.28), occur(3, 0.39, pod_share=0.5), (3, False), id="Pods take 0.78 s"),
+        pytest.param(occur(2, 0.28), occur(3, 0.41, pod_share=0.5), (2, True), id="Pods take 0.82 s"),
         pytest.param(occur(1, 0.1), occur(8, 0.13, failed_count=9), (4, True), id="failures halve the workers"),
         pytest.param(occur(1, 0.1), occur(16, 0.6, failed_count=9), (3, True), id="or leave those that are served"),
         pytest.param(occur(6, 0.1), occur(10, 0.125, failed_count=9), (6, True), id="but not fewer than did no harm"),

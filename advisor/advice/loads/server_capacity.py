@@ -27,9 +27,10 @@ MIN_SERVED_WRITES: Final = 2.0
 """A single worker never queues behind itself, and hardly any server or webhook serves only one write at a time."""
 _MAX_SLOWDOWN_OF_STEP: Final = 2.0
 """A queue grows no faster than the parallel writes. Beyond this factor, the server had a problem of its own."""
-_NOTICED_SECONDS: Final = 1.0 / 3.0
-"""Kubernetes promises writes within a second (kubernetes/community, sig-scalability/slos/api_call_latency.md). Only a
-third of a small cluster's creations are Pods, so a full webhook with this mean can break that promise for everybody."""
+_PROMISED_SECONDS: Final = 1.0
+"""Kubernetes promises writes within this time (kubernetes/community, sig-scalability/slos/api_call_latency.md)."""
+_MIN_POD_SHARE: Final = 1.0 / 3.0
+"""Of a small cluster's creations, those that are Pods."""
 _SLOW_SPELL_SECONDS: Final = 3600.0
 """A server that is as slow again after this time is taken to stay so."""
 _FAILURES_FACTOR: Final = 3.0
@@ -79,19 +80,20 @@ def _compare(before: Writes, after: Writes, tried_workers: float, time: float) -
     if not SAME_FACTOR <= slowdown <= _MAX_SLOWDOWN_OF_STEP * step or step < SAME_FACTOR:
         return None
     has_failed, has_gained = has_new_failures(before, after), gain >= SAME_FACTOR
-    has_no_room = slowdown >= CLEAR_FACTOR and CLEAR_FACTOR * after.seconds >= _NOTICED_SECONDS  # for another step
-    is_harmful = has_failed or after.seconds >= _NOTICED_SECONDS
+    noticed_seconds = _get_noticed_seconds(after)
+    has_no_room = slowdown >= CLEAR_FACTOR and CLEAR_FACTOR * after.seconds >= noticed_seconds  # for another step
+    is_harmful = has_failed or after.seconds >= noticed_seconds
     if has_gained and not (slowdown >= _FULL_SLOWDOWN or has_no_room or is_harmful):
         return None
     served = after.per_second * before.seconds
     if not has_gained:
         # Rounding up leaves a short queue, whose end will show that the capacity has risen.
-        may_queue = not has_failed and math.ceil(served) / after.per_second < _NOTICED_SECONDS
+        may_queue = not has_failed and math.ceil(served) / after.per_second < noticed_seconds
         workers = max(before.parallel, served) if may_queue else before.parallel
     elif has_failed:
         workers = max(before.parallel, min(served, after.parallel / 2.0))
     else:
-        unnoticed = after.per_second * _NOTICED_SECONDS / CLEAR_FACTOR
+        unnoticed = after.per_second * noticed_seconds / CLEAR_FACTOR
         workers = max(served, min(_FULL_SLOWDOWN * served, unnoticed))
     if after.is_blurred:
         workers = max(workers, MIN_SERVED_WRITES)
@@ -103,6 +105,14 @@ def _compare(before: Writes, after: Writes, tried_workers: float, time: float) -
         workers=min(tried_workers, float(math.ceil(workers))),
         is_harmful=is_harmful,
     )
+
+
+def _get_noticed_seconds(writes: Writes) -> float:
+    """Return the mean time of a creation from which a full webhook may hold up everybody's Pods for too long.
+
+    At worst, Pods take all of the time. The slowest of them take somewhat longer than their mean.
+    """
+    return _PROMISED_SECONDS * max(_MIN_POD_SHARE, writes.pod_share / SAME_FACTOR)
 
 
 def is_outage(writes: Writes) -> bool:

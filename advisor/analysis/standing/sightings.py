@@ -368,6 +368,7 @@ class LoadFinder:
         estimated_seconds = None if run is None else run.delay_seconds
         if (writes := self._measure_writes(window)) is not None:
             writes = refine_writes(writes, self._diagnose(window).case, is_burst=self._has_new_objects(window))
+            writes = replace(writes, pod_share=_get_pod_share(requests, writes))
         may_be_late = _estimate_longest_delay(self._diagnose(window).case) >= objective.delay_seconds
         may_be_late |= writes is not None and writes.failed_count > 0  # no queue shows the back-off after a failure
         occurrence = Occurrence(
@@ -436,6 +437,12 @@ def _find_usual_delay(requests: Sequence[Request], now: float) -> float:
     pairs = sorted((request.get_delay_seconds(now), 1 + request.pod_count) for request in awaited)
     totals = list(accumulate(weight for _, weight in pairs))
     return round(pairs[bisect_left(totals, totals[-1] / 2.0)][0], 3)
+
+
+def _get_pod_share(requests: Sequence[Request], writes: Writes) -> float:
+    """Return the share of the creations that were the Pods of some requests."""
+    pod_count = sum(request.pod_count for request in requests if request.category is not Category.CLEANUP)
+    return round(min(1.0, pod_count / writes.count), 2)
 
 
 def _estimate_longest_delay(case: Case) -> float:

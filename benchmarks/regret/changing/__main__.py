@@ -13,8 +13,8 @@ from benchmarks.regret.evidence import LEVELS
 from benchmarks.regret.table import VERDICTS, format_share, format_table, has_share
 from benchmarks.regret.trial import ADVICE
 
-PUBLISHED_SEEDS: Final = range(647460, 647535)
-"""The first was drawn at random. The advice was developed with seeds below 30."""
+PUBLISHED_SEEDS: Final = range(758985, 759060)
+"""The first was drawn at random. The advice was developed with seeds below 120, and 647460 to 647465."""
 
 
 def format_scores(scores: Sequence[Score]) -> str:

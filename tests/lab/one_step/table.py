@@ -48,7 +48,7 @@ def _format_run(run: Run, harms: Sequence[str], forecast: Prediction | None) -> 
     refusals = f", {effects.bystander_refusals} refused" if effects.bystander_refusals else ""
     return (
         format_settings(run.settings),
-        "" if forecast is None else f"{forecast.then:.1f} s ({forecast.low:.1f} to {forecast.high:.1f})",
+        "" if forecast is None else _format_forecast(forecast),
         f"{run.delay_seconds:.1f} s",
         f"{100 * run.timely_ratio:.0f} %",
         effects.webhook_timeouts,
@@ -56,6 +56,11 @@ def _format_run(run: Run, harms: Sequence[str], forecast: Prediction | None) -> 
         f"{max(effects.bystander_seconds, default=0.0):.1f} s{refusals}",
         ", ".join(harms),
     )
+
+
+def _format_forecast(forecast: Prediction) -> str:
+    bounds = "at best" if forecast.condition else f"({forecast.low:.1f} to {forecast.high:.1f})"
+    return f"{forecast.then:.1f} s {bounds}"
 
 
 def _format_advice(advice: Round) -> str:
@@ -81,6 +86,6 @@ def _format_totals(trials: Sequence[Trial]) -> Iterator[str]:
     if pairs := [pair for trial in trials for pair in trial.list_forecasts()]:
         seconds = statistics.median(abs(made.then - real) for made, real in pairs)
         ratio = statistics.median(abs(made.then - real) / real for made, real in pairs)
-        inside = sum(made.low <= real <= made.high for made, real in pairs)
+        inside = [made.low <= real <= made.high for made, real in pairs if not made.condition]
         yield row("median error of the delay forecast", f"{seconds:.1f} s, {100 * ratio:.0f} %", "")
-        yield row("delays inside the forecast's interval", f"{inside} of {len(pairs)}", "")
+        yield row("delays inside the interval, where the forecast has one", f"{sum(inside)} of {len(inside)}", "")
