@@ -30,7 +30,7 @@ from advisor.advice.results.choice import Choice, Method, make_choice
 from advisor.advice.results.upgrade import find_workers_release, upgrade_for_workers
 from advisor.advice.search import SETTINGS, Sizing, size_burst
 from advisor.advice.step import find_step_to_capacity
-from advisor.advice.values import list_moves
+from advisor.advice.values import get_present_values, get_values, is_same, list_moves
 
 
 def choose_values(inputs: AdviceInputs, earlier: Choice | None) -> Choice:
@@ -46,7 +46,16 @@ def choose_values(inputs: AdviceInputs, earlier: Choice | None) -> Choice:
     is_kept = earlier is not None and not list_moves(earlier.advice) and Sizing.after(earlier.advice) == inputs.current
     if earlier is not None and has_no_news and is_kept:
         return replace(earlier, curve=None)
-    return replace(_choose(inputs), basis=basis)
+    choice = replace(_choose(inputs), basis=basis)
+    if earlier is not None and has_no_news and not list_moves(choice.advice) and _is_applied(earlier, inputs):
+        delays = {name: replace(delay, now_seconds=delay.seconds) for name, delay in earlier.delays.items()}
+        return replace(choice, delays=choice.delays | delays, headroom=earlier.headroom, curve=None)
+    return choice
+
+
+def _is_applied(choice: Choice, inputs: AdviceInputs) -> bool:
+    """Whether the operator has exactly the values of a choice, as far as they can be seen."""
+    return is_same(get_present_values(choice.advice) | get_values(list_moves(choice.advice)), inputs.present)
 
 
 def _choose(inputs: AdviceInputs) -> Choice:

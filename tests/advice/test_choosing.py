@@ -120,6 +120,16 @@ def test_quick_analysis_keeps_a_choice_of_the_present_settings_unless_a_backlog_
     assert choose_values(make_inputs([known], 4, is_quick=True), earlier).subject != "earlier"
 
 
+@pytest.mark.parametrize(("workers", "is_kept"), [(8, True), (6, False)])
+def test_quick_analysis_keeps_the_forecast_for_the_values_that_were_applied(workers, is_kept):
+    loads = keep(occur(1))
+    earlier = choose_values(make_inputs(loads, 1), None)
+    ((name, delay),) = earlier.delays.items()
+    earlier = replace(earlier, delays={name: replace(delay, seconds=0.25)})
+    inputs = make_inputs(loads, workers, qps=200.0, is_quick=True, applied=get_changes(earlier.advice))
+    assert (choose_values(inputs, earlier).delays[name].now_seconds == 0.25) is is_kept
+
+
 def list_changed(loads, workers, **given):
     return set(get_changes(choose_values(make_inputs(loads, workers, **given), None).advice))
 

@@ -15,6 +15,7 @@ from advisor.report.summary.next_step import make_next_step
 from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.workload import Arrival, Workload
 from benchmarks.regret.admission import PriorityLevel, Webhook
+from benchmarks.regret.changing.following import follow_story
 from benchmarks.regret.changing.stories import draw_story
 from benchmarks.regret.earlier_advisor import EARLIER, start_earlier
 from benchmarks.regret.evidence import LEVELS
@@ -169,6 +170,13 @@ def test_next_step_is_the_step_back_after_timeouts_that_made_no_incident(tmp_pat
             steps.append(make_next_step(report).changes_settings)
     assert (steps, report.incidents) == ([False, True], ())
     assert report.advice.concurrency.value == pytest.approx(story.after.admission.seats, abs=1)
+
+
+@pytest.mark.slow
+def test_cpu_limit_that_a_short_burst_reaches_is_no_capacity_of_the_server(tmp_path):
+    with closing(Follower()) as follower:
+        _, partly, *_ = follow_story(draw_story(759024), tmp_path, follower.ask)
+    assert partly.answer.settings.cpu_limit_cores > partly.settings.cpu_limit_cores
 
 
 @pytest.mark.slow

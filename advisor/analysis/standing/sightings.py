@@ -253,11 +253,16 @@ class LoadFinder:
         return shared[0] if abs(shared[0].seconds - window.seconds) <= CALM_SECONDS else window
 
     def _find_core(self, window: Window) -> Window:
-        """Return the episode within a load that has nearly all its waiting; the usual work around it blurs a fit."""
-        needed_seconds = _CORE_SHARE * self._diagnose(window).case.backlog_key_seconds
-        cases = (diagnosis.case for diagnosis in self._diagnosed.diagnoses)
-        cores = (case.episode.window for case in cases if case.backlog_key_seconds > needed_seconds)
-        return next((core for core in cores if core.start in window and core.end in window), window)
+        """Return the episode within a load that has nearly all its waiting; the usual work around it blurs a fit.
+
+        That work also hides a CPU limit in the mean use, so most of the waiting suffices where one was reached.
+        """
+        seconds = self._diagnose(window).case.backlog_key_seconds
+        for case in (diagnosis.case for diagnosis in self._diagnosed.diagnoses):
+            core, share = case.episode.window, 0.5 if causes.cpu_bound(case) else _CORE_SHARE
+            if core.start in window and core.end in window and case.backlog_key_seconds > share * seconds:
+                return core
+        return window
 
     def _find_ordinary(self, since: float) -> list[Window]:
         """Return the five minutes with most creations that are apart from all bursts, troubles and gaps, if any are."""
@@ -368,7 +373,8 @@ class LoadFinder:
         estimated_seconds = None if run is None else run.delay_seconds
         if (writes := self._measure_writes(window)) is not None:
             writes = refine_writes(writes, self._diagnose(window).case, is_burst=self._has_new_objects(window))
-            writes = replace(writes, pod_share=_get_pod_share(requests, writes))
+            is_distorted = writes.is_distorted or bool(causes.cpu_bound(self._diagnose(self._find_core(window)).case))
+            writes = replace(writes, is_distorted=is_distorted, pod_share=_get_pod_share(requests, writes))
         may_be_late = _estimate_longest_delay(self._diagnose(window).case) >= objective.delay_seconds
         may_be_late |= writes is not None and writes.failed_count > 0  # no queue shows the back-off after a failure
         occurrence = Occurrence(

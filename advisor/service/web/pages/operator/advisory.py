@@ -7,7 +7,7 @@ from flask import url_for
 
 from advisor.advice.loads.kept import get_last_with
 from advisor.advice.values import get_present_values
-from advisor.model.advice import KEPT_SECONDS, Advice, Day, Knob, Recommendation, Status
+from advisor.model.advice import KEPT_SECONDS, Advice, Day, Knob, Recommendation, RecommendationState, Status
 from advisor.model.formatting import UNKNOWN, capitalise, format_clock, format_instant, format_setting, get_setting_name
 from advisor.model.signal import Window
 from advisor.report.document_model import Block, Bullets, Fold, Headline, Paragraph, Row, Section, Span, Table
@@ -42,6 +42,8 @@ def summarise_recommendation(recommendation: Recommendation | None) -> str:
     """Say in one line what to set."""
     if recommendation is None:
         return "None yet"
+    if recommendation.status is Status.NEAREST and recommendation.state is RecommendationState.AWAITING:
+        return "Keep the settings until the next such load has shown their effect"
     if recommendation.status is not Status.CHANGE:
         return _SUMMARIES[recommendation.status]
     advice = recommendation.advice
