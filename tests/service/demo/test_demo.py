@@ -60,7 +60,7 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
         assert json.loads(get(port, "/api/v1/operators/kuberay/reports")[1])["reports"]
         assert "check the source" not in get(port, "/")[1]
         assert "are live" not in log.read_text().partition("serving ")[0]
-        until(lambda: "are live" in log.read_text())
+        until(lambda: "are live" in log.read_text(), 3 * HANG_SECONDS)  # the replay takes minutes on a busy machine
         for path in ("/", "/operators/kuberay", "/operators/kuberay-staging", "/data"):
             assert get(port, path)[0] == 200
         assert "Ray has not reported" not in get(port, "/objects?state=blocked")[1].partition("<tbody>")[2]

@@ -54,8 +54,7 @@ def test_a_change_is_unknown_until_it_is_measured():
     )
     watched.sees(BEGIN + 900.0, advised(BEGIN + 600.0))
     text = call(watched.world(), "check_change")
-    assert "mean queue wait: predicted" in text
-    assert "measured 3 s" in text
+    assert text == Mentions("mean queue wait: measured 3 s ... best case")
 
 
 def test_whatifs_keep_to_the_limits_of_the_service(monkeypatch):
