@@ -231,7 +231,7 @@ class LoadFinder:
 
     def _find_queued(self, since: float) -> list[Window]:
         """Return the episodes from a time on in which keys queued, although they have no burst and no late run."""
-        taken = [Window(run.since, run.last_late) for run in self._runs]
+        taken = [run.window for run in self._runs]
         taken += self._own_bursts
         windows = []
         for diagnosis in filter(has_queued, self._diagnosed.diagnoses):
@@ -259,8 +259,9 @@ class LoadFinder:
         """
         seconds = self._diagnose(window).case.backlog_key_seconds
         for case in (diagnosis.case for diagnosis in self._diagnosed.diagnoses):
-            core, share = case.episode.window, 0.5 if causes.cpu_bound(case) else _CORE_SHARE
-            if core.start in window and core.end in window and case.backlog_key_seconds > share * seconds:
+            if (core := case.episode.window).start not in window or core.end not in window:
+                continue
+            if case.backlog_key_seconds > (0.5 if causes.cpu_bound(case) else _CORE_SHARE) * seconds:
                 return core
         return window
 
@@ -371,10 +372,7 @@ class LoadFinder:
             return None
         delays = [request.get_delay_seconds(self._now) for request in requests]
         estimated_seconds = None if run is None else run.delay_seconds
-        if (writes := self._measure_writes(window)) is not None:
-            writes = refine_writes(writes, self._diagnose(window).case, is_burst=self._has_new_objects(window))
-            is_distorted = writes.is_distorted or bool(causes.cpu_bound(self._diagnose(self._find_core(window)).case))
-            writes = replace(writes, is_distorted=is_distorted, pod_share=_get_pod_share(requests, writes))
+        writes = self._describe_writes(window, requests)
         may_be_late = _estimate_longest_delay(self._diagnose(window).case) >= objective.delay_seconds
         may_be_late |= writes is not None and writes.failed_count > 0  # no queue shows the back-off after a failure
         occurrence = Occurrence(
@@ -392,6 +390,15 @@ class LoadFinder:
             return burst
         size = _count_in_work(self._diagnose(window).case)
         return HardLoad(kind=LoadKind.STEADY, size=size, occurrences=(occurrence,))
+
+    def _describe_writes(self, window: Window, requests: Sequence[Request]) -> Writes | None:
+        """Return the writes of a load, with what its diagnosis and its requests show of them."""
+        if (writes := self._measure_writes(window)) is None:
+            return None
+        writes = refine_writes(writes, self._diagnose(window).case, is_burst=self._has_new_objects(window))
+        is_distorted = writes.is_distorted or bool(causes.cpu_bound(self._diagnose(self._find_core(window)).case))
+        pod_count = sum(request.pod_count for request in requests if request.category is not Category.CLEANUP)
+        return replace(writes, is_distorted=is_distorted, pod_share=round(min(1.0, pod_count / writes.count), 2))
 
     @cached_property
     def _requests(self) -> list[Request]:
@@ -443,12 +450,6 @@ def _find_usual_delay(requests: Sequence[Request], now: float) -> float:
     pairs = sorted((request.get_delay_seconds(now), 1 + request.pod_count) for request in awaited)
     totals = list(accumulate(weight for _, weight in pairs))
     return round(pairs[bisect_left(totals, totals[-1] / 2.0)][0], 3)
-
-
-def _get_pod_share(requests: Sequence[Request], writes: Writes) -> float:
-    """Return the share of the creations that were the Pods of some requests."""
-    pod_count = sum(request.pod_count for request in requests if request.category is not Category.CLEANUP)
-    return round(min(1.0, pod_count / writes.count), 2)
 
 
 def _estimate_longest_delay(case: Case) -> float:

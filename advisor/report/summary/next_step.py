@@ -161,7 +161,7 @@ def _is_about_overload(report: Report) -> bool:
 
 
 def _leads_with(report: Report, occurrences: Iterable[Occurrence]) -> bool:
-    """Whether one of some times of a load is that of the leading incident, or else of a finding on capacity."""
+    """Whether an occurrence overlaps the leading incident; without one, a first finding about capacity."""
     if (incident := get_leading_incident(report)) is not None:
         return any(seen.since < incident.last_late and incident.since < seen.until for seen in occurrences)
     period = get_measured_period(report)

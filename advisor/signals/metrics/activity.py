@@ -135,7 +135,7 @@ class ActivitySeries:
             count=round(totals[-1]),
             failed_count=round(sum(failures)),
             has_outage=refused >= max(_MIN_REFUSED, sum(failures) / 2.0),
-            is_blurred=not times[3:],
+            is_blurred=not counts[1:-1],  # the first and the last interval may be mostly quiet
         )
 
     def list_outages(self, times: Sequence[float]) -> list[Window]:
