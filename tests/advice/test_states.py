@@ -177,6 +177,16 @@ def test_nothing_suffices_while_late_requests_wait(loads):
     assert "late now" in describe_status(behind)
 
 
+@pytest.mark.parametrize(
+    ("is_doubtful", "cores", "is_recalled"), [(True, None, True), (False, None, False), (True, 0.5, False)]
+)
+def test_unseen_cpu_limit_is_recalled_until_a_trial_is_in_time(is_doubtful, cores, is_recalled):
+    advised = replace(decide(LATE, 1), needed={"concurrency": 8.0, "cpu_cores": 0.5})
+    trial = replace(occur(8, day=1, delay_seconds=4.0, cores=cores), is_doubtful=is_doubtful)
+    result = decide(keep(trial, kept=LATE), 8, advised, cores=cores)
+    assert ("0.5 cores" in describe_status(result)) is is_recalled
+
+
 def test_overload_leads_back_to_the_capacity_and_more_capacity_to_another_step():
     loads = keep(occur(1, 0.2), occur(8, 0.48, 1, delay_seconds=22.0))
     back = decide(loads, 8)

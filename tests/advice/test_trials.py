@@ -15,7 +15,8 @@ from advisor.advice.loads.server_capacity import (
 )
 from advisor.analysis.standing import hardest
 from advisor.analysis.standing.outages import cut_request, find_inherited, mark_delays
-from advisor.model.advice import DAY_SECONDS
+from advisor.analysis.standing.sightings import Sighting
+from advisor.model.advice import DAY_SECONDS, LoadKind
 from advisor.model.incident import DelayOrigin, Incident, LoadDelay, Request, RequestKind
 from advisor.model.signal import Window
 from tests.advice.trials import keep, make_hard, make_kept, make_model, make_rulings, occur
@@ -96,9 +97,7 @@ BLURRED = occur(16, 0.4, parallel=2, failed_count=9, is_blurred=True)
         pytest.param(occur(1, 0.1875), occur(8, 0.28125), (7, False), id="the smallest slowdown that leaves no room"),
         pytest.param(occur(1, 0.1), replace(occur(8), writes=None), None, id="too few writes"),
         pytest.param(occur(1, 0.1), replace(occur(8, 0.4), settings={}), None, id="unknown workers"),
-        pytest.param(
-            occur(8, 0.125), occur(8, 0.1875, failed_count=9), (4, True), id="failures and the smallest queue"
-        ),
+        pytest.param(occur(8, 0.125), occur(8, 0.16, failed_count=9), (4, True), id="failures and a short queue"),
         pytest.param(occur(2, 0.125), occur(2, 0.25, failed_count=9), (1, True), id="it has fallen to a single write"),
         pytest.param(occur(2, 0.01), occur(4, 0.041), None, id="slower than that"),
         pytest.param(occur(1, 0.01), occur(8, 0.019), None, id="a gain, and less than half of the time in a queue"),
@@ -116,9 +115,17 @@ BLURRED = occur(16, 0.4, parallel=2, failed_count=9, is_blurred=True)
         pytest.param(occur(6, 0.1), occur(10, 0.125, failed_count=9), (6, True), id="but not fewer than did no harm"),
         pytest.param(occur(8, 0.1, parallel=1), occur(8, 0.4), None, id="no lower settings"),
         pytest.param(occur(8, 0.125), occur(8, 0.5, failed_count=9), (2, True), id="the capacity has fallen"),
-        pytest.param(occur(16, 0.2), BLURRED, (2, True), id="two at least, if the scrapes were too sparse"),
+        pytest.param(occur(16, 0.2), BLURRED, (3, True), id="sparse scrapes show too few in parallel"),
+        pytest.param(occur(16, 0.2), occur(16, 0.8, is_distorted=True), None, id="slow in a hidden limiter"),
+        pytest.param(
+            occur(16, 0.2), occur(16, 0.8, is_distorted=True, failed_count=9), (4, True), id="which explains no failure"
+        ),
+        pytest.param(occur(16, 0.2), occur(16, 0.8, failed_count=500), (3, True), id="many timeouts in an overload"),
+        pytest.param(occur(16, 0.2), occur(16, 0.8, failed_count=800), None, id="only their Events get through"),
+        pytest.param(occur(16, 0.2), occur(16, 4.0, failed_count=500), None, id="a webhook that hangs"),
+        pytest.param(occur(16, 0.2), occur(16, 0.8, failed_count=90, has_outage=True), None, id="quick failures"),
         pytest.param(occur(1, 0.2), occur(2, 0.4, failed_count=9), (1, True), id="one write at a time"),
-        pytest.param(occur(8, 0.125), occur(8, 0.18, failed_count=9), None, id="failures without a queue"),
+        pytest.param(occur(8, 0.125), occur(8, 0.15, failed_count=9), None, id="failures without a queue"),
         pytest.param(occur(16, 0.125), occur(8, 0.5, failed_count=9), None, id="only higher settings"),
         pytest.param(disturbed(occur(1, 0.1)), occur(8, 0.4), None, id="no trial with them"),
     ],
@@ -194,9 +201,9 @@ def test_capacity_has_risen_if_writes_are_clearly_quicker(failed_count, earlier,
 
 @pytest.mark.parametrize("is_blurred", [True, False])
 def test_somewhat_more_writes_refute_only_a_capacity_from_sparse_scrapes(is_blurred):
-    overload = replace(BLURRED, writes=replace(BLURRED.writes, is_blurred=is_blurred))
+    overload = BLURRED if is_blurred else occur(16, 0.4, parallel=5.7, failed_count=9)
     capacity = measure_capacity(overload, [occur(16, 0.2)], ())
-    assert has_risen(capacity, occur(2, 0.3), ()) is is_blurred
+    assert has_risen(capacity, occur(3, 0.15), ()) is is_blurred
 
 
 GOOD = occur(8, 0.125, delay_seconds=5.0)
@@ -269,6 +276,25 @@ def test_one_slow_trial_shows_no_capacity_and_replaces_no_model_but_two_do():
     (later,) = keep(occur(8, 0.9, 3, delay_seconds=45.0), kept=[known])
     assert later.load.capacity.is_harmful
     assert later.load.occurrences == later.load.trials
+
+
+@pytest.mark.parametrize(("seconds_before", "trial_count"), [(50.0, 1), (150.0, 2)])
+def test_timely_beginning_of_a_late_burst_is_no_trial(seconds_before, trial_count):
+    (known,) = keep(in_time(1, 1 - seconds_before / DAY_SECONDS), occur(1, day=1))
+    assert len(known.load.trials) == trial_count
+
+
+@pytest.mark.parametrize(
+    ("fields", "load_count"),
+    [
+        pytest.param({}, 1, id="uncounted"),
+        pytest.param({"object_count": 400}, 2, id="counted Pods"),
+        pytest.param({"size": 400}, 2, id="of another size"),
+    ],
+)
+def test_burst_of_an_unknown_kind_repeats_one_of_its_size(fields, load_count):
+    again = Sighting(make_hard(in_time(4, 1), kind=LoadKind.PODS, **fields), None)
+    assert len(hardest.pick_hardest(keep(occur(1)), [again])) == load_count
 
 
 def test_load_is_forgotten_with_its_last_trial():

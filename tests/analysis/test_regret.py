@@ -159,8 +159,9 @@ def test_only_the_patch_is_applied(tmp_path):
 
 
 @pytest.mark.slow
-def test_next_step_is_the_step_back_after_timeouts_that_made_no_incident(tmp_path):
-    story, steps = draw_story(51), []
+@pytest.mark.parametrize("seed", [pytest.param(51, id="everything"), pytest.param(41, id="sparse scrapes")])
+def test_next_step_is_the_step_back_after_timeouts_that_made_no_incident(tmp_path, seed):
+    story, steps = draw_story(seed), []
     with closing(Follower()) as follower:
         for number, load in enumerate((story.before, story.after)):
             world = World(load)
@@ -169,6 +170,7 @@ def test_next_step_is_the_step_back_after_timeouts_that_made_no_incident(tmp_pat
             report = follower.make_report(Question(settings=story.before.settings, **where))
             steps.append(make_next_step(report).changes_settings)
     assert (steps, report.incidents) == ([False, True], ())
+    assert "overload" in make_next_step(report).text
     assert report.advice.concurrency.value == pytest.approx(story.after.admission.seats, abs=1)
 
 

@@ -23,8 +23,6 @@ _FULL_SLOWDOWN: Final = 2.0
 takes this slowdown to use all of one."""
 SAME_FACTOR: Final = 1.25
 """Times and rates within this factor count as unchanged; most equal runs differ by a fifth of it."""
-MIN_SERVED_WRITES: Final = 2.0
-"""A single worker never queues behind itself, and hardly any server or webhook serves only one write at a time."""
 _MAX_SLOWDOWN_OF_STEP: Final = 2.0
 """A queue grows no faster than the parallel writes. Beyond this factor, the server had a problem of its own."""
 _PROMISED_SECONDS: Final = 1.0
@@ -47,8 +45,10 @@ def measure_capacity(seen: Occurrence, earlier: Iterable[Occurrence], around: Se
         around: the writes before and after it. If these were slow or failed too, the burst was not the cause.
     """
     after, workers = seen.writes, seen.settings.get("concurrency")
-    if after is None or workers is None or after.is_distorted:
+    if after is None or workers is None or after.has_outage:
         return None
+    if after.is_blurred:  # between what was measured and all workers, this value is wrong by the smallest factor
+        after = replace(after, parallel=round(math.sqrt(after.parallel * workers), 1))
     quiet = [writes for writes in around if CLEAR_FACTOR * writes.parallel <= after.parallel]
     quiet_seconds = min((writes.seconds for writes in quiet), default=0.0)
     trials = (other for other in earlier if not other.is_disturbed)
@@ -56,7 +56,7 @@ def measure_capacity(seen: Occurrence, earlier: Iterable[Occurrence], around: Se
     references = [replace(writes, seconds=max(writes.seconds, quiet_seconds)) for writes in found_before]
     if not references and after.seconds >= _MIX_FACTOR * quiet_seconds:
         references = [writes for writes in quiet if has_new_failures(writes, after)]
-    if any(map(is_outage, (after, *quiet))):
+    if any(map(is_outage, quiet)):
         return None
     found = filter(None, (_compare(before, after, workers, seen.since) for before in references))
     return min(found, key=lambda capacity: capacity.workers, default=None)
@@ -65,13 +65,13 @@ def measure_capacity(seen: Occurrence, earlier: Iterable[Occurrence], around: Se
 def _find_reference(earlier: Occurrence, seen: Occurrence, after: Writes) -> Writes | None:
     """Return the writes of an earlier trial, if they show the time of a write without a queue.
 
-    They do under lower settings. Under the same ones they do if writes have since got slower and begun to fail: the
-    capacity has fallen, and that time now takes fewer in parallel.
+    They do under lower settings. Under the same ones they do if writes have since begun to fail: the capacity has
+    fallen, and that time now takes fewer in parallel.
     """
     if (before := earlier.writes) is None or not is_at_least(earlier.settings, seen.settings):
         return before
-    has_fallen = after.seconds >= CLEAR_FACTOR * before.seconds and has_new_failures(before, after)
-    return replace(before, parallel=1.0) if has_fallen and is_same(earlier.settings, seen.settings) else None
+    has_fallen = is_same(earlier.settings, seen.settings) and has_new_failures(before, after)
+    return replace(before, parallel=1.0) if has_fallen else None
 
 
 def _compare(before: Writes, after: Writes, tried_workers: float, time: float) -> Capacity | None:
@@ -80,12 +80,17 @@ def _compare(before: Writes, after: Writes, tried_workers: float, time: float) -
     if not SAME_FACTOR <= slowdown <= _MAX_SLOWDOWN_OF_STEP * step or step < SAME_FACTOR:
         return None
     has_failed, has_gained = has_new_failures(before, after), gain >= SAME_FACTOR
+    if after.is_distorted and not has_failed:  # the operator's own limits make writes slow, but never make them fail
+        return None
+    served = after.per_second * before.seconds
+    # An overloaded webhook still serves. One that hangs lets little through but the Event of each failure.
+    if is_outage(after) and (served < 1.0 or after.count <= after.failed_count):
+        return None
     noticed_seconds = _get_noticed_seconds(after)
     has_no_room = slowdown >= CLEAR_FACTOR and CLEAR_FACTOR * after.seconds >= noticed_seconds  # for another step
     is_harmful = has_failed or after.seconds >= noticed_seconds
     if has_gained and not (slowdown >= _FULL_SLOWDOWN or has_no_room or is_harmful):
         return None
-    served = after.per_second * before.seconds
     if not has_gained:
         # Rounding up leaves a short queue, whose end will show that the capacity has risen.
         may_queue = not has_failed and math.ceil(served) / after.per_second < noticed_seconds
@@ -95,8 +100,6 @@ def _compare(before: Writes, after: Writes, tried_workers: float, time: float) -
     else:
         unnoticed = after.per_second * noticed_seconds / CLEAR_FACTOR
         workers = max(served, min(_FULL_SLOWDOWN * served, unnoticed))
-    if after.is_blurred:
-        workers = max(workers, MIN_SERVED_WRITES)
     return Capacity(
         time=time,
         tried_workers=tried_workers,

@@ -30,7 +30,7 @@ from advisor.model.advice import (
 from advisor.model.advice import RecommendationState as State
 from advisor.model.inputs.change import format_changed
 
-_WOULD_MISS: Final = "With the present settings, a load that has come before would miss the objective."
+_WOULD_MISS: Final = "A forecast showed that a load which has come before would miss the objective."
 _NEVER_MISSED: Final = "No load has missed the objective."
 
 
@@ -154,10 +154,7 @@ def _explain(advice: Advice, inputs: AdviceInputs) -> tuple[float, str]:
             return cause.modelled.until, f"A backlog from {format_time(cause.modelled.since)} misses the objective."
         return cause.modelled.until, f"A load missed the objective: {describe_occurrence(cause.load, cause.modelled)}."
     if list_moves(advice) and not all(is_served_with(known.load, inputs.present) for known in inputs.loads):
-        return (
-            inputs.findings.window.end,
-            _WOULD_MISS,
-        )
+        return inputs.findings.window.end, _WOULD_MISS
     return inputs.findings.window.start, _NEVER_MISSED
 
 

@@ -80,6 +80,12 @@ def _has_alike_writes(load: HardLoad, other: HardLoad) -> bool:
     return load.is_burst and other.is_burst and (load.kind is other.kind or _has_same_size(load, other))
 
 
+def _is_same_kind(load: HardLoad, other: HardLoad) -> bool:
+    """Whether two loads are of one kind. A burst whose objects no series has counted may be any of its size."""
+    is_uncounted = any(one.kind is LoadKind.PODS and one.object_count is None for one in (load, other))
+    return load.kind is other.kind or (is_uncounted and _has_alike_writes(load, other))
+
+
 def _has_same_size(load: HardLoad, other: HardLoad) -> bool:
     return max(load.size, other.size) <= _SAME_FACTOR * min(load.size, other.size)
 
@@ -133,7 +139,7 @@ def pick_from_close(
 
 def _count_all(close: Pick, coarse: Sequence[Pick]) -> int:
     """Return how often a load came, also at the times that were not read closely."""
-    same = (pick for pick in coarse if pick.load.kind is close.load.kind and _repeats(pick, close))
+    same = (pick for pick in coarse if _is_same_kind(pick.load, close.load) and _repeats(pick, close))
     return max((close.load.count, *(pick.load.count for pick in same)))
 
 
@@ -184,7 +190,7 @@ def judge_again(known: KeptLoad, objective: Objective) -> KeptLoad:
 
 def _add(picks: Sequence[Pick], new: Pick) -> list[Pick]:
     if new.modelled.is_disturbed:  # it is shown beside the trials of its load, and stands for none
-        is_same_load = (pick.load.kind is new.load.kind and _repeats(new, pick) for pick in picks)
+        is_same_load = (_is_same_kind(pick.load, new.load) and _repeats(new, pick) for pick in picks)
         return [_add_repeat(pick, new) if is_own else pick for pick, is_own in zip(picks, is_same_load, strict=True)]
     covering = [pick for pick in picks if _covers(pick, new)]
     if covering:
@@ -223,10 +229,8 @@ def _needs_own_model(latest: Occurrence, modelled: Occurrence) -> bool:
 
 
 def _is_no_harder(load: HardLoad, other: HardLoad) -> bool:
-    is_same_sort = load.kind is other.kind and (load.category is Category.CLEANUP) == (
-        other.category is Category.CLEANUP
-    )
-    is_no_larger = is_same_sort and load.size <= _SAME_FACTOR * other.size
+    is_same_category = (load.category is Category.CLEANUP) == (other.category is Category.CLEANUP)
+    is_no_larger = _is_same_kind(load, other) and is_same_category and load.size <= _SAME_FACTOR * other.size
     return is_no_larger and (other.worst.is_late or not load.worst.is_late)
 
 
@@ -238,12 +242,16 @@ def _repeats(new: Pick, known: Pick) -> bool:
 
 
 def _add_repeat(known: Pick, new: Pick) -> Pick:
-    """Count another occurrence; it takes the place of one that went alike with the same settings, or was disturbed."""
+    """Count another occurrence.
+
+    Among those with its settings, it takes the place of one that went alike, was disturbed, or was only its beginning.
+    """
     seen, load = new.modelled, known.load
 
     def gives_way(other: Occurrence) -> bool:
-        went_alike = other.is_late is seen.is_late and not seen.is_disturbed
-        return (went_alike or other.is_disturbed) and is_same(other.settings, seen.settings)
+        is_told_again = other.is_late is seen.is_late or (seen.is_late and _overlaps(other, seen))
+        is_needless = other.is_disturbed or (is_told_again and not seen.is_disturbed)
+        return is_needless and is_same(other.settings, seen.settings)
 
     occurrences = (*(other for other in load.occurrences if not gives_way(other)), seen)
     if len(occurrences) > _MAX_OCCURRENCES:

@@ -2,11 +2,11 @@
 
 from typing import Final
 
-from advisor.advice.loads.kept import is_late_with, is_served_with
+from advisor.advice.loads.kept import is_doubtful_with, is_late_with, is_served_with
 from advisor.advice.loads.naming import format_time, format_values
 from advisor.advice.values import get_present_values
 from advisor.model.advice import Recommendation, RecommendationState, Status
-from advisor.model.formatting import capitalise, format_value
+from advisor.model.formatting import capitalise, format_setting, format_value
 from advisor.model.signal import Unit
 from advisor.report.report_wording import format_setting_changes
 
@@ -15,6 +15,21 @@ _ASSUMED: Final = {"qps": "QPS", "cpu_cores": "the CPU limit"}
 
 def describe_status(recommendation: Recommendation) -> str:
     """Say what a recommendation asks for, and whether that meets the objective."""
+    return " ".join(filter(None, (_describe_values(recommendation), _describe_unseen_limit(recommendation))))
+
+
+def _describe_unseen_limit(recommendation: Recommendation) -> str:
+    """Recall a needed CPU limit that no data shows, if a load that was late is not in time with the other values."""
+    cores, present = recommendation.needed.get("cpu_cores"), get_present_values(recommendation.advice)
+    late = (load for load in recommendation.loads if load.worst.is_late)
+    is_open = any(is_late_with(load, present) or is_doubtful_with(load, present) for load in late)
+    if cores is None or "cpu_cores" not in recommendation.assumes or not is_open:
+        return ""
+    limit = format_setting("cpu_cores", cores)
+    return f"Check that the operator's CPU limit is at least {limit}, which the data does not show."
+
+
+def _describe_values(recommendation: Recommendation) -> str:
     count, advice = len(recommendation.loads), recommendation.advice
     loads = "the hardest load" if count == 1 else f"the {count} hardest loads"
     condition = describe_assumed(recommendation)

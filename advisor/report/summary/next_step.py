@@ -150,14 +150,14 @@ def _awaits_rollout(report: Report) -> bool:
 
 
 def _is_about_overload(report: Report) -> bool:
-    """Whether the advice steps back, and the report leads with the load which has met the capacity."""
+    """Whether the advice steps back, and the report leads with the load which has met the capacity, or no problem."""
     incident = get_leading_incident(report)
     if report.recommendation is None or not is_step_back(report):
         return False
     if incident is not None and incident.leading_phase.kind is PhaseKind.DOWN:  # first it has to run again
         return False
     occurrences = (seen for load in report.recommendation.loads if load.capacity for seen in load.occurrences)
-    return _leads_with(report, occurrences)
+    return report.findings[0].severity is Severity.INFO or _leads_with(report, occurrences)
 
 
 def _leads_with(report: Report, occurrences: Iterable[Occurrence]) -> bool:
