@@ -241,7 +241,7 @@ class LiveDemo:
             show_report,
             is_recent=lambda past: past >= time.time() - self._intervals.analysis_seconds,
             is_due=self._is_due,
-            is_simulated=self._is_forecast_shown,
+            is_simulated=lambda _operator: True,
             objects=self._advisor.objects,
             standings=self._advisor.standings,
             recorder=self._advisor.recorder,
@@ -266,10 +266,6 @@ class LiveDemo:
     def _is_due(self, operator: DemoOperator) -> bool:
         """Whether to analyse at this time of the past; with all analyses the start would take twice as long."""
         return operator is not self._main or self._story.is_decisive(self.seconds, self._intervals.analysis_seconds)
-
-    def _is_forecast_shown(self, operator: DemoOperator) -> bool:
-        """Whether a load of this time gets the recommendation that stands, or the one that the story applies."""
-        return operator is not self._main or self._story.precedes_advice(self.seconds)
 
     def tick(self) -> None:
         """Advance the operators to the present, and pass changed settings to the service.

@@ -25,6 +25,8 @@ _MEASURED_SECONDS: Final = 75.0
 """Long enough for the service to notice new settings, let them settle and measure their effect."""
 _CALM_SECONDS: Final = 45.0
 """Added to a chapter with a fix: an incident is over only when no request has been late for a minute and a half."""
+_TRIAL_SECONDS: Final = 105.0
+"""The calm time after which a burst is known to be whole, and so counts as a trial of its settings."""
 _CRASH_SECONDS: Final = 105.0
 CLOSING_CHAPTER: Final = "stuck clusters"
 """The chapter in which the demo goes live; earlier chapters are replayed as history."""
@@ -85,14 +87,14 @@ CHAPTERS: Final = (
     ),
     Chapter(
         name="more workers",
-        title="The operator gets the advised reconcile workers; the next class is two thirds as large.",
+        title="The operator gets the advised reconcile workers; the next class is as large, but less punctual.",
         expected=FindingCode.HEALTHY,
         clusters_per_second=2.7,
         settings=OperatorSettings(concurrency=2, qps=100.0, burst=200),
         advised=("concurrency",),
         pause_seconds=_DRAIN_SECONDS,
-        seconds=_MEASURED_SECONDS + _CALM_SECONDS,
-        calm_seconds=_CALM_SECONDS,
+        seconds=_MEASURED_SECONDS + _TRIAL_SECONDS,
+        calm_seconds=_TRIAL_SECONDS,
     ),
     Chapter(
         name="bad change",
