@@ -13,10 +13,11 @@ from benchmarks.regret.evidence import LEVELS
 from benchmarks.regret.table import VERDICTS, format_share, format_table, has_share
 from benchmarks.regret.trial import ADVICE
 
-PUBLISHED_SEEDS: Final = range(386760, 386835)
+PUBLISHED_SEEDS: Final = range(211140, 211215)
 """The first was drawn at random. Draw new ones after a change that was made with these in view.
 
-The advice was developed with these seeds, so they are not unseen: below 120, 647460 to 647465, and 758985 to 759059.
+The advice was developed with these seeds, so they are not unseen: below 120, 386760 to 386834, 647460 to 647465, and
+758985 to 759059.
 """
 
 
