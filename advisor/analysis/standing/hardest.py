@@ -130,9 +130,8 @@ def pick_from_close(
         for seen in (pick.modelled,) if is_same(last.settings, pick.modelled.settings) else (pick.modelled, last):
             around = Window(seen.since - _MARGIN_SECONDS, seen.until + _MARGIN_SECONDS)
             close = read_closely(around)
-            sightings += LoadFinder(close, diagnose_input(close, options), options, is_last=True).list_sightings(
-                Seen()
-            )[0]
+            finder = LoadFinder(close, diagnose_input(close, options), options, is_last=True)
+            sightings += finder.list_sightings(Seen())[0]
     picks = pick_hardest(kept, sorted(sightings, key=lambda sighting: sighting.window.start))
     return [pick._replace(load=replace(pick.load, count=_count_all(pick, coarse))) for pick in picks]
 
@@ -161,8 +160,8 @@ def make_kept(pick: Pick, *, simulates: bool) -> KeptLoad:
     """Return a picked load with its model; a new one is calibrated if it ``simulates``."""
     if isinstance(sighting := pick.origin, KeptLoad):
         return replace(sighting, load=pick.load)
-    model = sighting.finder.make_model(sighting, simulates=simulates)
-    return KeptLoad(load=sighting.finder.name_busiest(pick.load, sighting.window), modelled=pick.modelled, model=model)
+    model = sighting.make_model(simulates=simulates)
+    return KeptLoad(load=sighting.reader.name_busiest(pick.load, sighting.window), modelled=pick.modelled, model=model)
 
 
 def forget_old(kept: Iterable[KeptLoad], now: float) -> list[KeptLoad]:

@@ -6,50 +6,38 @@ a window of its own, unless an episode of the report is about the same.
 
 import dataclasses
 from bisect import bisect_left, bisect_right
-from collections.abc import Sequence
 from functools import cached_property
-from itertools import accumulate, pairwise
-from random import Random
+from itertools import pairwise
 from typing import Final
 
 import msgspec
 from msgspec.structs import replace
 
-from advisor.advice.loads.capacity import refine_writes
 from advisor.advice.loads.load import Load, make_load
 from advisor.advice.loads.rulings import has_queued, is_users_work
 from advisor.advice.loads.server_capacity import is_outage
-from advisor.analysis.diagnosing import Diagnosed, list_operating_points
+from advisor.analysis.diagnosing import Diagnosed
 from advisor.analysis.inputs.loading import LoadedInput
 from advisor.analysis.options import Options
-from advisor.analysis.standing.bursts import Bursts
-from advisor.analysis.standing.outages import cut_request, find_outages
+from advisor.analysis.standing.reading import LoadReader
 from advisor.delay.measure import CALM_SECONDS, MIN_OBSERVED_SECONDS, LateWait, Measure
 from advisor.diagnosis import causes
-from advisor.diagnosis.case import Case
-from advisor.diagnosis.engine import Diagnosis, diagnose, rule_for
+from advisor.diagnosis.engine import rule_for
 from advisor.diagnosis.incidents import explain_incidents
 from advisor.model.advice import HardLoad, LoadKind, Occurrence, Writes
 from advisor.model.finding import FindingCode
-from advisor.model.incident import Category, Incident, Request
+from advisor.model.incident import Incident
 from advisor.model.signal import Window
-from advisor.model.signals import Episode, EpisodeKind
+from advisor.model.signals import EpisodeKind
 from advisor.signals.observations import Observations
 from advisor.signals.requests.estimate import list_observed
-from advisor.signals.requests.loads import get_slow_seconds, is_late_load
 from advisor.signals.samples.curves import select_scrapes
-from advisor.signals.settings import get_known_values
 
 LASTING_SECONDS: Final = 600.0
 """An incident of this length is a load without its begin or its end. A shorter one fits whole into the 15 minutes
 that a sidecar holds, with the calm time that ends it."""
 _HANDOVER_SECONDS: Final = 17.0
 """A new process may wait 15 s for the old one's lease, and asks for it every 2 s."""
-_MIN_PASSES: Final = 2
-"""A start passes the queue for its Pods, and again for its status."""
-_MAX_NAMED: Final = 3
-_CORE_SHARE: Final = 0.9
-"""An episode with this share of a load's waiting stands for the load in the simulator."""
 _MIN_LATE_COUNT: Final = 5
 """Fewer late requests are no load of their own, as long as all requests together meet the objective."""
 _CAUSE_KINDS: Final = {
@@ -82,7 +70,7 @@ class Sighting:
     """One occurrence of a load, and the data that shows it."""
 
     load: HardLoad
-    finder: "LoadFinder"
+    reader: LoadReader
     is_provisional: bool = False  # whether a later analysis will take it whole
     # Whether writes failed. That is an outage and no load, unless its own parallel writes made them fail.
     has_failed: bool = False
@@ -92,12 +80,17 @@ class Sighting:
     @property
     def goes_on(self) -> bool:
         """Whether the data ends in it, so that its size is not known yet."""
-        return self.is_provisional and self.finder.is_near_end(self.window)
+        return self.is_provisional and self.reader.is_near_end(self.window)
 
     @property
     def window(self) -> Window:
         """When it was."""
         return Window(self.load.occurrences[0].since, self.load.occurrences[0].until)
+
+    def make_model(self, *, simulates: bool) -> Load:
+        """Return it as the advice needs it. Writes that failed are not simulated."""
+        model = self.reader.make_model(self.load, self.window, simulates=simulates and not self.has_failed)
+        return replace(model, has_just_begun=model.has_just_begun or self.is_provisional)
 
 
 class LoadFinder:
@@ -108,13 +101,10 @@ class LoadFinder:
         assert isinstance(loaded.observed, Observations)
         self._loaded, self._observed, self._whole = loaded, loaded.observed, loaded.info.window
         self._diagnosed, self._options, self.is_last = diagnosed, options, is_last
-        self._diagnoses = {diagnosis.case.episode.window: diagnosis for diagnosis in diagnosed.diagnoses}
         self._episodes = [diagnosis.case.episode for diagnosis in diagnosed.diagnoses]
-        self._bursts = Bursts(self._observed)
+        self._reader = LoadReader(loaded, diagnosed, options)
+        self._bursts, self.outages = self._reader.bursts, self._reader.outages
         self._runs = [] if diagnosed.measure is None else _list_late_runs(diagnosed.measure)
-        self._now = self._whole.end if diagnosed.measure is None else diagnosed.measure.now
-        self.outages = find_outages(self._observed, diagnosed)
-        self._loops = [loop for reason in loaded.reasons for loop in reason.loops]
 
     def list_sightings(self, seen: Seen) -> tuple[list[Sighting], Seen]:
         """Return the loads that are new, in order of time, and up to when all are seen now."""
@@ -123,7 +113,7 @@ class LoadFinder:
         episodes = self._find_queued(max(seen.incidents, seen.bursts, seen.episodes))
         ordinary = self._find_ordinary(seen.ordinary)
         loads = [
-            *map(self._describe, dict.fromkeys((*map(self._fit_to_episode, bursts), *episodes))),
+            *map(self._reader.describe, dict.fromkeys((*map(self._fit_to_episode, bursts), *episodes))),
             *map(self._describe_ordinary, ordinary),
         ]
         now_seen = Seen(
@@ -140,48 +130,12 @@ class LoadFinder:
         sightings = (self._sight_late(run) for run in self._runs if not self._is_seen(run, seen))
         return [dataclasses.replace(sighting, is_provisional=True) for sighting in sightings if sighting]
 
-    def is_near_end(self, window: Window) -> bool:
-        """Whether a window ends with the last scrapes."""
-        return window.end + self._observed.usual_pause_seconds >= self._whole.end
-
     def _sight(self, load: HardLoad) -> Sighting:
         since, until = load.worst.since, load.worst.until
         sides = (
             (Window(since - LASTING_SECONDS, since), Window(until, until + LASTING_SECONDS)) if load.is_burst else ()
         )
-        return Sighting(load, self, around=tuple(filter(None, map(self._measure_writes, sides))))
-
-    def _has_new_objects(self, window: Window) -> bool:
-        return self._bursts.count_creations(window, self._list_requests(window)) > 0.0
-
-    def _measure_writes(self, window: Window) -> Writes | None:
-        return self._observed.activity.measure_writes(select_scrapes(self._observed.scrapes, window))
-
-    def make_model(self, sighting: Sighting, *, simulates: bool) -> Load:
-        """Return a load as the advice needs it; one that can be simulated takes a calibration."""
-        window, is_late = sighting.window, sighting.load.worst.is_late
-        requests = self._list_requests(window)
-        others = [request for request in requests if request.category is not Category.CLEANUP]
-        is_cleanup = sighting.load.category is Category.CLEANUP
-        # Metrics show what a start would have waited behind it.
-        is_cleanup &= not (is_late_load(others, self._now, self._options.objective) if requests else is_late)
-        simulates &= not (is_cleanup or sighting.has_failed)
-        core = self._find_core(window)
-        model = make_load(
-            self._diagnose(core),
-            self._options.policy,
-            points=list_operating_points(self._loaded, self._episodes, core) if simulates else (),
-            requests=requests,
-            is_late=is_late,
-            has_new_objects=self._has_new_objects(window),
-            random=Random if simulates else None,
-        )
-        return replace(model, is_cleanup=is_cleanup, has_just_begun=model.has_just_begun or sighting.is_provisional)
-
-    def name_busiest(self, load: HardLoad, window: Window) -> HardLoad:
-        """Return a load with the keys and namespaces that kept the workers busiest in a window."""
-        signals = self._diagnose(window).case.signals
-        return replace(load, keys=signals.keys[:_MAX_NAMED], namespaces=signals.namespaces[:_MAX_NAMED])
+        return Sighting(load, self._reader, around=tuple(filter(None, map(self._reader.measure_writes, sides))))
 
     def _is_seen(self, run: Incident, seen: Seen) -> bool:
         """Whether an earlier analysis has taken a late run, and it has not gone on since."""
@@ -219,7 +173,7 @@ class LoadFinder:
         recoveries = ((outage.start, outage.end + CALM_SECONDS) for outage in outages)
         if any(burst.overlap(*bounds) for bounds in (*runs, *recoveries)):
             return False
-        load = self._describe(burst)
+        load = self._reader.describe(burst)
         return load is not None and load.worst.is_doubtful
 
     @cached_property
@@ -252,19 +206,6 @@ class LoadFinder:
             return window
         return shared[0] if abs(shared[0].seconds - window.seconds) <= CALM_SECONDS else window
 
-    def _find_core(self, window: Window) -> Window:
-        """Return the episode within a load that has nearly all its waiting; the usual work around it blurs a fit.
-
-        That work also hides a CPU limit in the mean use, so most of the waiting suffices where one was reached.
-        """
-        seconds = self._diagnose(window).case.backlog_key_seconds
-        for case in (diagnosis.case for diagnosis in self._diagnosed.diagnoses):
-            if (core := case.episode.window).start not in window or core.end not in window:
-                continue
-            if case.backlog_key_seconds > (0.5 if causes.cpu_bound(case) else _CORE_SHARE) * seconds:
-                return core
-        return window
-
     def _find_ordinary(self, since: float) -> list[Window]:
         """Return the five minutes with most creations that are apart from all bursts, troubles and gaps, if any are."""
         free, reached = list[Window](), max(since, self._whole.start)
@@ -294,20 +235,20 @@ class LoadFinder:
 
     def _sight_part(self, run: Incident, window: Window | None) -> Sighting | None:
         """Return the load of a late run's window; None for a loop, a stop, and whatever else no setting decides."""
-        if window is None or (load := self._describe(window, run)) is None:
+        if window is None or (load := self._reader.describe(window, run)) is None:
             return None
-        diagnosis = self._diagnose(window)
+        diagnosis = self._reader.diagnose(window)
         (explained,), _ = explain_incidents((run,), (diagnosis,), self._loaded.reasons)
         cause = explained.incident.cause
         is_stuck = explained.reason is not None or (cause is not None and rule_for(cause).is_about_stuck_objects)
         is_stuck |= load.worst.writes is not None and is_outage(load.worst.writes)
-        model = make_load(diagnosis, self._options.policy, requests=self._list_requests(window), is_late=True)
+        model = make_load(diagnosis, self._options.policy, requests=self._reader.list_requests(window), is_late=True)
         workers = model.rulings.concurrency
         depends_on_settings = bool(model.can_size or model.queued_seconds or workers.lower_value)
         if not load.is_burst:
             kind = _CAUSE_KINDS.get(cause, LoadKind.STEADY) if cause is not None else LoadKind.STEADY
             load = replace(load, kind=LoadKind.HELD_WORKERS if explained.incident.holders else kind, cause=cause)
-            return Sighting(load, self) if depends_on_settings and not is_stuck else None
+            return Sighting(load, self._reader) if depends_on_settings and not is_stuck else None
         # A burst that queued is late whatever the finding, and the figures of a short one may prove no shortage.
         has_backlog = diagnosis.case.backlogged and not causes.server_sheds_load(diagnosis.case)
         has_failed = is_stuck or not (depends_on_settings or workers.may_help or has_backlog)
@@ -320,7 +261,7 @@ class LoadFinder:
         """Return the first part of a late run, if its window begins after a restart."""
         restart = next((start for start in self._observed.starts if run.since < start <= window.start), run.since)
         times = select_scrapes(self._observed.scrapes, Window(run.since, restart))
-        load = self._describe(Window(times[0], times[-1]), run) if times[1:] else None
+        load = self._reader.describe(Window(times[0], times[-1]), run) if times[1:] else None
         return None if load is None else load.occurrences[0]
 
     def _find_running_part(self, run: Incident) -> Window | None:
@@ -350,9 +291,9 @@ class LoadFinder:
 
     def _has_worked_through(self, run: Incident, window: Window) -> bool:
         """Whether requests waited mostly for busy workers, and not for a process or its lease."""
-        controllers = self._diagnose(window).case.signals.controllers
+        controllers = self._reader.diagnose(window).case.signals.controllers
         utilisation = max((controller.utilisation.or_else(0.0) for controller in controllers), default=0.0)
-        has_requests = bool(run.request_count) or self._has_new_objects(window)
+        has_requests = bool(run.request_count) or self._reader.has_new_objects(window)
         return has_requests and 2.0 * utilisation * window.seconds > run.last_late - run.since
 
     def _describe_ordinary(self, window: Window) -> HardLoad | None:
@@ -361,70 +302,8 @@ class LoadFinder:
         if not times[1:]:
             return None
         window = Window(times[0], times[-1])
-        is_idle = self._diagnose(window).case.busy_workers < self._options.cut_rules.busy_workers
-        return None if is_idle else self._describe(window)
-
-    def _describe(self, window: Window, run: Incident | None = None) -> HardLoad | None:
-        """Return the load of a window, judged by its own requests; None if loops did most of its work."""
-        looped_seconds = sum((loop.busy_share or 0.0) * window.overlap(loop.since, loop.last) for loop in self._loops)
-        requests, objective = self._list_requests(window), self._options.objective
-        if 2.0 * looped_seconds > window.seconds:
-            return None
-        delays = [request.get_delay_seconds(self._now) for request in requests]
-        estimated_seconds = None if run is None else run.delay_seconds
-        writes = self._describe_writes(window, requests)
-        may_be_late = _estimate_longest_delay(self._diagnose(window).case) >= objective.delay_seconds
-        may_be_late |= writes is not None and writes.failed_count > 0  # no queue shows the back-off after a failure
-        occurrence = Occurrence(
-            since=window.start,
-            until=window.end,
-            settings=get_known_values(self._observed.settings(window)),
-            is_late=is_late_load(requests, self._now, objective) if requests else run is not None,
-            delay_seconds=_find_usual_delay(requests, self._now) if requests else estimated_seconds,
-            slow_seconds=get_slow_seconds(delays, objective),
-            is_doubtful=may_be_late and not requests and run is None and self._has_new_objects(window),
-            writes=writes,
-            is_disturbed=run is not None and writes is not None and writes.has_outage,
-        )
-        if (burst := self._bursts.describe(occurrence, requests)) is not None:
-            return burst
-        size = _count_in_work(self._diagnose(window).case)
-        return HardLoad(kind=LoadKind.STEADY, size=size, occurrences=(occurrence,))
-
-    def _describe_writes(self, window: Window, requests: Sequence[Request]) -> Writes | None:
-        """Return the writes of a load, with what its diagnosis and its requests show of them."""
-        if (writes := self._measure_writes(window)) is None:
-            return None
-        writes = refine_writes(writes, self._diagnose(window).case, is_burst=self._has_new_objects(window))
-        is_distorted = writes.is_distorted or bool(causes.cpu_bound(self._diagnose(self._find_core(window)).case))
-        pod_count = sum(request.pod_count for request in requests if request.category is not Category.CLEANUP)
-        return replace(writes, is_distorted=is_distorted, pod_share=round(min(1.0, pod_count / writes.count), 2))
-
-    @cached_property
-    def _requests(self) -> list[Request]:
-        """The requests that waited for the operator, without those of loops."""
-        return [
-            request
-            for request in self._observed.requests
-            if (turns := request.list_turns(self._now))
-            and not any(loop.covers(request.subject, turns[0][0]) for loop in self._loops)
-        ]
-
-    def _list_requests(self, window: Window) -> list[Request]:
-        """Return the requests that waited longest in a window; the last steps of a burst make no load after it."""
-        requests = self._requests
-        if any(outage.start == window.end for outage in self.outages):
-            requests = list(filter(None, (cut_request(request, window.end) for request in requests)))
-        turns = ((request, request.get_longest_turn(self._now)) for request in requests)
-        return [request for request, (start, end) in turns if start < window.end and end >= window.start]
-
-    def _diagnose(self, window: Window) -> Diagnosis:
-        if window not in self._diagnoses:
-            episode = Episode(EpisodeKind.LOAD, window, "one of the hardest loads")
-            everything, scrape_count = self._diagnosed.verdict.case.whole, len(self._observed.scrapes)
-            case = Case(self._observed.signals(window), everything, episode, scrape_count, self._options.thresholds)
-            self._diagnoses[window] = diagnose(case)
-        return self._diagnoses[window]
+        is_idle = self._reader.diagnose(window).case.busy_workers < self._options.cut_rules.busy_workers
+        return None if is_idle else self._reader.describe(window)
 
 
 def _list_late_runs(measure: Measure) -> list[Incident]:
@@ -442,30 +321,3 @@ def _list_late_runs(measure: Measure) -> list[Incident]:
     min_count = _MIN_LATE_COUNT if measure.delay.is_met else 0
     mild = (group for group in groups if sum(wait.weight for wait in group) >= min_count)
     return sorted((*incidents, *map(measure.make_incident, mild)), key=lambda run: run.since)
-
-
-def _find_usual_delay(requests: Sequence[Request], now: float) -> float:
-    """Return the median delay by Pods, so that the small requests around a burst do not hide its own."""
-    awaited = [request for request in requests if request.category is not Category.CLEANUP] or requests
-    pairs = sorted((request.get_delay_seconds(now), 1 + request.pod_count) for request in awaited)
-    totals = list(accumulate(weight for _, weight in pairs))
-    return round(pairs[bisect_left(totals, totals[-1] / 2.0)][0], 3)
-
-
-def _estimate_longest_delay(case: Case) -> float:
-    """Return the seconds that a request may have waited if it met each queue and reconcile at its longest."""
-    seconds = 0.0
-    for queue in case.served:
-        # Scrapes can miss the whole backlog. The last key of a burst waits twice as long as the mean.
-        wait_seconds = max(
-            queue.oldest_wait_seconds_peak.or_else(0.0), 2.0 * queue.queue_wait_seconds_mean.or_else(0.0)
-        )
-        # They can also miss every running reconcile.
-        work_seconds = max(queue.longest_running_seconds.or_else(0.0), queue.reconcile_seconds_mean.or_else(0.0))
-        seconds += _MIN_PASSES * wait_seconds + work_seconds
-    return seconds
-
-
-def _count_in_work(case: Case) -> float:
-    """Return the mean number of objects that are reconciled or wait for a worker."""
-    return round(case.worker_bound_seconds / case.episode.window.seconds, 3)
