@@ -15,7 +15,7 @@ from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.kept import get_last_with
 from advisor.advice.loads.rulings import Effect
-from advisor.advice.loads.server_capacity import CLEAR_FACTOR, SAME_FACTOR, describe_capacity
+from advisor.advice.loads.server_capacity import CLEAR_FACTOR, MIN_SERVED_WRITES, SAME_FACTOR, describe_capacity
 from advisor.advice.search import Sizing, round_down, round_up
 from advisor.model.advice import LoadKind
 from advisor.model.inputs.policy import Policy
@@ -26,8 +26,6 @@ _NOISE_FACTOR: Final = 1.15
 """Keeps a figure just below a coarse value from halving the step."""
 _MIN_BUSY_SHARE: Final = 0.25
 """With less, most of the measured CPU time and API requests are not those of the backlog."""
-_MIN_SERVED_WRITES: Final = 2.0
-"""A single worker never queues behind itself, and hardly any server or webhook serves only one write at a time."""
 _POD_SHARE: Final = 0.5
 """Of the writes that start a small cluster, those for Pods, which share one bucket of the client limiter."""
 
@@ -67,7 +65,7 @@ def _get_step_writes(models: Sequence[LoadModel], policy: Policy) -> float:
     if not (pod_seconds := _estimate_pod_seconds(widest)):
         return most
     # At a server that is full already, the time of a write grows with their number.
-    bearable = max(widest.parallel_writes, _MIN_SERVED_WRITES) * policy.max_write_seconds / pod_seconds
+    bearable = max(widest.parallel_writes, MIN_SERVED_WRITES) * policy.max_write_seconds / pod_seconds
     if most <= bearable:
         return most
     # Only a step can show whether slow writes queue. A late load is worth that.

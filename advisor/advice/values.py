@@ -56,6 +56,11 @@ def lowers_workers(advice: Advice) -> bool:
     return advice.concurrency.direction is Direction.LOWER
 
 
+def leaves_setting_open(advice: Advice) -> bool:
+    """Whether the data allows no advice on a setting, which may thus be too low."""
+    return any(knob.direction is Direction.NO_NUMBER for _, knob in advice.knobs())
+
+
 def get_values(moves: Mapping[str, Knob]) -> dict[str, float]:
     """Return the values to set."""
     return {name: knob.value for name, knob in moves.items() if knob.value is not None}

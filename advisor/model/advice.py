@@ -214,7 +214,7 @@ class Writes(msgspec.Struct, frozen=True, kw_only=True):
     failed_count: int = 0  # answered with 429 or 5xx, which includes a webhook's timeout
     is_distorted: bool = False  # whether that time includes waits for the CPU quota or the client limiter
     has_outage: bool = False  # whether most failures were server errors that came too quickly for any queue
-    is_blurred: bool = False  # whether no scrape interval lay wholly inside the burst, so that ``parallel`` is too low
+    is_blurred: bool = False  # whether the scrapes were too sparse for the burst, so that ``parallel`` may be too low
     pod_share: float = 0.0  # of the creations, those that were Pods; 0 from metrics, which do not show it
 
     @property
@@ -363,7 +363,7 @@ class Status(enum.StrEnum):
     SUFFICES = "suffices"  # the present settings meet the objective on all loads, or are expected to
     NEAREST = "nearest"  # they do not, but nothing shows that other settings would come nearer
     PENDING = "pending"  # a setting is too low, and the data lacks what its value follows from
-    UNKNOWN = "unknown"  # no load has been seen, or metrics leave open whether one was late
+    UNKNOWN = "unknown"  # no load has been seen, or the data leaves open whether one was late, or why
 
 
 class Recommendation(msgspec.Struct, frozen=True, kw_only=True):

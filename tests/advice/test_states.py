@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from advisor.advice.changes import HarmfulChange
 from advisor.advice.decision import Previous, advise, get_state
 from advisor.advice.loads.kept import KeptLoad, get_last_with
+from advisor.advice.loads.rulings import Effect
 from advisor.advice.results.choice import Choice
 from advisor.advice.states import TRANSITIONS, Evidence, find_next_state
 from advisor.model.advice import DAY_SECONDS, LoadKind, Recommendation, Status
@@ -21,7 +22,7 @@ from advisor.model.incident import Objective
 from advisor.model.inputs.change import ChangedSetting
 from advisor.model.signal import Window
 from advisor.report.summary.load_wording import describe_status
-from tests.advice.trials import keep, make_hard, make_inputs, make_kept, make_model, occur
+from tests.advice.trials import keep, make_hard, make_inputs, make_kept, make_model, make_rulings, occur
 from tests.diagnosis.advising import get_changes, make_previous
 from tests.support import ROOT
 
@@ -185,6 +186,14 @@ def test_unseen_cpu_limit_is_recalled_until_a_trial_is_in_time(is_doubtful, core
     trial = replace(occur(8, day=1, delay_seconds=4.0, cores=cores), is_doubtful=is_doubtful)
     result = decide(keep(trial, kept=LATE), 8, advised, cores=cores)
     assert ("0.5 cores" in describe_status(result)) is is_recalled
+
+
+def test_nothing_is_ruled_out_while_the_data_leaves_the_cause_of_a_late_load_open():
+    rulings = make_rulings(concurrency=Effect.USELESS, qps=Effect.USELESS, cpu_cores=Effect.UNKNOWN)
+    (known,) = LATE
+    model = replace(known.model, rulings=rulings)
+    result = decide([replace(known, model=model)], 1, episode=model)
+    assert (result.state, result.status, result.meets_objective) == (State.LATE, Status.UNKNOWN, False)
 
 
 def test_overload_leads_back_to_the_capacity_and_more_capacity_to_another_step():

@@ -182,6 +182,16 @@ def test_cpu_limit_that_a_short_burst_reaches_is_no_capacity_of_the_server(tmp_p
 
 
 @pytest.mark.slow
+def test_slow_writes_are_no_capacity_while_the_cpu_limit_may_explain_them(tmp_path):
+    with closing(Follower()) as follower:
+        lowered = next(
+            item for item in follow_story(draw_story(211148), tmp_path, follower.ask) if item.is_after_change
+        )
+    assert lowered.answer.settings.concurrency == lowered.settings.concurrency
+    assert not lowered.answer.says_nothing_helps
+
+
+@pytest.mark.slow
 def test_sweep_is_sized_for_although_a_milder_incident_has_followed_it(tmp_path):
     """68 RayJobs arrive together. Their polls then make a few ordinary requests late, twice."""
     load = draw_platform(8465)

@@ -29,7 +29,8 @@ def measure(*intervals):
 
 
 def test_quiet_ends_of_a_burst_do_not_count():
-    assert measure((5, 0, 0.1), (100, 0, 0.4), (5, 0, 0.1)) == Writes(parallel=8.0, seconds=0.4, count=110)
+    writes = measure((5, 0, 0.1), (100, 0, 0.4), (5, 0, 0.1))
+    assert writes == Writes(parallel=8.0, seconds=0.4, count=110, is_blurred=True)
 
 
 def test_last_part_of_a_burst_does_not_stand_for_its_rate():
@@ -42,8 +43,11 @@ def test_writes_that_time_out_are_under_way_too_but_do_not_get_through():
     assert (writes.parallel, writes.per_second) == (10.0, pytest.approx(80 / PAUSE_SECONDS))
 
 
-def test_burst_without_an_inner_interval_is_blurred():
-    assert measure((50, 0, 0.4), (50, 0, 0.4)).is_blurred
+@pytest.mark.parametrize(
+    ("counts", "is_blurred"), [((50, 50), True), ((30, 60, 30), False), ((29, 60, 30), True), ((60, 20, 40), True)]
+)
+def test_burst_is_blurred_unless_its_busiest_interval_lies_inside_it(counts, is_blurred):
+    assert measure(*((count, 0, 0.4) for count in counts)).is_blurred is is_blurred
 
 
 def test_a_few_creations_show_nothing():

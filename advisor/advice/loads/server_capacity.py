@@ -23,6 +23,8 @@ _FULL_SLOWDOWN: Final = 2.0
 takes this slowdown to use all of one."""
 SAME_FACTOR: Final = 1.25
 """Times and rates within this factor count as unchanged; most equal runs differ by a fifth of it."""
+MIN_SERVED_WRITES: Final = 2.0
+"""A single worker never queues behind itself, and hardly any server or webhook serves only one write at a time."""
 _MAX_SLOWDOWN_OF_STEP: Final = 2.0
 """A queue grows no faster than the parallel writes. Beyond this factor, the server had a problem of its own."""
 _PROMISED_SECONDS: Final = 1.0
@@ -100,6 +102,8 @@ def _compare(before: Writes, after: Writes, tried_workers: float, time: float) -
     else:
         unnoticed = after.per_second * noticed_seconds / CLEAR_FACTOR
         workers = max(served, min(_FULL_SLOWDOWN * served, unnoticed))
+    if after.is_blurred:
+        workers = max(workers, MIN_SERVED_WRITES)
     return Capacity(
         time=time,
         tried_workers=tried_workers,

@@ -69,6 +69,8 @@ def _describe_values(recommendation: Recommendation) -> str:
 
 
 def _explain_unknown(recommendation: Recommendation) -> str:
+    if recommendation.meets_objective is False:
+        return "The present settings miss the objective, and the data leaves open whether one of them is the reason."
     if recommendation.state is RecommendationState.LATE:
         return "Change nothing yet: requests are late now, and nothing shows so far that a setting is the reason."
     if not recommendation.loads:

@@ -173,7 +173,9 @@ def _leads_with(report: Report, occurrences: Iterable[Occurrence]) -> bool:
 def _describe_applied(report: Report) -> str:
     """Describe the values that were raised after the load of a first finding that is over, unless it stays late."""
     first, standing = report.findings[0], report.recommendation
-    if first.until is None or standing is None or standing.status not in (Status.SUFFICES, Status.UNKNOWN):
+    if first.until is None or standing is None or standing.meets_objective is False:
+        return ""
+    if standing.status not in (Status.SUFFICES, Status.UNKNOWN):
         return ""
     then = next((load.worst.settings for load in standing.loads if load.cause is first.code), {})
     now = get_present_values(report.advice)

@@ -118,24 +118,23 @@ class ActivitySeries:
         else:  # a worker that creates objects does little else
             durations = list(map(divide, main.busy_seconds_each(times), counts))
         refused = sum(self._count_refused(times)) if any(failures) else 0.0
-        rows = zip(durations, counts, failures, pairwise(times), strict=True)
-        intervals = sorted(
-            (seconds, count, (count + failed) / (end - start))
-            for seconds, count, failed, (start, end) in rows
-            if seconds
-        )
+        rows = zip(counts, failures, pairwise(times), strict=True)
+        rates = [(count + failed) / (end - start) for count, failed, (start, end) in rows]
+        intervals = sorted((seconds, counts[place], place) for place, seconds in enumerate(durations) if seconds)
         totals = list(accumulate(count for _, count, _ in intervals))
         if not totals or totals[-1] < _MIN_CREATIONS:
             return None
         slow = intervals[bisect_left(totals, totals[-1] / 2.0) :]
-        (seconds, _, _), (_, _, sent_per_second) = slow[0], max(slow, key=itemgetter(1))
+        (seconds, _, _), (_, _, busiest) = slow[0], max(slow, key=itemgetter(1))
+        # An interval may be mostly quiet, unless the burst was under way before it and went on after it.
+        is_inner = 0 < busiest < len(rates) - 1 and 2.0 * min(rates[busiest - 1], rates[busiest + 1]) >= rates[busiest]
         return Writes(
-            parallel=round(max(1.0, sent_per_second * seconds), 1),
+            parallel=round(max(1.0, rates[busiest] * seconds), 1),
             seconds=float(f"{seconds:.3g}"),
             count=round(totals[-1]),
             failed_count=round(sum(failures)),
             has_outage=refused >= max(_MIN_REFUSED, sum(failures) / 2.0),
-            is_blurred=not counts[1:-1],  # the first and the last interval may be mostly quiet
+            is_blurred=not is_inner,
         )
 
     def list_outages(self, times: Sequence[float]) -> list[Window]:

@@ -34,7 +34,7 @@ _SUMMARIES: Final = {
     Status.SUFFICES: "Keep the settings",
     Status.NEAREST: "Keep the settings: nothing shows that others do better",
     Status.PENDING: "A setting is too low; the data gives no value",
-    Status.UNKNOWN: "None: the data does not show whether the settings suffice",
+    Status.UNKNOWN: "None: the data does not show whether other settings are needed",
 }
 
 
