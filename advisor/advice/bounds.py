@@ -102,11 +102,16 @@ def _list_allowed(
 
 
 def _drop_needless_limit(chosen: Sizing, values: Mapping[str, Sequence[float]], inputs: AdviceInputs) -> Sizing:
-    """Set an unknown CPU limit only for what other settings add to its use: nothing shows that it binds now."""
+    """Set an unknown CPU limit only for what other settings add to its use: nothing shows that it binds now.
+
+    It is never below one that was advised before, which the operator may have by now.
+    """
     if inputs.target.settings.cpu_limit_cores.known:
         return chosen
     unlimited = chosen.with_value("cpu_cores", math.inf)
-    return chosen if unlimited != inputs.current and chosen.cpu_cores > values["cpu_cores"][0] else unlimited
+    if unlimited == inputs.current or chosen.cpu_cores <= values["cpu_cores"][0]:
+        return unlimited
+    return chosen.with_value("cpu_cores", max(chosen.cpu_cores, inputs.applied.get("cpu_cores", 0.0)))
 
 
 def raise_to(current: Sizing, values: Mapping[str, float]) -> Sizing:

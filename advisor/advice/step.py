@@ -15,7 +15,13 @@ from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.kept import get_last_with
 from advisor.advice.loads.rulings import Effect
-from advisor.advice.loads.server_capacity import CLEAR_FACTOR, MIN_SERVED_WRITES, SAME_FACTOR, describe_capacity
+from advisor.advice.loads.server_capacity import (
+    CLEAR_FACTOR,
+    MIN_SERVED_WRITES,
+    SAME_FACTOR,
+    describe_capacity,
+    has_new_failures,
+)
 from advisor.advice.search import Sizing, round_down, round_up
 from advisor.model.advice import LoadKind
 from advisor.model.inputs.policy import Policy
@@ -132,6 +138,9 @@ def find_step_to_capacity(models: Sequence[LoadModel], inputs: AdviceInputs) -> 
     later = (seen for known in inputs.loads if known.load.capacity for seen in known.load.trials if seen.writes)
     if any(seen.since > capacity.time and seen.settings.get("concurrency") == workers for seen in later):
         return None  # these workers have since served such a load without meeting the limit
+    may_lack_cpu = any(model.load.rulings.cpu_cores.effect is Effect.UNKNOWN for model in models if model.is_late_now)
+    if may_lack_cpu and not has_new_failures(capacity.before, capacity.after):
+        return None  # a CPU limit makes writes look as slow, and fewer workers would then be slower still
     is_double = workers >= 2.0 * ceiling.value
     does_harm = capacity.is_harmful and (is_double or workers >= capacity.tried_workers)
     if not (does_harm or (is_double and any(_was_quicker(model, inputs) for model in models))):

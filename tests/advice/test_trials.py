@@ -122,6 +122,7 @@ BLURRED = occur(16, 0.4, parallel=2, failed_count=9, is_blurred=True)
         ),
         pytest.param(occur(16, 0.2), occur(16, 0.8, failed_count=500), (3, True), id="many timeouts in an overload"),
         pytest.param(occur(16, 0.2), occur(16, 0.8, failed_count=800), None, id="only their Events get through"),
+        pytest.param(occur(1, 0.07), occur(10, 0.1, failed_count=700), None, id="many failures without a wait"),
         pytest.param(occur(16, 0.2), occur(16, 4.0, failed_count=500), None, id="a webhook that hangs"),
         pytest.param(occur(16, 0.2), occur(16, 0.8, failed_count=90, has_outage=True), None, id="quick failures"),
         pytest.param(occur(1, 0.2), occur(2, 0.4, failed_count=9), (1, True), id="one write at a time"),

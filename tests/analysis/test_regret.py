@@ -182,13 +182,29 @@ def test_cpu_limit_that_a_short_burst_reaches_is_no_capacity_of_the_server(tmp_p
 
 
 @pytest.mark.slow
-def test_slow_writes_are_no_capacity_while_the_cpu_limit_may_explain_them(tmp_path):
+def test_slow_writes_call_for_no_step_back_while_the_cpu_limit_may_explain_them(tmp_path):
     with closing(Follower()) as follower:
         lowered = next(
             item for item in follow_story(draw_story(211148), tmp_path, follower.ask) if item.is_after_change
         )
     assert lowered.answer.settings.concurrency == lowered.settings.concurrency
     assert not lowered.answer.says_nothing_helps
+
+
+@pytest.mark.slow
+def test_no_report_that_needs_other_settings_says_that_none_helps(tmp_path):
+    with closing(Follower()) as follower:
+        rounds = follow_story(draw_story(211179), tmp_path, follower.ask)
+    stepping = [item.answer for item in rounds if item.answer.settings != item.settings]
+    assert [(answer.finding, answer.says_nothing_helps) for answer in stepping[1:]] == [("hot-key", False)]
+
+
+@pytest.mark.slow
+def test_unseen_cpu_limit_is_never_advised_below_an_earlier_advice(tmp_path):
+    with closing(Follower()) as follower:
+        rounds = follow_story(draw_story(211205), tmp_path, follower.ask)
+    steps = [item.answer.settings for item in rounds if item.answer.settings != item.settings]
+    assert [settings.cpu_limit_cores for settings in steps] == [2.0, 2.0]
 
 
 @pytest.mark.slow

@@ -29,6 +29,8 @@ _MAX_SLOWDOWN_OF_STEP: Final = 2.0
 """A queue grows no faster than the parallel writes. Beyond this factor, the server had a problem of its own."""
 _PROMISED_SECONDS: Final = 1.0
 """Kubernetes promises writes within this time (kubernetes/community, sig-scalability/slos/api_call_latency.md)."""
+_MIN_TIMEOUT_SECONDS: Final = 1.0
+"""The least `timeoutSeconds` that Kubernetes allows a webhook."""
 _MIN_POD_SHARE: Final = 1.0 / 3.0
 """Of a small cluster's creations, those that are Pods."""
 _SLOW_SPELL_SECONDS: Final = 3600.0
@@ -85,8 +87,7 @@ def _compare(before: Writes, after: Writes, tried_workers: float, time: float) -
     if after.is_distorted and not has_failed:  # the operator's own limits make writes slow, but never make them fail
         return None
     served = after.per_second * before.seconds
-    # An overloaded webhook still serves. One that hangs lets little through but the Event of each failure.
-    if is_outage(after) and (served < 1.0 or after.count <= after.failed_count):
+    if is_outage(after) and not _is_overloaded(after, served):
         return None
     noticed_seconds = _get_noticed_seconds(after)
     has_no_room = slowdown >= CLEAR_FACTOR and CLEAR_FACTOR * after.seconds >= noticed_seconds  # for another step
@@ -125,6 +126,16 @@ def _get_noticed_seconds(writes: Writes) -> float:
 def is_outage(writes: Writes) -> bool:
     """Whether so many writes failed that no Pod may have got through."""
     return writes.has_outage or writes.failed_count >= OUTAGE_RATIO * writes.count
+
+
+def _is_overloaded(writes: Writes, served: float) -> bool:
+    """Whether many failures are timeouts at a webhook that still serves.
+
+    One that is down refuses at once, and one that hangs lets little through but the Event of each failure.
+    """
+    spent_seconds = writes.seconds * (writes.count + writes.failed_count)
+    have_timed_out = spent_seconds >= _MIN_TIMEOUT_SECONDS * writes.failed_count
+    return have_timed_out and served >= 1.0 and writes.count > writes.failed_count
 
 
 def has_new_failures(before: Writes, after: Writes) -> bool:

@@ -140,7 +140,7 @@ def _get_status(state: State, advice: Advice, inputs: AdviceInputs, *, is_met: b
     if any(knob.should_change for _, knob in advice.knobs()):
         return Status.PENDING
     if is_met is False:
-        return Status.UNKNOWN if state is State.LATE and leaves_setting_open(advice) else Status.NEAREST
+        return Status.UNKNOWN if leaves_setting_open(advice) else Status.NEAREST
     is_open = not inputs.loads or any(is_doubtful_with(known.load, inputs.present) for known in inputs.loads)
     return Status.UNKNOWN if is_open or inputs.findings.is_behind or state is State.HELD else Status.SUFFICES
 

@@ -20,7 +20,6 @@ from advisor.diagnosis import causes
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import Diagnosis, diagnose
 from advisor.model.advice import HardLoad, LoadKind, Occurrence, Writes
-from advisor.model.finding import FindingCode
 from advisor.model.incident import Category, Incident, Request
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, EpisodeKind
@@ -137,7 +136,7 @@ class LoadReader:
         if (writes := self.measure_writes(window)) is None:
             return None
         writes = refine_writes(writes, self.diagnose(window).case, is_burst=self.has_new_objects(window))
-        is_distorted = writes.is_distorted or _may_wait_for_cpu(self.diagnose(self._find_core(window)))
+        is_distorted = writes.is_distorted or bool(causes.cpu_bound(self.diagnose(self._find_core(window)).case))
         pod_count = sum(request.pod_count for request in requests if request.category is not Category.CLEANUP)
         return replace(writes, is_distorted=is_distorted, pod_share=round(min(1.0, pod_count / writes.count), 2))
 
@@ -163,12 +162,6 @@ class LoadReader:
             if (turns := request.list_turns(self._now))
             and not any(loop.covers(request.subject, turns[0][0]) for loop in self._loops)
         ]
-
-
-def _may_wait_for_cpu(diagnosis: Diagnosis) -> bool:
-    """Whether the operator reaches its CPU limit, or a figure points to that while the cause is open."""
-    is_open = diagnosis.is_undecided and any(cause.code is FindingCode.CPU_LIMITED for cause in diagnosis.supported)
-    return is_open or bool(causes.cpu_bound(diagnosis.case))
 
 
 def _find_usual_delay(requests: Sequence[Request], now: float) -> float:

@@ -295,7 +295,8 @@ def _explain_unchanged(report: Report) -> str:
         is_untried = (
             rule.is_about_capacity and standing is not None and not any(load.capacity for load in standing.loads)
         )
-        return "" if rule.has_own_setting or is_untried else "No operator setting helps."
+        is_needed = standing is not None and bool(standing.needed) and report.advice.changes_settings
+        return "" if rule.has_own_setting or is_untried or is_needed else "No operator setting helps."
     name = _SETTINGS[resource]
     knob: KnobAdvice = getattr(report.advice, name)
     verb = "Do not change" if knob.direction is Direction.KEEP else "No value can be given for"

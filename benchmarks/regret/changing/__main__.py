@@ -13,11 +13,11 @@ from benchmarks.regret.evidence import LEVELS
 from benchmarks.regret.table import VERDICTS, format_share, format_table, has_share
 from benchmarks.regret.trial import ADVICE
 
-PUBLISHED_SEEDS: Final = range(211140, 211215)
+PUBLISHED_SEEDS: Final = range(411705, 411780)
 """The first was drawn at random. Draw new ones after a change that was made with these in view.
 
-The advice was developed with these seeds, so they are not unseen: below 120, 386760 to 386834, 647460 to 647465, and
-758985 to 759059.
+The advice was developed with these seeds, so they are not unseen: below 120, 211140 to 211214, 386760 to 386834,
+647460 to 647465, and 758985 to 759059.
 """
 
 
