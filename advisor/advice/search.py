@@ -141,7 +141,7 @@ def search_settings(
 
 def is_noticed_gain(before: Outcome, after: Outcome, policy: Policy) -> bool:
     """Whether a better outcome is worth a restart of the operator."""
-    if before.strain > 1.0 and after.strain < (1.0 - policy.noticed_gain_ratio) * before.strain:
+    if before.strain > 1.0 and after.strain <= max(1.0, (1.0 - policy.noticed_gain_ratio) * before.strain):
         return True
     noticed_seconds = min(policy.noticed_gain_ratio * before.seconds, policy.wait_target_seconds)
     return before.seconds - after.seconds >= max(policy.noticed_gain_seconds, noticed_seconds)
