@@ -115,12 +115,12 @@ class PastService:
         self._standings = standings
         self._is_recent = is_recent
 
-    def keep(self, operator: DemoOperator, time: float, exposition: Exposition) -> None:
-        """Store one scrape, or pass it to the operator's sidecar."""
-        if operator.sidecar is None:
-            self._history.keep(operator.name, time, exposition)
-        else:
+    def keep(self, operator: DemoOperator, time: float, exposition: Exposition | None) -> None:
+        """Store one scrape, or pass it to the operator's sidecar; None is one that got no answer."""
+        if operator.sidecar is not None:
             operator.sidecar.read(time, exposition)
+        elif exposition is not None:
+            self._history.keep(operator.name, time, exposition)
 
     def analyse(self, operator: DemoOperator, time: float) -> None:
         """Analyse an operator as of a Unix time, and store the result."""

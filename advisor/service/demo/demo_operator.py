@@ -190,7 +190,7 @@ class WatchIntervals:
 class Observer(Protocol):
     """Stores and analyses scrapes as the service does."""
 
-    def keep(self, operator: DemoOperator, time: float, exposition: Exposition) -> None:
+    def keep(self, operator: DemoOperator, time: float, exposition: Exposition | None) -> None:
         """Store a scrape with a Unix time."""
         ...
 
@@ -214,11 +214,7 @@ def replay_history(
         if stop.is_set() or time > until():
             return
         operator.play(time - start)
-        exposition = operator.answer(SELECTION)
-        if exposition is not None:
-            observer.keep(operator, time, exposition)
-        elif operator.sidecar is not None:
-            operator.sidecar.read(time)
+        observer.keep(operator, time, operator.answer(SELECTION))
         # Halfway between two times at which chapters can begin.
         if step > scrapes_per_analysis and step % scrapes_per_analysis == scrapes_per_analysis // 2:
             observer.analyse(operator, time)

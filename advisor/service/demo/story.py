@@ -120,12 +120,12 @@ CHAPTERS: Final = (
     ),
     Chapter(
         name="hot key",
-        title="A cost exporter writes an annotation of one RayCluster thirty times a second.",
+        title="A cost exporter writes an annotation of one RayCluster sixty times a second.",
         pause_seconds=_DRAIN_SECONDS,
         seconds=90.0,  # the sidecar names a hot key only once it has dominated for a while
         expected=FindingCode.HOT_KEY,
         clusters_per_second=0.0,
-        writes_per_second=30.0,
+        writes_per_second=60.0,
     ),
     Chapter(
         name="API server slow",

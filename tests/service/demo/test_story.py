@@ -63,7 +63,7 @@ class PhaseObserver:
         self._beside = {phase: self._make_beside(phase) for phase in PHASES[1:]}
         self.actor: DemoOperator | None = None
 
-    def keep(self, operator: DemoOperator, time: float, exposition: Exposition) -> None:
+    def keep(self, operator: DemoOperator, time: float, exposition: Exposition | None) -> None:
         """Store a scrape, and run the extra analyses that are due."""
         self._service.keep(operator, time, exposition)
         for phase, service in self._beside.items():
@@ -105,11 +105,8 @@ def test_each_fault_is_found_within_two_analyses(replayed_story: tuple[PhaseObse
     judged = judge(STORY, replayed_story[0].seen[phase])
     assert [(judgement.chapter.name, judgement.found) for judgement in judged if not judgement.is_right] == []
     assert [judgement.chapter.name for judgement in judged if judgement.after_seconds is None] == []
-    assert all(
-        (judgement.after_seconds or 0.0) <= PERIODS * INTERVALS.analysis_seconds
-        for judgement in judged
-        if judgement.chapter.is_fault
-    )
+    times = {judgement.chapter.name: judgement.after_seconds for judgement in judged if judgement.chapter.is_fault}
+    assert {name: seconds for name, seconds in times.items() if seconds > PERIODS * INTERVALS.analysis_seconds} == {}
 
 
 @pytest.mark.release
