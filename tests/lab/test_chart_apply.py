@@ -118,7 +118,8 @@ class TestEachMode:
 
         def follow(check: dict[str, str], *more: str) -> None:
             assert check["outcome"] == "failed"
-            _helm(plane, *shlex.split(check["command"])[1:], *more)
+            # The lines before it create the login's Secret, which only a running Pod would need.
+            _helm(plane, *shlex.split(check["command"].splitlines()[-1])[1:], *more)
 
         around = _place([*read_kuberay("Deployment", "Service"), named(tuple(make_stack()), "Prometheus")])
         objects.apply(around)

@@ -51,7 +51,7 @@ def test_watcher_finds_the_operator_and_check_prints_its_labels(platform: Platfo
     with platform.show_operator(installation), platform.watch() as watcher:
         wait_for(f"{watcher}/v1/checks", f"metrics are read from {platform.operator.metrics}")
         report = check_installation(CheckRequest(ClientSettings(kubeconfig=platform.lab.plane.kubeconfig)))
-    (check,) = (check for check in report.checks if check.link == "watcher")
+    (check,) = (check for check in report.checks if check.link == "watcher" and not check.is_warning)
     assert check.outcome == "ok"
     assert ("operator.selectorLabels" in check.command) == (installation != "chart")
     assert ("operator.metricsPortName=http-metrics" in check.command) == (installation == "bitnami")
