@@ -1,25 +1,38 @@
 """A team's broken image, from the service through a real Prometheus and Alertmanager to that team's receiver."""
 
-import time
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 from msgspec.structs import replace
 
 from advisor.model.signal import Window
+from advisor.service.configuration.settings import load_config
+from advisor.service.server import Advisor
 from tests.rules.alerting import alerting_prometheus, list_namespace_routes
+from tests.service.web.running_service import NOW, StoppedCalendar
 from tests.service.web.test_owners import analyse
-from tests.service.web.test_service import run_service, send_request
+from tests.service.web.test_service import send_request
 from tests.service.web.test_webhook import serve_webhook, statuses
 from tests.support import until
 
 
+@pytest.fixture
+def advisor(tmp_path: Path) -> Iterator[Advisor]:
+    """A service that serves the reports which it is given. Once it watches, only its own operators count."""
+    config = load_config(None, {}, {"listen.port": 0, "store.path": str(tmp_path / "history.db")})
+    serving = Advisor(config, StoppedCalendar())
+    serving.start_serving()
+    yield serving
+    serving.stop()
+
+
 @pytest.mark.release
-def test_blocked_objects_reach_their_owners_receivers(tmp_path: Path) -> None:
-    with serve_webhook(statuses(200)) as hook, run_service(tmp_path / "history.db") as advisor:
+def test_blocked_objects_reach_their_owners_receivers(advisor: Advisor, tmp_path: Path) -> None:
+    with serve_webhook(statuses(200)) as hook:
         for case in ("wrong-image", "dead-webhook"):
-            report, now = analyse(case), time.time()
-            advisor.sink.report(case, now, replace(report, source=replace(report.source, window=Window(now - 60, now))))
+            report = analyse(case)
+            advisor.sink.report(case, NOW, replace(report, source=replace(report.source, window=Window(NOW - 60, NOW))))
         with alerting_prometheus(tmp_path, {"kuberay-advisor": advisor.address}, hook.url, scale=300.0):
             until(lambda: len(list_namespace_routes(hook)) >= 2)
         assert list_namespace_routes(hook) == {
