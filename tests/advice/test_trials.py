@@ -116,6 +116,12 @@ BLURRED = occur(16, 0.4, parallel=2, failed_count=9, is_blurred=True)
         pytest.param(occur(8, 0.1, parallel=1), occur(8, 0.4), None, id="no lower settings"),
         pytest.param(occur(8, 0.125), occur(8, 0.5, failed_count=9), (2, True), id="the capacity has fallen"),
         pytest.param(occur(16, 0.2), BLURRED, (3, True), id="sparse scrapes show too few in parallel"),
+        pytest.param(
+            occur(16, 0.2),
+            occur(16, 1.2, parallel=1, failed_count=9, is_blurred=True),
+            (2, True),
+            id="two at least",
+        ),
         pytest.param(occur(16, 0.2), occur(16, 0.8, is_distorted=True), None, id="slow in a hidden limiter"),
         pytest.param(
             occur(16, 0.2), occur(16, 0.8, is_distorted=True, failed_count=9), (4, True), id="which explains no failure"

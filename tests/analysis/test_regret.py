@@ -174,35 +174,35 @@ def test_next_step_is_the_step_back_after_timeouts_that_made_no_incident(tmp_pat
     assert report.advice.concurrency.value == pytest.approx(story.after.admission.seats, abs=1)
 
 
+def list_rounds(seed, cache):
+    """Return the rounds of a story in which the advice is followed."""
+    with closing(Follower()) as follower:
+        return follow_story(draw_story(seed), cache, follower.ask)
+
+
 @pytest.mark.slow
 def test_cpu_limit_that_a_short_burst_reaches_is_no_capacity_of_the_server(tmp_path):
-    with closing(Follower()) as follower:
-        _, partly, *_ = follow_story(draw_story(759024), tmp_path, follower.ask)
+    _, partly, *_ = list_rounds(759024, tmp_path)
     assert partly.answer.settings.cpu_limit_cores > partly.settings.cpu_limit_cores
 
 
 @pytest.mark.slow
 def test_slow_writes_call_for_no_step_back_while_the_cpu_limit_may_explain_them(tmp_path):
-    with closing(Follower()) as follower:
-        lowered = next(
-            item for item in follow_story(draw_story(211148), tmp_path, follower.ask) if item.is_after_change
-        )
+    lowered = next(item for item in list_rounds(211148, tmp_path) if item.is_after_change)
     assert lowered.answer.settings.concurrency == lowered.settings.concurrency
     assert not lowered.answer.says_nothing_helps
 
 
 @pytest.mark.slow
 def test_no_report_that_needs_other_settings_says_that_none_helps(tmp_path):
-    with closing(Follower()) as follower:
-        rounds = follow_story(draw_story(211179), tmp_path, follower.ask)
+    rounds = list_rounds(211179, tmp_path)
     stepping = [item.answer for item in rounds if item.answer.settings != item.settings]
     assert [(answer.finding, answer.says_nothing_helps) for answer in stepping[1:]] == [("hot-key", False)]
 
 
 @pytest.mark.slow
 def test_unseen_cpu_limit_is_never_advised_below_an_earlier_advice(tmp_path):
-    with closing(Follower()) as follower:
-        rounds = follow_story(draw_story(211205), tmp_path, follower.ask)
+    rounds = list_rounds(211205, tmp_path)
     steps = [item.answer.settings for item in rounds if item.answer.settings != item.settings]
     assert [settings.cpu_limit_cores for settings in steps] == [2.0, 2.0]
 

@@ -12,6 +12,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from advisor.advice.values import is_at_least, is_same
+from advisor.knowledge.defaults import MIN_WEBHOOK_TIMEOUT_SECONDS
 from advisor.model.advice import OUTAGE_RATIO, Capacity, Occurrence, Writes
 from advisor.model.formatting import format_value
 from advisor.model.signal import Unit
@@ -29,8 +30,6 @@ _MAX_SLOWDOWN_OF_STEP: Final = 2.0
 """A queue grows no faster than the parallel writes. Beyond this factor, the server had a problem of its own."""
 _PROMISED_SECONDS: Final = 1.0
 """Kubernetes promises writes within this time (kubernetes/community, sig-scalability/slos/api_call_latency.md)."""
-_MIN_TIMEOUT_SECONDS: Final = 1.0
-"""The least `timeoutSeconds` that Kubernetes allows a webhook."""
 _MIN_POD_SHARE: Final = 1.0 / 3.0
 """Of a small cluster's creations, those that are Pods."""
 _SLOW_SPELL_SECONDS: Final = 3600.0
@@ -51,7 +50,8 @@ def measure_capacity(seen: Occurrence, earlier: Iterable[Occurrence], around: Se
     after, workers = seen.writes, seen.settings.get("concurrency")
     if after is None or workers is None or after.has_outage:
         return None
-    if after.is_blurred:  # between what was measured and all workers, this value is wrong by the smallest factor
+    if after.is_blurred:
+        # The true number lies between the measured one and that of the workers. Take their geometric mean.
         after = replace(after, parallel=round(math.sqrt(after.parallel * workers), 1))
     quiet = [writes for writes in around if CLEAR_FACTOR * writes.parallel <= after.parallel]
     quiet_seconds = min((writes.seconds for writes in quiet), default=0.0)
@@ -134,7 +134,7 @@ def _is_overloaded(writes: Writes, served: float) -> bool:
     One that is down refuses at once, and one that hangs lets little through but the Event of each failure.
     """
     spent_seconds = writes.seconds * (writes.count + writes.failed_count)
-    have_timed_out = spent_seconds >= _MIN_TIMEOUT_SECONDS * writes.failed_count
+    have_timed_out = spent_seconds >= MIN_WEBHOOK_TIMEOUT_SECONDS * writes.failed_count
     return have_timed_out and served >= 1.0 and writes.count > writes.failed_count
 
 

@@ -32,7 +32,7 @@ _MIN_PASSES: Final = 2
 """A start passes the queue for its Pods, and again for its status."""
 _MAX_NAMED: Final = 3
 _CORE_SHARE: Final = 0.9
-"""An episode with this share of a load's waiting stands for the load in the simulator."""
+"""If one episode has this share of a load's waiting, only that episode is simulated."""
 
 
 class LoadReader:

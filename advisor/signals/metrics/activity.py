@@ -10,7 +10,12 @@ from operator import itemgetter
 from statistics import fmean
 from typing import Final
 
-from advisor.knowledge.defaults import LEASE_WRITES_PER_SECOND, RAYJOB_POLL_SECONDS, RAYSERVICE_POLL_SECONDS
+from advisor.knowledge.defaults import (
+    LEASE_WRITES_PER_SECOND,
+    MIN_WEBHOOK_TIMEOUT_SECONDS,
+    RAYJOB_POLL_SECONDS,
+    RAYSERVICE_POLL_SECONDS,
+)
 from advisor.knowledge.reconcile_programs import WRITE_VERBS
 from advisor.model.advice import OUTAGE_RATIO, Writes
 from advisor.model.inputs.source_data import Series, SeriesStore
@@ -42,8 +47,8 @@ _MAX_POSTS_PER_POLLED: Final = 5.0
 """A new RayJob takes about ten creations, so this is the work of half as many new jobs as are running."""
 _MIN_REFUSED: Final = 10.0
 """Fewer server errors are no outage."""
-_MIN_TIMEOUT_MEAN_SECONDS: Final = 1.0 / 3.0
-"""A webhook's timeout is at least a second, and in an outage at least a third of the creations fail."""
+_MIN_TIMEOUT_MEAN_SECONDS: Final = MIN_WEBHOOK_TIMEOUT_SECONDS / 3.0
+"""The least mean time of a creation if a webhook times out: in an outage at least a third of them fail."""
 _MAX_RETRY_PAUSE_SECONDS: Final = 60.0
 _MIN_CREATIONS: Final = 20
 """Those of a few small clusters. Fewer may lack Pods, which admission makes the slowest."""
