@@ -4,7 +4,7 @@ import math
 from functools import partial
 from typing import Final
 
-from advisor.model.reason import OPERATOR_ENVIRONMENT, Owner
+from advisor.model.reason import Owner
 from advisor.model.reason import ReasonKind as Kind
 from advisor.reasons.component import ONLY_IF_PASTED, WITH_ADDRESS, Component, KindPage, Pattern, Stage, Wording
 from advisor.reasons.components.api_server import CREATE_ACCOUNT
@@ -52,9 +52,10 @@ _make_redis_wait: Final = partial(
     Pattern,
     Kind.FINALIZER_STAYS,
     fix="Read the log of the RayCluster's Job redis-cleanup, which has to reach Redis; remove the finalizer by hand "
-    "only if its data may stay there. For new RayClusters, ENABLE_GCS_FT_REDIS_CLEANUP=false in "
-    f"{OPERATOR_ENVIRONMENT} turns that clean-up off.",
+    "only if its data may stay there. Do not set ENABLE_GCS_FT_REDIS_CLEANUP=false for this: KubeRay then no longer "
+    "removes the finalizer, so each existing RayCluster that has it stays Terminating when deleted, with its Pods.",
 )
+"""In rayClusterReconcile, that variable guards the whole block that deletes the Pods and removes the finalizer."""
 _DELETED: Final = r"Deleted (?:head|worker) Pod [^\s/]+/(?P<lost_pod>[^\s;]+); Pod status: "
 
 _KINDS: Final = {
@@ -195,7 +196,19 @@ _PATTERNS: Final = {
         Pattern(
             Kind.VOLUME_FAILED, r"Storage\.ClaimName \S+ not found", detail=3, usual_seconds=10.0, fix=CREATE_CLAIM
         ),
-        _make_redis_wait(r"^The Redis cleanup Job has failed", on="log ", detail=2),
+        # The line still asks for the finalizer's removal, which KubeRay has done just before it from 1.1 on.
+        # Releases up to 1.2 have the Job's name in the message.
+        Pattern(
+            Kind.OTHER,
+            r"^The Redis cleanup Job (?:\S+ )?has failed",
+            on="log ",
+            stage=Stage.CHANGE,
+            detail=2,
+            meaning="the clean-up after its deletion has failed, so its data may still be in Redis",
+            fix="Delete the storage namespace that the log line names from Redis. KubeRay 1.1 and later have already "
+            "removed the finalizer; with 1.0, remove it by hand.",
+            commands=("kubectl get rayclusters,jobs --namespace {namespace}",),
+        ),
         *(
             _make_redis_wait(text, on=on, usual_seconds=300.0, is_symptom=True)
             for text, on in (
