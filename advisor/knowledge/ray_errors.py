@@ -163,7 +163,7 @@ ERRORS: Final = {
             r"401 Client Error.*/(?:rayclusters|pods)",
             "the Kubernetes API no longer accepts the autoscaler's token",
             "The token has expired, or the head's service account was deleted or created anew. Check that the account "
-            "exists, then delete the head Pod, so that the next one gets a new token.",
+            "exists, then delete the head Pod, so that the next one gets a new token. That ends the running jobs.",
             is_distinct=False,
         ),
         KnownError(

@@ -101,7 +101,7 @@ def describe_loss(case: Case) -> Finding:
         next_steps=(
             *(() if case.whole.log.lease_losses.at_least(1.0) else (READ_PREVIOUS_LOG,)),
             "look at API server latency and CPU throttling at the times of the restarts",
-            "with one replica, leader election can be switched off",
+            "with one replica and the Deployment's strategy Recreate, leader election can be switched off",
         ),
         lost_seconds=case.lost_seconds,
     )

@@ -33,7 +33,8 @@ _REJECTED: Final = (
 )
 _REPLACE_INIT_CONTAINER: Final = (
     f"KubeRay adds {INIT_CONTAINER} with a fixed limit of 256Mi. Set ENABLE_INIT_CONTAINER_INJECTION=false in "
-    f"{OPERATOR_ENVIRONMENT}, and give the workers of every RayCluster an init container of your own."
+    f"{OPERATOR_ENVIRONMENT}. No new worker of any RayCluster then waits for its head, so first give them all an init "
+    "container of your own that does."
 )
 """ray-project/kuberay, ray-operator/controllers/ray/common/pod.go."""
 _NO_OUTPUT: Final = Wording(
@@ -402,8 +403,9 @@ _PATTERNS: Final = {
             detail=2,
             usual_seconds=60.0,
             meaning="a container's probe runs a command that the image lacks",
-            fix="Add that command to the image, or give the container a probe of its own. With "
-            f"ENABLE_PROBES_INJECTION=false in {OPERATOR_ENVIRONMENT}, KubeRay adds no probes to any Pod.",
+            fix="Add that command to the image, or give the container probes of its own. Avoid "
+            "ENABLE_PROBES_INJECTION=false, which drops KubeRay's probes from the new Pods of all RayClusters: a hung "
+            "Ray is then not restarted, and a RayService's workers get traffic before they can serve it.",
             commands=("kubectl describe pod {pod} --namespace {namespace}",),
         ),
         *(

@@ -261,7 +261,8 @@ _PATTERNS: Final = {
             Kind.CRD_MISSING,
             r'no matches for kind "(?P<missing>PodGroup|Gateway|HTTPRoute|Certificate|Issuer)"',
             detail=3,
-            fix="Install the component that has the CRD for {missing}, or turn off the operator's use of it.",
+            fix="Install the component that has the CRD for {missing}. Turn off the operator's use of it only if no "
+            "Ray object needs it: without a batch scheduler, for example, no RayCluster is scheduled as a gang.",
             commands=("kubectl get customresourcedefinitions",),
         ),
         Pattern(
