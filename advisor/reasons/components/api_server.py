@@ -1,5 +1,7 @@
 """What the API server answers when it refuses a write; every other component quotes it."""
 
+from collections.abc import Iterator
+from functools import partial
 from typing import Final
 
 from advisor.knowledge.logs import CONFLICT_TEXT
@@ -13,6 +15,8 @@ _FAILED_CALL: Final = (
     r"(?:.*?https://(?P<service>[^\s./]+)\.(?P<service_namespace>[^\s./]+)\.svc)?"
 )
 _BINDING: Final = r"(?: with binding '(?P<binding>[^']+)')?"
+_MUTATING_POLICY: Final = rf"""\bpolicy ['"](?P<policy>[^'"\s]+)['"]{_BINDING}"""
+_VALIDATING_POLICY: Final = rf"ValidatingAdmissionPolicy '(?P<policy>[^']+)'{_BINDING}"
 _FAILS: Final = FindingCode.ERROR_RETRIES
 CREATE_ACCOUNT: Final = "Create the service account that the message names, or correct the Pod template."
 _KINDS: Final = {
@@ -68,6 +72,27 @@ _KINDS: Final = {
         is_logged_as_info=True,
     ),
 }
+
+
+def _list_setup_faults(kind: str, policy: str) -> Iterator[Pattern]:
+    """Yield the refusals of a policy that cannot be applied at all, so that no change of the object helps."""
+    refusal = rf"{policy} denied request: failed to configure "
+    make = partial(Pattern, Kind.ADMISSION_DENIED, detail=4, owner=Owner.PLATFORM)
+    yield make(
+        f"{refusal}binding: no params found",
+        meaning=f"the binding {{binding}} of a {kind} finds no object with its parameters",
+        fix="Create the object that the binding's paramRef selects, or correct paramRef. If that has no namespace, "
+        "each namespace needs its own such object.",
+        commands=(f"kubectl describe {kind.lower()}binding {{binding}}",),
+    )
+    yield make(
+        f"{refusal}(?:policy|binding)",
+        meaning=f"a {kind} or its binding cannot be set up, so it refuses all that it matches",
+        fix="Correct what the message names in the policy or its binding, such as paramKind or paramRef.",
+        commands=(f"kubectl describe {kind.lower()} {{policy}}",),
+    )
+
+
 _PATTERNS: Final = {
     "kubernetes/apiserver pkg/registry/generic/registry, pkg/storage": (
         Pattern(None, CONFLICT_TEXT, meaning="a write met a newer version and is retried"),
@@ -94,13 +119,16 @@ _PATTERNS: Final = {
         Pattern(Kind.WEBHOOK_UNREACHABLE, _FAILED_CALL, detail=5),
         Pattern(Kind.WEBHOOK_UNREACHABLE, r"conversion webhook for .* failed", detail=4),
         Pattern(Kind.ADMISSION_DENIED, r'admission webhook "(?P<webhook>[^"]+)" denied the request', detail=4),
-        Pattern(Kind.ADMISSION_DENIED, rf"ValidatingAdmissionPolicy '(?P<policy>[^']+)'{_BINDING}", detail=4),
+        *_list_setup_faults("ValidatingAdmissionPolicy", _VALIDATING_POLICY),
+        *_list_setup_faults("MutatingAdmissionPolicy", _MUTATING_POLICY),
+        Pattern(Kind.ADMISSION_DENIED, _VALIDATING_POLICY, detail=4),
         Pattern(
             Kind.ADMISSION_DENIED,
-            rf"""\bpolicy ['"](?P<policy>[^'"\s]+)['"]{_BINDING} denied request""",
+            f"{_MUTATING_POLICY} denied request",
             detail=4,
             meaning="a MutatingAdmissionPolicy fails on what the operator writes",
-            fix="Correct the policy's expression, or give the object the field that the expression reads.",
+            fix="If the message is about one of the policy's expressions, correct that, or give the object the field "
+            "that it reads.",
             commands=("kubectl describe mutatingadmissionpolicy {policy}",),
         ),
     ),
