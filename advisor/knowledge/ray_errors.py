@@ -19,6 +19,7 @@ class KnownError(NamedTuple):
     is_distinct: bool = True  # only a failure of Ray has these words, so they count anywhere in a paste
     on_head: tuple[str, str] = ("", "")  # meaning and fix if the head logs it, which it cannot blame on the head
     fix_with_address: str = ""  # if the message names a host and a port
+    autoscaler_text: str = ""  # words that any program may log, and that mean this error if the autoscaler logs them
 
 
 CHECK_CLUSTER_DOMAIN: Final = (
@@ -33,6 +34,16 @@ _OWN_GCS: Final = (
         f"Read gcs_server.out in its {_RAY_LOGS}. Check the head's CPU and memory, its Redis if it has one, and that "
         "no proxy variable or mesh catches connections to its own address."
     ),
+)
+CHOOSE_AUTH_MODE: Final = (
+    "Ray 2.61 and later require a token by default, and KubeRay turns that default off only from 1.8 on. Upgrade to "
+    "KubeRay 1.8, or set spec.authOptions.mode to token (from 1.5.1 on). RAY_AUTH_MODE=disabled in all of Ray's "
+    "containers works too, but lets anybody who reaches their ports run code."
+)
+"""ray-project/ray, pull request 67523; ray-project/kuberay, ray-operator/controllers/ray/common/pod.go."""
+_HEAD_WITHOUT_TOKEN: Final = (
+    "Ray's head does not start, because it has no authentication token",
+    CHOOSE_AUTH_MODE,
 )
 ERRORS: Final = {
     "ray-project/ray python/ray/{scripts/scripts.py,_private/{services,node,parameter,utils}.py} src/ray": (
@@ -63,6 +74,16 @@ ERRORS: Final = {
             "the versions of Ray or Python differ from the head's",
             "Use the same Ray and Python in the head, the workers, the submitter and any client.",
             ends_job=True,
+        ),
+        # Only `ray start --head` goes on like this.
+        KnownError(r"no authentication token was found\. Run `ray get-auth-token --generate`", *_HEAD_WITHOUT_TOKEN),
+        KnownError(
+            r"Token authentication is enabled (?:but no authentication token|on this client, but it has no token)",
+            "a process of Ray uses token authentication, but it has no token, or its cluster uses none",
+            "Give it the head's RAY_AUTH_MODE and RAY_AUTH_TOKEN. Ray 2.61 and later require a token by default, so if "
+            "the head runs without one, set RAY_AUTH_MODE=disabled here too.",
+            on_head=_HEAD_WITHOUT_TOKEN,
+            is_distinct=False,
         ),
         KnownError(
             r"AuthenticationError|InvalidAuthToken|[Aa]uthentication token|Token authentication is enabled",
@@ -169,7 +190,10 @@ ERRORS: Final = {
         KnownError(
             r"403 Client Error.*/(?:rayclusters|pods)",
             "the autoscaler may not use the Kubernetes API",
-            "The head's service account needs get and patch on rayclusters, and get, list, watch and patch on pods.",
+            # ray-project/kuberay, ray-operator/controllers/ray/common/rbac.go
+            "The head's service account needs get and patch on rayclusters, and from KubeRay 1.8 on also delete. It "
+            "needs get, list, watch and patch on pods, and patch on pods/resize. KubeRay never updates the Role that "
+            "it has created, so one from an earlier release may lack a rule.",
             is_distinct=False,
         ),
         KnownError(
@@ -178,18 +202,21 @@ ERRORS: Final = {
             "Set automountServiceAccountToken to true in the head's Pod template.",
             is_distinct=False,
         ),
+        # From Ray 2.40 on, the host is $KUBERNETES_SERVICE_HOST, an IP address. The autoscaler uses no other HTTPS.
         KnownError(
             r"host='kubernetes\.default[^\n]{0,60}Read timed out",
             "the Kubernetes API does not answer the autoscaler in time",
-            "Check the API server's load, and the head's way to it. To wait longer, raise KUBERAY_REQUEST_TIMEOUT_S "
-            f"(60) in {AUTOSCALER_ENVIRONMENT}.",
+            "Check the API server's load, and the head's way to it. To wait longer with Ray 2.40 or later, raise "
+            f"KUBERAY_REQUEST_TIMEOUT_S (60) in {AUTOSCALER_ENVIRONMENT}.",
             is_distinct=False,
+            autoscaler_text=r"HTTPSConnectionPool\(host=[^\n]{0,80}Read timed out",
         ),
         KnownError(
             r"host='kubernetes\.default",
             "the autoscaler cannot reach the Kubernetes API",
             "Check DNS, network policies and proxy variables of the head Pod, and the API server's certificate.",
             is_distinct=False,
+            autoscaler_text=r"HTTPSConnectionPool\(host=",
         ),
         KnownError(
             r"Invalid status transition from",

@@ -103,6 +103,7 @@ class SpecCheck(enum.StrEnum):
     SERVE_PORT = "NoServePort"
     PROBED_PORT = "ProbedPortChanged"
     NO_DELETION = "NoDeletionRuleMatches"
+    NO_AUTH_MODE = "NoAuthMode"  # of a head Pod whose Ray exits
     REMARK = "Remark"
     SETTING = "Setting"  # of a Pod, shown where no cause is stated
 

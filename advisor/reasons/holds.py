@@ -149,7 +149,8 @@ def _adapt_to_pod(pod: ObjectChange, statement: Statement, match: Match) -> _Pai
     """Return a statement as it is meant for this Pod: beside its other statements, and in its role."""
     if match.kind is ReasonKind.WAITS_FOR_HEAD and pod.node_type == "head":
         return statement, match._replace(kind=ReasonKind.RAY_ERROR)
-    if (found := find_explanation(match.kind, pod.statements)) is None:
+    # An error in the program's own log says more than a likely cause beside it.
+    if match.stage is Stage.PROGRAM or (found := find_explanation(match.kind, pod.statements)) is None:
         return statement, match
     cause, fix = found
     quoted = structs.replace(statement, message=f"{statement.message}\n{cause.text}")

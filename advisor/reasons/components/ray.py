@@ -1,12 +1,13 @@
 """What Ray states: errors in its containers' logs and in a job's status, and the state of its autoscaler."""
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from functools import partial
 from typing import Final
 
 from advisor.knowledge.ray_errors import ERRORS, KnownError
 from advisor.model.chain import LinkKind
-from advisor.model.inputs.ray_state import AUTOSCALER_ENVIRONMENT
+from advisor.model.inputs.ray_state import AUTOSCALER_CONTAINER, AUTOSCALER_ENVIRONMENT
 from advisor.model.reason import Owner
 from advisor.model.reason import ReasonKind as Kind
 from advisor.reasons.component import (
@@ -91,6 +92,24 @@ def _list_error_patterns(errors: Sequence[KnownError]) -> Iterator[Pattern]:
             yield make(Kind.AUTOSCALER_FAILS, on="ray RoundFailed", usual_seconds=_ROUNDS_SECONDS)
         if error.ends_job:
             yield make(Kind.RAY_ERROR, on="status AppFailed", link=LinkKind.JOB, commands=_JOB_LOGS)
+
+
+def _list_autoscaler_error_patterns() -> Iterator[Pattern]:
+    """Yield the patterns of words that have a known meaning only if the autoscaler logs them."""
+    errors = [error for own in ERRORS.values() for error in own if error.autoscaler_text]
+    for error in errors:
+        wording = Wording(error.meaning, error.fix)
+        make = partial(Pattern, text=error.autoscaler_text, is_quotable=False)
+        yield make(
+            Kind.AUTOSCALER_FAILS,
+            on="ray RoundFailed",
+            usual_seconds=_ROUNDS_SECONDS,
+            meaning=wording.meaning,
+            fix=wording.fix,
+        )
+        # In the log of any other container, they are an error like every unknown one.
+        for unknown in _list_error_patterns([_ANY_ERROR]):
+            yield replace(unknown, text=error.autoscaler_text, places={AUTOSCALER_CONTAINER: wording})
 
 
 _make_pasted: Final = partial(Pattern, is_quotable=False, usual_seconds=ONLY_IF_PASTED)
@@ -229,7 +248,11 @@ COMPONENT: Final = Component(
     {
         **{source: tuple(_list_error_patterns(errors)) for source, errors in ERRORS.items()},
         "ray-project/ray python/ray/dashboard/modules/job/common.py": _JOB,
-        "ray-project/ray python/ray/autoscaler": (*_AUTOSCALER, *_list_error_patterns([_ANY_ERROR])),
+        "ray-project/ray python/ray/autoscaler": (
+            *_list_autoscaler_error_patterns(),
+            *_AUTOSCALER,
+            *_list_error_patterns([_ANY_ERROR]),
+        ),
     },
     _KINDS,
 )

@@ -2,6 +2,7 @@
 
 from typing import Final
 
+from advisor.knowledge.ray_errors import CHOOSE_AUTH_MODE
 from advisor.model.reason import ReasonKind as Kind
 from advisor.model.reason import SpecCheck
 from advisor.reasons.component import Component, Pattern
@@ -44,6 +45,12 @@ COMPONENT: Final = Component(
         ),
         "ray-project/kuberay ray-operator/controllers/ray/common/pod.go": (
             Pattern(None, on=f"spec {SpecCheck.PROBED_PORT}", meaning="KubeRay probes that port from 1.6 on"),
+            Pattern(
+                None,
+                on=f"spec {SpecCheck.NO_AUTH_MODE}",
+                meaning="the image or a volume may have a token",
+                explains={Kind.CONTAINER_CRASHES: CHOOSE_AUTH_MODE},
+            ),
         ),
         "ray-project/ray python/ray/dashboard/modules/job/job_manager.py": (
             _make_pattern(

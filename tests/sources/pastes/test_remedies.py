@@ -31,6 +31,7 @@ def join_fixes(text):
     [
         (f"{LOG}HTTPError: 401 Client Error: Unauthorized {URL}", "new token"),
         (f"{LOG}HTTPError: 403 Client Error: Forbidden {URL}", "patch on rayclusters"),
+        (f"{LOG}HTTPError: 403 Client Error: Forbidden {URL}", "patch on pods/resize"),
         (f"{LOG}FileNotFoundError: No such file or directory: '/var/run/serviceaccount/token'", "automount"),
         (f"{LOG}requests.exceptions.{TIMEOUT}", "KUBERAY_REQUEST_TIMEOUT_S"),
         ("$ kubectl logs a-head-x7k2p\n/bin/bash: line 1: ray: command not found", "ENABLE_LOGIN_SHELL"),
@@ -65,3 +66,42 @@ def test_time_limit_for_joining_is_named_until_a_worker_of_that_group_joins(stat
 )
 def test_removal_as_idle_is_a_fault_only_just_after_a_failed_round(text, is_named):
     assert ("version 2" in join_fixes(text)) == is_named
+
+
+BY_ADDRESS = TIMEOUT.replace("kubernetes.default", "10.96.0.1")
+IN_PROVIDER = TRACEBACK.replace("a.py", "/site-packages/ray/autoscaler/_private/kuberay/node_provider.py")
+NO_TOKEN = "Error: Token authentication is enabled but no authentication token was found."
+
+
+@pytest.mark.parametrize(
+    ("start", "is_named"),
+    [
+        (LOG, True),
+        (FAILED_ROUND + TRACEBACK, True),
+        (IN_PROVIDER, True),
+        (f"$ kubectl logs a-head-x7k2p -c ray-head\n{TRACEBACK}", False),
+        (f"{IN_PROVIDER}KeyError: 'a'\n{TRACEBACK}", False),
+    ],
+)
+def test_timeout_at_an_address_is_the_api_servers_only_if_the_autoscaler_logs_it(start, is_named):
+    assert ("KUBERAY_REQUEST_TIMEOUT_S" in join_fixes(f"{start}requests.exceptions.{BY_ADDRESS}\n")) == is_named
+
+
+def test_autoscaler_that_cannot_connect_to_an_address_is_not_told_to_wait_longer():
+    error = "ConnectionError: HTTPSConnectionPool(host='fd00::1', port=443): Max retries exceeded with url: /api/v1"
+    (reason,) = read(f"{LOG}{error}\n").reasons
+    assert "cannot reach the Kubernetes API" in reason.summary
+
+
+@pytest.mark.parametrize(
+    ("text", "remedy"),
+    [
+        (f"{NO_TOKEN} Run `ray get-auth-token --generate` to create one", "Upgrade to KubeRay 1.8"),
+        (f"$ kubectl logs a-head-x7k2p\n{NO_TOKEN}", "Upgrade to KubeRay 1.8"),
+        (f"$ kubectl logs a-cpu-worker-x7k2p\n{NO_TOKEN}", "the head's RAY_AUTH_MODE"),
+    ],
+)
+def test_missing_token_names_rays_new_default(text, remedy):
+    fixes = join_fixes(text + "\n")
+    assert "Ray 2.61" in fixes
+    assert remedy in fixes

@@ -2,6 +2,7 @@
 
 import hashlib
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime
 from functools import lru_cache
@@ -35,6 +36,7 @@ from advisor.sources.kubernetes.objects.statuses import (
     to_timestamp,
 )
 from advisor.sources.kubernetes.objects.template_digests import digest_templates
+from advisor.sources.kubernetes.objects.token_default import HeadPod, check_token, may_lack_token
 from advisor.sources.kubernetes.objects.unknown_fields import find_unknown_fields
 from advisor.sources.text.json_text import JSON_ERRORS, decode_json
 from advisor.sources.text.masking import mask_secrets
@@ -227,11 +229,17 @@ class ObjectDecoder:
             )
         if observed is not None and self._kind.name == OPERATOR_KIND:
             return replace(observed, process=read_operator_process(body))
+        if observed is not None and may_lack_token(observed):
+            return _add_token_check(observed, decode_json(body, HeadPod) or HeadPod())
         return observed
 
     def convert(self, document: Mapping[str, Any]) -> ObservedObject | None:
         """Convert a parsed object whose numbers may be texts; a msgspec.ValidationError if it is invalid."""
-        return self._make_observed(msgspec.convert(document, self._item.type, strict=False))
+        observed = self._make_observed(msgspec.convert(document, self._item.type, strict=False))
+        if observed is not None and may_lack_token(observed):
+            with suppress(msgspec.ValidationError):  # a spec that was edited by hand shows nothing
+                return _add_token_check(observed, msgspec.convert(document, HeadPod, strict=False))
+        return observed
 
     def event(self, line: bytes) -> WatchEvent[ObservedObject] | Bookmark | None:
         """Decode one line of a watch, or return None; a server's error such as 410 is a KubeError."""
@@ -283,6 +291,10 @@ class ObjectDecoder:
             details=_read_details(item, self._kind.name, writers, unknown),
             **_read_status(item, self._kind.name),
         )
+
+
+def _add_token_check(pod: ObservedObject, head: HeadPod) -> ObservedObject:
+    return replace(pod, statements=(*pod.statements, *check_token(pod, head)))
 
 
 def _read_details(

@@ -2,12 +2,13 @@
 
 import re
 from collections.abc import Iterator, Sequence
+from itertools import takewhile
 from typing import Final
 
 from msgspec.structs import replace
 
 from advisor.knowledge.ray_errors import ANY_KNOWN, DISTINCT
-from advisor.model.inputs.ray_state import INIT_CONTAINER, RayReason
+from advisor.model.inputs.ray_state import AUTOSCALER_CONTAINER, INIT_CONTAINER, RayReason
 from advisor.model.reason import Statement, StatementSource
 from advisor.sources.logs.ray.autoscaler_state import list_autoscaler_statements
 from advisor.sources.logs.ray.error_lines import FRAME, find_error, list_open_lines
@@ -63,14 +64,21 @@ def list_ray_statements(lines: Sequence[str], container: str = "", *, is_log: bo
         errors = list(filter(None, _list_errors(blocks, is_ray=is_ray, has_waits=bool(statements))))
         if message := next(filter(ANY_KNOWN.search, errors), errors[0] if errors else ""):
             reason = RayReason.WAITS_FOR_HEAD.value if container == INIT_CONTAINER else ""
+            about = container or (AUTOSCALER_CONTAINER if _ends_in_autoscaler(parsed) else "")
             statements.append(
-                Statement(source=StatementSource.CONTAINER_LOG, reason=reason, about=container, message=message)
+                Statement(source=StatementSource.CONTAINER_LOG, reason=reason, about=about, message=message)
             )
     shown = [line for line in list_open_lines(parsed) if is_ray and FRAME.match(line.text)] or own
     if not statements and (shown or RayReason.STATUS in stated):
         last = "(no resource demands)" if RayReason.STATUS in stated else _describe_end(shown)
         statements.append(Statement(source=StatementSource.RAY, reason=RayReason.STATUS.value, message=last))
     return statements
+
+
+def _ends_in_autoscaler(lines: Sequence[LogLine]) -> bool:
+    """Whether the last traceback passes through the code with which the autoscaler calls Kubernetes."""
+    last_traceback = takewhile(lambda line: "Traceback (most recent" not in line.text, reversed(lines))
+    return any("/ray/autoscaler/_private/kuberay/" in line.text for line in last_traceback)
 
 
 def _describe_end(lines: Sequence[LogLine]) -> str:
