@@ -151,8 +151,11 @@ def _list_evidence(case: Case) -> tuple[Evidence, ...]:
             evidence("write latency, estimated from reconcile times", signals.client.inferred_write_seconds_mean),
             evidence("limiter wait of an API request, 0.99 quantile", signals.client.limiter_wait_seconds_p99),
             evidence("longest limiter wait in the log", signals.log.throttle_wait_seconds_peak),
-            evidence(f"throttling lines {'in the log' if case.scrapes else 'per hour'}", signals.log.throttle_lines),
         ]
+        # An excerpt with two lines in 13 s gives the figure 2, which is no rate. Its longest wait is the evidence.
+        if case.scrapes or causes.throttled_in_log(case) or not signals.log.throttle_wait_seconds_peak.known:
+            label = f"throttling lines {'in the log' if case.scrapes else 'per hour'}"
+            shown.append(evidence(label, signals.log.throttle_lines))
 
     qps = signals.settings.qps
     qps_text = format_setting("qps", qps.value, UNKNOWN_SIGNAL)
