@@ -652,7 +652,7 @@ groups:
             {{- else if eq $labels.reason "waits-for-head" }}Worker Pods cannot reach the head. Check DNS, and that network policies let the workers reach the head's port 6379.
             {{- else if eq $labels.reason "evicted" }}A Pod was evicted from its node. Find out from the Pod's and the node's Events who evicted it, and why.
             {{- else if eq $labels.reason "ray-error" }}Ray or its job logs an error. Correct what this error names; the lines before it in the log show where it arose.
-            {{- else if eq $labels.reason "demand-unmet" }}Ray's tasks, actors or placement groups wait for resources. One Pod must offer all that a task or bundle asks for. Add such a worker group or raise its maxReplicas, check that enableInTreeAutoscaling is true, or ask for less.
+            {{- else if eq $labels.reason "demand-unmet" }}Ray's tasks, actors or placement groups wait for resources. One Pod must offer all that a task or bundle asks for. If `ray status` shows too little of that free, add a worker group that offers it or raise maxReplicas, and check enableInTreeAutoscaling. Otherwise compare it with each node in `ray status -v`.
             {{- else if eq $labels.reason "autoscaler-waits" }}Ray's autoscaler waits for a change of its workers. The RayCluster's Events and the operator's log say whether the operator was refused, or is behind or down.
             {{- else if eq $labels.reason "autoscaler-fails" }}Ray's autoscaler fails, so it neither adds nor removes workers. Correct what the error names, or restart the autoscaler's container.
             {{- else if eq $labels.reason "other" }}An error of no known kind is reported. The message was not understood, so no fix is known; the command shows what else is stated.

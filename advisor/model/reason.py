@@ -10,6 +10,9 @@ OPERATOR_ENVIRONMENT: Final = "the operator's environment (env in its chart's va
 OPERATOR_KIND: Final = "Operator"
 """Kind under which the operator's own Pods are recorded, so that they are not counted as Ray's."""
 WORKLOAD_KIND: Final = "Workload"
+WORKLOAD_ADMITTED: Final = "Admitted"
+WORKLOAD_FINISHED: Final = "Finished"
+"""The states of a Workload; one that waits or is being evicted has none."""
 FINISHED_STATES: Final = frozenset({"Complete", "Failed"})
 """States of a RayJob after which nothing waits."""
 RAY_KINDS: Final = frozenset({"RayCluster", "RayJob", "RayService"})

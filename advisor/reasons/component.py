@@ -21,6 +21,22 @@ LOG_WITHOUT_ERROR: Final = "its log was read, and has no error"
 WITH_ADDRESS: Final = "the message names an address"
 
 
+class Circumstance(enum.StrEnum):
+    """What the rest of the input shows about the premise of a fix; each is a key of wordings, too.
+
+    "Add workers" presumes that resources are short. So the usual wording of that reason only says what the fix depends
+    on. If `ray status` shows that they are short, the wording for `SHORT` gives the order; if it shows that they are
+    free, the wording for `FREE` says where else to look.
+    """
+
+    ADMITTED = "Kueue has admitted all Workloads of the object"
+    SHORT = "Ray has less free than the work asks for"
+    FREE = "Ray has free all that the work asks for"
+    PINNED = "the work asks for one node by its address"
+    PINNED_AND_FREE = "the work asks for one node by its address, and Ray has free all else that it asks for"
+    PINNED_TO_HEAD = "the work asks for the head"
+
+
 class Stage(enum.IntEnum):
     """Where a fault is, the closest to the cause first.
 
@@ -63,6 +79,7 @@ class Wording(NamedTuple):
     meaning: str = ""
     fix: str = ""
     commands: tuple[str, ...] = ()
+    owner: Owner | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -68,7 +68,7 @@ def explain(hold: Hold, top: ObjectId, log_place: str = "") -> Explanation:
     places = list(list_places(hold, top, log_place))
     wordings = [
         *(pattern.places[place] for place in places if place in pattern.places),
-        Wording(pattern.meaning, pattern.fix, pattern.commands),
+        Wording(pattern.meaning, pattern.fix, pattern.commands, pattern.owner),
         *(page.places[place] for place in places if place in page.places),
         Wording(page.meaning, page.fix, page.commands),
     ]
@@ -85,7 +85,8 @@ def explain(hold: Hold, top: ObjectId, log_place: str = "") -> Explanation:
         extent = f"{loop.count:,}{hold.role and f' {hold.role} Pods'} in {format_age(loop.last - loop.since)}"
         commands = [_LOOP_COMMAND] if hold.role and hold.match.stage is not Stage.REQUEST else commands
         return Explanation(f"{meaning}; {loop.text}, {extent}", fix, format_command(commands, values), Owner.WORKLOAD)
-    owner = Owner.PLATFORM if top.kind == OPERATOR_KIND else pattern.owner or page.owner
+    stated_owner = next((wording.owner for wording in wordings if wording.owner), page.owner)
+    owner = Owner.PLATFORM if top.kind == OPERATOR_KIND else stated_owner
     return Explanation(meaning, fix, format_command(commands, values), owner)
 
 
@@ -102,6 +103,8 @@ def _is_failed_ray_pod(hold: Hold) -> bool:
 
 def list_places(hold: Hold, top: ObjectId, log_place: str = "") -> Iterator[str]:
     """Yield where a fault is, the most specific first: "autoscaler", "RayService worker", "worker", "RayService"."""
+    if hold.circumstance is not None:
+        yield hold.circumstance
     container = _PLACE_BY_CONTAINER.get(hold.container, hold.container and OTHER_CONTAINER)
     if hold.container == INIT_CONTAINER:
         yield INIT_CONTAINER

@@ -89,7 +89,8 @@ def group_reasons(found: Iterable[Blocked], grouped: Iterable[Reason] = ()) -> t
         joined[key] = joined[key].join(blocked) if key in joined else blocked
     groups: dict[object, list[Blocked]] = {}
     for (top, kind), blocked in sorted(joined.items(), key=lambda item: (item[1].first, item[0])):
-        groups.setdefault((blocked.is_ongoing, top.kind == OPERATOR_KIND, kind, blocked.pattern), []).append(blocked)
+        alike = (blocked.is_ongoing, top.kind == OPERATOR_KIND, kind, blocked.pattern, blocked.hold.circumstance)
+        groups.setdefault(alike, []).append(blocked)
     return tuple(sorted((*grouped, *map(_make_reason, groups.values())), key=rank_reason)[:_MAX_REASONS])
 
 

@@ -11,7 +11,7 @@ from advisor.knowledge.logs import ALREADY_EXISTS_TEXT
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import FINISHED_STATES, OPERATOR_KIND, Loop, ObjectId, ReasonKind, Statement, StatementSource
 from advisor.model.start import USUAL_NODE_SECONDS
-from advisor.reasons.component import Stage
+from advisor.reasons.component import Circumstance, Stage
 from advisor.reasons.components import kubelet, kueue, node_autoscalers
 from advisor.reasons.kinds import is_queueing
 from advisor.reasons.matching import Match, find_explanation, match_statement
@@ -59,6 +59,7 @@ class Hold:
     loop: Loop | None = None  # if the statement drives one
     retry_by: float | None = None  # the latest time of the operator's next retry, if the cause is gone
     resumed_at: float | None = None  # since when it is
+    circumstance: Circumstance | None = None
 
     @property
     def container(self) -> str:

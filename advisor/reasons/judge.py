@@ -10,6 +10,7 @@ from msgspec import structs
 
 from advisor.knowledge.logs import LEADER_LOST_TEXT, LOGGERS, SAME_LEASE_LOSS_SECONDS
 from advisor.model.chain import LinkKind
+from advisor.model.inputs.ray_state import USAGE_MARK
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, Subject
 from advisor.model.reason import (
     FINISHED_STATES,
@@ -22,7 +23,9 @@ from advisor.model.reason import (
     Statement,
     StatementSource,
 )
-from advisor.reasons.component import Stage
+from advisor.reasons.admissions import Admissions
+from advisor.reasons.chains.demand import compare_with_usage
+from advisor.reasons.component import Circumstance, Stage
 from advisor.reasons.grouping import Blocked, group_reasons
 from advisor.reasons.holds import (
     BACKOFF_SECONDS,
@@ -102,6 +105,7 @@ class Judge:
         self._logged: dict[ReasonKind, Hold] = {}
         self.loops = Loops()
         self._retries = Retries()
+        self._admissions = Admissions()
         self._past: dict[tuple[ObjectId, ReasonKind], Blocked] = {}
 
     def add_change(self, change: ObjectChange, fallback: ObjectId | None = None) -> None:
@@ -150,6 +154,8 @@ class Judge:
             if change.node_type == "head" and cluster in self._objects:
                 self._objects[cluster].is_head_ready = None if change.event == "DELETED" else bool(change.ready)
             return cluster if change.statements or subject in self._holds else None
+        if change.kind == WORKLOAD_KIND and owner is not None:
+            self._admissions.add(owner, change)
         return {OPERATOR_KIND: subject, WORKLOAD_KIND: owner, "Pod": owner}.get(change.kind)
 
     def _note_readiness(self, subject: ObjectId, known: _RayObject, change: ObjectChange) -> None:
@@ -270,13 +276,23 @@ class Judge:
                     hold = _explain(hold, cause)  # noqa: PLW2901 - the same crash, with its cause
                 if not _is_outdated(hold, known) and not _awaits_replica(hold, self.get_top(held), owner):
                     is_finished = owner.state in FINISHED_STATES and hold.subject.kind != "RayJob"
-                    yield held, _mark_final_exit(hold, owner), now < hold.expires and not is_finished
+                    judged = self._add_circumstance(held, _mark_final_exit(hold, owner), now)
+                    yield held, judged, now < hold.expires and not is_finished
         for hold in self.loops.list_holds(now):
             owner = self._objects.get(self.get_top(hold.subject), _RayObject())
             yield hold.subject, hold, now < hold.expires and owner.state not in FINISHED_STATES
         for failure in self._failures.values():
             yield failure.hold.subject, failure.hold, self._still_fails(failure, now)
         yield from ((_OPERATOR, hold, now < hold.expires) for hold in self._logged.values() if hold not in explained)
+
+    def _add_circumstance(self, held: ObjectId, hold: Hold, now: float) -> Hold:
+        """Return a hold with what the rest of the input shows about the premise of its fix."""
+        if hold.match.kind is ReasonKind.DEMAND_UNMET:
+            demand, _, usage = hold.statement.message.partition(USAGE_MARK)
+            return replace(hold, circumstance=compare_with_usage(demand, usage))
+        if hold.match.kind is ReasonKind.QUEUED and self._admissions.is_admitted((held, self.get_top(held)), now):
+            return replace(hold, circumstance=Circumstance.ADMITTED)
+        return hold
 
     def _still_fails(self, failure: _Failure, now: float) -> bool:
         """Whether nothing shows that a failed reconcile was followed by a success, which need not log a line."""

@@ -9,6 +9,8 @@ HEAD_GROUP: Final = "headgroup"
 AUTOSCALER_CONTAINER: Final = "autoscaler"
 AUTOSCALER_ENVIRONMENT: Final = "the RayCluster's autoscalerOptions.env"
 INIT_CONTAINER: Final = "wait-gcs-ready"
+USAGE_MARK: Final = "\nUsage: "
+"""In the message of a pasted demand, it is followed by the usage that `ray status` shows."""
 
 
 class RayReason(enum.StrEnum):

@@ -224,7 +224,7 @@ class ObjectChange(msgspec.Struct, frozen=True, kw_only=True):
     kind: str  # RayCluster, RayJob, RayService, Pod, Workload, or Operator for a Pod of the operator
     namespace: str
     name: str
-    state: str | None = None  # of a Ray object, from its status
+    state: str | None = None  # of a Ray object or a Workload, from its status
     desired: int | None = None  # worker Pods that a RayCluster's status asks for
     ready_workers: int | None = None
     generation: int | None = None

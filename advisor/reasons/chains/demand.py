@@ -12,6 +12,7 @@ from typing import Final, NamedTuple
 from advisor.model.formatting import format_value
 from advisor.model.inputs.ray_state import NodeGroup
 from advisor.model.signal import Unit
+from advisor.reasons.component import Circumstance
 
 _BUNDLE: Final = re.compile(r"\{([^{}]*)\}(?: ?\* ?(\d{1,9}))?")
 _AMOUNT: Final = re.compile(r"""["']([^"']{1,200})["']: (\d{1,20}(?:\.\d{1,20})?(?:e[+-]\d\d)?)""")
@@ -22,6 +23,17 @@ _DETECTED: Final = ("accelerator_type:", "TPU-")
 _ALWAYS_PRESENT: Final = ("CPU", "memory")
 _REPLICA: Final = re.compile(r"Resources required for each replica: (.*?), total resources available")
 _COUNTED: Final = ("GPU", "TPU", "CPU")
+_NODE: Final = re.compile(r"""["']node:([^"']{1,200})["']""")
+"""Each Ray node has one unit of the resource node:ADDRESS, and work asks for a little of it to run on that node."""
+_HEAD_NODE: Final = "__internal_head__"
+_QUANTITY: Final = r"\d{1,20}(?:\.\d{1,20})?(?: ?(?:[KMGT]i)?B)?"
+_USAGE: Final = re.compile(
+    rf"(?P<used>{_QUANTITY})/(?P<total>{_QUANTITY}) (?P<name>[^\s,]+)"
+    rf"(?: \((?P<used_in_groups>{_QUANTITY}) used of (?P<reserved>{_QUANTITY}) reserved)?"
+)
+_CUT: Final = "[...]"
+"""Stands for the middle of a long line, which may have had further bundles."""
+_UNIT_BYTES: Final = {"KiB": 2**10, "MiB": 2**20, "GiB": 2**30, "TiB": 2**40}
 
 
 class Request(NamedTuple):
@@ -34,6 +46,13 @@ class Request(NamedTuple):
     def __str__(self) -> str:
         amounts = " and ".join(format_amount(name, amount) for name, amount in self.resources.items())
         return amounts if self.bundles == 1 else f"{self.bundles} bundles of {amounts}"
+
+
+class Usage(NamedTuple):
+    """One resource of a whole cluster. What a placement group has reserved is not ``free``, even if it is not used."""
+
+    used: float
+    free: float
 
 
 def format_amount(name: str, amount: float) -> str:
@@ -63,6 +82,59 @@ def parse_replica_requests(message: str) -> Iterator[Request]:
     """Yield the requests of the replicas that Serve cannot schedule."""
     for replica in _REPLICA.finditer(message):
         yield from parse_requests(replica[1])
+
+
+def parse_usage(text: str) -> dict[str, Usage]:
+    """Return the usage of each resource, from parts such as "1.0/8.0 GPU (1.0 used of 4.0 reserved in ...)"."""
+    usages = {}
+    for part in _USAGE.finditer(text):
+        used = _parse_quantity(part["used"])
+        only_reserved = _parse_quantity(part["reserved"] or "0") - _parse_quantity(part["used_in_groups"] or "0")
+        usages[part["name"]] = Usage(used, free=_parse_quantity(part["total"]) - used - only_reserved)
+    return usages
+
+
+def _parse_quantity(text: str) -> float:
+    number = text.rstrip("KMGTiB ")
+    return float(number) * _UNIT_BYTES.get(text.removeprefix(number).strip(), 1)
+
+
+def compare_with_usage(demand: str, usage: str) -> Circumstance | None:
+    """Return whether more workers can help the work in Ray's lines; None if they do not show it.
+
+    Suppose that a placement group waits for 8 bundles of 1 GPU. With the usage "4.0/8.0 GPU", 4 GPUs are missing, so
+    they are short. With "0.0/8.0 GPU" they are free, and something else keeps the group from its place. One such thing
+    is a bundle that asks for a node by its address, which no new worker can have. ``usage`` is "" if it was not read.
+    """
+    lines = [line for line in demand.splitlines() if "using placement groups" not in line]
+    usages = parse_usage(usage)
+    needs = [need for need in map(_add_up, lines) if need]
+    is_known = bool(usages) and bool(needs)
+    is_short = is_known and any(_exceeds(need, usages) for need in needs)
+    is_free = is_known and not is_short and _CUT not in demand
+    nodes = set(_NODE.findall("\n".join(lines)))
+    if nodes == {_HEAD_NODE}:
+        return Circumstance.PINNED_TO_HEAD
+    if nodes:
+        return Circumstance.PINNED_AND_FREE if is_free else Circumstance.PINNED
+    if is_short:
+        return Circumstance.SHORT
+    return Circumstance.FREE if is_free else None
+
+
+def _add_up(line: str) -> dict[str, float]:
+    """Return what the work of one line needs at the same time."""
+    total: dict[str, float] = {}
+    for request in list(parse_replica_requests(line)) or parse_requests(line):
+        for name, amount in request.resources.items():
+            total[name] = total.get(name, 0.0) + amount * request.bundles
+    return total
+
+
+def _exceeds(need: Mapping[str, float], usages: Mapping[str, Usage]) -> bool:
+    """Whether too little of a resource is free. The usage omits accelerator types unless it is verbose."""
+    counted = (name for name in need if not name.startswith("accelerator_type:"))
+    return any(name not in usages or need[name] > usages[name].free + 1e-6 for name in counted)
 
 
 def list_shortfalls(group: NodeGroup, request: Request, running: Collection[str]) -> list[str]:

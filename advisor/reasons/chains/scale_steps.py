@@ -16,16 +16,20 @@ from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import Owner, ReasonKind, Statement, StatementSource
 from advisor.reasons.chains.demand import (
     Request,
+    compare_with_usage,
     count_bundles,
     describe_totals,
     format_amount,
     list_shortfalls,
     parse_replica_requests,
     parse_requests,
+    parse_usage,
 )
 from advisor.reasons.chains.owed_steps import make_owed_step
 from advisor.reasons.chains.snapshot import Snapshot
 from advisor.reasons.chains.step import START_USUAL_SECONDS, Step, format_kubectl, get_last_change
+from advisor.reasons.component import Circumstance
+from advisor.reasons.components.ray import DEMAND_FIXES
 from advisor.reasons.holds import list_holds
 from advisor.signals.objects.pod_history import is_deleting
 
@@ -53,6 +57,8 @@ class ScaleUp:
         self._demand = self._get(RayReason.DEMAND, RayReason.UNFULFILLED)
         # The dashboard states no time, but the driver's output may.
         timed = [self._get(RayReason.DEMAND), self._get(RayReason.UNFULFILLED)]
+        usage = self._get(RayReason.USAGE)
+        self._usage = "" if usage is None else usage.message
         self._is_job_pending = get_details(top).work_state == "PENDING"
         self._lines = [] if self._demand is None else self._demand.message.splitlines()
         self._requests = [(request, line) for line in self._lines for request in parse_requests(line)]
@@ -88,16 +94,15 @@ class ScaleUp:
                 return Step(LinkKind.DEMAND, LinkState.DONE, "work waits for resources")
             is_read = self._get(RayReason.STATUS) is not None
             return Step(LinkKind.DEMAND, LinkState.DONE, self._add_idle("nothing waits")) if is_read else None
-        steps = [replace(self._judge_request(request), message=line) for request, line in self._requests]
+        steps = [replace(self._judge_request(request, line), message=line) for request, line in self._requests]
         step = min(steps, key=lambda step: (step.state is not LinkState.BLOCKED, step.state is not LinkState.WAITING))
         if self._is_job_pending and step.fix:
             step = replace(step, fix=f"{step.fix} {_ENTRYPOINT}")
         return replace(step, since=self._since, command=format_kubectl("describe", subject))
 
-    def _judge_request(self, request: Request) -> Step:
+    def _judge_request(self, request: Request, line: str) -> Step:
         groups, has_autoscaler = self._scaling.groups, self._scaling.has_autoscaler
-        usage = self._get(RayReason.USAGE)
-        running = [part.rpartition(" ")[2] for part in usage.message.split(", ")] if usage else []
+        running = parse_usage(self._usage)
         shortfalls = {group: list_shortfalls(group, request, running) for group in groups}
         fitting = [group for group in groups if not shortfalls[group]]
         blocked = Step(LinkKind.DEMAND, LinkState.BLOCKED, "", reason=ReasonKind.DEMAND_UNMET, owner=Owner.WORKLOAD)
@@ -117,10 +122,17 @@ class ScaleUp:
             limit = f"maxReplicas of the group {names} is too low" if has_autoscaler and workers else limit
             return replace(blocked, detail=f"{request} can never be placed: {limit}", fix=f"{fix}.")
         can_grow = has_autoscaler and any(group.max_pods is None or group.pods < group.max_pods for group in workers)
-        if can_grow or (workers and self._starting):
+        circumstance = compare_with_usage(line, self._usage)
+        gets_workers = can_grow or bool(workers and self._starting)
+        if gets_workers and circumstance is not Circumstance.PINNED_AND_FREE:
             return Step(LinkKind.DEMAND, LinkState.DONE, f"work waits for {request}")
-        fix = f"It goes on when running tasks or actors release their resources. If that is too slow: {fix}."
-        return replace(blocked, state=LinkState.WAITING, detail=f"work waits for {request}, and {limit}", fix=fix)
+        is_free = circumstance in (Circumstance.FREE, Circumstance.PINNED_AND_FREE)
+        detail = f"work waits for {request}, {'although Ray has that much free' if is_free else f'and {limit}'}"
+        if circumstance is None or circumstance is Circumstance.SHORT:
+            fix = f"It goes on when running tasks or actors release their resources. If that is too slow: {fix}."
+        else:
+            fix = DEMAND_FIXES[circumstance]
+        return replace(blocked, state=LinkState.WAITING, detail=detail, fix=fix)
 
     def _list_autoscaler_steps(self, *, is_its_turn: bool) -> Iterator[Step]:
         command = format_kubectl("logs", self._head.id, f"--container={AUTOSCALER_CONTAINER} --tail=100")
@@ -178,8 +190,8 @@ class ScaleUp:
             counts = {name: count for count, _, name in (line.partition(" ") for line in idle.message.splitlines())}
             pods = [(group, int(counts[group.name][:9])) for group in groups if counts.get(group.name, "").isdecimal()]
         else:
-            used = [part for part in usage.message.split(", ") if part.endswith("PU")] if usage else []
-            is_unused = bool(used) and not self._starting and all(part.startswith(("0/", "0.0/")) for part in used)
+            used = [own.used for name, own in parse_usage(self._usage).items() if name.endswith("PU")]
+            is_unused = bool(used) and not self._starting and not any(used)
             pods = [(group, group.pods) for group in groups if is_unused]
         stated, count = idle or usage, sum(count for _, count in pods)
         if stated is None or not count:

@@ -80,7 +80,7 @@ def _list_setup_faults(kind: str, policy: str) -> Iterator[Pattern]:
     make = partial(Pattern, Kind.ADMISSION_DENIED, detail=4, owner=Owner.PLATFORM)
     yield make(
         f"{refusal}binding: no params found",
-        meaning=f"the binding {{binding}} of a {kind} finds no object with its parameters",
+        meaning=f"a {kind} lacks the object with its parameters",
         fix="Create the object that the binding's paramRef selects, or correct paramRef. If that has no namespace, "
         "each namespace needs its own such object.",
         commands=(f"kubectl describe {kind.lower()}binding {{binding}}",),

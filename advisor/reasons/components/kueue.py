@@ -1,11 +1,12 @@
 """What Kueue states in a Workload's conditions, and in Events about the Workload and its Ray object."""
 
+from collections.abc import Mapping
 from functools import partial
 from typing import Final
 
 from advisor.model.reason import Owner
 from advisor.model.reason import ReasonKind as Kind
-from advisor.reasons.component import Component, KindPage, Pattern, Stage
+from advisor.reasons.component import Circumstance, Component, KindPage, Pattern, Stage, Wording
 from advisor.reasons.components.scheduler import SCHEDULED
 
 _ANY: Final = (
@@ -17,6 +18,13 @@ _ANY: Final = (
 _CLUSTER_QUEUES: Final = ("kubectl describe clusterqueues.kueue.x-k8s.io",)
 _make_wait: Final = partial(Pattern, Kind.QUEUED, on=_ANY, usual_seconds=30.0)
 _make_fault: Final = partial(Pattern, Kind.QUEUED, on=_ANY, detail=7)
+STILL_SUSPENDED: Final[Mapping[str, Wording]] = {
+    Circumstance.ADMITTED: Wording(
+        "it is shown as suspended, although Kueue has already admitted its Workload",
+        "If its spec.suspend is still true, read the log of Kueue's controller. If that is false, only its status is "
+        "behind: the operator has not acted yet, or the RayCluster's Pods are not ready.",
+    )
+}
 
 STATUS_FIELDS: Final = {
     "read": "conditions admissionChecks",
@@ -156,8 +164,8 @@ _PATTERNS: Final = {
             owner=Owner.PLATFORM,
         ),
         Pattern(None, on="event DeprecatedPathUsage", meaning="a warning that stops nothing"),
-        _make_wait(r"Not admitted by cluster queue", detail=0),
-        _make_wait(on="Admitted .*|(?:status|event) Suspended", detail=0),
+        _make_wait(r"Not admitted by cluster queue", detail=0, places=STILL_SUSPENDED),
+        _make_wait(on="Admitted .*|(?:status|event) Suspended", detail=0, places=STILL_SUSPENDED),
         _make_wait(
             detail=2,
             meaning="Kueue has not admitted it",

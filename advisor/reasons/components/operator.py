@@ -19,6 +19,8 @@ from advisor.reasons.component import ONLY_IF_PASTED, WITH_ADDRESS, Component, K
 from advisor.reasons.components.kubelet import LAST_LOGS
 
 REPORTERS: Final = r"ray|networkpolicy-controller"
+CANCELED: Final = "an API request was canceled, which is usual while an operator is shutting down"
+"""A caller that gives up causes the same error; sources/pastes/cancellations.py tells the two apart."""
 _FAILS: Final = FindingCode.ERROR_RETRIES
 _UNREACHABLE: Final = (
     r"connection refused|connection reset|connection lost|no route to host|network is unreachable|no such host|"
@@ -214,11 +216,8 @@ _PATTERNS: Final = {
         Pattern(Kind.INVALID_SPEC, r"failed to list .*(?:cannot unmarshal|quantities must match)"),
     ),
     "kubernetes-sigs/controller-runtime pkg/internal/controller, pkg/manager/internal.go": (
-        Pattern(
-            None,
-            r"after stop sequence was engaged|context canceled(?:$|, falling back to slow path)",
-            meaning="the operator is shutting down",
-        ),
+        Pattern(None, r"after stop sequence was engaged", meaning="the operator is shutting down"),
+        Pattern(None, r"context canceled(?:$|, falling back to slow path)", meaning=CANCELED),
         Pattern(
             None,
             r'^Warning: Reconciler returned both|^unknown field "\S*metadata\.creationTimestamp"',

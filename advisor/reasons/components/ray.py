@@ -15,6 +15,7 @@ from advisor.reasons.component import (
     ONLY_IF_PASTED,
     OTHER_CONTAINER,
     WITH_ADDRESS,
+    Circumstance,
     Component,
     KindPage,
     Pattern,
@@ -38,6 +39,24 @@ _DESCRIBE_CLUSTER: Final = (
     "kubectl describe raycluster {name} --namespace {namespace}",
     "kubectl describe rayclusters --namespace {namespace}",
 )
+_ONE_POD: Final = "One Pod must offer all that a task or bundle asks for."
+_CHECK_ADDRESS: Final = (
+    "Check with `ray list nodes` that a node has that address and the bundle's other resources. vLLM takes the address "
+    "from VLLM_HOST_IP, or else from the Pod in which it starts."
+)
+"""vllm-project/vllm, issues 12670 and 13388."""
+DEMAND_FIXES: Final = {
+    Circumstance.SHORT: f"{_ONE_POD} Add such a worker group or raise its maxReplicas, check that "
+    "enableInTreeAutoscaling is true, or ask for less.",
+    Circumstance.FREE: f"Ray has that much free in total, but maybe not on the right nodes. {_ONE_POD} Compare that "
+    "with each node in `ray status -v`, and check the work's label selector, accelerator type and placement strategy.",
+    Circumstance.PINNED: "The entry `node:` pins a task or bundle to one address, which no new worker can offer. "
+    f"{_CHECK_ADDRESS} More workers help only the other bundles, if `ray status` shows too little free for them.",
+    Circumstance.PINNED_AND_FREE: "Ray has that much free, so more workers do not help: the entry `node:` pins a task "
+    f"or bundle to one address. {_CHECK_ADDRESS}",
+    Circumstance.PINNED_TO_HEAD: "The entry `node:__internal_head__` pins a task or bundle to the head, where no "
+    "worker can help it. Check in `ray status -v` that the head has the other resources free, or remove that entry.",
+}
 _KINDS: Final = {
     Kind.RAY_ERROR: KindPage(
         "Ray or its job logs an error",
@@ -49,11 +68,12 @@ _KINDS: Final = {
     ),
     Kind.DEMAND_UNMET: KindPage(
         "Ray's tasks, actors or placement groups wait for resources",
-        "One Pod must offer all that a task or bundle asks for. Add such a worker group or raise its maxReplicas, "
-        "check that enableInTreeAutoscaling is true, or ask for less.",
+        f"{_ONE_POD} If `ray status` shows too little of that free, add a worker group that offers it or raise "
+        "maxReplicas, and check enableInTreeAutoscaling. Otherwise compare it with each node in `ray status -v`.",
         Stage.WAIT,
         Owner.WORKLOAD,
         commands=_DESCRIBE_CLUSTER,
+        places={circumstance: Wording(fix=fix) for circumstance, fix in DEMAND_FIXES.items()},
         is_consequence=True,
     ),
     Kind.AUTOSCALER_WAITS: KindPage(
@@ -148,7 +168,7 @@ _AUTOSCALER: Final = (
     _make_pasted(
         Kind.DEMAND_UNMET,
         r"'(?P<resource>(?!accelerator_type|node:|object_store)[\w.:/-]{1,63})': "
-        r"(?=.*\nUsage: )(?!.*[\dB] (?P=resource)(?:,|$))",
+        r"(?=.*\nUsage: )(?!.*[\dB] (?P=resource)(?:,| \(|$))",
         on="ray Demand",
         meaning="Ray's work waits for {resource}, which none of its running nodes has",
         is_symptom=True,

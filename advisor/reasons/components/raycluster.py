@@ -9,6 +9,7 @@ from advisor.model.reason import ReasonKind as Kind
 from advisor.reasons.component import ONLY_IF_PASTED, WITH_ADDRESS, Component, KindPage, Pattern, Stage, Wording
 from advisor.reasons.components.api_server import CREATE_ACCOUNT
 from advisor.reasons.components.kubelet import LOG
+from advisor.reasons.components.kueue import STILL_SUSPENDED
 from advisor.reasons.components.operator import REPORTERS
 from advisor.reasons.components.scheduler import CREATE_CLAIM
 
@@ -175,6 +176,7 @@ _PATTERNS: Final = {
                 ended_by=frozenset({"CreatedHeadPod", "Created"}),
                 meaning="the RayCluster is suspended, so it has no Pods",
                 fix="Find out who set its spec.suspend: a person, or Kueue until its Workload is admitted.",
+                places=STILL_SUSPENDED,
             )
             for text, on in (
                 (r"Deleted Pods for RayCluster \S+ due to suspension", ""),

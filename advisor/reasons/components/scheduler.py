@@ -7,7 +7,7 @@ from typing import Final
 
 from advisor.model.reason import Owner
 from advisor.model.reason import ReasonKind as Kind
-from advisor.reasons.component import Component, KindPage, Pattern, Stage
+from advisor.reasons.component import Circumstance, Component, KindPage, Pattern, Stage, Wording
 from advisor.reasons.components.kubelet import CONTAINER_EVENTS
 
 SCHEDULED: Final = CONTAINER_EVENTS | {"Scheduled", "PodBindSuccessful"}
@@ -106,10 +106,30 @@ _PATTERNS: Final = {
         ),
         Pattern(
             Kind.QUEUED,
+            r"^SchedulingGated: (?!.*kueue\.x-k8s\.io/)(?P<gate>[^\s,]+)",
+            on="gate .*",
+            is_quotable=False,
+            usual_seconds=30.0,
+            meaning="the scheduling gate {gate} holds a Pod back",
+            fix="That gate is not Kueue's. Only the controller that set it removes it, so check that controller.",
+        ),
+        Pattern(
+            Kind.QUEUED,
             on=r"gate .*|\w+ SchedulingGated",
             usual_seconds=30.0,
             meaning="a scheduling gate holds a Pod back",
-            fix="The controller that set the gate removes it; for Kueue, the Workload says what it waits for.",
+            fix="The Pod's spec.schedulingGates names the controller that has to remove it. If that is Kueue, look at "
+            "the Workload: its conditions say why it waits. If it is admitted, read the log of Kueue's controller.",
+            places={
+                # kubernetes-sigs/kueue, issues 9879, 13121 and 14129
+                Circumstance.ADMITTED: Wording(
+                    "a scheduling gate holds a Pod back, although Kueue has already admitted its Workload",
+                    "If the gate in the Pod's spec.schedulingGates is Kueue's, read the log of Kueue's controller, and "
+                    "check its version: several releases fail to remove the gates of elastic jobs.",
+                    ("kubectl get pod {pod} --namespace {namespace} --output jsonpath={{.spec.schedulingGates}}",),
+                    Owner.PLATFORM,
+                )
+            },
         ),
         Pattern(
             Kind.UNSCHEDULABLE,

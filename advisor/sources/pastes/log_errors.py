@@ -11,12 +11,14 @@ from msgspec import structs
 from advisor.knowledge.logs import ERROR_MESSAGE, RECONCILE_ID_FIELD
 from advisor.model.inputs.source_data import LogRecord, Subject
 from advisor.model.reason import ObjectId, ReasonKind, Statement, StatementSource
+from advisor.reasons.components.operator import CANCELED
 from advisor.reasons.holds import RETRY_SECONDS
 from advisor.reasons.judge import Judge
 from advisor.reasons.matching import Match, explain_harmless, list_explained_kinds, match_statement
 from advisor.sources.kubernetes.objects.statuses import cut_message
 from advisor.sources.logs.logged_states import LoggedStates, find_cause
 from advisor.sources.logs.operator_log import ERROR_LEVELS, as_text
+from advisor.sources.pastes.cancellations import Cancellations, GivenUp
 from advisor.sources.pastes.log_lines import KlogTime, read_fields
 from advisor.sources.pastes.loose_messages import sounds_like_error
 from advisor.sources.text.log_time import LogClock
@@ -86,6 +88,7 @@ class LogErrors:
         self.last_unknown = ""  # below error level, but with an error's field or words
         self.harmless: dict[str, tuple[str, int]] = {}
         self.lasting: dict[str, ErrorRun] = {}
+        self.cancellations = Cancellations()
         self._runs: dict[_Key, ErrorRun] = {}
         self.explaining: dict[ReasonKind, Statement] = {}
         self.groups: set[str] = set()  # the API groups of the controllers that name theirs
@@ -101,6 +104,11 @@ class LogErrors:
     def end(self) -> float:
         """Unix time of the last line."""
         return self._time if self._end is None else self._end
+
+    @property
+    def given_up(self) -> GivenUp | None:
+        """The canceled requests that no stop of the operator explains."""
+        return self.cancellations.find_given_up(self.end)
 
     def scan(self, lines: Iterable[bytes]) -> Iterator[bytes]:
         """Yield all lines; those that cannot state a failure are not decoded."""
@@ -144,6 +152,7 @@ class LogErrors:
             return
         self.entries += 1
         self._read_time(fields.get("ts"))
+        self.cancellations.add_line(self._time, message)
         self.groups.update(_API_GROUP.findall(_get_text(fields, "controllerGroup")))
         key, reconcile_id = self._find_key(fields), _get_text(fields, RECONCILE_ID_FIELD)
         if key in self._stated and _shows_progress(fields, self._stated[key].match.kind):
@@ -174,6 +183,8 @@ class LogErrors:
 
     def _add_harmless(self, key: _Key, record: LogRecord, meaning: str, *, has_failed: bool) -> None:
         self._count_harmless(meaning, record.detail)
+        if meaning == CANCELED:
+            self.cancellations.add_canceled(record.time, record.detail)
         if has_failed and key.name:
             self._extend_run(key, record, meaning)
         if has_failed and key.name and key.controller == "raycluster":

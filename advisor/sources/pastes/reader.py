@@ -18,6 +18,7 @@ from advisor.model.reason import RAY_KINDS, ObjectId, Reason, ReasonKind, Statem
 from advisor.model.signal import Unit
 from advisor.reasons import pasted
 from advisor.reasons.chains.observations import is_unjudged_event, list_other_warnings
+from advisor.reasons.components.operator import CANCELED
 from advisor.reasons.explanation import reword_for_other_operator
 from advisor.reasons.judge import Judge
 from advisor.reasons.matching import explain_harmless, find_remedy, match_statement
@@ -160,20 +161,12 @@ class PasteReader:
             reasons = tuple(reason for reason in reasons if not reason.is_operator)
         self._reasons += add_logged_times(reasons, is_dated=errors.has_dates)
         self._log_lines += errors.entries
-        is_held = any(reason.is_ongoing for reason in reasons)  # then a routine line may be the reason by now
-        has_loop = any(reason.loops for reason in reasons)
-        explaining = {statement.text for statement in errors.explaining.values()}
-        harmless = (
-            _Harmless(path.name, meaning, text, count, text in explaining)
-            for meaning, (text, count) in errors.harmless.items()
-            if meaning not in errors.lasting and not (has_loop and is_control_flow_error(text))
-        )
-        self._harmless += [lines for lines in harmless if not (is_held and lines.meaning == ROUTINE)]
+        self._harmless += _list_harmless(path.name, errors, reasons)
         self._explaining += errors.explaining.values()
         self._logged_pod = splitter.logged_pod or self._logged_pod
         if errors.final_error and not is_other_program(self._last_lines[-1]):
             self._final_errors[splitter.logged_pod.name if splitter.logged_pod else ""] = errors.final_error
-        self._has_errors |= bool(errors.last_error or errors.last_unknown or errors.lasting)
+        self._has_errors |= bool(errors.last_error or errors.last_unknown or errors.lasting or errors.given_up)
         self._names += [path.name] if has_objects else []
         self._unread_names += [path.name] if describe_unread(others)[0] else []
         self._notes += [ReadNote(where=path.name, message=message) for message in messages if message]
@@ -294,6 +287,20 @@ def _quote(text: str) -> str:
     return f'"{quote_line(text, _MAX_QUOTED_CHARACTERS)}"'
 
 
+def _list_harmless(where: str, errors: LogErrors, reasons: Sequence[Reason]) -> Iterator[_Harmless]:
+    """Yield the lines that are harmless by themselves, unless the rest of their log shows otherwise."""
+    is_held = any(reason.is_ongoing for reason in reasons)  # then a routine line may be the reason by now
+    has_loop = any(reason.loops for reason in reasons)
+    explaining = {statement.text for statement in errors.explaining.values()}
+    for meaning, (text, count) in errors.harmless.items():
+        if meaning in errors.lasting or (has_loop and is_control_flow_error(text)):
+            continue
+        if (meaning == ROUTINE and is_held) or (meaning == CANCELED and errors.given_up):
+            continue
+        is_stop_unseen = meaning == CANCELED and not errors.cancellations.has_stop
+        yield _Harmless(where, meaning, text, count, may_explain=text in explaining or is_stop_unseen)
+
+
 def _describe_harmless(harmless: Sequence[_Harmless], reasons: Sequence[Reason]) -> Iterator[ReadNote]:
     """Yield a note for the lines that no reason quotes; beside a fault of unknown cause, none is surely harmless."""
     ongoing = [reason for reason in reasons if reason.is_ongoing]
@@ -311,6 +318,10 @@ def _describe_other_errors(errors: LogErrors, reasons: Sequence[Reason]) -> Iter
         if not any(reason.loops for reason in reasons):
             often = f"{run.line_count:,} times in {format_age(run.last - run.first)}"
             yield f"usual only for a moment ({meaning}), but logged {often} for {run.name}: {_quote(run.text)}"
+    if (given_up := errors.given_up) and CANCELED not in errors.lasting:
+        later = f"the log goes on for {format_age(given_up.later_seconds)} without a line about a stop"
+        quote = _quote(given_up.text) + (f" and {given_up.line_count - 1:,} more" if given_up.line_count > 1 else "")
+        yield f"API requests were canceled, and {later}, so their callers may have given up: {quote}"
     if errors.last_error and not reasons:
         yield f"an error that did not last longer than in a healthy start: {_quote(errors.last_error)}"
     if errors.last_unknown and all(reason.is_vague and reason.message != errors.last_unknown for reason in reasons):

@@ -36,7 +36,9 @@ class Relations:
     def __init__(self, objects: Mapping[ObjectId, PastedObject]) -> None:
         self._objects = objects
         pods = [pasted.change for pasted in objects.values() if pasted.change.kind == "Pod"]
-        self._clusters = {subject for subject in objects if subject.kind == "RayCluster"}
+        # A Workload's name shows that its owner exists, even if that was not pasted.
+        self._known = {*objects, *filter(None, map(_find_workload_owner, objects))}
+        self._clusters = {subject for subject in self._known if subject.kind == "RayCluster"}
         for pod in pods:
             if cluster := pod.cluster or names.get_head_cluster(pod.name):
                 self._clusters.add(ObjectId("RayCluster", pod.namespace, cluster))
@@ -78,11 +80,11 @@ class Relations:
         return group.with_fields(statements=(ended,), owner=None)
 
     def _find_owner(self, subject: ObjectId) -> str | None:
-        if subject.kind == WORKLOAD_KIND and (owner := names.get_workload_owner(subject.name)):
-            return f"{parse_kind(owner[0])}/{owner[1]}"
+        if owner := _find_workload_owner(subject):
+            return f"{owner.kind}/{owner.name}"
         parent = {"Job": subject.name, "RayCluster": names.get_parent(subject.name)}.get(subject.kind)
         owners = (ObjectId(kind, subject.namespace, parent) for kind in ("RayJob", "RayService") if parent)
-        return next((f"{owner.kind}/{owner.name}" for owner in owners if owner in self._objects), None)
+        return next((f"{owner.kind}/{owner.name}" for owner in owners if owner in self._known), None)
 
     def _link_pod(self, pod: ObjectChange) -> ObjectChange:
         node_type = pod.node_type or names.get_node_type(pod.name)
@@ -110,6 +112,12 @@ class Relations:
             return []
         copies = (statement for statement in cluster.change.statements if statement.about == HEAD_CONDITION)
         return [msgspec.structs.replace(statement, about="Pod") for statement in copies if match_statement(statement)]
+
+
+def _find_workload_owner(subject: ObjectId) -> ObjectId | None:
+    """Return the Ray object that a Workload is named after; None for other kinds and names."""
+    owner = names.get_workload_owner(subject.name) if subject.kind == WORKLOAD_KIND else None
+    return None if owner is None else ObjectId(parse_kind(owner[0]), subject.namespace, owner[1])
 
 
 def _is_ray(subject: ObjectId) -> bool:

@@ -165,6 +165,21 @@ def test_work_that_no_new_worker_would_take_is_not_the_turn_of_the_autoscaler(na
     assert namespace.explain(scaled(1), head(), worker()).state == "ready"
 
 
+@pytest.mark.parametrize(
+    ("demand", "maximum", "words"),
+    [
+        ("{'GPU': 1.0, 'node:10.0.0.7': 0.001}: 1+ pending tasks/actors", 2, "more workers do not help"),
+        ("{'GPU': 1.0}: 1+ pending tasks/actors", 1, "that much free in total"),
+    ],
+)
+def test_work_that_waits_beside_free_resources_is_not_told_to_add_workers(namespace, demand, maximum, words):
+    set_status(namespace, status(demand, usage="0.0/2.0 GPU"))
+    cause = namespace.explain(scaled(1, maximum), head(), worker()).cause
+    assert "although Ray has that much free" in cause.summary
+    assert words in cause.fix
+    assert "maxReplicas" not in cause.fix
+
+
 def test_resource_that_a_running_node_has_is_not_called_missing(namespace):
     set_status(namespace, status("{'NPU': 1.0}: 1+ pending tasks/actors", usage="1.0/1.0 NPU"))
     assert namespace.explain(scaled(1, 1), head(), worker()).state == "waiting"

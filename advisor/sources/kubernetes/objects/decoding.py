@@ -374,6 +374,8 @@ def _read_status(item: _RayObject | _Pod | _Other, kind: str) -> dict[str, Any]:
                 "ready_workers": ray.ready_worker_replicas,
                 "observed_generation": ray.observed_generation,
             }
+        case _Workload(status=WorkloadStatus() as workload):
+            return {"state": workload.state}
     return {}
 
 

@@ -8,7 +8,7 @@ from typing import Final
 import msgspec
 
 from advisor.model.inputs.source_data import RayDetails
-from advisor.model.reason import Statement, StatementSource
+from advisor.model.reason import WORKLOAD_ADMITTED, WORKLOAD_FINISHED, Statement, StatementSource
 from advisor.model.start import PodStart
 from advisor.reasons.components import kueue, raycluster, rayjob, rayservice
 from advisor.sources.logs.ray.error_lines import shorten_message
@@ -353,6 +353,14 @@ class WorkloadStatus(_Conditions, rename="camel"):
     """The fields that are read from the status of Kueue's Workload."""
 
     admission_checks: list[_AdmissionCheck] | None = None
+
+    @property
+    def state(self) -> str | None:
+        """Whether the Workload is admitted or has finished; None while it waits or is being evicted."""
+        if self.get_condition("Finished", "True"):
+            return WORKLOAD_FINISHED
+        is_admitted = self.get_condition("Admitted", "True") and not self.get_condition("Evicted", "True")
+        return WORKLOAD_ADMITTED if is_admitted else None
 
     def list_statements(self) -> Iterator[Statement]:
         """Yield why the Workload is not admitted, or loses its admission."""

@@ -23,7 +23,7 @@ _CURRENT_LINES: Final = 200
 _STATUS_START: Final = re.compile(r"=+ Autoscaler status: |Node status$")
 _HEADING: Final = re.compile(r"(?:[A-Z][\w ]{2,24}):$|Resources$")
 _DEMAND: Final = re.compile(r"\{.*: \d+\+ pending (?:tasks/actors|placement groups)")
-_USAGE: Final = re.compile(r"[\d.]+(?:[KMGT]?i?B)?/[\d.]+(?: ?[KMGT]?i?B)? \S+")
+_USAGE: Final = re.compile(r"[\d.]+(?:[KMGT]?i?B)?/[\d.]+(?: ?[KMGT]?i?B)? \S+(?: \([^()]* reserved [^()]*\))?")
 _JOB_END: Final = re.compile(r"Job '[^']+' (?:succeeded|failed|was stopped)$")
 _PENDING: Final = re.compile(r"[\w.-]+, \d+ launching|[\w .:-]{1,80}: [\w.-]+, \S")
 _NODES: Final = re.compile(r"\d+ [\w.-]+$")

@@ -8,7 +8,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from advisor.knowledge.ray_errors import ANY_KNOWN, DISTINCT
-from advisor.model.inputs.ray_state import AUTOSCALER_CONTAINER, INIT_CONTAINER, RayReason
+from advisor.model.inputs.ray_state import AUTOSCALER_CONTAINER, INIT_CONTAINER, USAGE_MARK, RayReason
 from advisor.model.reason import Statement, StatementSource
 from advisor.sources.logs.ray.autoscaler_state import list_autoscaler_statements
 from advisor.sources.logs.ray.error_lines import FRAME, find_error, list_open_lines
@@ -48,11 +48,7 @@ def list_ray_statements(lines: Sequence[str], container: str = "", *, is_log: bo
     blocks = [parse_lines(block) for block in _split_blocks(lines)]
     parsed = [line for block in blocks for line in block]
     stated = {statement.reason: statement for statement in list_autoscaler_statements(parsed)}
-    if RayReason.DEMAND in stated and RayReason.USAGE in stated:
-        demand = stated[RayReason.DEMAND]
-        stated[RayReason.DEMAND] = replace(
-            demand, message=f"{demand.message}\nUsage: {stated[RayReason.USAGE].message}"
-        )
+    _add_usage(stated)
     if RayReason.IDLE in stated:
         stated[RayReason.IDLE] = replace(stated[RayReason.IDLE], message=f"Idle: {stated[RayReason.IDLE].message}")
     # Workers that are idle while work waits do not fit that work.
@@ -73,6 +69,16 @@ def list_ray_statements(lines: Sequence[str], container: str = "", *, is_log: bo
         last = "(no resource demands)" if RayReason.STATUS in stated else _describe_end(shown)
         statements.append(Statement(source=StatementSource.RAY, reason=RayReason.STATUS.value, message=last))
     return statements
+
+
+def _add_usage(stated: dict[str, Statement]) -> None:
+    """Add the demands and the usage of a status to each statement that work waits, since its fix depends on them."""
+    if RayReason.USAGE not in stated:
+        return
+    demands = [stated[RayReason.DEMAND].message] if RayReason.DEMAND in stated else []
+    for reason in stated.keys() & {RayReason.DEMAND, RayReason.UNFULFILLED}:
+        lines = "\n".join(dict.fromkeys((stated[reason].message, *demands)))
+        stated[reason] = replace(stated[reason], message=f"{lines}{USAGE_MARK}{stated[RayReason.USAGE].message}")
 
 
 def _ends_in_autoscaler(lines: Sequence[LogLine]) -> bool:

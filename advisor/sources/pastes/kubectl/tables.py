@@ -8,7 +8,14 @@ import re
 from collections.abc import Callable
 from typing import Any, Final, NamedTuple
 
-from advisor.model.reason import WORKLOAD_KIND, ObjectId, Statement, StatementSource
+from advisor.model.reason import (
+    WORKLOAD_ADMITTED,
+    WORKLOAD_FINISHED,
+    WORKLOAD_KIND,
+    ObjectId,
+    Statement,
+    StatementSource,
+)
 from advisor.sources.pastes import names
 from advisor.sources.pastes.kubectl.parts import AGE, PastedObject, make_change, parse_age
 from advisor.sources.pastes.text import NAME, Command, parse_kind
@@ -190,9 +197,15 @@ def _read_service(row: _Row) -> dict[str, Any]:
 
 
 def _read_workload(row: _Row) -> dict[str, Any]:
+    # Without aligned columns, a single True is ADMITTED only if the queue and RESERVED IN stand before it.
+    is_unreserved = "True" in row.cells[:2] and not row.columns
+    if row.columns.get("FINISHED") == "True" or row.cells.count("True") > 1 or is_unreserved:
+        return {"state": WORKLOAD_FINISHED}
+    if "True" in row.cells or row.columns.get("ADMITTED BY"):
+        return {"state": WORKLOAD_ADMITTED}
     message = f"not admitted from the queue {row.cells[0]}" if len(row.cells) > 1 else "not admitted"
     waits = Statement(source=StatementSource.CONDITION, about="Admitted", message=message, since=row.created)
-    return {"statements": () if "True" in row.cells or row.columns.get("ADMITTED BY") else (waits,)}
+    return {"statements": (waits,)}
 
 
 def _read_pod_group(row: _Row) -> dict[str, Any]:
