@@ -1,6 +1,6 @@
 """What Ray states: errors in its containers' logs and in a job's status, and the state of its autoscaler."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Final
@@ -41,15 +41,16 @@ _DESCRIBE_CLUSTER: Final = (
 )
 _ONE_POD: Final = "One Pod must offer all that a task or bundle asks for."
 _CHECK_ADDRESS: Final = (
-    "Check with `ray list nodes` that a node has that address and the bundle's other resources. vLLM takes the address "
-    "from VLLM_HOST_IP, or else from the Pod in which it starts."
+    "Check in `ray list nodes` that a node has that address, and room for the bundle's other resources. vLLM takes "
+    "the address from VLLM_HOST_IP, or else from the Pod in which it starts."
 )
-"""vllm-project/vllm, issues 12670 and 13388."""
+"""vllm-project/vllm, initialize_ray_cluster in ray_utils.py."""
 DEMAND_FIXES: Final = {
     Circumstance.SHORT: f"{_ONE_POD} Add such a worker group or raise its maxReplicas, check that "
     "enableInTreeAutoscaling is true, or ask for less.",
-    Circumstance.FREE: f"Ray has that much free in total, but maybe not on the right nodes. {_ONE_POD} Compare that "
-    "with each node in `ray status -v`, and check the work's label selector, accelerator type and placement strategy.",
+    Circumstance.FREE: f"Ray has that much free in total, but maybe not on the right nodes. {_ONE_POD} If no node "
+    "in `ray status -v` does, ask for less or use larger Pods. Otherwise check the work's label selector, accelerator "
+    "type and placement strategy.",
     Circumstance.PINNED: "The entry `node:` pins a task or bundle to one address, which no new worker can offer. "
     f"{_CHECK_ADDRESS} More workers help only the other bundles, if `ray status` shows too little free for them.",
     Circumstance.PINNED_AND_FREE: "Ray has that much free, so more workers do not help: the entry `node:` pins a task "
@@ -57,6 +58,7 @@ DEMAND_FIXES: Final = {
     Circumstance.PINNED_TO_HEAD: "The entry `node:__internal_head__` pins a task or bundle to the head, where no "
     "worker can help it. Check in `ray status -v` that the head has the other resources free, or remove that entry.",
 }
+_DEMAND_PLACES: Final[Mapping[str, Wording]] = {place: Wording(fix=fix) for place, fix in DEMAND_FIXES.items()}
 _KINDS: Final = {
     Kind.RAY_ERROR: KindPage(
         "Ray or its job logs an error",
@@ -73,7 +75,7 @@ _KINDS: Final = {
         Stage.WAIT,
         Owner.WORKLOAD,
         commands=_DESCRIBE_CLUSTER,
-        places={circumstance: Wording(fix=fix) for circumstance, fix in DEMAND_FIXES.items()},
+        places=_DEMAND_PLACES,
         is_consequence=True,
     ),
     Kind.AUTOSCALER_WAITS: KindPage(
@@ -118,16 +120,17 @@ def _list_autoscaler_error_patterns() -> Iterator[Pattern]:
     """Yield the patterns of words that have a known meaning only if the autoscaler logs them."""
     errors = [error for own in ERRORS.values() for error in own if error.autoscaler_text]
     for error in errors:
-        wording = Wording(error.meaning, error.fix)
-        make = partial(Pattern, text=error.autoscaler_text, is_quotable=False)
-        yield make(
+        yield Pattern(
             Kind.AUTOSCALER_FAILS,
+            error.autoscaler_text,
             on="ray RoundFailed",
+            is_quotable=False,
             usual_seconds=_ROUNDS_SECONDS,
-            meaning=wording.meaning,
-            fix=wording.fix,
+            meaning=error.meaning,
+            fix=error.fix,
         )
-        # In the log of any other container, they are an error like every unknown one.
+        # In the log of any container but the autoscaler's, these words are an unknown error.
+        wording = Wording(error.meaning, error.fix)
         for unknown in _list_error_patterns([_ANY_ERROR]):
             yield replace(unknown, text=error.autoscaler_text, places={AUTOSCALER_CONTAINER: wording})
 
@@ -140,6 +143,10 @@ _make_unjoined: Final = partial(
     fix="The Pod's Events say whether it waits for a node, its image or its container.",
     commands=("kubectl describe pods --selector ray.io/group={group} --namespace {namespace}",),
 )
+_make_unfulfilled: Final = partial(
+    Pattern, Kind.DEMAND_UNMET, is_quotable=False, detail=3, fix=DEMAND_FIXES[Circumstance.SHORT], places=_DEMAND_PLACES
+)
+"""Ray itself states that it cannot get the resources, so they count as short unless its usage shows otherwise."""
 _AUTOSCALER: Final = (
     Pattern(Kind.AUTOSCALER_FAILS, on="ray RoundFailed", usual_seconds=_ROUNDS_SECONDS),
     # ray-project/ray, issue 58933
@@ -151,18 +158,14 @@ _AUTOSCALER: Final = (
         "autoscalerOptions.version: v2, and find out why the round failed.",
     ),
     # Only version 1 has a message of its own for a request that no group fits.
-    Pattern(
-        Kind.DEMAND_UNMET,
+    _make_unfulfilled(
         r"can fulfill resource request ",
         on="ray Unfulfilled",
-        is_quotable=False,
-        detail=3,
         meaning="no group of Ray's nodes offers what a task or an actor asks for",
     ),
-    _make_pasted(
-        Kind.DEMAND_UNMET,
+    _make_unfulfilled(
         on="ray Unfulfilled|ray AtMaximum",
-        detail=3,
+        usual_seconds=ONLY_IF_PASTED,
         meaning="no group of Ray's nodes offers what is asked for, or those that do have reached their maximum",
     ),
     _make_pasted(
