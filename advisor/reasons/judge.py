@@ -24,8 +24,8 @@ from advisor.model.reason import (
     StatementSource,
 )
 from advisor.reasons.admissions import Admissions
-from advisor.reasons.chains.demand import compare_with_usage
 from advisor.reasons.component import Circumstance, Stage
+from advisor.reasons.demand import compare_with_usage
 from advisor.reasons.grouping import Blocked, group_reasons
 from advisor.reasons.holds import (
     BACKOFF_SECONDS,

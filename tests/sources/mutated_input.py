@@ -12,7 +12,7 @@ from tempfile import TemporaryDirectory
 from advisor.errors import InputError
 from advisor.model.inputs.ray_state import NodeGroup
 from advisor.model.inputs.source_data import Selection
-from advisor.reasons.chains.demand import count_bundles, list_shortfalls, parse_requests
+from advisor.reasons.demand import count_bundles, list_shortfalls, parse_requests
 from advisor.signals.samples.series_names import SELECTION
 from advisor.sources.files.facts import read_facts
 from advisor.sources.files.workload_file import read_workload

@@ -10,10 +10,10 @@ from advisor.model.formatting import format_age
 from advisor.model.inputs.ray_state import RayReason
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import FINISHED_STATES, StatementSource
-from advisor.reasons.chains.demand import describe_totals
 from advisor.reasons.chains.scale_steps import ScaleUp, get_ray_statement
 from advisor.reasons.chains.snapshot import Snapshot
 from advisor.reasons.chains.step import Step, format_kubectl, make_operator_step
+from advisor.reasons.demand import describe_totals
 
 _ENDED_JOB_STATES: Final = ("SUCCEEDED", "FAILED", "STOPPED")
 _EXIT_USUAL_SECONDS: Final = 60.0

@@ -14,7 +14,12 @@ from advisor.model.formatting import format_age, format_names
 from advisor.model.inputs.ray_state import AUTOSCALER_CONTAINER, NodeGroup, RayReason, Scaling
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import Owner, ReasonKind, Statement, StatementSource
-from advisor.reasons.chains.demand import (
+from advisor.reasons.chains.owed_steps import make_owed_step
+from advisor.reasons.chains.snapshot import Snapshot
+from advisor.reasons.chains.step import START_USUAL_SECONDS, Step, format_kubectl, get_last_change
+from advisor.reasons.component import Circumstance
+from advisor.reasons.components.ray import DEMAND_FIXES
+from advisor.reasons.demand import (
     Request,
     compare_with_usage,
     count_bundles,
@@ -25,11 +30,6 @@ from advisor.reasons.chains.demand import (
     parse_requests,
     parse_usage,
 )
-from advisor.reasons.chains.owed_steps import make_owed_step
-from advisor.reasons.chains.snapshot import Snapshot
-from advisor.reasons.chains.step import START_USUAL_SECONDS, Step, format_kubectl, get_last_change
-from advisor.reasons.component import Circumstance
-from advisor.reasons.components.ray import DEMAND_FIXES
 from advisor.reasons.holds import list_holds
 from advisor.signals.objects.pod_history import is_deleting
 
