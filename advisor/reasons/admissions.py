@@ -6,13 +6,9 @@ none of its Workloads waits.
 """
 
 import math
-from typing import Final
 
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import WORKLOAD_ADMITTED, WORKLOAD_FINISHED, ObjectId
-
-_RELEASE_SECONDS: Final = 30.0
-"""Kueue removes its gates and resumes an object within a second or two; this is about the time that a restart takes."""
 
 
 class Admissions:
@@ -28,13 +24,13 @@ class Admissions:
             own.pop(workload.name, None)
         elif workload.state == WORKLOAD_ADMITTED:
             stated = workload.details.reached_at if workload.details else None
-            own[workload.name] = stated or workload.created_at or -math.inf  # a row of a table has only an age
+            own[workload.name] = stated or workload.t  # a row of a table does not say when
         else:
             own[workload.name] = math.inf
         if not own:
             del self._admitted_at[owner]
 
-    def is_admitted(self, owners: tuple[ObjectId, ...], now: float) -> bool:
-        """Whether a RayCluster and its owner have Workloads, and Kueue has had time to act on the admission of all."""
+    def is_admitted_by(self, owners: tuple[ObjectId, ...], time: float) -> bool:
+        """Whether a RayCluster or its owner has Workloads, and all of them were admitted by a Unix time."""
         times = [time for owner in owners for time in self._admitted_at.get(owner, {}).values()]
-        return bool(times) and now - max(times) >= _RELEASE_SECONDS
+        return bool(times) and max(times) <= time

@@ -276,7 +276,7 @@ class Judge:
                     hold = _explain(hold, cause)  # noqa: PLW2901 - the same crash, with its cause
                 if not _is_outdated(hold, known) and not _awaits_replica(hold, self.get_top(held), owner):
                     is_finished = owner.state in FINISHED_STATES and hold.subject.kind != "RayJob"
-                    judged = self._add_circumstance(held, _mark_final_exit(hold, owner), now)
+                    judged = self._add_circumstance(held, _mark_final_exit(hold, owner), now, get_usual)
                     yield held, judged, now < hold.expires and not is_finished
         for hold in self.loops.list_holds(now):
             owner = self._objects.get(self.get_top(hold.subject), _RayObject())
@@ -285,13 +285,15 @@ class Judge:
             yield failure.hold.subject, failure.hold, self._still_fails(failure, now)
         yield from ((_OPERATOR, hold, now < hold.expires) for hold in self._logged.values() if hold not in explained)
 
-    def _add_circumstance(self, held: ObjectId, hold: Hold, now: float) -> Hold:
+    def _add_circumstance(self, held: ObjectId, hold: Hold, now: float, get_usual: _UsualSeconds) -> Hold:
         """Return a hold with what the rest of the input shows about the premise of its fix."""
         if hold.match.kind is ReasonKind.DEMAND_UNMET:
             demand, _, usage = hold.statement.message.partition(USAGE_MARK)
             return replace(hold, circumstance=compare_with_usage(demand, usage))
-        if hold.match.kind is ReasonKind.QUEUED and self._admissions.is_admitted((held, self.get_top(held)), now):
-            return replace(hold, circumstance=Circumstance.ADMITTED)
+        if hold.match.kind is ReasonKind.QUEUED:
+            # After an admission, Kueue gets the hold's usual time to remove its gates or to resume the object.
+            if self._admissions.is_admitted_by((held, self.get_top(held)), now - get_usual(hold)):
+                return replace(hold, circumstance=Circumstance.ADMITTED)
         return hold
 
     def _still_fails(self, failure: _Failure, now: float) -> bool:

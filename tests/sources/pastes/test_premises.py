@@ -72,6 +72,13 @@ def test_gate_is_left_to_kueues_controller_only_if_no_workload_waits(rows, is_ad
     assert (reason.owner == "platform") == is_admitted
 
 
+def test_admission_counts_although_it_is_the_latest_date_of_the_paste():
+    admitted = {"type": "Admitted", "status": "True", "lastTransitionTime": "2026-03-10T09:00:00Z"}
+    workload = {"kind": "Workload", "metadata": {"name": "rayjob-chat-7c1e9"}, "status": {"conditions": [admitted]}}
+    (reason,) = read(PODS, json.dumps(workload, indent=2)).reasons
+    assert "already admitted" in reason.summary
+
+
 def test_suspended_job_is_not_sent_to_its_admitted_workload():
     jobs = "NAME   JOB STATUS   DEPLOYMENT STATUS   AGE\nchat                Suspended           52m\n"
     (reason,) = read(f"{jobs}\n{WORKLOADS}rayjob-chat-7c1e9 main gpu True 52m\n").reasons
