@@ -53,7 +53,8 @@ _option = functools.partial(click.option, show_default=True)
 @click.option(
     "--login-secret",
     metavar="NAME[/KEY]",
-    help="Give the watcher a login, with the token in this existing Secret; KEY is token by default.",
+    help="Give the watcher a login, with the token in this existing Secret; KEY is token by default. Without this "
+    "option, a login that the manifest has is kept.",
 )
 @click.option(
     "--sidecar-arg",

@@ -12,7 +12,8 @@ from advisor.knowledge.defaults import METRICS_PORT
 from advisor.manifests.inject.operator import Mount, Workload
 from advisor.manifests.inject.options import LOGIN_VOLUME, SIDECAR_NAME, SIDECAR_PORT, Options, parse_mebibytes
 from advisor.manifests.quantity import parse_kubernetes_quantity
-from advisor.manifests.yaml_tree import Value
+from advisor.manifests.text_editor import get_items, get_scalar
+from advisor.manifests.yaml_tree import Node, Value
 
 PORT_NAME: Final = "advisor"
 _ADDRESS: Final = re.compile(r"(?P<host>.*):(?P<port>[0-9]+)")
@@ -77,6 +78,18 @@ def make_login_volume(secret: str) -> Value:
         "name": LOGIN_VOLUME,
         "secret": {"secretName": name, "items": items, "defaultMode": 0o644, "optional": True},
     }
+
+
+def read_login_secret(volume: Node) -> str | None:
+    """Return NAME or NAME/KEY of the Secret that gives a volume the token's file; None if no Secret does."""
+    name = get_scalar(volume, "secret", "secretName")
+    items = get_items(volume, "secret", "items")
+    if name is None or not items:
+        return name  # a Secret's volume without items has a file for each key, so also the file token
+    key = next((get_scalar(item, "key") for item in items if get_scalar(item, "path") == _TOKEN), None)
+    if key is None:
+        return None
+    return name if key == _TOKEN else f"{name}/{key}"
 
 
 def _list_arguments(

@@ -6,7 +6,7 @@ the additions must restore the input, character by character.
 
 import posixpath
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final, TypeAlias
 
 from advisor.errors import InputFormatError, SettingsError
@@ -21,7 +21,7 @@ from advisor.manifests.inject.additions import (
     read_record,
     remove_addition,
 )
-from advisor.manifests.inject.container import PORT_NAME, container, make_login_volume, metrics_port
+from advisor.manifests.inject.container import PORT_NAME, container, make_login_volume, metrics_port, read_login_secret
 from advisor.manifests.inject.log_plan import LogPlan, add_log_file, get_configuration, plan_log, remove_log_file
 from advisor.manifests.inject.operator import (
     FoundOperator,
@@ -35,7 +35,7 @@ from advisor.manifests.inject.operator import (
 )
 from advisor.manifests.inject.options import ANNOTATION, LOGIN_VOLUME, SIDECAR_NAME, Options
 from advisor.manifests.text_editor import REWRITE_HINT, Editor, get_child, get_items, get_scalar
-from advisor.manifests.yaml_tree import Mapping, Scalar, Sequence, Value, get_value
+from advisor.manifests.yaml_tree import Mapping, Node, Scalar, Sequence, Value, get_value
 
 _POD: Final = ("spec", "template", "spec")
 _POD_PATH, _ANNOTATIONS = "spec.template.spec", "spec.template.metadata.annotations"
@@ -63,9 +63,16 @@ class InjectionResult:
 
 
 def inject(text: str, options: Options) -> InjectionResult:
-    """Add the sidecar, replacing one from an earlier injection; errors name what the manifests lack."""
+    """Add the sidecar, replacing one from an earlier injection; errors name what the manifests lack.
+
+    The earlier sidecar's login stays unless the options name another Secret. Otherwise a run that only changes the
+    image would open the watcher to every Pod. Any other argument that the sidecar loses gets a warning.
+    """
     original = Stream.read(text)
-    record = read_record(find_operator(list(original.manifests), options).deployment)
+    earlier = find_operator(list(original.manifests), options)
+    record = read_record(earlier.deployment)
+    if options.login_secret is None:
+        options = replace(options, login_secret=_read_login(earlier))
     base, missed = _remove_sidecar(original, options, record)
     if missed:
         raise InputFormatError(f"{missed}, which is not in the input", hint="add it to the input")
@@ -80,12 +87,13 @@ def inject(text: str, options: Options) -> InjectionResult:
     if restored.text != base.text:
         raise _make_unsafe_error(operator.deployment)
     changed = not _has_same_content(original, result)
+    injected = find_operator(list(result.manifests), options)
     return InjectionResult(
         text=result.text if changed else text,
         title=operator.deployment.title,
         changed=changed,
         changes=added_changes(new_record, plan, workload, options),
-        warnings=plan.warnings,
+        warnings=(*plan.warnings, *_warn_of_lost_arguments(earlier.deployment, injected.deployment)),
     )
 
 
@@ -101,7 +109,7 @@ def remove(text: str, options: Options) -> InjectionResult:
     if read_record(deployment) is not None or SIDECAR_NAME in _list_container_names(deployment):
         raise _make_unsafe_error(deployment)
     warnings = (f"{missed}, which is not in the input and keeps it",) if missed else ()
-    changes = removed_changes(record, has_login=_has_login_volume(operator))
+    changes = removed_changes(record, has_login=_find_login_volume(operator) is not None)
     return InjectionResult(result.text, deployment.title, changed=True, changes=changes, warnings=warnings)
 
 
@@ -192,8 +200,42 @@ def _add_login_volume(stream: Stream, options: Options, traces: Traces) -> Strea
     return result
 
 
-def _has_login_volume(operator: FoundOperator) -> bool:
-    return any(get_scalar(volume, "name") == LOGIN_VOLUME for volume in get_items(operator.deployment.pod(), "volumes"))
+def _find_login_volume(operator: FoundOperator) -> Node | None:
+    volumes = get_items(operator.deployment.pod(), "volumes")
+    return next((volume for volume in volumes if get_scalar(volume, "name") == LOGIN_VOLUME), None)
+
+
+def _read_login(operator: FoundOperator) -> str | None:
+    """Return the login that the manifest has, as the value of --login-secret; None if it has none."""
+    volume = _find_login_volume(operator)
+    if volume is None:
+        return None
+    secret = read_login_secret(volume)
+    if secret is None:
+        raise InputFormatError(
+            f"the Deployment {operator.deployment.title} has a login that cannot be kept: "
+            f"its volume {LOGIN_VOLUME} names no Secret with the token",
+            hint="name the Secret with --login-secret; for a watcher without a login, run inject --remove first",
+        )
+    return secret
+
+
+def _warn_of_lost_arguments(earlier: Manifest, injected: Manifest) -> Iterator[str]:
+    """Name the flags that only the earlier sidecar has. Their values are left out, since one may be a secret."""
+    kept_flags = _list_sidecar_flags(injected)
+    lost_flags = [flag for flag in _list_sidecar_flags(earlier) if flag not in kept_flags]
+    if lost_flags:
+        yield (
+            f"the watcher no longer has {', '.join(lost_flags)}. Each run replaces the watcher, so repeat the "
+            "options of the earlier run that you want to keep"
+        )
+
+
+def _list_sidecar_flags(deployment: Manifest) -> list[str]:
+    """Return the names of the sidecar's flags, each once; none if there is no sidecar."""
+    sidecars = [found for found in _list_all_containers(deployment) if get_scalar(found, "name") == SIDECAR_NAME]
+    arguments = [get_scalar(argument) or "" for sidecar in sidecars for argument in get_items(sidecar, "args")]
+    return list(dict.fromkeys(argument.partition("=")[0] for argument in arguments if argument.startswith("--")))
 
 
 def _make_annotation(template: Mapping, text: str) -> Addition:
@@ -294,7 +336,7 @@ def _remove_sidecar(stream: Stream, options: Options, record: Record | None) -> 
     """Return the stream without the recorded additions and the login's volume, and what could not be removed."""
     stream, missed = _remove_recorded(stream, find_operator(list(stream.manifests), options), record)
     operator = find_operator(list(stream.manifests), options)
-    if not _has_login_volume(operator):
+    if _find_login_volume(operator) is None:
         return stream, missed
     editor = Editor(stream.pieces[operator.deployment.piece])
     traces = Traces() if record is None else Traces(list(record.created), record.was)

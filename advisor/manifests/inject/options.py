@@ -36,7 +36,7 @@ class Options:
     memory: str = "192Mi"  # likewise
     log_folder: str | None = None  # for an operator without a log file; None for /var/log/kuberay
     log_name: str | None = None  # None for operator.log
-    login_secret: str | None = None  # NAME or NAME/KEY of the Secret with the sidecar's token; None for no login
+    login_secret: str | None = None  # NAME or NAME/KEY of the Secret with the token; None keeps the manifest's
     arguments: tuple[str, ...] = ()  # extra arguments of the sidecar
 
     def __post_init__(self) -> None:

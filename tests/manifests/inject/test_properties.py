@@ -1,3 +1,4 @@
+from dataclasses import replace
 from typing import Any, Final
 
 import hypothesis
@@ -43,7 +44,7 @@ def test_inject_is_idempotent_and_remove_restores_input(text: str) -> None:
     assert not again.changed
     assert again.text is once.text
     assert inject(once.text, NATIVE).text == native.text
-    assert inject(native.text, OPTIONS).text == once.text
+    assert inject(native.text, OPTIONS).text == inject(text, replace(OPTIONS, login_secret=NATIVE.login_secret)).text
     assert remove(once.text, OPTIONS).text == text
     assert remove(native.text, OPTIONS).text == text
     assert remove(text, OPTIONS).text is text
