@@ -8,11 +8,13 @@ from pathlib import Path
 import pytest
 from prometheus_client import CollectorRegistry
 
+from advisor.errors import InputNotFoundError
 from advisor.service.configuration.settings import load_config
 from advisor.sidecar.export.login import check_login
 from advisor.sidecar.export.server import HeldData, ServedData, Server
 from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.sidecar import parse_sidecar_url, read_checks, read_requests
+from tests.messages import Mentions
 from tests.service.web.test_faults import get, get_newest_report_id, run_service
 from tests.sidecar.test_server import CHANGE, running, send_request
 from tests.sidecar.test_sidecar_service import operator, sidecar, value
@@ -52,6 +54,22 @@ def test_wrong_token_is_refused(token_file: Path) -> None:
     with serving(token_file) as port:
         assert {send_request(port, OBJECTS, Authorization=header).status for header in wrong} == {401}
         assert json.loads(send_request(port, OBJECTS, Authorization="bearer s3cret").text)["name"] == CHANGE.name
+
+
+def test_refused_token_gets_another_answer_and_hint_than_a_missing_one(token_file: Path, tmp_path: Path) -> None:
+    stale_file = tmp_path / "stale"
+    stale_file.write_text("stale-token")
+    with serving(token_file) as port:
+        assert "refused" not in send_request(port, OBJECTS).text
+        assert "refused" in send_request(port, OBJECTS, Authorization="Bearer stale-token").text
+        watcher = parse_sidecar_url(f"http://127.0.0.1:{port}")
+        with pytest.raises(InputNotFoundError) as missing:
+            read_requests(watcher, ScrapeAccess())
+        with pytest.raises(InputNotFoundError) as refused:
+            read_requests(watcher, ScrapeAccess(token_file=stale_file))
+    assert missing.value.hint.startswith("give the token")
+    assert refused.value.hint == Mentions(f"the token in {stale_file} was refused ... Secret")
+    assert "stale-token" not in str(refused.value)
 
 
 def test_changed_token_needs_no_restart(token_file: Path) -> None:

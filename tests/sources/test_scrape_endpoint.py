@@ -108,6 +108,30 @@ class TestAnswers:
     def test_each_bad_response_has_its_own_message(self, behave: Behaviour, error: str) -> None:
         assert failure(behave) == Mentions(error)
 
+    @pytest.mark.parametrize(
+        ("status", "credentials", "hint"),
+        [
+            (401, "none", "give a token"),
+            (403, "none", "give a token ... may read this"),
+            (401, "token", "the token in ... was refused"),
+            (403, "token", "the token in ... may not read this"),
+            (401, "header", "the header Authorization was refused"),
+        ],
+    )
+    def test_hint_tells_missing_credentials_from_refused_ones(
+        self, tmp_path: Path, status: int, credentials: str, hint: str
+    ) -> None:
+        (tmp_path / "token").write_text("s3cret")
+        access = {
+            "none": ScrapeAccess({"X-Scope-OrgID": "team"}),
+            "token": ScrapeAccess(token_file=tmp_path / "token"),
+            "header": ScrapeAccess({"authorization": "Bearer s3cret"}),
+        }[credentials]
+        with serving(answer(b"", status)) as server, pytest.raises(ScrapeFailedError) as failed:
+            get(server, access)
+        assert failed.value.hint == Mentions(hint)
+        assert "s3cret" not in failed.value.hint
+
     def test_error_text_from_server_is_printable_and_short(self) -> None:
         def behave(handler: Handler) -> None:
             handler.wfile.write(b"HTTP/1.1 503 \x1b[2J" + b"x" * 1000 + b"\r\n\r\n")

@@ -15,6 +15,7 @@ from advisor.errors import AdvisorError
 from advisor.model.incident import Incident, Objective
 from advisor.model.report import Report
 from advisor.model.signal import Window
+from advisor.report.rendering.markup import printable
 from advisor.service.background import run_in_background
 from advisor.service.record.follower import CONTEXT_SECONDS, Entry, Follower
 from advisor.service.record.phase_watch import PhaseWatch
@@ -44,6 +45,7 @@ class _Watch:
     heard_at: float = 0.0  # when the source last had anything new
     patience_seconds: float = CALM_SECONDS
     is_silent: bool = False  # the last reading had nothing new
+    read_error: str = ""  # the failure that was logged last; "" once the source has had data again
     catch_up_at: float | None = 0.0  # None while no gap is known
     reading: Reading | None = None
 
@@ -80,7 +82,7 @@ class Recorder:
         self.read(target, stop)
 
     def read(self, target: OperatorTarget, stop: threading.Event) -> None:
-        """Read one operator now, unless that is being done. Its analysis reports a source that cannot be read."""
+        """Read one operator now, unless that is being done."""
         watch = self._get_watch(target.name)
         if watch.lock.acquire(blocking=False):
             try:
@@ -198,19 +200,32 @@ class Recorder:
         return entry is None or self._sink.add_entry(entry, now)
 
     def _ask(self, target: OperatorTarget, watch: _Watch, follower: Follower) -> Entry | None:
-        """Return what is new at an operator's source: requests if it has them, or else the estimate from metrics."""
-        now = target.context.clock.wall()
+        """Return what is new at an operator's source; None if there is nothing, or if the source cannot be read.
+
+        The next analysis may be minutes away, so a failure such as a refused token is logged here, once while it lasts.
+        """
         try:
-            if (recent := target.read_requests(follower.answered_at)) is not None:
-                return follower.add_requests(recent)
-            # A sidecar sends all its samples at once, which is too much for each scrape.
-            if target.spec.sidecar is not None and 0.0 <= now - watch.estimated_at < target.context.check_seconds:
-                return None
-            watch.estimated_at = now
-            return self._estimate(target, watch, follower)
+            entry = self._read_source(target, watch, follower)
         except AdvisorError as error:
-            _LOG.debug("%s: not checked: %s", target.name, error)
+            if error.message != watch.read_error:
+                _LOG.warning("%s: its operator delay cannot be read: %s", target.name, printable(str(error)))
+            watch.read_error = error.message
             return None
+        if entry is not None and watch.read_error:
+            _LOG.info("%s: its operator delay is read again", target.name)
+            watch.read_error = ""
+        return entry
+
+    def _read_source(self, target: OperatorTarget, watch: _Watch, follower: Follower) -> Entry | None:
+        """Return the source's new requests if it has requests, or else the estimate from metrics."""
+        now = target.context.clock.wall()
+        if (recent := target.read_requests(follower.answered_at)) is not None:
+            return follower.add_requests(recent)
+        # A sidecar sends all its samples at once, which is too much for each scrape.
+        if target.spec.sidecar is not None and 0.0 <= now - watch.estimated_at < target.context.check_seconds:
+            return None
+        watch.estimated_at = now
+        return self._estimate(target, watch, follower)
 
     def _estimate(self, target: OperatorTarget, watch: _Watch, follower: Follower) -> Entry | None:
         """Go on where the record ends. After a pause without an incident, the present comes first."""

@@ -11,6 +11,7 @@ from advisor.analysis.fleet import describe_failure
 from advisor.errors import AdvisorError
 from advisor.model.report import Report
 from advisor.model.results.fleet import FleetFailure
+from advisor.report.rendering.markup import printable
 from advisor.service.configuration.settings import ScheduleSettings
 from advisor.service.scheduling.schedule import Schedule
 from advisor.service.state.service_state import RunState
@@ -271,6 +272,8 @@ class Scheduler:
                 self._count_failure(name, failure)
             else:
                 tally = self._tallies[name]
+                if tally.last_failure is not None:
+                    _LOG.info("%s: its analysis works again", name)
                 tally.last_failure, tally.last_success = None, self._clock.wall()
             if isinstance(outcome, tuple):
                 self._adopt(name, outcome)
@@ -295,6 +298,9 @@ class Scheduler:
         tally = self._tallies.get(name)
         if tally is None:
             return False
+        if failure != tally.last_failure:  # a failure that repeats itself is logged once
+            error = AdvisorError(failure.error, where=failure.where, hint=failure.hint)
+            _LOG.warning("%s: its analysis failed: %s", name, printable(str(error)))
         tally.failures_total += 1
         tally.last_failure = failure
         return True

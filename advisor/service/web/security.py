@@ -83,8 +83,9 @@ def protect(app: Flask, access: Callable[[], AccessPolicy]) -> None:
             return make_error_response(HTTPStatus.FORBIDDEN, "the request comes from a page of another site")
         if request.path in _OPEN or user or _has_token(allowed):
             return None
+        refusal = "the credentials were refused; " if "Authorization" in request.headers else ""
         answer = make_error_response(
-            HTTPStatus.UNAUTHORIZED, "authentication required: send the token as bearer token or as password"
+            HTTPStatus.UNAUTHORIZED, f"authentication required: {refusal}send the token as bearer token or as password"
         )
         answer.headers["WWW-Authenticate"] = 'Basic realm="kuberay-advisor"'
         return answer

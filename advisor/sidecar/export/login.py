@@ -12,17 +12,21 @@ from advisor.model.results.checks import Check, Link, Outcome
 from advisor.sources.net.endpoint import ScrapeFailedError, read_token
 from advisor.sources.net.http_server import PLAIN_TYPE, Answer, Request
 
-_REFUSAL: Final = b"authentication required: send the watcher's token as bearer token\n"
+_MISSING_TOKEN: Final = b"authentication required: send the watcher's token as bearer token\n"
+_REFUSED_TOKEN: Final = (
+    b"authentication required: the credentials were refused; send the watcher's token as bearer token\n"
+)
 
 
 def require_login(answer: Answer, token_file: Path) -> Answer:
     """Return an answer that refuses requests without the token."""
 
     def answer_or_refuse(request: Request) -> None:
-        if _has_token(request.headers.get("Authorization", ""), token_file):
+        authorization = request.headers.get("Authorization", "")
+        if _has_token(authorization, token_file):
             answer(request)
         else:
-            request.send(_REFUSAL, PLAIN_TYPE, HTTPStatus.UNAUTHORIZED)
+            request.send(_REFUSED_TOKEN if authorization else _MISSING_TOKEN, PLAIN_TYPE, HTTPStatus.UNAUTHORIZED)
 
     return answer_or_refuse
 

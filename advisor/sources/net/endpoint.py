@@ -9,6 +9,7 @@ import ssl
 import time
 from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
+from http import HTTPStatus
 from pathlib import Path
 
 from advisor.sources.net.failures import FAILURES, Hints, explain_failure
@@ -32,7 +33,7 @@ _FAILURE_HINTS = Hints(
     authority="give the certificate of its authority with --ca-file",
     refused="check that it runs, and its port; to reach one in a cluster: kubectl port-forward",
 )
-_HINTS = {
+_HINTS_WITHOUT_CREDENTIALS = {
     401: "give a token with --bearer-token-file, or a --header",
     403: "give a token with --bearer-token-file that may read this, or a --header",
 }
@@ -116,6 +117,12 @@ class ScrapeAccess:
             headers["Authorization"] = f"Bearer {read_token(self.token_file)}"
         return headers | self.headers
 
+    def describe_credentials(self) -> str:
+        """Name the credentials that each request carries, without their value; "" if it carries none."""
+        if any(name.lower() == "authorization" for name in self.headers):
+            return "the header Authorization"
+        return "" if self.token_file is None else f"the token in {self.token_file}"
+
 
 def read_token(path: Path) -> str:
     """Return the bearer token in a file, or raise a ScrapeFailedError."""
@@ -168,13 +175,25 @@ def _get(
         if response.status != _OK:
             reason = make_plain(response.reason, _LONGEST_REASON)
             message = f"status {response.status} {reason}".rstrip()
-            raise ScrapeFailedError(message, _HINTS.get(response.status, ""), response.status)
+            raise ScrapeFailedError(message, _make_status_hint(response.status, access), response.status)
         kind = response.headers.get("Content-Type", "").partition(";")[0].strip().lower()
         if kind not in types:
             raise _wrong_type(kind, "metrics as text" if types is _TYPES else " or ".join(types))
         for piece in limit_size(read_body(response), LARGEST_BODY_BYTES):
             receive(piece)
         return kind
+
+
+def _make_status_hint(status: int, access: ScrapeAccess) -> str:
+    """Return what to do about missing or refused credentials; "" for any other status."""
+    credentials = access.describe_credentials()
+    if not credentials:
+        return _HINTS_WITHOUT_CREDENTIALS.get(status, "")
+    if status == HTTPStatus.UNAUTHORIZED:
+        return f"{credentials} was refused; check that it is the right one, and that it has not expired"
+    if status == HTTPStatus.FORBIDDEN:
+        return f"{credentials} may not read this; give its account the permission"
+    return ""
 
 
 def _wrong_type(kind: str, wanted: str) -> ScrapeFailedError:

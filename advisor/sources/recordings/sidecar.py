@@ -146,7 +146,7 @@ def read_requests(sidecar: Endpoint, access: ScrapeAccess, since: float = 0.0) -
     except ScrapeFailedError as error:
         if error.status == HTTPStatus.NOT_FOUND:
             return None
-        raise _make_read_error(endpoint, error) from error
+        raise _make_read_error(endpoint, access, error) from error
     recent = decode_json(bytes(body), RecentRequests)
     if recent is None:
         hint = "check that this is the address of a watcher, and that it is not of a newer release"
@@ -170,10 +170,18 @@ def read_checks(sidecar: Endpoint, access: ScrapeAccess) -> list[Check]:
     return decode_json(bytes(body), list[Check]) or []
 
 
-def _make_read_error(endpoint: Endpoint, error: ScrapeFailedError) -> InputNotFoundError:
-    hint = error.hint or f"check the address; curl -v {endpoint.url} shows what it answers"
-    is_refused = error.status == HTTPStatus.UNAUTHORIZED
-    return InputNotFoundError(str(error), where=endpoint.url, hint=_LOGIN_HINT if is_refused else hint)
+def _make_read_error(endpoint: Endpoint, access: ScrapeAccess, error: ScrapeFailedError) -> InputNotFoundError:
+    credentials = access.describe_credentials()
+    if error.status != HTTPStatus.UNAUTHORIZED:
+        hint = error.hint or f"check the address; curl -v {endpoint.url} shows what it answers"
+    elif credentials:
+        hint = (
+            f"{credentials} was refused; compare it with the token in the Secret of the watcher's login, in the "
+            "watcher's namespace. A changed Secret takes a minute or two to reach a Pod"
+        )
+    else:
+        hint = _LOGIN_HINT
+    return InputNotFoundError(str(error), where=endpoint.url, hint=hint)
 
 
 class SidecarSource:
@@ -217,7 +225,7 @@ class SidecarSource:
         try:
             self._fetch(METRICS, OPENMETRICS)
         except ScrapeFailedError as error:
-            raise _make_read_error(self._get_endpoint(METRICS), error) from error
+            raise _make_read_error(self._get_endpoint(METRICS), self._access, error) from error
         for name, kind in self._optional_files.items():
             try:
                 self._fetch(name, kind)

@@ -107,6 +107,19 @@ def test_reports_reach_the_sink_with_their_start_time() -> None:
     assert state.last_duration_seconds is not None
 
 
+def test_failure_is_logged_once_with_its_hint_and_so_is_its_end(caplog: pytest.LogCaptureFixture) -> None:
+    caplog.set_level("INFO")
+    target = FakeTarget("eu", fail)
+    with run_scheduler(target) as (_, sink):
+        until(lambda: len(sink.failures) >= 3)
+        target.act = succeed
+        until(lambda: len(sink.reports) >= 2)
+    assert caplog.messages == [
+        "eu: its analysis failed: http://x: nobody answers (look)",
+        "eu: its analysis works again",
+    ]
+
+
 def test_failures_are_reported_and_counted(caplog: pytest.LogCaptureFixture) -> None:
     def faulty(_stop: threading.Event) -> Report:
         raise ZeroDivisionError("a fault")

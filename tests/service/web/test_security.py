@@ -65,6 +65,7 @@ class TestToken:
         if status == HTTPStatus.UNAUTHORIZED:
             assert answer.headers["WWW-Authenticate"].startswith("Basic")
             assert "s3cret" not in answer.text
+            assert ("were refused" in answer.text) == (header is not None)
 
     @pytest.mark.parametrize("path", ["/healthz", "/readyz"])
     def test_probes_need_no_token(self, path: str) -> None:
