@@ -108,7 +108,12 @@ class DelayHistory(NamedTuple):
     chart: DelayChart
     delay: Delay | None
     p95_seconds: float | None
-    objective_since: float | None = None  # the figures begin here, if another objective has judged the time before
+    objective_since: float | None = None
+    """Where the figures begin, if another objective has judged earlier requests.
+
+    It is the end of the last interval with such a request, and not the time at which the objective was changed. On an
+    idle platform it may be hours before that change. While that interval lasts, it is in the future.
+    """
 
 
 class IncidentDetails(msgspec.Struct, frozen=True, kw_only=True):

@@ -106,6 +106,19 @@ class TestOverview:
         assert 'objective_met_ratio{operator="one",origin="requests"} 0.98\n' in text
         assert 'worst_met_ratio{operator="one",origin="requests"} 0.0\n' in text
 
+    def test_time_after_a_changed_objective_is_where_the_count_begins_and_not_that_of_the_change(self) -> None:
+        """The last request of the earlier objective was served two hours ago; it may have changed at any time since."""
+        served_at = NOW - 7200.0
+        request = Request(kind=RequestKind.RAYJOB, subject="RayJob team/job", turns=((served_at - 1.0, served_at),))
+        world = World(kind="sidecar")
+        world.analysed("one", severity=Severity.INFO, finding=FindingCode.HEALTHY)
+        answer = RecentRequests(time=served_at + 60.0, observed_since=served_at - 600.0, requests=(request,))
+        follower = world.store.record.load_follower("one", Objective(delay_seconds=60.0))
+        world.store.record.save(follower.add_requests(answer))
+        text = page(world, "/operators/one").text
+        assert text == Mentions("Requests in time, counted from ... UTC, for a changed objective")
+        assert "changed at" not in text
+
     def test_past_incident_is_listed_and_marked_but_does_not_lead(self) -> None:
         seen = page(make_world(PAST), "/operators/one")
         assert seen.text == Mentions(

@@ -101,7 +101,7 @@ def _list_days(service: Service, name: str, days: Sequence[Day], recommendation:
     history = service.store.record.read_delay(name, Window(now - KEPT_SECONDS, now), service.options().objective)
     if history.objective_since is not None:
         since = format_clock(format_instant(min(now, history.objective_since)), now)
-        yield Paragraph(f"Until about {since}, requests were judged by another objective.", is_note=True)
+        yield Paragraph(f"Some requests before {since} were judged by another objective.", is_note=True)
 
 
 def _list_tiles(recommendation: Recommendation) -> Iterator[Section]:

@@ -68,7 +68,8 @@ def make_view(service: Service, name: str) -> View:
     picture = layout_charts([replace(chart, width=_CHART_WIDTH, height=_CHART_HEIGHT)], "delay")
     words = span.words if window == whole else f"{format_age(window.seconds)} on record"
     if history.objective_since is not None:
-        words = f"since the objective changed at {format_clock(format_instant(min(now, history.objective_since)), now)}"
+        # The record knows where the figures begin, but not when the objective was changed: see `DelayHistory`.
+        words = f"counted from {format_clock(format_instant(history.objective_since), now)}, for a changed objective"
     room = "" if report is None or outdated or report.ongoing_incident else describe_room(report.poll_loads)
     sections = [
         _make_share_tile(history.delay, words),
