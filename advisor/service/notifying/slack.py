@@ -18,6 +18,8 @@ from advisor.service.state.notices import Notice, NoticeKind
 MAX_NOTICES: Final = 20
 _MAX_BLOCKS: Final = 50
 _MAX_TEXT_LENGTH: Final = 600
+"""Of each text but the summary, which gets the rest of Slack's section."""
+_GAP: Final = " ... "
 _MAX_HEADER_LENGTH: Final = 150
 _MAX_SECTION_LENGTH: Final = 3000
 
@@ -54,7 +56,7 @@ def _make_entry(notice: Notice) -> Iterator[_Block]:
 
 
 def _make_short_entry(notice: Notice) -> Iterator[_Block]:
-    yield {"type": "section", "text": _make_plain(f"{_make_title(notice)}\n{_describe(notice)}")}
+    yield {"type": "section", "text": _make_plain(_describe(notice, heading=_make_title(notice)))}
     yield _make_footer(notice)
 
 
@@ -65,10 +67,13 @@ def _make_title(notice: Notice) -> str:
     return _shorten(f"{_get_state(notice)} {notice.operator}{about}{title}")
 
 
-def _describe(notice: Notice) -> str:
-    affected = [f"Affected: {_shorten(notice.affected)}"] if notice.affected else []
-    action = [f"Do: {_shorten(step)}" for step in notice.next_step.splitlines()[:1]]
-    return "\n".join((_shorten(_get_summary(notice)), *affected, *action))
+def _describe(notice: Notice, heading: str = "") -> str:
+    """Return the text of one section: any heading, the summary, the affected objects and the first action."""
+    above = [heading] if heading else []
+    below = [f"Affected: {_shorten(notice.affected)}"] if notice.affected else []
+    below += [f"Do: {_shorten(step)}" for step in notice.next_step.splitlines()[:1]]
+    room = _MAX_SECTION_LENGTH - sum(len(f"{line}\n") for line in (*above, *below))
+    return "\n".join((*above, _shorten(_get_summary(notice), room), *below))
 
 
 def _make_footer(notice: Notice) -> _Block:
@@ -85,7 +90,7 @@ def _make_plain(text: str, limit: int = _MAX_SECTION_LENGTH) -> _Block:
 def _make_text(notice: Notice) -> str:
     """Return state and impact, the affected objects, the next step and the link, each on its own lines."""
     lines = [
-        f"{_get_state(notice)} {_shorten(notice.operator)}: {_shorten(_get_summary(notice))}",
+        f"{_get_state(notice)} {_shorten(notice.operator)}: {_shorten(_get_summary(notice), _MAX_SECTION_LENGTH)}",
         notice.affected and f"Affected: {_shorten(notice.affected)}",
         _describe_owner(notice),
         *(f"Do: {_shorten(step)}" for step in notice.next_step.splitlines()),
@@ -114,8 +119,14 @@ def _describe_owner(notice: Notice) -> str:
     return _shorten(f"Owner: the workload's team{' in ' * bool(notice.namespaces)}{', '.join(notice.namespaces)}")
 
 
-def _shorten(text: str) -> str:
-    return _cut(" ".join(printable(text).split()), _MAX_TEXT_LENGTH)
+def _shorten(text: str, limit: int = _MAX_TEXT_LENGTH) -> str:
+    """Return a text on one line. A long one loses its middle, because its end has the latest news, such as phases."""
+    line = " ".join(printable(text).split())
+    if len(line) <= limit:
+        return line
+    end_length = (limit - len(_GAP)) // 2
+    start_length = limit - len(_GAP) - end_length
+    return f"{line[:start_length]}{_GAP}{line[-end_length:]}"
 
 
 def _cut(text: str, limit: int) -> str:

@@ -5,9 +5,11 @@ import json
 import pytest
 from msgspec.structs import replace
 
+from advisor.report.summary.phase_wording import join_phases
 from advisor.service.notifying.slack import make_slack_body
 from advisor.service.state.notice_wording import join_lines
 from advisor.service.state.notices import NoticeKind
+from tests.messages import Mentions
 from tests.service.record.test_explaining import incident
 from tests.service.web.test_webhook import notice
 
@@ -36,6 +38,33 @@ def test_entry_has_one_action_and_the_link_of_its_incident():
 
 def test_end_of_an_incident_does_not_state_its_problem_in_the_present():
     assert b"are busy" not in make_slack_body([replace(BEGIN, kind=NoticeKind.RESOLVED, summary="They were busy.")])
+
+
+def make_end(phase_count):
+    """Return the notice of an incident's end."""
+    phases = [
+        f"11:{minute:02}:00 UTC, for 1 min: an admission webhook delayed the operator's writes"
+        for minute in range(phase_count)
+    ]
+    summary = join_lines("Requests were late for an hour.", join_phases(phases))
+    return replace(BEGIN, kind=NoticeKind.RESOLVED, summary=summary, affected="RayJob a/b", next_step="Look.")
+
+
+@pytest.mark.parametrize("notice_count", [1, 20], ids=["full entry", "short entries"])
+def test_end_of_an_incident_has_all_its_phases(notice_count):
+    end = make_end(phase_count=30)
+    message = json.loads(make_slack_body([end] * notice_count))
+    section = next(block["text"]["text"] for block in message["blocks"] if block["type"] == "section")
+    assert end.summary.replace("\n", " ") in section
+    assert end.summary.replace("\n", " ") in message["text"]
+
+
+@pytest.mark.parametrize("notice_count", [1, 20], ids=["full entry", "short entries"])
+def test_summary_beyond_the_limit_of_slack_keeps_its_start_its_last_phase_and_the_action(notice_count):
+    blocks = json.loads(make_slack_body([make_end(phase_count=60)] * notice_count))["blocks"]
+    section = next(block["text"]["text"] for block in blocks if block["type"] == "section")
+    assert len(section) == 3000
+    assert section == Mentions("Requests were late ... 11:00:00 ... 11:59:00 ... Affected: RayJob a/b ... Do: Look.")
 
 
 def test_text_of_users_is_never_markup():
