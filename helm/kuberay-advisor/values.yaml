@@ -378,8 +378,8 @@ watcher:
   maxSeries: 850
   # Average CPU budget in cores. Above it the log is read later, but no line is lost.
   cpuBudget: 1
-  # Memory use in MiB at which the watcher keeps fewer log lines and object changes; at most two thirds of resources.limits.memory. If it
-  # is not below that limit, half of the limit is used. docs/sidecar.md has the values for large platforms.
+  # Memory use in MiB at which the watcher keeps fewer log lines and object changes. If two thirds of resources.limits.memory are less,
+  # those are used. docs/sidecar.md has the values for large platforms.
   memoryLimit: 340
 
   # The watcher's Service, which the service reads from.

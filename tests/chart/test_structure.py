@@ -397,10 +397,13 @@ def test_user_and_group_are_omitted_on_openshift(helm: Helm) -> None:
 @pytest.mark.parametrize(
     ("container", "own"),
     [
-        *((limit, 128) for limit in ("256Mi", "0.25Gi", "+.25Gi", "262144Ki", "268435456000m", "268435456", 2**28)),
-        *((limit, 122) for limit in ("256M", "0.256G", "256000k", "256e6", "2.56E+8")),
-        *((limit, 340) for limit in ("512Mi", "1Gi", "1E", None)),
+        *((limit, 170) for limit in ("256Mi", "0.25Gi", "+.25Gi", "262144Ki", "268435456000m", "268435456", 2**28)),
+        *((limit, 162) for limit in ("256M", "0.256G", "256000k", "256e6", "2.56E+8")),
+        ("40Mi", 32),  # the least that the watcher accepts
+        ("350Mi", 233),
+        ("509Mi", 339),
+        *((limit, 340) for limit in ("510Mi", "512Mi", "1Gi", "1E", None)),
     ],
 )
-def test_watchers_own_memory_limit_stays_below_its_containers(helm: Helm, container: object, own: int) -> None:
+def test_watchers_own_memory_limit_leaves_a_third_of_its_containers(helm: Helm, container: object, own: int) -> None:
     assert f"'--memory-limit={own}'" in str(helm.rendered({"watcher.resources.limits.memory": container}))

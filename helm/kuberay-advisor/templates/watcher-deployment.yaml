@@ -57,9 +57,9 @@ spec:
             - {{ printf "--%s=%v" $flag (index $.Values.serve.config.objective $key) | quote }}
             {{- end }}
             {{- end }}
-            {{- /* Values that only lower the container's limit must not put the watcher's own limit out of reach. */}}
+            {{- /* The watcher needs time to free memory, so it must begin by two thirds of the container's limit, as with inject. */}}
             {{- $container := include "kuberay-advisor.mebibytes" ((($watcher.resources).limits).memory | default 0) | int }}
-            - --memory-limit={{ if and $container (le $container (int $watcher.memoryLimit)) }}{{ max 32 (div $container 2) }}{{ else }}{{ $watcher.memoryLimit }}{{ end }}
+            - --memory-limit={{ if $container }}{{ min $watcher.memoryLimit (max 32 (div (mul $container 2) 3)) }}{{ else }}{{ $watcher.memoryLimit }}{{ end }}
             {{- with $watcher.extraArgs }}
             {{- toYaml . | nindent 12 }}
             {{- end }}

@@ -438,7 +438,7 @@ spec:
             - --keys=20
             - --max-series=850
             - --cpu-budget=1
-            - --memory-limit=150
+            - --memory-limit=200
           image: kuberay-advisor:0.1.0
           imagePullPolicy: IfNotPresent
           securityContext:
